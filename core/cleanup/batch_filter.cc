@@ -15,8 +15,8 @@ Result<BatchFilter::Outcome, BatchRefusal> BatchFilter::apply(const BatchView& b
   const bool control = batch.attributes().control();
   const bool mapped = batch.last_offset() < rules_.mapped_end;
   const std::optional<Timestamp> old_horizon = batch.delete_horizon();
-  bool discards = false;       // all records go
-  bool wants_horizon = false;  // something in the batch is to go in a later pass
+  bool discards = false;       // all records are removed
+  bool wants_horizon = false;  // a later pass will remove something in the batch
   std::optional<AbortedTransaction> still_aborted;
   if (control) {
     OTTLA_TRY(const auto type, control_type(batch));
@@ -113,7 +113,7 @@ Result<BatchFilter::Survey, BatchRefusal> BatchFilter::survey(const BatchView& b
 
 // The newest record of a key stays, unless it is a tombstone whose horizon has passed. So does a record whose key did
 // not fit into the map. A record without a key is older than the topic's compaction. No newer record can supersede it,
-// so it goes, as in Kafka.
+// so it is removed, as in Kafka.
 bool BatchFilter::keeps(const BatchView& batch, const RecordView& record) {
   if (!record.has_key()) return false;
   const std::optional<Offset> newest = keys_.find(*record.key());

@@ -4,8 +4,9 @@
 //   filter.apply(batch, size_max, out);          // appends the batch, changed or not, or nothing
 //
 // Offsets never change. A batch keeps its base offset and its last offset, and with that its last sequence, whichever
-// records go. If all records stay, the batch is copied byte for byte. If some go, it is built anew with the same codec.
-// If all go, the batch goes too, or stays as a bare header where its producer's sequence must be remembered.
+// records are removed. If all records stay, the batch is copied byte for byte. If some are removed, it is rebuilt with
+// the same codec. If all are removed, the batch is dropped, or stays as an empty header where its producer's sequence
+// must be remembered.
 //
 // Tombstones and transaction markers take two passes. The first pass that finds nothing left for them to hide writes
 // the delete horizon, now + delete.retention.ms, into the batch. A later pass, at or after the horizon, drops them. A
@@ -31,22 +32,21 @@
 namespace ottla {
 
 // A producer that the log still remembers. Its last batch must stay. Otherwise a recovery that reads nothing but the
-// log would let a repetition of that batch in. If the last batch may still be cut off, the one before it must stay too.
+// log would accept a retry of that batch. If the last batch may still be cut off, the one before it must stay too.
 struct LastOfProducer {
   Offset last_offset{-1};  // of its last batch of data; -1: the producer is known by markers alone
   ProducerEpoch epoch = kNoProducerEpoch;
-  bool last_unknown = false;  // nobody knows which batch of data is the last, so all stay
+  bool last_unknown = false;  // the last data batch is unknown, so all are kept
 };
 using LastOfProducers = HashMap<ProducerId, LastOfProducer>;
 
 struct CompactionRules {
   Timestamp now = Timestamp::none();
   int64_t delete_retention_ms = 0;
-  // The map has the keys below this offset. A batch that reaches it stays as it is, because nobody knows whether its
-  // records are the newest.
+  // The map has the keys below this offset. A batch that reaches it stays as it is, because its records may not be the
+  // newest.
   Offset mapped_end;
-  // Some copy of the log is still being read from here on. Whoever has got a value must also get the tombstone behind
-  // it.
+  // A follower is still replicating from this offset. A replica that has a value must also get its tombstone.
   Offset read_from{INT64_MAX};
 };
 
@@ -65,7 +65,7 @@ class BatchFilter {
       : keys_(keys), transactions_(transactions), producers_(producers), rules_(rules), marks_(marks) {}
 
   struct Outcome {
-    BytesView kept;  // in `out`; empty when the batch goes
+    BytesView kept;  // in `out`; empty when the batch is dropped
     // The marker's entry in the aborted index, where the marker stays.
     std::optional<AbortedTransaction> still_aborted;
     bool verbatim = false;
@@ -107,8 +107,8 @@ class BatchFilter {
 };
 
 // Appends a batch that has the offsets, epoch and largest timestamp of the one with this header, and no records,
-// producer or transaction. It ends a compacted segment whose last records are gone. The segment's end then stands in
-// its own bytes and need not be taken from the next segment's name.
+// producer or transaction. It ends a compacted segment whose last records are gone. The segment's end offset is then
+// stored in its own bytes and need not be taken from the next segment's name.
 BytesView append_placeholder(BytesView header, BytesBuffer& out);
 
 }  // namespace ottla

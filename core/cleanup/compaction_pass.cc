@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/io/whole_file.h"
-#include "core/log/files/segment_files.h"
 #include "core/log/files/replacement_note.h"
+#include "core/log/files/segment_files.h"
 #include "core/record/record_iterator.h"
 
 namespace ottla {
@@ -67,7 +67,7 @@ void CompactionPass::note(const IoResult<>& done) {
   if (!done.ok()) error_ = done.error();
 }
 
-// The file that was being written may be what filled the disk, so it goes. If that fails, the next pass or start
+// The file that was being written may be what filled the disk, so it is deleted. If that fails, the next pass or start
 // removes it.
 CompactionPass::Progress CompactionPass::fail() {
   if (compacted_file_ != nullptr) (void)input_.disk->unlink(path_of(content_->base(), kCleanedLogSuffix)).ok();
@@ -150,9 +150,8 @@ void CompactionPass::map_batch(const BatchView& batch) {
       if (!*more) break;
       if (!record.has_key() || record.offset() < input_.first_dirty) continue;
       while (!keys_.put(*record.key(), record.offset())) {
-        // The pass ends before this batch, unless it is the first one. That one goes in whole, whatever memory it
-        // takes. Otherwise its tombstones would go one day without having removed anything. A batch's size bounds its
-        // keys.
+        // The pass ends before this batch, unless it is the first one. That one is mapped whole, whatever memory it
+        // takes. Otherwise its tombstones would expire without having removed anything. A batch's size bounds its keys.
         if (mapped_end_ > input_.first_dirty) {
           map_full_ = true;
           return;
@@ -176,7 +175,7 @@ void CompactionPass::begin_compaction() {
   groups_ = group_segments(info, mapped_end_, *input_.settings);
   for (const ProducerId id : lasts_.sorted_keys()) {
     LastOfProducer* remembered = input_.producers.find(id);
-    // A producer that is known by markers alone has a newer epoch than its data, and only the marker says so.
+    // A producer that is known by markers alone has a newer epoch than its data, which only the marker records.
     if (remembered == nullptr || (remembered->last_offset < Offset(0) && !remembered->last_unknown)) continue;
     remembered->last_offset = *lasts_.find(id);
     remembered->last_unknown = false;
@@ -281,8 +280,8 @@ IoResult<> CompactionPass::mark_group() {
   const Offset end = input_.sources[group().end - 1].info.end;
   ReplacementNote note{.files = {ReplacementNote::File::of(content_->sums(), content_->size(), end),
                                  ReplacementNote::File::of(first.sums, first.info.size, first.info.end)}};
-  // An earlier pass may have made the first segment, and some of its originals may be left. Until the new file has its
-  // name, they go by the old note's entry for that file, so the new note repeats it.
+  // An earlier pass may have made the first segment, and some of its originals may be left. Until the new file is
+  // renamed, recovery removes them by the old note's entry for that file, so the new note repeats it.
   const std::string path = path_of(content_->base(), kReplacementNoteSuffix);
   const auto noted = read_whole_file(*input_.disk, path, limits::kReplacementNoteSizeMax);
   if (!noted.ok() && noted.error() != IoError::not_found) return Failure(noted.error());

@@ -12,7 +12,7 @@
 //      first, each durably before the next.
 //   5. The replacement note is unlinked, by a seal during which no pass runs.
 //
-// What a start makes of a crash:
+// How recovery handles a crash:
 //
 //   before 3 is durable   All originals are there. The ".cleaned" file is thrown away, whatever it holds. So a group that
 //                         the log did not want any more, because it was truncated, does no harm either.
@@ -21,7 +21,7 @@
 //   during 4              Recovery recognizes the file by the note, and drops the originals that are left. They must not
 //                         count again: one may have a value whose tombstone a later group or pass has dropped.
 //
-// A group's last batch is kept, at least as a placeholder, so that a compacted file says itself how far it reaches.
+// A group's last batch is kept, at least as a placeholder, so that a compacted file records its own end offset.
 #pragma once
 
 #include <atomic>
@@ -59,7 +59,7 @@ struct CompactionInput {
   std::vector<CompactionSource> sources;  // the segments below compactable_end, by base
   Offset first_dirty;
   Offset compactable_end;
-  Offset read_from{INT64_MAX};              // by copies of the log on other brokers (batch_filter.h)
+  Offset read_from{INT64_MAX};              // where followers still replicate (batch_filter.h)
   std::vector<AbortedTransaction> aborted;  // all transactions that touch the sources
   LastOfProducers producers;
   LogSettingsPtr settings;
@@ -86,7 +86,7 @@ class CompactionPass {
     more,
     group_done,  // take_group() has the result; go on when the log has taken it over
     finished,    // the log is compacted below compacted_end()
-    failed,      // see error() and damage(); neither: the pass was not wanted any more
+    failed,      // see error() and damage(); neither: the pass was cancelled
   };
   [[nodiscard]] Progress step();
 

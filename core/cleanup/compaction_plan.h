@@ -14,7 +14,7 @@ namespace ottla {
 
 class Log;
 
-// The facts about a segment that retention and compaction decide by.
+// The properties of a segment that retention and compaction use.
 struct SegmentInfo {
   Offset base;
   Offset end;  // the next segment's base, or the log end for the active one
@@ -43,8 +43,8 @@ struct CompactionRange {
     return dirty_size > 0 && (overdue || dirty_ratio() > min_dirty_ratio);
   }
 };
-// `compacted_end` is what the checkpoint says. If it lies outside the log, everything is dirty. Compaction leaves alone
-// what is at or above `stable_end`, the active segment, and what is younger than min.compaction.lag.ms.
+// `compacted_end` comes from the cleaner checkpoint. If it lies outside the log, everything is dirty. Compaction leaves
+// alone what is at or above `stable_end`, the active segment, and what is younger than min.compaction.lag.ms.
 CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset stable_end,
                                   Offset compacted_end, const LogSettings& settings, Timestamp now);
 

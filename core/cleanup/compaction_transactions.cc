@@ -38,7 +38,7 @@ bool CompactionTransactions::on_data_batch(const BatchView& batch) {
 }
 
 CompactionTransactions::Marker CompactionTransactions::on_control_batch(const BatchView& batch,
-                                                                   std::optional<ControlRecordType> type) {
+                                                                        std::optional<ControlRecordType> type) {
   advance(batch.last_offset());
   if (!type.has_value()) return {.discardable = true, .still_aborted = std::nullopt};
   const ProducerId producer = batch.producer_id();
@@ -48,8 +48,8 @@ CompactionTransactions::Marker CompactionTransactions::on_control_batch(const Ba
   Marker marker{.discardable = true, .still_aborted = std::nullopt};
   if (aborted != nullptr && aborted->observed) marker = {.discardable = false, .still_aborted = aborted->entry};
   aborted_.erase(producer);
-  // The index does not call this transaction aborted, but its data was met and an abort ends it. So the index knows
-  // less than the log, and the marker stays.
+  // The index does not list this transaction, but its data was seen and an abort marker ends it. So the index is
+  // incomplete, and the marker stays.
   if (committed_.erase(producer)) marker.discardable = false;
   return marker;
 }

@@ -1,7 +1,7 @@
 // Follows the transactions that compaction meets on its way through a log, in the order of offsets. Data of aborted
-// transactions goes. A marker may go once none of the data that it decides is left.
+// transactions is removed. A marker may be removed once none of the data that it decides is left.
 //
-// This is the story that the rule for markers avoids. A producer writes r and aborts. A pass drops the abort marker
+// The rule for markers prevents this scenario. A producer writes r and aborts. A pass drops the abort marker
 // while r is still in a segment that the pass does not reach, or that a crash brings back. A reader that begins at the
 // log's start, such as the producer state of a new replica, meets r without an end: the transaction stays open for
 // ever, or r comes back as committed. So a marker is discardable only in a pass that walked over the whole log before
@@ -31,7 +31,7 @@ class CompactionTransactions {
 
   struct Marker {
     bool discardable = false;
-    // The transaction's entry in the aborted index, which stays because some of the data was met.
+    // The transaction's entry in the aborted index, which stays because some of the data was seen.
     std::optional<AbortedTransaction> still_aborted;
   };
   // Takes a control batch. `type` is nothing when the batch has no record any more.
@@ -46,7 +46,7 @@ class CompactionTransactions {
 
   std::vector<AbortedTransaction> pending_;  // not begun yet; by first offset, the next one last
   HashMap<ProducerId, Aborted> aborted_;     // open where the walk is
-  HashSet<ProducerId> committed_;            // the same, of those whose data was met
+  HashSet<ProducerId> committed_;            // the same, of those whose data was seen
 };
 
 }  // namespace ottla

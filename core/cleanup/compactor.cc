@@ -75,17 +75,17 @@ void Compactor::read_checkpoint() {
   }
   const auto sum = read_whole_file(directory_.disk, kCleanerSumFile, limits::kCheckpointFileSizeMax);
   if (!sum.ok() || sum->view() != sum_of(*bytes).view()) {
-    directory_.sink.warn("ignores the compaction checkpoint", {{"reason", "its checksum is missing or differs"}});
+    directory_.sink.warn("ignoring the compaction checkpoint", {{"reason", "its checksum is missing or differs"}});
     return;
   }
   const auto lines = decode_offset_checkpoint(*bytes);
   if (!lines.ok()) {
-    directory_.sink.warn("ignores the compaction checkpoint", {{"reason", text(lines.error())}});
+    directory_.sink.warn("ignoring the compaction checkpoint", {{"reason", text(lines.error())}});
     return;
   }
-  // The checkpoint speaks of the logs as they are now. If a log is cut or made anew from here on, it is another log. A
-  // log that nobody has loaded since a crash is also another one: after that crash, a broker that was stopped before it
-  // knew its partitions has left the old checkpoint in place.
+  // The checkpoint describes the logs as they are now. An entry becomes invalid when its log is truncated or recreated.
+  // It is also invalid for a log that was not loaded since a crash: a broker that shut down after that crash, before it
+  // knew its partitions, has left the old checkpoint in place.
   for (const OffsetCheckpointLine& line : *lines) {
     const Log* log = directory_.find(line.partition);
     if (log == nullptr || !log->ends_known()) continue;
@@ -207,7 +207,7 @@ void Compactor::continue_pass(std::unique_ptr<CompactionPass> pass, Instant at) 
 
 void Compactor::resume(double bytes_per_second, Instant at) {
   throttler_.set_limit(bytes_per_second);
-  // A cut of the log waits for the pass to end. So an unwanted pass goes on at once, and fails.
+  // A truncation waits for the pass to end. So a cancelled pass resumes at once, and fails.
   if (paused_ == nullptr || (at < resume_at_ && !paused_->is_cancelled())) return;
   std::unique_ptr<CompactionPass> pass = std::move(paused_);
   Log* log = directory_.find(log_);
@@ -239,7 +239,7 @@ bool Compactor::completed(JobId id, Job& job, Instant at) {
 }
 
 bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
-  // If the log was truncated or got into trouble, the result is of no use, and a later pass or start removes its file.
+  // If the log was truncated or has failed, the result is of no use, and a later pass or start removes its file.
   // The same holds once a stop has begun, because the description of the log's files is not written again then.
   if (log.state() != LogState::ready || log.generation() != generation_ || directory_.stopping()) return false;
   std::unique_ptr<CompactionPass> pass = done.take_pass();
@@ -299,7 +299,7 @@ void Compactor::checkpoint() {
       state = states_.erase(state);
       continue;
     }
-    // A log that nobody has looked at since the start is as the checkpoint said.
+    // A log that was not used since startup keeps its checkpointed value.
     if (state->second.log.has_value()) (void)state_of(*log);
     lines.push_back({state->first, state->second.compacted_end});
     ++state;

@@ -1,12 +1,12 @@
 // Compacts the logs of one data directory, one at a time. It picks the log that needs it most, runs a pass over it as
 // jobs, and hands each group of compacted segments to the log.
 //
-// Kafka's cleaner-offset-checkpoint says how far each log is compacted. It must never say too much. Later passes do not
-// put the keys of a compacted part into their map. If two records with one key were left there, the tombstone would go
-// first, and the value that it hides would come back to life. Three rules prevent that:
+// Kafka's cleaner-offset-checkpoint says how far each log is compacted. It must never be too high. Later passes do not
+// put the keys of a compacted part into their map. If two records with one key were left there, the tombstone would be
+// removed first, and the deleted value would reappear. Three rules prevent that:
 //
 //   The checkpoint is written after the names of the compacted files are durable.
-//   A log that was truncated or rewritten, which its generation tells, counts as not compacted at all.
+//   A log that was truncated or rewritten, which changes its generation, counts as not compacted at all.
 //   So do all logs after an unclean stop, because a crash may bring originals back. That only costs a pass.
 #pragma once
 
@@ -33,11 +33,11 @@ class Compactor {
     size_t map_size_max = limits::kCleanerMapSizeMax;  // log.cleaner.dedupe.buffer.size
     Duration retry_after = Duration::from_s(15);       // pause for a log whose pass failed
   };
-  // A log to look after, with its high watermark.
+  // A log that may need compaction, with its high watermark.
   struct Candidate {
     TopicPartition partition;
     Offset high_watermark;
-    Offset read_from{INT64_MAX};  // by copies on other brokers that catch up
+    Offset read_from{INT64_MAX};  // where lagging followers still replicate
   };
 
   // Reads the checkpoint, which blocks, as a start may. If it is missing or damaged, no log counts as compacted.
@@ -53,7 +53,7 @@ class Compactor {
   bool completed(JobId id, Job& job, Instant at);
 
   // Writes how far the logs are compacted now. Call it before the directory stops, and wait while saving(): a log may
-  // have been truncated since the last tick, and then the old checkpoint says too much.
+  // have been truncated since the last tick, and then the old checkpoint is too high.
   void checkpoint();
   [[nodiscard]] bool saving() const { return save_job_.has_value(); }
 
@@ -80,7 +80,7 @@ class Compactor {
   State& state_of(const Log& log);
   bool start_pass(Log& log, const CompactionRange& range, Offset read_from, Timestamp wall, Instant at);
   void continue_pass(std::unique_ptr<CompactionPass> pass, Instant at);
-  // Takes the result of a job. True: the pass goes on.
+  // Takes the result of a job. True if the pass continues.
   bool handle_result(Log& log, CompactionJob& done, Instant at);
   void pass_ended(CompactionPass::Progress progress, CompactionPass& pass, Instant at);
 

@@ -20,9 +20,9 @@ class Log;
 
 struct RetentionPlan {
   Offset log_start;  // the new one
-  // Even the active segment is to go. Roll first, because the last segment says where the log ends.
+  // Even the active segment is deleted. Roll first, because the last segment determines the log end offset.
   bool roll = false;
-  // The number of segments that go for each reason.
+  // The number of segments that are deleted for each reason.
   size_t by_log_start = 0;
   size_t by_size = 0;
   size_t by_time = 0;
@@ -31,15 +31,15 @@ struct RetentionPlan {
   friend bool operator==(const RetentionPlan&, const RetentionPlan&) = default;
 };
 
-// Segments go whole, the oldest first, up to the first one that must stay. A segment must stay if it reaches above the
-// high watermark. A segment below the log start goes. Any other goes if it is beyond retention.bytes, or if its largest
-// timestamp is more than retention.ms ago; a segment without timestamps never expires. Under `cleanup.policy=compact`
-// alone only the log start counts.
+// Segments are deleted whole, the oldest first, up to the first one that must stay. A segment must stay if it reaches
+// above the high watermark. A segment below the log start is deleted. Any other is deleted if it is beyond
+// retention.bytes, or if its largest timestamp is more than retention.ms ago; a segment without timestamps never
+// expires. Under `cleanup.policy=compact` alone only the log start counts.
 RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
                              const LogSettings& settings, Timestamp now);
 
-// Whether a dormant log has something that retention takes, and is worth loading. The facts about the oldest segment
-// decide, because that one goes first. If they are unknown, the answer is yes.
+// Whether a dormant log has a segment that retention would delete, and is worth loading. The oldest segment decides,
+// because it is deleted first. True if that segment is unknown.
 bool wants_retention(const Log& dormant, Timestamp now);
 
 // Applies retention to a ready log. Returns how many segments left it.

@@ -1,6 +1,6 @@
-// How a leader finds out whether it still leads. Another node may have been elected while this one was cut off or stood
-// still. Then this one remembers old things, and must not tell anybody that a topic does not exist.
-// A leader also learns here what has become of the one before it, and which nodes are about to vote.
+// How a leader confirms that it still leads. Another node may have been elected while this one was partitioned or
+// paused. Its metadata is stale then, so it must not respond that a topic does not exist. A leader also learns here
+// about the previous leader, and which nodes are about to become voters.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +18,10 @@ struct FormerLeader {
 
 class LeadershipCheck {
  public:
-  // Begins to ask the other nodes, and returns the question's number; 0 if there is nobody to ask. The questions of one
-  // turn go out together.
+  // Starts a leadership check with the other voters and returns its number; 0 if there are none. The checks of one turn
+  // are sent together.
   virtual uint64_t request_leadership_check() = 0;
-  // The newest question that a majority has answered. This node led when that question began.
+  // The newest check that a majority has confirmed. This node was the leader when that check started.
   [[nodiscard]] virtual uint64_t confirmed_leadership_check() const = 0;
   [[nodiscard]] virtual FormerLeader former_leader() const = 0;
   // Whether this leader is going to change the voters for the node, or cannot tell yet. False as soon as the change

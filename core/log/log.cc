@@ -54,7 +54,7 @@ LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, Top
     if (!file.ok()) return Failure(LogError(file.error()));
     BytesBuffer bytes;
     encode_partition_metadata(topic_id, bytes);
-    // The first round syncs it. If a crash before that leaves it empty, nothing that was promised is lost.
+    // The first round syncs it. If a crash before that leaves it empty, nothing that was acknowledged is lost.
     if (const auto written = (*file)->write(0, bytes.view()); !written.ok()) return Failure(LogError(written.error()));
     log->pending_load_.checkpointed(start);
     log->sync_.folder_created(host.files, *file);
@@ -79,11 +79,11 @@ void Log::set_settings(LogSettingsPtr settings) {
   // Memory did not keep what was appended before: until that is synced, a failed sync cannot be repaired. (After a
   // failed sync memory has all of it.)
   if (!pending_load_.plan().rewrite && log_end_ > synced_end()) sync_.batches().forget(log_end_);
-  // The round for what is promised must see this log.
+  // The next sync round over persisted logs must include this log.
   if (dirty()) host_.on_dirty(*this);
 }
 
-// A checkpoint may be older than the partition, and speak of another one that had its name: that one was deleted, the
+// A checkpoint may be older than the partition, and describe another one that had its name: that one was deleted, the
 // name was used again, and then came a crash.
 void Log::expect_topic(const TopicId& topic_id) {
   if (state_ != LogState::dormant || topic_id_ == topic_id) return;
@@ -131,7 +131,7 @@ void Log::give_up(LogState state, std::string why) {
   failure_reason_ = std::move(why);
   ++generation_;
   pending_load_.give_up();
-  // No sync is asked for any more, so no file has to stay open to hear how one went.
+  // No more syncs will be started, so no file has to stay open to receive a write-back error.
   sync_.give_up();
   deletions_.close();
   for (const auto& segment : segments_) {
@@ -214,7 +214,7 @@ LogResult<> Log::raise_log_start(Offset start) {
 size_t Log::release_below_log_start(Instant now) {
   if (state_ != LogState::ready) return 0;
   size_t count = 0;
-  // The active segment always stays: it says where the log ends.
+  // The active segment always stays: it determines the log end offset.
   while (segments_.size() > 1 && segments_[1]->base() <= log_start_ && can_delete(*segments_[0])) {
     schedule_deletion(*segments_[0], now);
     segments_.erase(segments_.begin());
@@ -224,8 +224,8 @@ size_t Log::release_below_log_start(Instant now) {
   return count;
 }
 
-// A segment that was never synced can go unsynced, if nothing is promised about the disk: syncs are most of what such a
-// log costs under load. But if its file is to lie there for longer, it is synced in that time like any other.
+// A segment that was never synced can be deleted unsynced, if the log is not persisted: syncs are most of what such a
+// log costs under load. But if its deletion is delayed for longer, it is synced in that time like any other.
 bool Log::can_delete(const Segment& segment) const {
   if (!segment.file.is_pinned()) return true;
   return !settings_->persisted && !segment.syncing && settings_->file_delete_delay <= kReleasedOpenFor &&

@@ -1,18 +1,18 @@
 // The log of a partition: an append-only sequence of batches in segment files, with what is derived from them (indexes,
 // leader epochs, producer state). It lives on one loop.
 //
-//   dormant      no file is open, and little is held in memory. After a clean stop or a sleep its ends are exact
+//   dormant      no file is open, and little is held in memory. After a clean shutdown or an unload its ends are exact
 //   loading      a LoadJob has the files, for recovery or a truncation. Nothing else happens meanwhile
 //   ready        appends and reads
 //   quarantined  damage was found below the recovery point, or in bytes about to be served. The log serves nothing and
 //                changes nothing any more: a replica elsewhere has the data
 //   offline      the disk failed in a way that leaves no sound state here
 //
-// Everything that needs files fails with not_ready until the log is ready. load() starts that, and the host's notice
-// says when it is over. A new partition's log is ready at once.
+// Everything that needs files fails with not_ready until the log is ready. load() starts that, and the host is notified
+// when it is done. A new partition's log is ready at once.
 //
-// Ends. Readers can have [log_start, log_end). synced_end is what the disk has. durable_end is what the topic's setting
-// promises: synced_end under `persisted`, otherwise log_end.
+// Ends. Readers can have [log_start, log_end). synced_end is what the disk has. durable_end is what the topic's
+// durability policy guarantees: synced_end under `persisted`, otherwise log_end.
 //
 // Failures. A failed write leaves the log as it was, and the next append may succeed. After a failed sync the page
 // cache is not believed: the log goes back to its synced end, continues in a new file, and writes the lost batches
@@ -37,17 +37,17 @@
 
 #include "core/base/time.h"
 #include "core/io/file.h"
-#include "core/log/segment/segment_deletion_queue.h"
-#include "core/log/load/dormant_log.h"
 #include "core/log/files/checkpoints.h"
 #include "core/log/files/leader_epochs.h"
+#include "core/log/load/dormant_log.h"
+#include "core/log/load/pending_load.h"
 #include "core/log/log_error.h"
 #include "core/log/log_host.h"
 #include "core/log/log_settings.h"
 #include "core/log/log_types.h"
-#include "core/log/load/pending_load.h"
 #include "core/log/producer_state.h"
 #include "core/log/segment/segment.h"
+#include "core/log/segment/segment_deletion_queue.h"
 #include "core/log/sync/sync_progress.h"
 #include "core/log/sync/unsealed.h"
 #include "core/record/batch_format.h"
@@ -80,11 +80,11 @@ class Log {
   void set_settings(LogSettingsPtr settings);
   [[nodiscard]] std::string folder() const { return partition_.text(); }
   // The topic id that a dormant log must turn out to have, as read from its folder. Another one is damage when it
-  // loads. If the directory's checkpoint spoke of another topic, the log forgets what it said.
+  // loads. If the directory's checkpoint described another topic, the log discards that entry.
   void expect_topic(const TopicId& topic_id);
 
   [[nodiscard]] LogState state() const { return state_; }
-  // For people: why the log is quarantined or offline.
+  // A human-readable reason why the log is quarantined or offline.
   [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
   // False while a log that was not stopped cleanly has yet to be loaded: log_end() and size() mean nothing then.
   [[nodiscard]] bool ends_known() const { return !segments_.empty() || dormant_.is_exact(); }
@@ -102,16 +102,16 @@ class Log {
   // Begins to load a dormant log, and does nothing in any other state.
   void load();
   // Cuts everything at and above `end`; nothing happens at or above log_end. A batch that holds `end` in its middle
-  // goes whole, and the log then ends at its base. The log is loading until the cut is done, and then durable up to its
-  // end.
+  // is removed whole, and the log then ends at its base. The log is loading until the cut is done, and then durable up
+  // to its end.
   LogResult<> truncate_to(Offset end);
   // Drops everything and starts empty at `start`: for a follower whose leader's log begins above the follower's end.
   LogResult<> restart_at(Offset start);
   // Raises the log start to `start`, at most log_end. release_below_log_start() drops the segments below.
   LogResult<> raise_log_start(Offset start);
-  // Makes the log dormant again (log_sleep.cc). Its ends stay exact, and slices that readers hold stay good. False when
-  // the log is busy, or has to write first what a stop would write: a later call succeeds. load() wakes the log as
-  // after a clean stop. The host gets no notice.
+  // Unloads the log, which makes it dormant again. Its ends stay exact, and slices that readers hold stay good. False
+  // when the log is busy, or has to write first what a stop would write: a later call succeeds. load() reloads the log
+  // as after a clean stop. The host is not notified.
   bool unload(Instant now);
 
   // --- Append (log_append.cc). One write each, and no allocation in steady state.
@@ -126,7 +126,7 @@ class Log {
   // --- Read (log_read.cc)
 
   [[nodiscard]] LogResult<LogRead> read(const ReadRequest& request);
-  // Readers that wait for the same place should share one cold read. The host's notice says when it has ended.
+  // Readers that wait for the same place should share one cold read. The host is notified when it has ended.
   LogResult<JobId> start_cold_read(const ReadRequest& request);
   // Checks every byte of a segment, even those checked before. Damage quarantines the log.
   LogResult<JobId> start_scrub(size_t index);
@@ -161,7 +161,8 @@ class Log {
     high_watermark_ = high_watermark;
     producers_.forget_decided(high_watermark);
   }
-  // The latest that was told. After a start it is that of the last checkpoint. A cut may have left less.
+  // The latest value passed to advance_high_watermark(). After a start it is that of the last checkpoint. A cut may
+  // have left less.
   [[nodiscard]] Offset last_high_watermark() const { return std::min(high_watermark_, log_end_); }
   void expire_producers(Timestamp now);
 
@@ -183,10 +184,10 @@ class Log {
   // them are.
   void checkpointed(Offset recovery_point) { pending_load_.checkpointed(recovery_point); }
   [[nodiscard]] Offset checkpointed_recovery_point() const { return pending_load_.checkpointed(); }
-  // The checkpoints were written again, as LogHost::lower_recovery_point() asked.
+  // The checkpoints were written again, as LogHost::lower_recovery_point() requested.
   void recovery_point_lowered() { maybe_start_load(); }
 
-  // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_seal.cc, seal_job.h)
+  // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_sync.cc, seal_job.h)
 
   // Writes what is missing beside closed segments, and unlinks files that left the log and are due. At a stop (`all`)
   // also what belongs to the active segment, with a snapshot at the log end. No job when there is nothing to do, or not
@@ -196,7 +197,7 @@ class Log {
   std::unique_ptr<SealJob> make_seal(Instant now, bool all);
   void seal_begun(JobId id) { seal_job_ = id; }
 
-  // --- For retention and compaction (log_segments.cc)
+  // --- For retention and compaction (log.cc)
 
   [[nodiscard]] size_t segment_count() const { return segments_.size(); }
   [[nodiscard]] const Segment& segment(size_t index) const { return *segments_[index]; }
@@ -215,12 +216,12 @@ class Log {
   std::shared_ptr<const std::atomic<bool>> begin_compaction();
   void end_compaction();
   // Puts `compacted` in the place of the closed segments with bases in [first, end). Its file is durable in the folder
-  // as "<first>.log.cleaned", beside its replacement note, and gets its name here. The originals' files go as released
-  // ones do. Fails with not_ready when the log's generation is not `generation`: the next pass or start removes the
-  // file.
+  // as "<first>.log.cleaned", beside its replacement note, and gets its name here. The originals' files are deleted
+  // like those of released segments. Fails with not_ready when the log's generation is not `generation`: the next pass
+  // or start removes the file.
   LogResult<> replace_segments(uint64_t generation, Offset first, Offset end, LoadedSegment compacted, Instant now);
-  // Compaction may have dropped tombstones and transaction markers below this offset. A copy that ends lower may lack
-  // them, and keep what they would have removed. After a start nobody knows, and all closed segments count.
+  // Compaction may have dropped tombstones and transaction markers below this offset. A replica that ends lower may
+  // lack them, and keep what they would have removed. After a restart it is unknown, so it covers all closed segments.
   [[nodiscard]] Offset removed_tombstones_end() const { return removed_tombstones_end_; }
   void tombstones_removed_below(Offset end) { removed_tombstones_end_ = std::max(removed_tombstones_end_, end); }
   // Damage was found. Logged once; nothing is served from here on.
@@ -232,7 +233,7 @@ class Log {
   bool completed(JobId id, Job& job);
   // A truncation that waits for the checkpoints does not count: that may take long, and nothing was cut yet.
   [[nodiscard]] bool waits_for_jobs() const { return pending_load_.is_running() || seal_job_.has_value() || syncing(); }
-  // Gives back memory that only a busy partition needs.
+  // Frees memory that only a busy partition needs.
   void trim_memory();
 
  private:
@@ -257,7 +258,7 @@ class Log {
   // Updates everything after a batch was written. `header` as it is in the file.
   void apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body);
 
-  // log_roll.cc
+  // log_append.cc: rolling
   LogResult<> begin_segment(Offset base);
   LogResult<> maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now);
   LogResult<> roll_for_jump(Offset first_offset, Offset last_offset);
@@ -279,7 +280,7 @@ class Log {
   LogResult<JobId> start_search(std::span<const size_t> segments, SearchFor wanted, Timestamp timestamp, Offset end);
   void search_done(const OffsetForTime& job);
 
-  // log_sync.cc, log_seal.cc, log_segments.cc, log_sleep.cc
+  // log_sync.cc, log.cc, log_load.cc
   void on_stale_sync(bool succeeded);
   void sync_failed();
   std::vector<Offset> notes_to_unlink(const std::vector<Offset>& sealing, const std::vector<Offset>& unlinking);

@@ -192,8 +192,8 @@ LogResult<> Log::roll_back_write(File& file, IoError cause) {
     host_.marks.hit(Mark::failed_write_rolled_back);
     return Failure(LogError(cause));
   }
-  // The log goes on in a new file, whose base says where this one ends. An empty segment has no other name to go on
-  // under.
+  // The log goes on in a new file, whose base says where this one ends. An empty segment cannot be rolled, because the
+  // new file would have the same name.
   if (segment.empty() || !begin_segment(log_end_).ok()) {
     go_offline(describe(cause, file.path()));
     return Failure(LogError::offline);

@@ -112,7 +112,7 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
     log->seal(now, false);
     if (!log->dirty() && log->log_end() == log->synced_end()) log->trim_memory();
   }
-  // Lazy logs never ask for a sync, so they are synced here.
+  // Lazy logs never request a sync, so they are synced here.
   lazy_due_ = true;
   sync_due();
   write_checkpoints();
@@ -135,7 +135,7 @@ void LogDirectory::unlink_what_is_due() {
     if (log == nullptr || log->pending_deletion_count() == 0) return true;
     if (log->state() == LogState::quarantined || log->state() == LogState::offline) return true;
     if (log->unlink_due() <= now_) log->seal(now_, false);
-    // The next look shows whether the seal could begin and has succeeded.
+    // The next check shows whether the seal could begin and has succeeded.
     next_unlink_ = std::min(next_unlink_, std::max(log->unlink_due(), now_ + kUnlinkAgainAfter));
     return false;
   });
@@ -245,7 +245,7 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
   } else if (result->name() == DeleteFolder::kName) {
     const auto& job = finished<DeleteFolder>(*result);
     if (job.error().has_value())
-      sink.warn("cannot delete a partition's folder", {{"error", describe(*job.error(), job.folder())}});
+      sink.warn("cannot delete a partition directory", {{"error", describe(*job.error(), job.folder())}});
   } else {
     ours = false;
   }
@@ -340,9 +340,10 @@ IoResult<std::unique_ptr<LogDirectory>> LogDirectory::start(Disk& disk, Jobs& jo
   return directory;
 }
 
-// Kafka appends, compacts and deletes without updating Ottla's own files. They would call its changes damage, or take
-// the gaps that its compaction leaves for the end of a log. So they are removed, and Kafka's checkpoints count. Kafka's
-// file goes last: a crash in between repeats all this. Kafka does not need it, and works the high watermarks out again.
+// Kafka appends, compacts and deletes without updating Ottla's own files. Recovery would report its changes as damage,
+// or mistake the gaps that its compaction leaves for the end of a log. So they are removed, and Kafka's checkpoints
+// count. Kafka's file is removed last: a crash in between repeats all this. Kafka does not need it, and works the high
+// watermarks out again.
 IoResult<> LogDirectory::drop_own_files_after_kafka() {
   if (!disk.status(kHighWatermarkFile).ok()) return {};
   OTTLA_TRY(const auto entries, disk.list(""));
@@ -374,7 +375,7 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
                          .recovery_point = one.recovery_point,
                          .high_watermark = one.high_watermark,
                          .exact = std::nullopt};
-        // A partition that was in trouble at the stop has no exact end.
+        // A partition that had failed at the shutdown has no exact end.
         if (one.recovery_point == one.log_end) {
           if (started_clean_) {
             origin.exact = one;
@@ -391,7 +392,7 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
   } else {
     marks.hit(Mark::checkpoint_missing);
   }
-  // Without our own checkpoint, Kafka's are used. They say less, but can be trusted as much. Without either, every log
+  // Without our own checkpoint, Kafka's are used. They hold less, but can be trusted as much. Without either, every log
   // is read from its beginning.
   OTTLA_TRY_DONE(read_offsets(kRecoveryPointFile, &LogOrigin::recovery_point, origins));
   return read_offsets(kLogStartFile, &LogOrigin::log_start, origins);
@@ -406,7 +407,7 @@ IoResult<> LogDirectory::read_offsets(std::string_view file, Offset LogOrigin::*
   const auto lines = decode_offset_checkpoint(*bytes);
   if (!lines.ok()) {
     marks.hit(Mark::checkpoint_damaged);
-    sink.warn("ignores a damaged checkpoint", {{"file", file}, {"flaw", text(lines.error())}});
+    sink.warn("ignoring a damaged checkpoint", {{"file", file}, {"flaw", text(lines.error())}});
     return {};
   }
   for (const OffsetCheckpointLine& line : *lines) {
@@ -442,7 +443,7 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
     logs_.emplace(std::move(*partition), std::move(log));
   }
   for (const auto& [partition, origin] : origins) {
-    sink.warn("the folder of a partition is missing", {{"partition", partition.text()}});
+    sink.warn("a partition directory is missing", {{"partition", partition.text()}});
     gone_[partition] = {.topic_id = origin.topic_id, .checkpoint = last_checkpoint_};
   }
   return {};

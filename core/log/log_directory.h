@@ -1,9 +1,9 @@
 // A data directory: the logs of its partitions, and what they share: the lock, the checkpoints, the pool of open files,
 // and the sync rounds. A broker with several data directories has several of these.
 //
-// Start. It takes the lock, reads the checkpoints and lists the directory once, without a look into any partition's
-// folder. Every partition is dormant then, and loads at its first use. Before anything changes, the start durably
-// removes the file that says "stopped cleanly".
+// Start. It takes the lock, reads the checkpoints and lists the directory once, without opening any partition
+// directory. Every partition is dormant then, and loads at its first use. Before anything changes, the start durably
+// removes the clean shutdown file.
 //
 // Checkpoints. `ottla.checkpoint` has what a start needs to know of every partition; Kafka's two files have a part of
 // that. They are written every checkpoint_interval, before a truncation below a recovery point in them, and at a stop.
@@ -11,10 +11,10 @@
 // log.
 //
 // Sync. One round at a time covers every `persisted` log that was dirty when the round began. It is split into jobs
-// that may run at once, and the next round begins when all are done: that is group commit. Logs that promise nothing
-// about the disk are "lazy". They have rounds of their own, one job at a time, which delay nobody: over closed segments
-// some time after they closed, and over everything at each checkpoint. Only the names of their new files go with the
-// `persisted` logs.
+// that may run at once, and the next round begins when all are done: that is group commit. Logs that are not persisted
+// are "lazy". They have rounds of their own, one job at a time, which delay no producer: over closed segments some time
+// after they closed, and over everything at each checkpoint. Only the names of their new files go with the `persisted`
+// logs.
 //
 // Jobs. Everything that waits for a device is a job of `jobs`, and its result comes to completed(). All else happens on
 // one loop.
@@ -32,9 +32,9 @@
 #include "core/base/entropy.h"
 #include "core/base/hash_map.h"
 #include "core/io/job.h"
-#include "core/log/sync/flush_schedule.h"
 #include "core/log/log.h"
 #include "core/log/log_host.h"
+#include "core/log/sync/flush_schedule.h"
 
 namespace ottla {
 
@@ -76,14 +76,14 @@ class LogDirectory final : public LogHost {
   [[nodiscard]] std::vector<TopicPartition> partitions() const;    // in order
   [[nodiscard]] size_t partition_count() const { return logs_.size(); }
   // Fails with not_ready while jobs still run for an earlier log of this name, because they know its files by their
-  // paths. The same holds while a checkpoint on the disk tells of an earlier log of the same topic, which has moved
-  // away and comes back: the next start would miss records that the new log never had.
+  // paths. The same holds while a checkpoint on the disk lists an earlier log of the same topic, whose replica was
+  // reassigned away and back: the next start would miss records that the new log never had.
   LogResult<Log*> create(const TopicPartition& partition, const TopicId& topic_id, LogSettingsPtr settings,
                          Offset start = Offset(0));
   // Renames the folder so that it counts as deleted, and starts a job that deletes it. The Log is gone when this
   // returns.
   LogResult<> remove(const TopicPartition& partition);
-  // The same, but keeps the files: the folder gets Kafka's name for a stray one, and stays for people to look at.
+  // The same, but keeps the files: the folder gets Kafka's name for a stray one, and stays for an operator to inspect.
   // Returns that name.
   LogResult<std::string> mark_stray(const TopicPartition& partition);
   // The stop before this start was clean, so the ends of dormant logs are exact.
@@ -163,7 +163,7 @@ class LogDirectory final : public LogHost {
 
   // Logs with something for the next round. A log may be listed several times.
   std::vector<LogNumber> dirty_;      // `persisted` logs
-  std::vector<LogNumber> lazy_;       // logs that promise nothing about the disk
+  std::vector<LogNumber> lazy_;       // logs that are not persisted
   std::vector<LogNumber> names_;      // lazy logs with new files, whose names go with the `persisted` logs
   std::vector<LogNumber> closed_;     // lazy logs that closed a segment
   Instant closed_due_;                // when the first of closed_ is to be synced

@@ -1,5 +1,5 @@
-// The errors of a partition's log. The broker answers clients with error_code(). Code that reacts in another way looks
-// at code(). Refusals by producer state are here too, because the log does not know about requests.
+// The errors of a partition's log. The broker responds to clients with error_code(). Code that reacts in another way
+// looks at code(). Rejections by producer state are here too, because the log does not know about requests.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +17,11 @@ class LogError {
   enum Code : uint8_t {
     // the state of the log
     not_ready,    // it is dormant, or a job has it (recovery, truncation): try again when it is ready
-    quarantined,  // damage was found; the log serves nothing until a person has looked at it
-    offline,      // the disk failed, and the log cannot keep its promises here
+    quarantined,  // damage was found; the log serves nothing until an operator has inspected it
+    offline,      // the disk failed, and the log cannot guarantee durability here
     io,           // one operation failed; the log is as it was, and the next operation may succeed
     no_space,     // the same, because the disk is full
-    // what was asked
+    // the request
     offset_out_of_range,
     batch_too_large,       // does not fit a segment
     offset_not_after_end,  // a follower's batch starts below the log end, or a batch's offsets do not rise
@@ -62,7 +62,7 @@ ErrorCode error_code(LogError error);
 std::string_view text(LogError::Code code);  // "offset out of range"
 
 // The ways in which the bytes of a file can be wrong. The reaction is always the same: the file is not believed. The
-// name is for people.
+// reason is only for log messages.
 enum class FormatFlaw : uint8_t {
   too_short,
   size_mismatch,  // not a whole number of entries, or longer than it says

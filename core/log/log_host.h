@@ -10,16 +10,16 @@
 #include "core/base/time.h"
 #include "core/io/disk.h"
 #include "core/io/job.h"
-#include "core/log/segment/file_pool.h"
 #include "core/log/marks.h"
+#include "core/log/segment/file_pool.h"
 #include "core/model/ids.h"
 
 namespace ottla {
 
 class Log;
 
-// Names one life of a log in its data directory. A partition that is deleted and created again has another number, so
-// results of jobs for the old log are dropped.
+// Identifies one incarnation of a log in its data directory. A partition that is deleted and created again has another
+// number, so results of jobs for the old log are dropped.
 using LogNumber = StrongId<struct LogNumberTag, uint64_t>;
 
 class LogHost {
@@ -39,11 +39,10 @@ class LogHost {
 
   // Starts a job of this log; its result comes to Log::completed.
   virtual JobId start(LogNumber log, std::unique_ptr<Job> job) = 0;
-  // The log has something to sync. The next round should ask it for a sync_item().
+  // The log has something to sync. The next round should call its sync_item().
   virtual void on_dirty(Log& log) = 0;
-  // The log has a new segment file, and may have closed the one before. The next round syncs its name, even if nothing
-  // is promised about its bytes: if a power cut kept this name and lost the earlier ones, the log would seem to begin
-  // here.
+  // The log has a new segment file, and may have closed the one before. The next round syncs its name, even if the log
+  // is not persisted: if a power cut kept this name and lost the earlier ones, the log would seem to begin here.
   virtual void on_new_segment(Log& log) = 0;
   // Files left the log, and a seal should unlink them at `due`.
   virtual void on_deletion_scheduled(Log& log, Instant due) = 0;

@@ -1,10 +1,10 @@
-// Loads and cuts: from the plan (PendingLoad) through the LoadJob to a log that is ready again.
+// Loads, truncations and unloads: from the plan (PendingLoad) through the LoadJob to a log that is ready again.
 #include <algorithm>
 #include <utility>
 
-#include "core/log/read/cold_read.h"
 #include "core/log/load/load_job.h"
 #include "core/log/log.h"
+#include "core/log/read/cold_read.h"
 #include "core/log/read/offset_for_time.h"
 #include "core/log/sync/seal_job.h"
 
@@ -42,7 +42,7 @@ LogResult<> Log::restart_at(Offset start) {
 }
 
 void Log::schedule_load(PlannedLoad plan) {
-  // Results of syncs and reads that run are of the old generation. (A dormant log has none running, and waking it
+  // Results of syncs and reads that run are of the old generation. (A dormant log has none running, and loading it
   // changes nothing.)
   if (state_ != LogState::dormant || plan.restart_at.has_value()) ++generation_;
   pending_load_.plan(plan, recovery_point_after(plan));
@@ -55,8 +55,9 @@ void Log::schedule_load(PlannedLoad plan) {
   maybe_start_load();
 }
 
-// The exact end of a truncation is known only when it is done, because a batch that holds the offset goes whole. But it
-// is inside the segment that will be the last one, and no recovery point above that segment's base counts meanwhile.
+// The exact end of a truncation is known only when it is done, because a batch that holds the offset is removed whole.
+// But it is inside the segment that will be the last one, and no recovery point above that segment's base counts
+// meanwhile.
 std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
   if (plan.restart_at.has_value()) return Offset(0);
   if (!plan.truncate_to.has_value()) return std::nullopt;
@@ -69,8 +70,9 @@ std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
 
 // Called whenever something has ended that a cut waits for.
 //
-// A seal and a load both write the side file, so they take turns. on_stale_sync() tells why a cut waits for a sync. A
-// compaction pass would leave its replacement note beside a segment that was cut since, or that is another one by then.
+// A seal and a load both write the side file, so they take turns. on_stale_sync() explains why a truncation waits for a
+// sync. A compaction pass would leave its replacement note beside a segment that was cut since, or that is another one
+// by then.
 void Log::maybe_start_load() {
   if (!pending_load_.is_planned() || pending_load_.waits_for_checkpoints() || seal_job_.has_value() ||
       compaction_cancelled_ != nullptr)
@@ -98,7 +100,7 @@ void Log::maybe_start_load() {
     for (const auto& segment : segments_) {
       known.segments.push_back(segment->content().summary());
       known.served_ends.push_back(segment->served_end());
-      // After a failed sync the page cache is not asked again: only what was synced before counts.
+      // After a failed sync the page cache is not trusted: only what was synced before counts.
       if (!plan.rewrite && segment->file.is_pinned()) {
         auto file = host_.files.use(segment->file, Access::read_write, [&] { return path_of(*segment); });
         if (file.ok()) known.unsynced.push_back(std::move(*file));
@@ -121,7 +123,7 @@ void Log::loaded(LoadJob& job) {
   LoadJob::Output& output = job.output();
   if (output.outgrew_checkpoint) {
     host_.sink.warn(
-        "a log goes on beyond the checkpoint of the last clean stop, so its end was recovered",
+        "a log extends beyond the checkpoint of the last clean shutdown, so its end was recovered",
         {{"partition", partition_.text()}, {"checkpoint", log_end_.value()}, {"log_end", output.log_end.value()}});
   }
   if (plan.truncate_to.has_value() && !plan.rewrite && output.log_end < high_watermark_) {
@@ -131,11 +133,11 @@ void Log::loaded(LoadJob& job) {
                      {"high_watermark", high_watermark_.value()}});
   }
   for (const RecoveryTruncation& truncation : output.truncations) {
-    host_.sink.warn("recovery cut a log", {{"partition", partition_.text()},
-                                           {"offset", truncation.at.value()},
-                                           {"bytes", truncation.size},
-                                           {"segments", truncation.segment_count},
-                                           {"reason", truncation.reason}});
+    host_.sink.warn("recovery truncated a log", {{"partition", partition_.text()},
+                                                 {"offset", truncation.at.value()},
+                                                 {"bytes", truncation.size},
+                                                 {"segments", truncation.segment_count},
+                                                 {"reason", truncation.reason}});
   }
   topic_id_ = output.topic_id;
   log_start_ = output.log_start;
@@ -149,7 +151,7 @@ void Log::loaded(LoadJob& job) {
   if (pending_load_.recovery_point_max().has_value()) deletions_.forget_from(*pending_load_.recovery_point_max());
   if (job.restarted()) {
     deletions_.forget_from(Offset(0));
-    host_.sink.info("restarted a log", {{"partition", partition_.text()}, {"at", log_end_.value()}});
+    host_.sink.info("truncated a log fully", {{"partition", partition_.text()}, {"at", log_end_.value()}});
   }
   pending_load_.done();
   dormant_ = {};
@@ -180,7 +182,7 @@ void Log::loaded(LoadJob& job) {
 void Log::load_failed(IoError error) {
   const std::string what = describe(error, folder());
   // A start that lacked a descriptor or found a full disk succeeds later, and nothing is lost by trying again. But a
-  // failed sync is final: the next one succeeds, and does not tell what the cache forgot (file.h).
+  // failed sync is final: the next one succeeds, and does not report what the cache dropped (file.h).
   const bool transient =
       (error == IoError::no_space && error.operation() != IoOperation::sync) || error == IoError::too_many_files;
   if (!segments_.empty() || !transient) return go_offline(what);
@@ -207,7 +209,7 @@ void Log::install_segments(LoadJob& job) {
     auto segment = std::make_unique<Segment>(std::move(output.segments[index]));
     // The same file, cut, and readers may still hold slices of it. (An empty one is a new file of the same name.)
     if (old != segments_.end() && !segment->empty()) segment->served((*old)->served_end());
-    // Before a sleep, readers got slices of any of these files. A cut may also have left bytes above a segment's end
+    // Before an unload, readers got slices of any of these files. A cut may also have left bytes above a segment's end
     // for them.
     if (dormant_.served) segment->served(INT64_MAX);
     segments.push_back(std::move(segment));
@@ -281,16 +283,17 @@ bool Log::completed(JobId id, Job& job) {
 
 // --- Unloading an idle log
 //
-// A sleep is a clean stop of one log: it writes what a stop writes, and memory keeps what a checkpoint would say. A
-// wake is a start after a clean stop, and the same rules hold. Three things differ, because the process goes on:
+// An unload is a clean shutdown of one log: it writes what a shutdown writes, and memory keeps what a checkpoint would
+// hold. A reload is like a startup after a clean shutdown, and the same rules hold. Three things differ, because the
+// process goes on:
 //
-//   Readers may still hold slices of the files. If a log slept, woke and was then cut in place, such a reader would see
-//   batches appended since. So after a wake everything in the files counts as served.
+//   Readers may still hold slices of the files. If a log was unloaded, reloaded and then truncated in place, such a reader would see
+//   batches appended since. So after a reload everything in the files counts as served.
 //
 //   A file may go on above its segment's end, since an earlier cut left bytes there for readers. A load can tell this
 //   from a file that has grown, because the side file is known to be from the same moment.
 //
-//   The generation stays the same, since no job from before the sleep is left. So the compactor, which remembers by
+//   The generation stays the same, since no job from before the unload is left. So the compactor, which remembers by
 //   generation how far it has compacted, need not begin again.
 
 bool Log::can_unload() const {

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/log/read/cold_read.h"
 #include "core/log/log.h"
+#include "core/log/read/cold_read.h"
 #include "core/log/read/offset_for_time.h"
 #include "core/log/read/slice_lookup.h"
 
@@ -32,7 +32,7 @@ LogResult<LogRead> Log::read(const ReadRequest& request) {
 }
 
 // The bytes were good when they were written or checked, and are not now. If some of the file is unsynced, a sync may
-// have failed without anybody having heard of it yet: the cache forgot what the disk never got, and memory still has
+// have failed without the log having learned of it yet: the cache dropped what the disk never got, and memory still has
 // it.
 LogError Log::lookup_failed(const Segment& segment, IoError error) {
   if (error != IoError::short_read) return LogError(error);
@@ -140,7 +140,7 @@ LogResult<JobId> Log::start_offset_for_time(Timestamp timestamp, Offset end) {
     if (content.largest_timestamp() < timestamp || content.base() >= end) continue;
     if (content.largest_timestamp_offset() < Offset(0) || content.end() <= log_start_) continue;
     segments.push_back(index);
-    // A segment may reach the timestamp only with records below the log start. Then the next segment has the answer.
+    // A segment may reach the timestamp only with records below the log start. Then the next segment has the record.
     if (segments.size() == OffsetForTime::kPartsMax) break;
   }
   return start_search(segments, SearchFor::first, timestamp, end);

@@ -56,8 +56,9 @@ void Log::synced(const SyncItem& item, bool succeeded) {
 // The log is waiting for this sync before it is cut, or it was quarantined.
 //
 // A cut cannot run beside a sync. It would sync the same files itself, and after a failure here that second sync would
-// succeed and say nothing (file.h): batches below the cut would count as durable that the disk never got. And batches
-// appended after the cut could have offsets below the sync's end, although only the old bytes there reached the disk.
+// succeed and report nothing (file.h): batches below the cut would count as durable that the disk never got. And
+// batches appended after the cut could have offsets below the sync's end, although only the old bytes there reached the
+// disk.
 void Log::on_stale_sync(bool succeeded) {
   host_.marks.hit(Mark::stale_sync_dropped);
   if (state_ != LogState::loading) return;
@@ -67,8 +68,8 @@ void Log::on_stale_sync(bool succeeded) {
     host_.marks.hit(Mark::failed_sync_offline);
     return go_offline("a sync failed");
   }
-  // Two cuts in one: the log is cut to its synced end, and memory's batches between that and the planned cut come back.
-  // This may be lower than the planned cut, so the checkpoints may have to be lowered further.
+  // Two truncations in one: the log is cut to its synced end, and memory's batches between that and the planned cut
+  // come back. This may be lower than the planned cut, so the checkpoints may have to be lowered further.
   schedule_load({.truncate_to = std::min(synced_end(), planned.truncate_to.value_or(synced_end())),
                  .rewrite = true,
                  .rewrite_end = planned.truncate_to});
@@ -88,9 +89,9 @@ PartitionCheckpoint Log::checkpoint() const {
   const Offset recovery_point =
       pending_load_.bounded(std::min(synced_end(), unsealed_.epochs_from().value_or(synced_end())));
   const bool open = !segments_.empty();
-  // Only a ready log may say where it ends, or a dormant one that knows it exactly. A start believes that end after a
+  // Only a ready log may record its end, or a dormant one that knows it exactly. A start believes that end after a
   // clean stop: it would cut off what lies above, and make no names and bytes below durable. But a log that nobody
-  // loaded since an unclean stop may go on above its recovery point; and one that is loading or in trouble may have
+  // loaded since an unclean stop may go on above its recovery point; and one that is loading or has failed may have
   // unsynced names and bytes.
   const bool exact = open ? state_ == LogState::ready : ends_known();
   return {.partition = partition_,
@@ -196,7 +197,8 @@ void Log::sealed(SealJob& job) {
     // The next tick tries again. Only the time that a start takes depends on these files.
     unsealed_.change_side_file();
     deletions_.unlinking_failed();
-    host_.sink.warn("cannot write the files beside a log", {{"error", describe(*job.error(), input.folder)}});
+    host_.sink.warn("cannot write the index and checkpoint files of a log",
+                    {{"error", describe(*job.error(), input.folder)}});
     return;
   }
   deletions_.unlinked(input.to_unlink);

@@ -80,7 +80,7 @@ struct SyncItem {
   bool all = false;            // sync the whole disk: there were too many new partitions to keep a file of each open
 };
 
-// The knowledge that a start has of a log from the checkpoints, before it opens any of its files.
+// What startup knows of a log from the checkpoints, before it opens any of its files.
 struct LogOrigin {
   TopicPartition partition;
   TopicId topic_id;

@@ -12,7 +12,7 @@ OTTLA_MARK(damage_below_recovery_point)
 OTTLA_MARK(epoch_going_back)
 OTTLA_MARK(missing_segment_at_recovery_point)
 
-// --- recovery: what stands beside them
+// --- recovery: the auxiliary files
 
 OTTLA_MARK(missing_index)
 OTTLA_MARK(index_damaged)
@@ -75,7 +75,7 @@ OTTLA_MARK(rolled_by_index)
 OTTLA_MARK(rolled_by_offset)
 OTTLA_MARK(reserved_ahead)
 
-// --- sleep
+// --- unloading
 
 OTTLA_MARK(unloaded)
 

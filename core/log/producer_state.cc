@@ -116,8 +116,8 @@ LogResult<> ProducerState::check_marker(const ProducerBatch& batch) const {
   if (producer == nullptr) return {};
   bool fenced = batch.epoch < producer->epoch;
   if (batch.marker->transaction_version >= kEpochPerTransaction && batch.epoch == producer->epoch) {
-    // The coordinator sends a marker again when the answer was lost. The marker is here already, and a second one does
-    // no harm. (The last possible epoch cannot be raised, so its transaction ends under it.)
+    // The coordinator sends a marker again when the response was lost. The marker is here already, and a second one
+    // does no harm. (The last possible epoch cannot be raised, so its transaction ends under it.)
     fenced = producer->in_transaction() && batch.epoch != kLastProducerEpoch;
   }
   if (fenced) return Failure(LogError::producer_fenced);
@@ -126,7 +126,7 @@ LogResult<> ProducerState::check_marker(const ProducerBatch& batch) const {
 }
 
 // An unknown producer may start at any sequence: its earlier batches were deleted or have expired, and refusing it
-// would stop it for good. Kafka once answered UNKNOWN_PRODUCER_ID here, and no longer does (KIP-360).
+// would stop it for good. Kafka once returned UNKNOWN_PRODUCER_ID here, and no longer does (KIP-360).
 //
 // A batch from before the window counts as out of order, although it may be in the log. The producer may have been
 // forgotten and have started again in the middle; if a batch that never came were called a duplicate, it would be lost.

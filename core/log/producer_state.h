@@ -60,8 +60,8 @@ struct ProducerBatch {
   static LogResult<ProducerBatch> of(const BatchView& batch);
 };
 
-// Stands for "the coordinator confirmed that this partition is in the client's transaction". The guard ties that answer
-// to the state in which the question was asked: a marker or a newer epoch in between makes it worthless. 0: none.
+// Stands for "the coordinator confirmed that this partition is in the client's transaction". The guard ties that
+// response to the state at the time of the request: a marker or a newer epoch in between invalidates it. 0: none.
 using VerificationGuard = StrongId<struct VerificationGuardTag, uint64_t>;
 
 struct ProducerVerdict {
@@ -73,7 +73,7 @@ struct ProducerVerdict {
     friend bool operator==(const Duplicate&, const Duplicate&) = default;
   };
   std::optional<Duplicate>
-      duplicate;  // one of the last kProducerWindow batches was sent again: it is answered, not appended
+      duplicate;  // one of the last kProducerWindow batches was sent again: it is acknowledged, not appended
 };
 
 struct EndedTransaction {
@@ -111,14 +111,14 @@ class ProducerState {
   std::optional<EndedTransaction> apply(const ProducerBatch& batch);
 
   // Makes a guard for a producer that wants to open a transaction here; 0 when its transaction is open already, or its
-  // epoch is an old one. Many producers may ask and never come back. So when producers_max guards are out, all are
-  // forgotten, and batches that bring one fail with invalid_transaction.
+  // epoch is an old one. Many producers may start a verification and never return. So when producers_max guards are
+  // out, all are forgotten, and batches that bring one fail with invalid_transaction.
   VerificationGuard start_verification(ProducerId producer, ProducerEpoch epoch);
-  // The coordinator did not confirm, so the guard is worth nothing.
+  // The coordinator did not confirm, so the guard is invalid.
   void drop_verification(ProducerId producer, VerificationGuard guard);
   // Whether a producer with this `guard` (0: none) may write to a transaction here now. Fails with
-  // invalid_producer_epoch or invalid_transaction. For callers whose batches do not go through check(), which answers
-  // the same for one batch.
+  // invalid_producer_epoch or invalid_transaction. For callers whose batches do not go through check(), which does the
+  // same for one batch.
   [[nodiscard]] LogResult<> check_verified(ProducerId producer, ProducerEpoch epoch, VerificationGuard guard) const;
   [[nodiscard]] bool has_verifications() const { return !verifications_.empty(); }
   [[nodiscard]] bool has_open_transaction(ProducerId producer, ProducerEpoch epoch) const;

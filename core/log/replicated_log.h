@@ -100,7 +100,7 @@ class ReplicatedLog {
   // NOLINTNEXTLINE(performance-unnecessary-value-param): who overrides this keeps the snapshot
   virtual LogResult<> save_snapshot(Snapshot /*snapshot*/) { return Failure(LogError::not_ready); }
 
-  // Sets the only observer; null removes it. Its first notices tell it what happened before.
+  // Sets the only observer; null removes it. Its first notifications report what happened before.
   virtual void observe(Observer* observer) = 0;
 };
 

@@ -1,4 +1,4 @@
-// Compaction of random logs changes nothing for consumers, whatever operation fails and whenever the power goes.
+// Compaction of random logs changes nothing for consumers, whatever operation fails and whenever the power fails.
 #include <gtest/gtest.h>
 
 #include <map>

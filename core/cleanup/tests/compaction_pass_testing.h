@@ -1,4 +1,4 @@
-// A log made by hand, for tests of compaction. It has segment files on a simulated disk, the transactions and producers
+// A fake log, for tests of compaction. It has segment files on a simulated disk, the transactions and producers
 // that a real log would know, and a reader that sees what a consumer of committed records sees.
 #pragma once
 

@@ -51,7 +51,7 @@ TEST(CompactorLeftovers, a_stop_unlinks_originals_before_their_delay_is_over) {
 }
 
 // Runs `work` again and again, and cuts the power after its first change to the disk, its second, and so on. After each
-// crash committed() must be as it was before. Returns the number of cuts.
+// crash committed() must be as it was before. Returns the number of power losses.
 template <class Prepare, class Work>
 int cut_everywhere(const LogSettings& settings, Prepare prepare, Work work) {
   int cuts = 0;
@@ -82,7 +82,7 @@ TEST(CompactorLeftovers, loses_nothing_when_the_power_goes_while_a_stop_unlinks_
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
   int cuts = 0;
-  // After so many minutes the checkpoints call none, some or all of the compacted segments synced.
+  // After so many minutes the checkpointed recovery point covers none, some or all of the compacted segments.
   for (const int minutes : {0, 1, 2}) {
     SCOPED_TRACE(minutes);
     cuts += cut_everywhere(

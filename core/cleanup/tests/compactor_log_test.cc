@@ -184,7 +184,7 @@ TEST(Compactor, forgets_compacted_ends_over_a_crash_even_if_a_clean_stop_follows
   EXPECT_EQ(one.compactor->compacted_end(partition), Offset(0));
 }
 
-// A compacted end that became greater on the disk is worse than none. A tombstone below it goes when its time is over,
+// A compacted end that became greater on the disk is worse than none. A tombstone below it is removed when it expires,
 // and if the value that it hides was never removed, that value comes back.
 TEST(Compactor, ignores_a_damaged_checkpoint) {
   CompactorWorld one(1);

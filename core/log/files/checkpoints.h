@@ -1,7 +1,8 @@
-// The small files that say where a data directory and its partitions stand: Kafka's text files, and our own checkpoint.
-// They are read whole, checked, and written by replacing them (core/io/whole_file.h). FORMAT.md has their bytes.
+// The small files that record the state of a data directory and its partitions: Kafka's text files, and our own
+// checkpoint. They are read whole, checked, and written by replacing them (core/io/whole_file.h). FORMAT.md has their
+// bytes.
 //
-// Any of them may be missing. A start then takes longer, and is not wrong.
+// Any of them may be missing. Startup then takes longer, but is still correct.
 #pragma once
 
 #include <cstdint>
@@ -79,8 +80,8 @@ FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesVi
 
 // --- ottla.cleaned: the checksum of cleaner-offset-checkpoint
 //
-// An offset there that became greater by damage is worse than none. Tombstones below it would go before the values that
-// they hide.
+// An offset there that became greater by damage is worse than none. Tombstones below it would be removed before the
+// values that they hide.
 
 void encode_cleaner_sum(BytesView cleaner_checkpoint, BytesBuffer& out);
 FormatResult<uint32_t> decode_cleaner_sum(BytesView bytes);
@@ -90,7 +91,7 @@ FormatResult<uint32_t> decode_cleaner_sum(BytesView bytes);
 void encode_partition_metadata(const TopicId& topic_id, BytesBuffer& out);
 FormatResult<TopicId> decode_partition_metadata(BytesView bytes);
 
-// --- .kafka_cleanshutdown: {"version":0,"brokerEpoch":-1}. Only its being there counts
+// --- .kafka_cleanshutdown: {"version":0,"brokerEpoch":-1}. Only its existence matters
 
 void encode_clean_shutdown(int64_t broker_epoch, BytesBuffer& out);
 

@@ -1,6 +1,6 @@
 // The frame of our own binary files, all numbers big-endian:
 //
-//   0   4   four letters that say which file it is
+//   0   4   magic: four letters that identify the kind of file
 //   4   4   CRC32C of everything after it
 //   8   2   version
 //   10  ..  the body

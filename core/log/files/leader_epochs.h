@@ -20,7 +20,7 @@ struct EpochStart {
   friend bool operator==(const EpochStart&, const EpochStart&) = default;
 };
 
-// The answer to "where did this epoch end in your log?": the largest known epoch at or below the one in question, and
+// The result of an OffsetForLeaderEpoch lookup: the largest known epoch at or below the requested one, and
 // where the next one starts. {kNoLeaderEpoch, -1} when there is no such epoch.
 struct EpochEnd {
   LeaderEpoch epoch = kNoLeaderEpoch;
@@ -32,7 +32,7 @@ struct EpochEnd {
 class LeaderEpochs {
  public:
   // Notes that `epoch` starts at `start`, unless it is the latest already. Drops lines that contradict this (same or
-  // higher offset, same or higher epoch), because the newer knowledge wins. True when something changed.
+  // higher offset, same or higher epoch), because the newer entry wins. True when something changed.
   bool assign(LeaderEpoch epoch, Offset start);
 
   [[nodiscard]] LeaderEpoch latest() const;           // kNoLeaderEpoch when empty

@@ -123,7 +123,7 @@ IoResult<> write_indexes(Disk& disk, const std::string& folder, Offset base, con
 }
 
 IoResult<> unlink_segment(Disk& disk, const std::string& folder, Offset base) {
-  // The batches go last, so that a crash half way leaves a file that says the segment was there.
+  // The .log file is deleted last, so that a crash half way leaves evidence of the segment.
   for (const std::string_view suffix :
        {kIndexSuffix, kTimeIndexSuffix, kAbortedIndexSuffix, kSnapshotSuffix, kLogSuffix}) {
     OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(folder, base, suffix)));

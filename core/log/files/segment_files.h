@@ -23,7 +23,7 @@ IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks,
 IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& marks, const std::string& folder,
                                                          const SegmentSummary& summary);
 
-// Whether the error says that a file's content is gone. It is then treated like a missing file.
+// Whether the error means that a file's content is gone. It is then treated like a missing file.
 inline bool is_unreadable(IoError error) { return error == IoError::too_large || error == IoError::short_read; }
 
 struct EncodedIndexes {
@@ -35,8 +35,8 @@ struct EncodedIndexes {
   [[nodiscard]] static FileSum sum(const Bytes& bytes);
 };
 // Replaces a segment's index files. They are synced only if `durable`: their checksums show whether they arrived whole,
-// and the batches say the same. The aborted index is always synced. Its transactions may have begun before the segment,
-// so the segment's batches alone do not give it back.
+// and they can be rebuilt from the batches. The aborted index is always synced. Its transactions may have begun before
+// the segment, so the segment's batches alone do not give it back.
 IoResult<> write_indexes(Disk& disk, const std::string& folder, Offset base, const EncodedIndexes& indexes,
                          bool durable);
 

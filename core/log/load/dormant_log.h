@@ -1,5 +1,5 @@
-// The knowledge that a log keeps while none of its files is open: from the directory's checkpoint, or from the moment
-// it fell asleep. A loaded log has an empty one.
+// The state that a log keeps while none of its files is open: from the directory's checkpoint, or from when it was
+// unloaded. A loaded log has an empty one.
 #pragma once
 
 #include <cstdint>
@@ -12,12 +12,12 @@ namespace ottla {
 
 struct DormantLog {
   enum class Since : uint8_t {
-    unclean_shutdown,  // the log may go on above what is known here
+    unclean_shutdown,  // the log may extend beyond what is known here
     clean_shutdown,    // everything here is exact
     unload,            // the same, and this process has been running all the time
   };
 
-  // As the start of a data directory finds it.
+  // As found at the startup of a data directory.
   static DormantLog found(const LogOrigin& origin) {
     if (origin.exact.has_value()) return of(*origin.exact, Since::clean_shutdown, false);
     DormantLog log;

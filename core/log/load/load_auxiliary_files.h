@@ -1,5 +1,5 @@
-// Reads the files beside the batches. Any of them may be missing or damaged. The load then takes longer, and is not
-// wrong. Only a disk that fails is an error, and a file that belongs to another topic is damage.
+// Reads the files beside the batches. Any of them may be missing or damaged. The load then takes longer, but is still
+// correct. Only a disk that fails is an error, and a file that belongs to another topic is damage.
 #pragma once
 
 #include <memory>

@@ -19,7 +19,7 @@ std::string_view reason_of(SegmentScan::Stop stop) {
     case SegmentScan::Stop::zeros: return "the file has zeros in place of a batch";
     case SegmentScan::Stop::incomplete_batch: return "the file ends inside a batch";
     case SegmentScan::Stop::damaged: return "a batch has a wrong checksum or header";
-    case SegmentScan::Stop::out_of_order: return "the offset or the leader epoch of a batch goes back";
+    case SegmentScan::Stop::out_of_order: return "the offset or the leader epoch of a batch decreases";
   }
   OTTLA_UNREACHABLE("a stop of no kind");
 }

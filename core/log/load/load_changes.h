@@ -56,7 +56,8 @@ struct Truncation {
 FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& files, const Truncation& truncation,
                                        Marks& marks, ReadLog& read);
 
-// Drops everything: the log begins anew at `start`, empty. `bases` are the segments in the folder, in the order to go.
+// Drops everything: the log restarts empty at `start`, empty. `bases` are the segments in the folder, in the order of
+// their deletion.
 FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const FolderFiles& files, ReadLog& read);
 
 // Makes one change. `open` holds the files that were read.

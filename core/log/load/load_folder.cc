@@ -98,7 +98,7 @@ LoadResult<> resolve_replacement_note(Offset base, const PartitionFolder& folder
   if (found == note->files.end()) {
     // Both files were synced before the note was written.
     folder.marks.hit(Mark::damage_below_recovery_point);
-    return Failure(Damage{log + " is neither what compaction made nor what it was"});
+    return Failure(Damage{log + " matches neither the compacted segment nor the original"});
   }
   const auto is_original = [&](const SegmentFile& one) { return one.base > base && one.base < found->end; };
   // A process that was killed may have left the new file's name in the cache alone. If a power cut took that name when
@@ -143,7 +143,8 @@ IoResult<FolderListing> list_folder(const PartitionFolder& folder) {
 LoadResult<> settle(const Leftover& leftover, const PartitionFolder& folder, FolderFiles& files) {
   const OffsetFileName& name = leftover.name;
   if (is_finished_swap(leftover)) return finish_swap(name.base, folder, files);
-  if (name.state == kSwapSuffix && name.suffix == kIndexSuffix) return resolve_replacement_note(name.base, folder, files);
+  if (name.state == kSwapSuffix && name.suffix == kIndexSuffix)
+    return resolve_replacement_note(name.base, folder, files);
   if (name.state == kCleanedSuffix) {
     folder.marks.hit(Mark::cleaned_left_behind);
   } else if (name.state == kDeletedSuffix) {

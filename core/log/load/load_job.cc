@@ -44,7 +44,7 @@ Job::Step LoadJob::step() {
   return phase_ == Phase::over ? Step::done : Step::more;
 }
 
-// A start finds out which topic the folder belongs to. A truncation first syncs what the living log has not synced yet.
+// A start finds out which topic the folder belongs to. A truncation first syncs what the loaded log has not synced yet.
 LoadJob::Next LoadJob::prepare() {
   if (!input_.known.has_value()) {
     OTTLA_TRY(read_.log.topic_id, identify_topic(folder_, input_.topic_id, input_.exact.has_value()));
@@ -54,7 +54,7 @@ LoadJob::Next LoadJob::prepare() {
     return Phase::prepare;
   }
   OTTLA_TRY(listing_, list_folder(folder_));
-  // While the log lives, leftovers are compaction's, which cleans up after itself.
+  // While the log is loaded, leftovers are compaction's, which cleans up after itself.
   return input_.known.has_value() || listing_.leftovers.empty() ? Phase::plan : Phase::settle;
 }
 
@@ -180,7 +180,7 @@ LoadJob::Next LoadJob::change() {
 void LoadJob::finish() {
   LoadedLog& log = read_.log;
   log.log_start = std::max(log.log_start, log.segments.front().content.base());
-  // A log that began anew has a default state, which does not know the setting yet.
+  // A log that restarted empty has a default state, which does not know the setting yet.
   if (log.producers.empty()) log.producers = ProducerState(input_.settings->producers_max);
   log.producers.set_map_end(log.log_end);
   restore_windows(log.producers);

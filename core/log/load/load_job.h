@@ -1,14 +1,14 @@
-// Makes a log of the files in one partition's folder: at the first use after a start, and after every truncation. Both
-// ask the same question: which of these files count?
+// Builds a log from the files in a partition directory: at the first use after startup, and after every truncation.
+// Both must decide which of the files are valid.
 //
-// One rule answers it. Above the believed end (the recovery point, at a start) nothing is believed but batches. Whole
-// sound batches in an unbroken row count, and what follows the first one that is not is cut off. Indexes, snapshots,
-// epoch lines and checksums from there on are made anew. Below the believed end everything was synced: something
-// missing or wrong there is damage, which is reported and never repaired by cutting.
+// One rule decides it. Above the trusted end (at startup, the recovery point) only batches are trusted. A contiguous
+// run of complete, valid batches is kept, and the log is truncated at the first invalid one. Indexes, snapshots, epoch
+// lines and checksums from there on are made anew. Below the believed end everything was synced: something missing or
+// wrong there is damage, which is reported and never repaired by cutting.
 //
-// What lies below need not be read: the side file says what a segment holds, and its bytes are checked when they are
-// first wanted. A segment that the side file does not list is read in full, now. So every companion file may be lost:
-// the load takes longer, and is not wrong.
+// What lies below need not be read: the side file describes each segment, and its bytes are checked when they are first
+// read. A segment that the side file does not list is read in full, now. So every companion file may be lost: the load
+// takes longer, but is still correct.
 //
 // After the job everything it found is durable, up to the log's end. A process that was killed leaves bytes in the page
 // cache which no sync has covered, and they are read like any others.
@@ -18,7 +18,7 @@
 //   prepare   a start identifies the topic; a truncation syncs the log        load_auxiliary_files.h
 //   settle    a start finishes or removes what was under way at the crash     load_folder.h
 //   plan      what is read, believed and dropped: pure functions              load_plan.h, load_truncation.cc
-//   replay    reads batches; judges where they end                            load_replay.h, load_tail.cc
+//   replay    reads batches; checks where they end                            load_replay.h, load_tail.cc
 //   change    cuts, unlinks and syncs, from a list that pure functions made   load_changes.h, load_truncation.cc
 #pragma once
 
@@ -42,7 +42,7 @@ class LoadJob final : public Job {
  public:
   static constexpr std::string_view kName = "load log";
 
-  // The state of a living log that is truncated.
+  // The state of a loaded log that is truncated.
   struct Known {
     std::vector<SegmentSummary> segments;
     std::vector<int64_t> served_ends;  // for each segment: readers may hold its file's bytes up to here
@@ -59,12 +59,12 @@ class LoadJob final : public Job {
     Offset log_start;
     Offset trusted_end;  // below, everything is synced
     std::optional<PartitionCheckpoint> exact;
-    bool is_reload = false;                    // exact, and no other process was here since it was written
+    bool is_reload = false;                // exact, and no other process was here since it was written
     std::optional<SyncedPosition> synced;  // where the last checkpoint has the believed end in the active segment
     std::optional<Known> known;            // nothing: a start
     std::optional<Offset> truncate_to;     // of a known log
-    std::optional<Offset> restart_at;      // everything goes, and the log begins anew here
-    bool rewrite = false;                  // the cut goes into a new file whatever was served
+    std::optional<Offset> restart_at;      // all segments are deleted, and the log starts empty here
+    bool rewrite = false;                  // the log continues in a new file, whatever was served
   };
 
   explicit LoadJob(Input input);

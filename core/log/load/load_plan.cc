@@ -1,4 +1,4 @@
-// The plan of a start: see load_plan.h. Each case that a crash or a stop leaves is a function with its story.
+// The plan of a recovery: see load_plan.h. Each state that a crash or a shutdown can leave has its own function.
 #include "core/log/load/load_plan.h"
 
 #include <algorithm>
@@ -81,8 +81,8 @@ class RecoveryPlanner {
   // After a clean stop everything is written down, and nothing else needs to be read. Only the sizes are compared.
   //
   // The checkpoint may be older than the log: somebody has restored it from a backup. So if the files go on beyond its
-  // end, it is only a recovery point, and the rest is read as after a crash. After a sleep this process knows better:
-  // such bytes are left from an append that failed.
+  // end, it is only a recovery point, and the rest is read as after a crash. After an unload that cannot happen: such
+  // bytes are left from an append that failed.
   void compare_with_clean_shutdown(const PartitionCheckpoint& exact) {
     if (!plan_.segments.empty()) {
       const auto found = std::pair(plan_.segments.back().base, plan_.segments.back().file_size);
@@ -106,17 +106,17 @@ class RecoveryPlanner {
   }
 
   // An epoch line is written when a leader begins, perhaps long before its first batch is durable. Say the log was cut
-  // to 8 and the line (3, from 10) went with that, in memory. Then epoch 4 wrote from 8 to 20, and the crash came
-  // before the epochs' file was written again. The line for 10 is still in it and would claim epoch 4's batches for
-  // epoch 3: followers would be told to cut where the logs agree, or not to cut where they differ. So lines from the
-  // believed end on go. The batches above it carry their epochs, and put back the lines that are true.
+  // to 8 and the entry (3, from 10) was dropped with it, in memory. Then epoch 4 wrote from 8 to 20, and the crash came
+  // before the epochs' file was written again. The entry for 10 is still in it and would claim epoch 4's batches for
+  // epoch 3: followers would truncate where the logs agree, or not truncate where they diverge. So entries from the
+  // trusted end on are dropped. The batches above it carry their epochs, and restore the correct entries.
   void drop_epoch_entries_ahead_of_log() {
     if (!plan_.epochs.truncate_end(plan_.trusted_end)) return;
     marks_.hit(Mark::epoch_entry_ahead_of_log);
     plan_.epochs_unsaved_from = plan_.trusted_end;
   }
 
-  // Retention had let these segments go, and a crash or a stop came before their files were unlinked.
+  // Retention had released these segments, and a crash or a stop came before their files were unlinked.
   void drop_below_log_start() {
     auto& segments = plan_.segments;
     while (segments.size() > 1 && segments[1].base <= known_.log_start && segments[1].base <= plan_.trusted_end) {
@@ -160,7 +160,7 @@ class RecoveryPlanner {
         Damage{folder_ + " has no segments, and had batches up to " + std::to_string(plan_.trusted_end.value())});
   }
 
-  // A segment need not be read when the side file knows it and nothing speaks against that.
+  // A segment need not be read when the side file knows it and nothing contradicts it.
   LoadResult<bool> has_to_be_read(size_t index) {
     const PlannedSegment& segment = plan_.segments[index];
     const SegmentSummary* summary = segment.listed;
@@ -178,7 +178,7 @@ class RecoveryPlanner {
       return true;
     }
     // A file that is longer than its segment either grew after the side file was written, or a truncation left it so.
-    // After a wake it can only be the latter: the side file is as new as the log.
+    // After a reload it can only be the latter: the side file is as new as the log.
     const bool was_truncated = known_.is_reload && !last && summary->end == next_base;
     if (segment.file_size > summary->size && !was_truncated) {
       marks_.hit(Mark::side_file_stale);

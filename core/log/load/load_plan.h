@@ -1,9 +1,9 @@
 // Decides, before any batch is read, which segments of a partition are read, which are taken as they are written down,
-// which go, and where producer state starts. These are pure functions of what lies in the folder and of what was
-// written down about it, so every case is a row of a table in load_plan_test.cc.
+// which are deleted, and where producer state starts. These are pure functions of what lies in the folder and of what
+// was written down about it, so every case is a row of a table in load_plan_test.cc.
 //
-// There are two stories. Recovery (load_plan.cc) meets the folder after a stop or a crash and believes little.
-// Truncation (load_truncation.cc) knows the log and cuts its end off. Both plans are read by the same LogReplay.
+// There are two kinds of plan. Recovery (load_plan.cc) runs after a shutdown or a crash and trusts little. Truncation
+// (load_truncation.cc) knows the log and removes its tail. Both plans are read by the same LogReplay.
 #pragma once
 
 #include <cstdint>
@@ -64,9 +64,9 @@ struct AuxiliaryFiles {
 // The log's ends according to the data directory's last checkpoint.
 struct KnownEnds {
   Offset log_start;
-  Offset trusted_end;                       // the recovery point: everything below was synced
+  Offset trusted_end;                        // the recovery point: everything below was synced
   std::optional<PartitionCheckpoint> exact;  // after a clean stop
-  bool is_reload = false;                        // exact, and no other process was here since it was written
+  bool is_reload = false;                    // exact, and no other process was here since it was written
   std::optional<SyncedPosition> synced;      // where the recovery point stands in the segment that was active
 };
 
@@ -82,9 +82,9 @@ struct PlannedSegment {
 };
 
 struct LoadPlan {
-  std::vector<PlannedSegment> segments;  // by base; none: the log begins anew, empty
-  std::vector<Offset> dropped;           // segments that go whole, the oldest first
-  Offset trusted_end;                   // everything below was synced: something missing or wrong there is damage
+  std::vector<PlannedSegment> segments;  // by base; none: the log restarts empty, empty
+  std::vector<Offset> dropped;           // segments that are deleted whole, the oldest first
+  Offset trusted_end;                    // everything below was synced: something missing or wrong there is damage
   std::optional<Offset> truncate_to;     // only for a truncation: a batch that reaches it does not count
   bool exact = false;                    // the stop was clean, and the files are as it left them
   bool outgrew_checkpoint = false;       // the checkpoint claims a clean stop, and the files go on beyond its end
@@ -104,7 +104,7 @@ struct LoadPlan {
   [[nodiscard]] Offset end_of(size_t index) const {
     return segments[index].read ? next_base(index) : segments[index].listed->end;
   }
-  // Has every batch from `offset` on read.
+  // Plans to read every batch from `offset` on.
   void read_from(Offset offset);
   // Fills `snapshots` with those of the folder that producer state may start from.
   void choose_snapshots(const std::vector<Offset>& in_folder);
@@ -114,7 +114,7 @@ struct LoadPlan {
 LoadResult<LoadPlan> plan_recovery(const std::string& folder, const FolderFiles& files, const AuxiliaryFiles& auxiliary,
                                    const KnownEnds& known, Marks& marks);
 
-// The plan of a cut: `segments` and `epochs` are the living log's. It points into `segments`.
+// The plan of a cut: `segments` and `epochs` are the loaded log's. It points into `segments`.
 LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const LeaderEpochs& epochs, Offset truncate_to,
                          const std::vector<Offset>& snapshots);
 

@@ -28,7 +28,7 @@ struct RecoveryTruncation {
   std::string_view reason;
   Offset at;  // where they began
   int64_t size = 0;
-  size_t segment_count = 0;  // that went whole
+  size_t segment_count = 0;  // that were deleted whole
 };
 
 // A log as a load found it.

@@ -1,5 +1,5 @@
-// Judges the end of a segment's batches: the log goes on behind it, it ends here, or something is damaged. Each case
-// that a crash leaves has its story.
+// Checks the end of a segment's batches: the log continues after it, it ends here, or something is damaged. Each state
+// that a crash can leave is explained below.
 #include <algorithm>
 #include <limits>
 
@@ -35,10 +35,10 @@ class TailChecker {
     const bool reaches_next = read_.stop == SegmentScan::Stop::bound;
     // The batches run on into the offsets of the next segment, and do not end where it begins. So one of the two is
     // compaction's file, and the other one of its originals. The replacement note that would tell them apart is lost,
-    // so nobody can say which batches count.
+    // so it is unknown which batches are valid.
     if (reaches_next && end_ < next_base_ && (segment_.listed == nullptr || segment_.listed->end <= next_base_)) {
       return damage(Mark::damage_below_recovery_point,
-                    position() + " goes on above " + segment_file_path(folder, next_base_, kLogSuffix));
+                    position() + " overlaps " + segment_file_path(folder, next_base_, kLogSuffix));
     }
     // The next segment begins where this one's last batch ended, and what is left in the file does not count: a
     // truncation leaves bytes that a reader was given, and an append that failed half way leaves some too.
@@ -119,7 +119,7 @@ class TailChecker {
 
   // Batches were written and not synced when the crash came. Some of their pages reached the disk and some did not, and
   // the file's size may fit neither. The log ends at the first batch that is not whole. Later ones may be whole, but a
-  // log has no holes, and nobody was told that they are durable.
+  // log has no holes, and they were never acknowledged as durable.
   LoadResult<LogContinues> tail_torn() const {
     switch (read_.stop) {
       case SegmentScan::Stop::zeros: marks_.hit(Mark::zero_tail); break;

@@ -1,4 +1,4 @@
-// Cuts the end off a living log: everything at and above `truncate_to`. The plan comes first. When its segments are
+// Truncates a loaded log: removes everything at and above `truncate_to`. The plan comes first. When its segments are
 // read, the changes to the folder follow.
 //
 // The log is known, so little needs to be read: the segment that will be the last, up to the cut, and those before it
@@ -64,7 +64,7 @@ FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& 
     std::erase(dropped, end);  // that one was replaced
     log.segments.back().content.complete_time_index();
     if (end == base) {
-      // The old file has no batch left. It lives on for its readers only.
+      // The old file has no batch left. It stays open only for its readers.
       log.segments.pop_back();
       log.kept.pop_back();
       std::erase(read.unsynced, base);

@@ -1,7 +1,7 @@
-// The load that a log waits for: its first one, or a cut (a truncation or a restart), from when it is planned until its
-// LoadJob has succeeded.
+// The load that a log waits for: its first one, or one after a partial or full truncation, from when it is planned
+// until its LoadJob has succeeded.
 //
-// A cut must wait while the directory's checkpoints say that more is synced than the cut will leave. Otherwise a crash
+// A cut must wait while the checkpointed recovery point is above the end that it will leave. Otherwise a crash
 // soon after it would find new batches torn below the recovery point, and take that for damage; or it would find old
 // batches there, and believe them. So this class also knows what the checkpoints on the disk may say, and holds the
 // recovery point down (bounded()) from the plan on.
@@ -29,7 +29,7 @@ struct PlannedLoad {
   std::optional<Offset> truncate_to = std::nullopt;
   std::optional<Offset> restart_at = std::nullopt;
   // A sync failed. The log is cut to its synced end and goes on in a new file, into which memory's copy of the lost
-  // batches is written again: all of them, or those below `rewrite_end` where a truncation was asked for as well.
+  // batches is written again: all of them, or those below `rewrite_end` if a truncation was requested as well.
   bool rewrite = false;
   std::optional<Offset> rewrite_end = std::nullopt;
   // The truncation that follows, if the log was dormant and has to be loaded first.
@@ -42,7 +42,7 @@ class PendingLoad {
   // unknown.
   explicit PendingLoad(Offset checkpointed) : checkpointed_(checkpointed) {}
 
-  // `recovery_point_max`: above it, nothing that was synced before counts after the cut. None where nothing is cut.
+  // `recovery_point_max`: above it, nothing that was synced before counts after the cut. None if nothing is truncated.
   void plan(const PlannedLoad& plan, std::optional<Offset> recovery_point_max) {
     OTTLA_ASSERT(!job_.has_value());
     plan_ = plan;
@@ -58,7 +58,7 @@ class PendingLoad {
     planned_ = false;
     job_ = job;
   }
-  // False when the job is not this cut's.
+  // False when the job is not this load's.
   bool ended(JobId job) {
     if (job_ != job) return false;
     job_.reset();

@@ -1,4 +1,4 @@
-// Finds which bytes of a segment answer a read: the sparse offset index comes near, and a walk over batch headers does
+// Finds which bytes of a segment serve a read: the sparse offset index comes near, and a walk over batch headers does
 // the rest. Only bytes that this process wrote or checked are looked at.
 #pragma once
 

@@ -1,9 +1,9 @@
-// Segments that left a log and whose files are still there: retention released them, or compaction replaced them. A
-// seal unlinks them when they are due, after the side file has stopped listing them.
+// Segments that were removed from a log and whose files await deletion: retention released them, or compaction replaced
+// them. A seal unlinks them when they are due, after the side file has stopped listing them.
 //
-// The files of a segment that left unsynced are kept open here: a start that finds a torn file takes everything behind
-// it for lost, so the next sync round covers them too. A seal that unlinks such a file closes it in its job, because
-// that is when the system frees its memory; a sync that comes meanwhile still gets it.
+// The files of a segment that left unsynced are kept open here: recovery treats everything after a torn file as lost,
+// so the next sync round covers them too. A seal that unlinks such a file closes it in its job, because that is when
+// the system frees its memory; a sync that comes meanwhile still gets it.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // Walks a segment's file from its front, batch by batch, and believes nothing. Recovery, scrubs and the rebuilding of
 // indexes use it. The scan stops at the end, at a bound, or at the first bytes that are not a whole, sound batch. The
-// caller decides what that means, because the caller knows what was promised of this file.
+// caller decides what that means, because the caller knows how much of this file was synced.
 #pragma once
 
 #include <cstdint>

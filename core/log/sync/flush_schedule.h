@@ -1,5 +1,5 @@
-// Logs that flush.ms or flush.messages wants to have synced, although their topics do not promise that for every
-// append. A log waits here from its first unsynced append until it is due.
+// Logs that flush.ms or flush.messages wants to have synced, although their topics are not persisted. A log waits here
+// from its first unsynced append until it is due.
 #pragma once
 
 #include <algorithm>

@@ -119,8 +119,8 @@ Job::Step SealAllJob::step_of(SealJob& seal) {
 }
 
 // If sync_all() fails or does not exist (a kernel before 5.8), each file is written again from the beginning, with a
-// sync of its own: only that tells what became of it. sync_all() also fails for errors that were reported to others
-// before.
+// sync of its own: only that reveals whether it is durable. sync_all() also fails for errors that were reported to
+// others before.
 void SealAllJob::sync() {
   if (!disk_.sync_all().ok()) phase_ = Phase::one_by_one;
 }

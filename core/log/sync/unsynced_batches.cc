@@ -10,7 +10,7 @@ void UnsyncedBatches::push(const std::array<uint8_t, batch_format::kHeaderSize>&
                            Offset base_offset) {
   const size_t added = header.size() + body.size();
   if (size_ + added > limits::kUnsyncedKeptMax) {
-    // Half a suffix helps nobody. (The batch is whole below the durable end once its base is.)
+    // A partial suffix is useless. (The batch is whole below the durable end once its base is.)
     return forget(base_offset + 1);
   }
   if (count_ == ring_.size()) {

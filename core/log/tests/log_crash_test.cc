@@ -1,4 +1,4 @@
-// Random lives of one log with crashes at any moment, compared with a map. Durable records stay, no other records
+// Random runs of one log with crashes at any moment, compared with a map. Durable records stay, no other records
 // appear than those that were appended, and a sound partition always starts.
 #include <gtest/gtest.h>
 
@@ -139,7 +139,7 @@ class CrashRun {
   }
   void kill() {
     // After a failed sync the page cache still shows bytes that the disk does not have, and the next process cannot
-    // know that. Only a restart of the machine shows what the disk has. So no log can promise anything if the process
+    // know that. Only a restart of the machine shows what the disk has. So no log can guarantee anything if the process
     // is killed before that.
     if (world_.disk.faults().hit_count() != faults_at_crash_) return crash();
     world_.disk.faults().clear();
@@ -189,8 +189,8 @@ class CrashRun {
     }
     if (log().state() != LogState::ready) return;
     const auto all = world_.read(log());
-    if (log().state() != LogState::ready) return;  // the log heard of a failed sync while it was read
-    // A sync has failed, and the log has not heard of it yet.
+    if (log().state() != LogState::ready) return;  // the log learned of a failed sync while it was read
+    // A sync has failed, and the log has not learned of it yet.
     if (all.error.has_value() && *all.error == LogError::io && log().synced_end() < log().log_end()) return;
     ASSERT_FALSE(all.error.has_value()) << text(all.error->code()) << " " << log().failure_reason() << "\n"
                                         << world_.disk.history();
@@ -206,7 +206,7 @@ class CrashRun {
 
 TEST(LogCrash, durable_records_survive_and_no_others_appear) {
   uint64_t marks[kMarkCount] = {};
-  const char* const given = std::getenv("OTTLA_LIVES");
+  const char* const given = std::getenv("OTTLA_CRASH_SEEDS");
   const uint64_t seed_count = given == nullptr ? 1500 : std::strtoull(given, nullptr, 10);
   for (uint64_t seed = 1; seed <= seed_count; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

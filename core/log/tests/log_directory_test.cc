@@ -176,7 +176,7 @@ TEST(LogDirectory, a_deleted_partition_can_be_created_again) {
   EXPECT_EQ(folders, 1U);
 }
 
-// A copy of a partition moves away and comes back. If the checkpoint still told how far the first copy reached, a start
+// A replica is reassigned away and back. If the checkpoint still held the first replica's end offset, a start
 // after a crash would take the second one for damaged.
 TEST(LogDirectory, a_copy_that_comes_back_is_not_measured_by_the_first) {
   LogWorld world(3);

@@ -1,9 +1,9 @@
-// The parts of a Log, each by itself: what is pending, what is condemned, what is unsynced, what is unsealed.
+// The parts of a Log, each by itself: the pending load, the deletion queue, the sync progress and the unsealed state.
 #include <gtest/gtest.h>
 
-#include "core/log/segment/segment_deletion_queue.h"
 #include "core/log/load/dormant_log.h"
 #include "core/log/load/pending_load.h"
+#include "core/log/segment/segment_deletion_queue.h"
 #include "core/log/sync/sync_progress.h"
 #include "core/log/sync/unsealed.h"
 #include "core/sim/sim_disk.h"

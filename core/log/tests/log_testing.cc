@@ -77,7 +77,7 @@ void LogWorld::settle() {
     directory_->sync();
     if (jobs.count() == 0) return;
   }
-  FAIL() << "does not come to rest";
+  FAIL() << "does not become idle";
 }
 
 TopicId LogWorld::topic_id(const std::string& topic) {

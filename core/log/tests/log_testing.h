@@ -70,7 +70,7 @@ class LogWorld {
   [[nodiscard]] LogSettingsPtr settings() const { return settings_; }
   void set_settings(const LogSettings& settings);
 
-  // --- Life of the directory
+  // --- Starting and stopping the directory
   // Ends the directory as a killed process would, and starts it again. The constructor does the first start.
   IoResult<> start();
   // A clean stop and a start.

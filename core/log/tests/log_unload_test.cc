@@ -1,4 +1,4 @@
-// Unused logs fall asleep. These tests show what they give back, what they still know, and what the next use finds.
+// Idle logs are unloaded. These tests show what they free, what they still know, and what the next use finds.
 #include <gtest/gtest.h>
 
 #include "core/cleanup/compactor.h"
@@ -16,7 +16,7 @@ LogSettings unload_settings() {
   return settings;
 }
 
-// Puts a log to sleep that has no reason to stay awake.
+// Unloads a log that has no reason to stay loaded.
 void unload_log(LogWorld& world, Log& log) {
   world.settle();
   if (!log.unload(world.now)) {
@@ -93,8 +93,8 @@ TEST(LogUnload, a_woken_log_knows_its_producers) {
   EXPECT_EQ(world.append(log, {"v"}, sent(3)).first_offset, Offset(3));
 }
 
-// A reader got its slice before the sleep. If the woken log forgot that, it would cut the file in place, and the reader
-// would see later batches.
+// A reader got its slice before the unload. If the reloaded log forgot that, it would cut the file in place, and the
+// reader would see later batches.
 TEST(LogUnload, slices_from_before_the_sleep_stay_as_they_are) {
   LogWorld world(3);
   Log& log = world.create();

@@ -1,4 +1,4 @@
-// Producer state over long histories, compared with the answers of Kafka's own classes (testdata/README.md), and with a
+// Producer state over long histories, compared with the results of Kafka's own classes (testdata/README.md), and with a
 // reference that keeps every batch for ever and searches in them.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
@@ -26,7 +26,7 @@ std::string encoded_snapshot(const ProducerState& state) {
   return log_testing::written_by([&](BytesBuffer& out) { state.encode_snapshot(out); });
 }
 
-// Does the operations of a history, and answers in Kafka's words.
+// Does the operations of a history, and returns the results in Kafka's terms.
 class GoldenReplay {
  public:
   std::string data(std::istringstream& words) {
@@ -138,7 +138,7 @@ TEST(ProducerHistory, gets_the_same_answers_as_from_kafka) {
   }
 }
 
-// The reference keeps all batches that were ever stored, in order, and finds each answer by a search.
+// The reference keeps all batches that were ever stored, in order, and finds each result by a search.
 class Reference {
  public:
   std::string send(const ProducerBatch& batch) {
@@ -195,7 +195,7 @@ class Reference {
 };
 
 // The state forgets, is written and read back with its windows, and is truncated. The reference does none of that, and
-// both must give the same answers.
+// both must give the same results.
 TEST(ProducerHistory, gets_the_same_answers_as_from_the_whole_log) {
   int64_t duplicates = 0, rejected = 0, restarts = 0;
   EXPECT_TRUE(rc::check([&] {

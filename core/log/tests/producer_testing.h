@@ -44,7 +44,7 @@ struct Partition {
     return batch;
   }
 
-  // "5-9": it was stored there; "again 0-3": it was there already; otherwise the reason for the refusal.
+  // "5-9": it was stored there; "again 0-3": it was there already; otherwise the reason for the rejection.
   std::string send(int64_t id, int16_t epoch, int32_t sequence, int32_t count, bool transactional = false,
                    BatchOrigin origin = BatchOrigin::client) {
     return send(data(id, epoch, sequence, count, transactional), origin);

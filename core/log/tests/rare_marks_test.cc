@@ -71,7 +71,7 @@ class RareCase {
   Values expected;
 };
 
-// Plays a story in a hundred logs, and prints how often the branch was taken.
+// Runs a scenario in a hundred logs, and prints how often the branch was taken.
 template <class Scenario>
 void take(Mark mark, Scenario scenario) {
   ASSERT_TRUE(is_rare(mark));

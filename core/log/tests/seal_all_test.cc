@@ -144,7 +144,7 @@ TEST(SealAll, logs_are_sealed_one_by_one_if_sync_all_does_not_work) {
       world.run_jobs();
       ASSERT_TRUE(world.directory().stopped());
       EXPECT_GE(world.disk.counters().of(IoOperation::sync) - before, 3U * kLogs);
-      EXPECT_EQ(world.lines.count_of("cannot write the files beside a log"), 0U);
+      EXPECT_EQ(world.lines.count_of("cannot write the index and checkpoint files of a log"), 0U);
       world.disk.faults().clear();
       world.crash();
       EXPECT_TRUE(world.directory().started_clean());

@@ -1,5 +1,5 @@
-// Checks the promise of `persisted` from outside the process. For every acknowledged append there must be a sync of its
-// file that began after the write and returned before the acknowledgement. Killing the process would prove nothing,
+// Checks the guarantee of `persisted` from outside the process. For every acknowledged append there must be a sync of
+// its file that began after the write and returned before the acknowledgement. Killing the process would prove nothing,
 // because the page cache survives it. strace sees the system calls themselves.
 #include <fcntl.h>
 #include <gtest/gtest-spi.h>

@@ -12,9 +12,9 @@
 namespace ottla::log_testing {
 namespace {
 
-// The possible fate of a partition when a file of this kind is damaged.
+// What may happen to a partition when a file of this kind is damaged.
 enum class Loss : uint8_t {
-  none,      // nothing is lost, because other files say the same
+  none,      // nothing is lost, because other files hold the same information
   detected,  // quarantined, if what is missing or changed counts
   either,    // served; or quarantined, if the file names another topic
 };
@@ -160,7 +160,7 @@ class FaultFiles : public ::testing::Test {
       EXPECT_EQ(found.log_end, scenario.log_end());
       ++counts_.served;
     } else {
-      // If a segment is gone, the trouble may name the one before it.
+      // If a segment is gone, the failure reason may name the one before it.
       const bool gone = !damaged.files.contains(path);
       EXPECT_NE(found.failure_reason.find(gone ? std::string(kLogSuffix) : path), std::string::npos)
           << found.failure_reason;
@@ -266,14 +266,14 @@ TEST_F(OldFiles, and_what_recovery_cuts_are_logged) {
   image.files[image.paths("t-0/", kLogSuffix).back()] += "torn";
   const Found found = scenario.start_on(image);
   EXPECT_EQ(found.log_end, scenario.log_end());
-  EXPECT_NE(found.lines.find("goes on beyond the checkpoint"), std::string::npos) << found.lines;
+  EXPECT_NE(found.lines.find("extends beyond the checkpoint"), std::string::npos) << found.lines;
   const std::string cut =
-      "recovery cut a log partition=t-0 offset=" + std::to_string(scenario.log_end().value()) + " bytes=4";
+      "recovery truncated a log partition=t-0 offset=" + std::to_string(scenario.log_end().value()) + " bytes=4";
   EXPECT_NE(found.lines.find(cut), std::string::npos) << found.lines;
   EXPECT_NE(found.lines.find("the file ends inside a batch"), std::string::npos) << found.lines;
 }
 
-// A segment that the old files list has been deleted since. It may as well be lost, so a person decides.
+// A segment that the old files list has been deleted since. It may as well be lost, so an operator decides.
 TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_side_file_is_deleted) {
   ASSERT_TRUE(scenario.log().raise_log_start(Offset(20)).ok());
   ASSERT_GT(scenario.log().release_below_log_start(scenario.world.now), 0U);

@@ -136,7 +136,7 @@ std::string describe(const LogView& facts) {
   return text;
 }
 
-// --- The life
+// --- Writing
 
 RecordedLog::RecordedLog(const LogSettings& settings, uint64_t seed) : world(seed, settings), settings_(settings) {
   Log& sound = world.create("sound");

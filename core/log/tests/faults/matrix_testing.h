@@ -1,11 +1,11 @@
-// The kit of the fault matrix. RecordedLog writes down what is true of a log after every batch, DiskImage holds the
+// Support for the fault matrix. RecordedLog writes down what is true of a log after every batch, DiskImage holds the
 // files of a data directory as values, and start_on() checks what a start makes of damaged files.
 //
-//   RecordedLog life(settings);
-//   life.append({"a", "b"});                      // and notes what is true of the log now
-//   DiskImage image = life.image();
+//   RecordedLog scenario(settings);
+//   scenario.append({"a", "b"});                      // and notes what is true of the log now
+//   DiskImage image = scenario.image();
 //   image.files[path].resize(17);                 // damage
-//   const Found found = life.start_on(image);     // asserts that nothing wrong is served
+//   const Found found = scenario.start_on(image);     // asserts that nothing wrong is served
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,7 @@ struct DiskImage {
 // The positions at which the batches of a segment start, and the end of the last one.
 std::vector<size_t> batch_bounds(std::string_view segment);
 
-// Everything that a log says about itself and its records.
+// Everything that a log reports about itself and its records.
 struct LogView {
   Offset log_start;
   Offset log_end;
@@ -42,7 +42,7 @@ struct LogView {
   std::string producers;                       // as a snapshot
   std::vector<std::optional<Offset>> by_time;  // for a few timestamps: the first record at or after each
 
-  // Asks a ready log, with cold reads where it needs them. Nothing when the log turned out damaged.
+  // Queries a ready log, with cold reads where it needs them. Nothing when the log turned out damaged.
   static std::optional<LogView> of(LogWorld& world, Log& log, const std::vector<Timestamp>& times);
 
   friend bool operator==(const LogView&, const LogView&) = default;
@@ -57,7 +57,7 @@ struct Found {
   std::string lines{};         // that the start has logged, if served
 };
 
-// The life of the partition t-0. A second one, "sound-0", is never damaged.
+// The recorded history of the partition t-0. A second one, "sound-0", is never damaged.
 class RecordedLog {
  public:
   static constexpr std::string_view kFolder = "t-0/";
@@ -67,7 +67,7 @@ class RecordedLog {
   LogWorld world;
   Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
 
-  // --- The life. Timestamps rise from batch to batch.
+  // --- Writing. Timestamps rise from batch to batch.
   void append(const std::vector<std::string>& values, const Producing& producing = {});
   // Sends the next batch of an idempotent or transactional producer.
   void produce(int64_t id, const std::vector<std::string>& values, bool transactional = false);

@@ -1,4 +1,4 @@
-// Repeats the scripted life of a data directory, and fails one disk operation each time: the first write, the second,
+// Repeats the scripted run of a data directory, and fails one disk operation each time: the first write, the second,
 // and so on, then every sync, every rename and all the others. Afterwards everything acknowledged must be there,
 // nothing that was never written, and no partition may be stuck.
 #include <gtest/gtest.h>
@@ -48,7 +48,7 @@ TEST(FaultOperations, each_fails_once) {
       const int count = fail_every({.operation = operation, .code = code});
       if (HasFailure()) return;
       std::printf("%-18s %-20s %4d failures\n", text(operation).data(), text(code).data(), count);
-      EXPECT_GT(count, 0) << text(operation) << " is never asked for";
+      EXPECT_GT(count, 0) << text(operation) << " is never called";
       total += count;
     }
   }

@@ -1,11 +1,11 @@
-// A scripted life of a data directory, in which disk operations are made to fail. The script does something of
+// A scripted run of a data directory, in which disk operations are made to fail. The script does something of
 // everything that a directory can do, and repeats once what failed, as a broker would. It notes what was acknowledged,
 // which must be there afterwards.
 //
-//   ScriptedRun life(seed);
-//   life.plan({.operation = IoOperation::write, .nth = 7});
+//   ScriptedRun scenario(seed);
+//   scenario.plan({.operation = IoOperation::write, .nth = 7});
 //   life.run();
-//   life.expect_acknowledged_records();
+//   scenario.expect_acknowledged_records();
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ struct Acknowledged {
   int64_t log_start = 0;
   int64_t log_end = 0;
   int64_t durable_end = 0;
-  // Records of an append that failed because the log got into trouble. They may have been written all the same.
+  // Records of an append that failed because the log failed. They may have been written all the same.
   std::vector<std::string> indeterminate;
   bool removed = false;
 };

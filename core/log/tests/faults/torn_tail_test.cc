@@ -1,5 +1,5 @@
-// Cuts a log's files at every byte of the last three batches. If acknowledged records are lost, the start must say so.
-// If not, it must keep exactly the batches before the cut.
+// Truncates a log's files at every byte of the last three batches. If acknowledged records are lost, recovery must
+// report it. If not, it must keep exactly the batches before the cut.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -19,7 +19,7 @@ LogSettings settings_of(int64_t segment_size_max) {
   return settings;
 }
 
-// The bytes that the crash left behind the cut.
+// The bytes that the crash left after the tear.
 enum class Rest : uint8_t { nothing, zeros, noise, nothing_of_later_files };
 constexpr Rest kRests[] = {Rest::nothing, Rest::zeros, Rest::noise, Rest::nothing_of_later_files};
 
@@ -44,7 +44,7 @@ struct Counts {
 
 class TornTail : public ::testing::Test {
  protected:
-  // Cuts the last three batches at every byte, beginning in the segment at `last_path`, and starts on each result.
+  // Truncates the last three batches at every byte, beginning in the segment at `last_path`, and starts on each result.
   void tear_everywhere(RecordedLog& scenario, const DiskImage& image, const std::string& last_path) {
     Counts counts;
     auto paths = image.paths(RecordedLog::kFolder, kLogSuffix);
@@ -67,7 +67,7 @@ class TornTail : public ::testing::Test {
       }
     }
     ASSERT_EQ(batches, 0U);
-    std::printf("%-55s %5d cuts: %5d cut back, %5d quarantined, %3d whole\n",
+    std::printf("%-55s %5d cases: %5d truncated, %5d quarantined, %3d whole\n",
                 ::testing::UnitTest::GetInstance()->current_test_info()->name(),
                 counts.truncated + counts.quarantined + counts.whole, counts.truncated, counts.quarantined,
                 counts.whole);
@@ -80,7 +80,7 @@ class TornTail : public ::testing::Test {
     const Found found = scenario.start_on(damaged);
     if (!intact.has_value() || *intact < scenario.acknowledged_end()) {
       EXPECT_EQ(found.result, Found::quarantined)
-          << "ends at " << found.log_end.value() << ", was promised up to " << scenario.acknowledged_end().value();
+          << "ends at " << found.log_end.value() << ", was acknowledged up to " << scenario.acknowledged_end().value();
       EXPECT_NE(found.failure_reason.find(kLogSuffix), std::string::npos) << found.failure_reason;
       ++counts.quarantined;
       return;

@@ -1,4 +1,4 @@
-// The offset index and the time index: their answers, Kafka's bytes, and what they refuse.
+// The offset index and the time index: their lookups, Kafka's bytes, and what they refuse.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 

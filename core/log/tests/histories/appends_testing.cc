@@ -1,4 +1,4 @@
-// All kinds of appends by a log's owner: one function for each, with the answer that the log must give.
+// All kinds of appends by a log's owner: one function for each, with the result that the log must return.
 #include "core/base/endian.h"
 #include "core/log/tests/histories/run_testing.h"
 #include "core/record/control_records.h"
@@ -131,7 +131,7 @@ void HistoryRun::append_idempotent(Log& log, const Operation& operation) {
     return append_leader(log, std::move(batch), {});
   }
   if (how <= 5 && !producer.window.empty()) {
-    // The producer sends a batch again, as if the answer was lost.
+    // The producer sends a batch again, as if the response was lost.
     const size_t age = operation.a % producer.window.size();
     const ModelProducer::Sent& sent = producer.window[producer.window.size() - 1 - age];
     batch.last = batch.base + (sent.last_offset - sent.first_offset);

@@ -23,11 +23,11 @@ class MayBeGone {
   // Whether the whole batch may be gone.
   [[nodiscard]] bool operator()(const ModelBatch& batch) const;
   [[nodiscard]] bool operator()(const ModelBatch& batch, size_t record) const;
-  // Compares a stored batch with the batch that was `written`. Returns in words what compaction cannot have done; empty
+  // Compares a stored batch with the batch that was `written`. Describes what compaction cannot have done; empty
   // when all is well. `left`: the numbers of the records that are still there.
   std::string compare(const ModelBatch& written, const BatchView& stored, std::vector<size_t>& left) const;
 
-  // To be called for each batch of the log, with what is left of it. After that, resurrected() says in words whether a
+  // To be called for each batch of the log, with what is left of it. After that, resurrected() reports whether a
   // deleted or older value came back.
   void there(const ModelBatch& written, const std::vector<size_t>& left);
   [[nodiscard]] std::string resurrected() const;

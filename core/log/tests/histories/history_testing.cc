@@ -81,7 +81,7 @@ std::string Outcome::text() const {
   const auto counted = [](uint64_t count, const char* what) { return std::to_string(count) + " " + what; };
   return counted(operations_done, "operations, ") + counted(crashes, "crashes, ") +
          counted(crashes_in_recovery, "more during recovery, ") + counted(kills, "kills, ") +
-         counted(stops, "stops, ") + counted(unloads, "sleeps, ") + counted(appends, "appends, ") +
+         counted(stops, "stops, ") + counted(unloads, "unloads, ") + counted(appends, "appends, ") +
          counted(reads, "reads, ") + counted(truncations, "truncations, ") + counted(compactions, "compactions, ") +
          counted(crashes_in_compaction, "crashes during one, ") + counted(faults, "faults, ") +
          counted(damaged_files, "damaged files, ") + counted(quarantined, "quarantined");

@@ -1,9 +1,9 @@
-// Histories: long random lives of one log on a disk that fails, compared with a model that cannot fail
+// Histories: long random runs of one log on a disk that fails, compared with a model that cannot fail
 // (model_testing.h).
 //
 //   const History history = History::random(seed, 200);
 //   const Outcome outcome = run(history, marks);
-//   if (!outcome.broken.empty()) std::cout << shrink(history, ...).text();
+//   if (!outcome.violation.empty()) std::cout << shrink(history, ...).text();
 //
 // A history is a seed, which decides everything about the world, and a list of operations, which have their own random
 // numbers. So any part of the list is a history too, and a failing history is made shorter by leaving out operations.
@@ -44,8 +44,8 @@ struct History {
 };
 
 struct Outcome {
-  std::string violation;    // the first broken promise, in words; empty when all were kept
-  std::string diagnostics;  // after a broken promise: the log's lines, and the last disk operations
+  std::string violation;    // the first invariant violation; empty if there was none
+  std::string diagnostics;  // after a violation: the log's lines, and the last disk operations
   uint64_t operations_done = 0;
   uint64_t crashes = 0;
   uint64_t crashes_in_recovery = 0;
@@ -68,8 +68,8 @@ struct Outcome {
 
 Outcome run(const History& history, Marks& marks);
 
-// Leaves out ever smaller parts of a failing history, and returns the shortest that still breaks a promise. At most
-// `runs_max` runs.
+// Leaves out ever smaller parts of a failing history, and returns the shortest that still violates an invariant. At
+// most `runs_max` runs.
 History shrink(const History& history, size_t runs_max = 2'000);
 
 std::string_view text(OperationKind kind);

@@ -127,8 +127,8 @@ std::string compare_epochs(const Log& log, const LogModel& model) {
     if (batch.gone || batch.base < std::max(model.log_start, model.highest_log_start)) continue;
     const LeaderEpoch reported = log.epochs().at(batch.base);
     if (reported == batch.epoch) continue;
-    return "offset " + number(batch.base) + " is of epoch " + std::to_string(batch.epoch.value()) + ", the log says " +
-           std::to_string(reported.value());
+    return "offset " + number(batch.base) + " is of epoch " + std::to_string(batch.epoch.value()) +
+           ", the log reports " + std::to_string(reported.value());
   }
   if (!log.epochs().empty() && log.epochs().lines().back().start_offset > log.log_end()) {
     return "an epoch begins above the log end";
@@ -164,7 +164,7 @@ std::string compare_stable_end(const Log& log, const LogModel& model) {
   }
   expected = std::max(expected, model.log_start);
   const Offset reported = log.stable_end(log.log_end());
-  return reported == expected ? "" : "the stable end is " + number(expected) + ", the log says " + number(reported);
+  return reported == expected ? "" : "the stable end is " + number(expected) + ", the log reports " + number(reported);
 }
 
 std::string compare_aborted(const std::vector<AbortedTransaction>& aborted, const LogModel& model, Offset start,
@@ -184,7 +184,7 @@ std::string compare_aborted(const std::vector<AbortedTransaction>& aborted, cons
       if (reported != transaction.aborted && has_data(batch.base)) {
         return "the transaction with data at " + number(batch.base) + " is " +
                (transaction.aborted ? "aborted" : "committed") + " at " + number(*transaction.marker) +
-               ", the log says otherwise";
+               ", the log disagrees";
       }
     }
   }

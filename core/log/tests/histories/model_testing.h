@@ -73,7 +73,7 @@ class LogModel {
  public:
   std::vector<ModelBatch> batches;   // from the first segment's base on
   std::vector<ModelBatch> released;  // below that, and perhaps still on the disk
-  // Appends that failed while the disk was failing. No promise was made about them: after a crash they may be there.
+  // Appends that failed while the disk was failing. They were never acknowledged: after a crash they may be there.
   std::vector<ModelBatch> undecided;
   std::map<ProducerId, ModelProducer> producers;
   Offset log_start;
@@ -114,7 +114,7 @@ class LogModel {
 
 inline std::string number(Offset offset) { return std::to_string(offset.value()); }
 
-// These say in words how the log's answers differ from the model's, and return an empty string when they agree. The log
+// These describe how the log differs from the model, and return an empty string when they agree. The log
 // must be ready.
 std::string compare_epochs(const Log& log, const LogModel& model);
 std::string compare_producers(const Log& log, const LogModel& model);

@@ -53,13 +53,13 @@ void HistoryRun::apply(const Operation& operation) {
   }
   if (operation.kind == OperationKind::truncate && log() != nullptr && log()->state() == LogState::dormant &&
       a % 2 == 0) {
-    return truncate(*log(), operation);  // this wakes a sleeping log
+    return truncate(*log(), operation);  // this reloads an unloaded log
   }
   reload();
   if (over()) return;
   Log* found = ready_log();
   if (found == nullptr) {
-    // A log in trouble can do nothing before the next start.
+    // A failed log can do nothing before the next start.
     if (log() != nullptr && log()->state() == LogState::offline) {
       ++outcome_.crashes;
       end_process(Shutdown::power, std::nullopt);
@@ -107,7 +107,7 @@ void HistoryRun::apply(const Operation& operation) {
     case OperationKind::release: release(log); break;
     case OperationKind::retain: retain(log); break;
     case OperationKind::compact: compact(operation); break;
-    default: OTTLA_UNREACHABLE("an act that nobody plays");
+    default: OTTLA_UNREACHABLE("an unhandled operation");
   }
   observe();
 }

@@ -1,5 +1,5 @@
-// Runs ten thousand lives of a log on a disk that fails (history_testing.h), and checks that together they reach every
-// case.
+// Runs ten thousand histories of a log on a disk that fails (history_testing.h), and checks that together they reach
+// every case.
 #include <gtest/gtest.h>
 
 #include <cstdio>

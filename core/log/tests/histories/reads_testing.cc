@@ -41,7 +41,7 @@ std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& reques
     if (over() || !disk_.has_power()) return std::nullopt;
     if (log.state() == LogState::quarantined && quarantine_allowed_) outcome_.quarantined = 1;
     if (log.state() != LogState::ready) {
-      if (outcome_.quarantined == 0 && recovering_) violate("a cold read ends in trouble: " + log.failure_reason());
+      if (outcome_.quarantined == 0 && recovering_) violate("a cold read fails the log: " + log.failure_reason());
       return std::nullopt;
     }
     current.may_block = true;

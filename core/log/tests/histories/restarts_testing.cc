@@ -1,4 +1,4 @@
-// How a log's life ends in a history, and what must be there when the next one begins.
+// Crashes, kills and shutdowns in a history, and what must be there after the restart.
 #include <algorithm>
 
 #include "core/io/whole_file.h"
@@ -10,7 +10,7 @@ void HistoryRun::make_log() {
   TopicId topic;
   topic.bytes.fill(7);
   auto created = directory_->create(partition_, topic, options_.settings);
-  // A checkpoint on the disk may still tell of the log that was lost.
+  // A checkpoint on the disk may still list the log that was lost.
   step_until(
       [&] {
         if (!created.ok() && created.error() == LogError::not_ready) {
@@ -75,7 +75,7 @@ void HistoryRun::end_process(Shutdown shutdown, std::optional<Damage> damage) {
   disk_.faults().clear();
   disk_.set_capacity(int64_t{1} << 40);
   disk_full_ = was_full_ = false;
-  // An error that no process has heard of yet is still reported to the next one.
+  // An error that no process has seen yet is still reported to the next one.
   if (power_lost) sync_failed_ = false;
   hits_at_start_ = disk_.faults().hit_count();
   // Recovery takes damaged batches above the recovery point for torn ones.
@@ -187,7 +187,7 @@ void HistoryRun::reload() {
   if (log->state() == LogState::ready) {
     (void)compare_all(*log);
   } else if (!disturbed()) {
-    violate("the log is " + std::string(text(log->state())) + " after its sleep: " + log->failure_reason());
+    violate("the log is " + std::string(text(log->state())) + " after its reload: " + log->failure_reason());
   }
 }
 

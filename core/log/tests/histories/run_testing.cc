@@ -176,7 +176,7 @@ void HistoryRun::observe() {
       return;
     case LogState::loading: return;
     case LogState::dormant:
-      if (!log.ends_known() || log.durable_end() != log.log_end()) violate("the ends of a sleeping log are not known");
+      if (!log.ends_known() || log.durable_end() != log.log_end()) violate("the ends of an unloaded log are not known");
       break;
   }
   const bool unloaded = log.state() == LogState::dormant;

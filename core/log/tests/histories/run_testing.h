@@ -1,6 +1,6 @@
 // A running history: the directory, its world, and the model. run_testing.cc lets time pass and checks what must hold
-// at any time; restarts_testing.cc has crashes and recovery; recovery_check_testing.cc checks what must be there after a start;
-// operations_testing.cc and appends_testing.cc do what a log's owner does; reads_testing.cc has the readers.
+// at any time; restarts_testing.cc has crashes and recovery; recovery_check_testing.cc checks what must be there after
+// a start; operations_testing.cc and appends_testing.cc do what a log's owner does; reads_testing.cc has the readers.
 #pragma once
 
 #include <deque>
@@ -86,8 +86,8 @@ class HistoryRun {
   [[nodiscard]] Log* log();
   [[nodiscard]] Timestamp now() const { return epoch_time_ + (clock_.now() - Instant()); }
   Log* ready_log();  // null unless the log is ready and the power is on
-  // The log sometimes falls asleep between two acts, whatever else is running. After reload() it must know all that it
-  // knew.
+  // The log is sometimes unloaded between two operations, whatever else is running. After reload() it must know all
+  // that it knew.
   void maybe_unload(uint32_t draw);
   void reload();
 
@@ -96,10 +96,10 @@ class HistoryRun {
   // meanwhile.
   bool adopt(Log& log);
   bool ends_may_be(Offset start, Offset end, Offset needed);
-  // Every batch's bytes, from the log start on. None when the power was cut or a promise was broken.
+  // Every batch's bytes, from the log start on. None when the power was cut or an invariant was violated.
   std::optional<std::vector<std::string>> read_all(Log& log);
-  // Finds the model's batch for every stored one, and adds those that compaction removed. None when a promise was
-  // broken.
+  // Finds the model's batch for every stored one, and adds those that compaction removed. None when an invariant was
+  // violated.
   std::optional<std::vector<ModelBatch>> match(const std::vector<std::string>& stored, Offset start, Offset end,
                                                Offset needed);
 
@@ -152,9 +152,9 @@ class HistoryRun {
   LogNumber number_{0};
   bool folder_durable_ = false;
   bool recovering_ = false;
-  bool sync_failed_ = false;  // in this life; then the page cache cannot be trusted, and a kill proves nothing
+  bool sync_failed_ = false;  // in this process; then the page cache cannot be trusted, and a kill proves nothing
   bool disk_full_ = false;
-  bool was_full_ = false;  // in this life
+  bool was_full_ = false;  // in this process
   bool quarantine_allowed_ = false;
   std::optional<Offset> kept_end_;  // after a kill, when the machine went on: everything written below this is there
   uint64_t hits_at_start_ = 0;

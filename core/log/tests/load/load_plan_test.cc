@@ -99,7 +99,7 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
       {"The checkpoint is older than the log: the active segment is read to its end.",  //
        "0..20 20..40 40..55", "0..20 20..40 40..55", after_clean_shutdown("40..50"),
        "take 0, take 20, read 40; producers from 40"},
-      {"After a sleep nobody else was here: a truncation left those bytes for a reader.",  //
+      {"After an unload no other process has written: a truncation left those bytes for a reader.",  //
        "0..20+5 20..40 40..55",
        "0..20 20..40 40..55",
        after_unload("40..55"),
@@ -147,7 +147,7 @@ TEST(LoadPlan, where_segments_are_missing_or_too_many) {
        "",
        "-",
        after_crash(0),
-       "begin anew",
+       "start empty",
        {}},
       {"Everything is gone, and there was something.",  //
        "",

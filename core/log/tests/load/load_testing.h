@@ -91,7 +91,7 @@ inline std::string text(const LoadPlan& plan) {
   };
   for (const Offset base : plan.dropped) add("drop", base);
   if (!plan.dropped.empty()) text += "; ";
-  if (plan.segments.empty()) return text + "begin anew";
+  if (plan.segments.empty()) return text + "start empty";
   for (const PlannedSegment& segment : plan.segments) add(segment.read ? "read" : "take", segment.base);
   text += "; ";
   add("producers from", plan.snapshots.empty() ? plan.segments.front().base : plan.snapshots.front());

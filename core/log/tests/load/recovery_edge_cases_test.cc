@@ -1,4 +1,4 @@
-// Starts after a process was killed in the middle of something, or where two files contradict each other.
+// Recovery after a process was killed in the middle of something, or where two files contradict each other.
 #include <gtest/gtest.h>
 
 #include "core/cleanup/tests/compacted_log_testing.h"
@@ -32,7 +32,7 @@ Values fill_and_checkpoint(LogWorld& world, int count) {
 }
 
 // A new checkpoint says that the log starts at 20. Its name is in the page cache alone when the process is killed. The
-// next start removes what lies below 20. A power cut then must not bring the old checkpoint back, which asks for those
+// next start removes what lies below 20. A power cut then must not bring the old checkpoint back, which lists those
 // segments.
 TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_go) {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
@@ -176,8 +176,8 @@ TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contra
   EXPECT_GT(cuts, 10);
 }
 
-// A cut leaves the bytes that a reader holds in the old file. They must stay even if the log sleeps and is cut there
-// again.
+// A cut leaves the bytes that a reader holds in the old file. They must stay even if the log is unloaded and is cut
+// there again.
 TEST(RecoveryEdgeCases, a_slice_outlives_a_cut_a_sleep_and_another_cut) {
   LogWorld world(1);
   fill_and_checkpoint(world, 30);

@@ -1,5 +1,5 @@
-// Starts after a crash, a stop or damage. Each test is a story: what happened to the files of a partition, and what its
-// log is afterwards.
+// Recovery after a crash, a shutdown or damage. Each test is a scenario: what happened to the files of a partition, and
+// what its log is afterwards.
 #include <gtest/gtest.h>
 
 #include "core/io/whole_file.h"
