@@ -12,7 +12,7 @@
 
 namespace ottla {
 
-// The first batch of an epoch: LeaderChange. In the very first epoch it also makes the voters known, and says that they
+// The first batch of an epoch: LeaderChange. In the very first epoch it also names the voters, and declares that they
 // are kept in the log (kraft.version 1).
 struct NewEpoch {
   Voter leader;
@@ -31,7 +31,7 @@ int32_t append_snapshot_start(const QuorumMembers& members, Timestamp last_conta
                               BatchBuilder& builder, BytesBuffer& out);
 void append_snapshot_end(Offset offset, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder, BytesBuffer& out);
 
-// The voters that a control batch makes known, if it does. Its records are the last that count.
+// The voters that a control batch names, if it does. Its last Voters record counts.
 FormatResult<std::optional<QuorumMembers>> voters_in(const BatchView& batch, DecompressionScratch& scratch);
 // The value of such a record.
 FormatResult<QuorumMembers> read_voters(BytesView value);

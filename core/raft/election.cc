@@ -111,7 +111,7 @@ void Quorum::ask_for_votes(bool pre_vote, LeaderEpoch epoch) {
 
 void Quorum::ask_for_vote(const Voter& voter, bool pre_vote, LeaderEpoch epoch) {
   send(voter.id,
-       VoteRequest{.question = {.cluster = {}, .asked = voter, .candidate = self(), .epoch = epoch, .log = position()},
+       VoteRequest{.candidacy = {.cluster = {}, .voter = voter, .candidate = self(), .epoch = epoch, .log = position()},
                    .pre_vote = pre_vote});
 }
 
@@ -158,7 +158,8 @@ void Quorum::ballot_is_saved() {
       if (voters().count() <= 1) return lead();  // alone, or the founder
       return ask_for_votes(false, epoch_);
     case Saving::vote:
-      return send(saving_.peer, VoteResponse{.epoch = epoch_, .pre_vote = false, .granted = true, .latest = epoch_});
+      return send(saving_.peer,
+                  VoteResponse{.epoch = epoch_, .pre_vote = false, .granted = true, .latest_epoch = epoch_});
     case Saving::follow: return follow(saving_.peer, epoch_);
   }
 }
@@ -179,18 +180,18 @@ void Quorum::step_down() {
 }
 
 void Quorum::hear(BrokerId from, const VoteRequest& asked) {
-  const Candidacy& question = asked.question;
+  const Candidacy& question = asked.candidacy;
   const auto answer = [&](bool granted) {
     send(from, VoteResponse{.epoch = question.epoch,
                             .pre_vote = asked.pre_vote,
                             .granted = granted,
-                            .latest = std::max(voted_epoch_, latest_)});
+                            .latest_epoch = std::max(voted_epoch_, latest_)});
   };
   if (leader_ == from) leader_ = kNoBroker;  // who asks for votes does not lead any more
   // The node may have been removed from the voters, and not know that yet. Then no leader calls it.
   if (asked.pre_vote && hears_leader()) hear(from, FindLeaderRequest());
   if (asked.pre_vote) return answer(!hears_leader() && grants_pre_vote(persistent_state(), question));
-  if (!may_vote(persistent_state(), question)) return answer(false);
+  if (!grants_vote(persistent_state(), question)) return answer(false);
   if (vote_is_saved_ && question.epoch == voted_epoch_ && voted_ == question.candidate) return answer(true);
   step_down();
   election_at_ = now_ + options_.election_timeout + turn_to_ask();
@@ -198,7 +199,7 @@ void Quorum::hear(BrokerId from, const VoteRequest& asked) {
 }
 
 void Quorum::hear(BrokerId from, const VoteResponse& vote) {
-  latest_ = std::max(latest_, vote.latest);
+  latest_ = std::max(latest_, vote.latest_epoch);
   const Voter* voter = voters().find(from);
   const bool is_answer = vote.pre_vote ? role_ == Role::pre_vote : role_ == Role::candidate && vote.epoch == epoch_;
   if (!vote.granted || voter == nullptr || !is_answer) return;
@@ -208,7 +209,7 @@ void Quorum::hear(BrokerId from, const VoteResponse& vote) {
 }
 
 void Quorum::hear(BrokerId, const EpochFenced& outdated) {
-  latest_ = std::max(latest_, outdated.latest);
+  latest_ = std::max(latest_, outdated.latest_epoch);
   if (latest_ <= epoch_ || role_ == Role::follower) return;
   step_down();
   election_at_ = now_ + turn_to_ask();
@@ -220,7 +221,7 @@ bool Quorum::has_lost_majority() const {
   return !there.empty() && !has_majority(voters(), there);
 }
 
-void Quorum::peer_ended(BrokerId peer) {
+void Quorum::on_peer_exited(BrokerId peer) {
   std::erase(gone_, peer);
   gone_.push_back(peer);
   for (Follower& follower : followers_) {

@@ -40,7 +40,7 @@ void Quorum::ask_for_stream() {
 // True if the leader of this epoch was replaced. It is told so.
 bool Quorum::is_outdated(BrokerId from, LeaderEpoch epoch) {
   if (may_follow(persistent_state(), {}, epoch)) return false;
-  send(from, EpochFenced{.latest = voted_epoch_});
+  send(from, EpochFenced{.latest_epoch = voted_epoch_});
   return true;
 }
 
@@ -59,17 +59,17 @@ void Quorum::hear(BrokerId from, const StreamResponse& response) {
   if (from != leader_ || response.epoch != epoch_ || log == nullptr || cutting_) return;
   const LogPosition now = position();
   if (response.matches) {
-    if (response.asked != now || response.stream <= stream_) return;
+    if (response.requested != now || response.stream <= stream_) return;
     stream_ = response.stream;
     owes_progress_ = true;
     return;
   }
   if (response.snapshot.has_value()) {
-    if (response.asked == now) get_snapshot(*response.snapshot);
+    if (response.requested == now) get_snapshot(*response.snapshot);
     return;
   }
-  const EpochEnd own = log->epochs().end_of(response.here.epoch, log->log_end());
-  if (const auto end = truncation_offset(response.asked, now, response.here, own)) cut(*end);
+  const EpochEnd own = log->epochs().end_of(response.epoch_end.epoch, log->log_end());
+  if (const auto end = truncation_offset(response.requested, now, response.epoch_end, own)) cut(*end);
 }
 
 // Only what was not committed may differ. If more does, disks were lost beyond what the quorum bears, or the leader is
@@ -98,7 +98,7 @@ void Quorum::hear(BrokerId from, const AppendEntriesRequest& pushed) {
   if (is_outdated(from, pushed.epoch)) return;
   if (from != leader_ || pushed.epoch != epoch_) return follow(from, pushed.epoch);
   heard_from_leader();
-  question_heard_ = std::max(question_heard_, pushed.question);
+  question_heard_ = std::max(question_heard_, pushed.leadership_check);
   Log* log = ready_log();
   if (log == nullptr || cutting_) return;
   if (pushed.stream != stream_ || pushed.start != log->log_end()) {  // something got lost
@@ -122,7 +122,7 @@ void Quorum::hear(BrokerId from, const AppendEntriesRequest& pushed) {
   note_voters(pushed.batches);
   history_.truncate(log->log_end());
   snapshots_.count(pushed.start, log->log_end(), pushed.batches.size());
-  leader_committed_ = std::max(leader_committed_, pushed.committed_end);
+  leader_committed_ = std::max(leader_committed_, pushed.high_watermark);
   owes_progress_ = true;
 }
 
@@ -138,8 +138,11 @@ void Quorum::tell_progress() {
   owes_progress_ = false;
   told_log_end_ = end;
   told_synced_end_ = synced;
-  send(leader_,
-       AppendEntriesResponse{.epoch = epoch_, .stream = stream_, .log_end = end, .synced_end = synced, .answered = question_heard_});
+  send(leader_, AppendEntriesResponse{.epoch = epoch_,
+                                      .stream = stream_,
+                                      .log_end = end,
+                                      .synced_end = synced,
+                                      .leadership_check = question_heard_});
 }
 
 }  // namespace ottla

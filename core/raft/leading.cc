@@ -51,7 +51,7 @@ Leadership Quorum::leadership() const {
   const VoterHistory::Change& change = history_.latest();
   return {.self = self(),
           .epoch_start = epoch_start_,
-          .committed_end = committed_end_,
+          .high_watermark = committed_end_,
           .voters_start = change.start,
           .voters_end = change.end,
           .synced_end = durable_end(),
@@ -64,7 +64,7 @@ Offset Quorum::majority_end() const {
   for (const Follower& follower : followers_) {
     if (voters().has(follower.node)) nodes[count++] = {.node = follower.node, .end = follower.synced_end};
   }
-  return ottla::committed_end(leadership(), voters(), std::span(nodes).first(count));
+  return majority_high_watermark(leadership(), voters(), std::span(nodes).first(count));
 }
 
 // A leader that is cut off would take records that nobody commits, and its clients would wait for it.
@@ -135,11 +135,11 @@ void Quorum::push(Follower& follower, bool is_due) {
     follower.told_question = question_;
     is_due = false;
     send(follower.node.id, AppendEntriesRequest{.epoch = epoch_,
-                                .stream = follower.stream,
-                                .start = start,
-                                .batches = std::move(batches),
-                                .committed_end = committed_end_,
-                                .question = question_});
+                                                .stream = follower.stream,
+                                                .start = start,
+                                                .batches = std::move(batches),
+                                                .high_watermark = committed_end_,
+                                                .leadership_check = question_});
   };
   Log* log = ready_log();
   // The log may have dropped what the follower needs next. When the follower hears of another offset than its own end,
@@ -194,9 +194,9 @@ void Quorum::hear(BrokerId from, const StreamRequest& request) {
   follower.told_question = 0;
   send(from, StreamResponse{.epoch = epoch_,
                             .stream = follower.stream,
-                            .asked = request.log,
+                            .requested = request.log,
                             .matches = matches,
-                            .here = here,
+                            .epoch_end = here,
                             .snapshot = snapshot});
 }
 
@@ -206,7 +206,7 @@ void Quorum::hear(BrokerId from, const AppendEntriesResponse& progress) {
     if (follower.node.id != from || follower.stream != progress.stream || progress.stream == 0) continue;
     note_heard(follower);
     follower.synced_end = std::max(follower.synced_end, progress.synced_end);
-    follower.answered = std::max(follower.answered, progress.answered);
+    follower.answered = std::max(follower.answered, progress.leadership_check);
     // While the log grows, nobody ever has all of it. So what it had at the last announcement is enough.
     if (follower.synced_end >= follower.goal) {
       follower.caught_up = now_;

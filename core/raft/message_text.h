@@ -1,4 +1,4 @@
-// What a node says to another in the metadata quorum, in a few words for people.
+// A message of the metadata quorum as one line of a trace.
 #pragma once
 
 #include <string>

@@ -1,15 +1,15 @@
-// What the nodes of the metadata quorum say to each other. The host carries it: in order between two nodes, or not at
-// all. Any message may get lost, because whoever gets no answer asks again.
+// The messages of the metadata quorum. The host delivers them in order between two nodes, or not at all. Any message
+// may get lost, because a sender that gets no response retries.
 //
-//   BootstrapRequest, BootstrapResponse the founder asks whether all are empty
-//   VoteRequest, VoteResponse        a node asks for votes, first on trial
-//   FindLeaderRequest, LeaderHint       a node that nobody calls looks for the leader
-//   BeginQuorumEpoch               a leader asks a node to follow it
-//   StreamRequest, StreamResponse    a follower tells where its log ends, until it is the beginning of the leader's
-//   SnapshotRequest, SnapshotChunk   it gets a snapshot first, if the leader has dropped what it lacks
-//   Push, Progress                   from then on the leader sends batches, and the follower says what it has
-//   TimeoutNow                         a leader that resigns asks a follower to be elected
-//   EpochFenced                    the answer to a leader that does not know yet that it was replaced
+//   BootstrapRequest, -Response       the bootstrapping node checks that all logs are empty
+//   VoteRequest, -Response            a pre-vote, and then the vote
+//   FindLeaderRequest, LeaderHint     a node that no leader contacts looks for one
+//   BeginQuorumEpoch                  a leader announces its epoch to a node that has no stream
+//   StreamRequest, -Response          a follower reports where its log ends, until it is a prefix of the leader's
+//   SnapshotRequest, SnapshotChunk    it fetches a snapshot first, if the leader has dropped what it lacks
+//   AppendEntriesRequest, -Response   from then on the leader pushes batches, and the follower reports its progress
+//   TimeoutNow                        a leader that resigns tells a follower to start an election
+//   EpochFenced                       the response to a leader that does not know yet that it was replaced
 //
 // A leader gives each stream a number. What belongs to an older stream or epoch is dropped.
 #pragma once
@@ -27,26 +27,26 @@ namespace ottla {
 
 struct BootstrapRequest {
   uint64_t round = 0;
-  std::vector<BrokerId> voters;  // as the settings name them
+  std::vector<BrokerId> voters;  // as configured
 };
 
 struct BootstrapResponse {
-  uint64_t round = 0;  // of the question
+  uint64_t round = 0;  // of the request
   Voter node;
   bool is_empty = false;
-  bool voters_match = false;  // its settings name the same voters
+  bool voters_match = false;  // it has the same configured voters
 };
 
 struct VoteRequest {
-  Candidacy question;
-  bool pre_vote = false;  // would the node vote so? Nobody votes yet
+  Candidacy candidacy;
+  bool pre_vote = false;  // the voter only reports whether it would grant the vote
 };
 
 struct VoteResponse {
-  LeaderEpoch epoch = kNoLeaderEpoch;  // of the question
+  LeaderEpoch epoch = kNoLeaderEpoch;  // of the request
   bool pre_vote = false;
   bool granted = false;
-  LeaderEpoch latest = kNoLeaderEpoch;  // that the voter knows
+  LeaderEpoch latest_epoch = kNoLeaderEpoch;  // that the voter knows
 };
 
 struct FindLeaderRequest {};
@@ -60,7 +60,7 @@ struct BeginQuorumEpoch {
 };
 
 struct EpochFenced {
-  LeaderEpoch latest = kNoLeaderEpoch;
+  LeaderEpoch latest_epoch = kNoLeaderEpoch;
 };
 
 struct StreamRequest {
@@ -73,9 +73,9 @@ struct StreamRequest {
 struct StreamResponse {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
-  LogPosition asked;                   // as in the request
-  bool matches = false;              // the batches follow. Otherwise the follower cuts its log, and asks again
-  EpochEnd here;                       // where the follower's last epoch ends in the leader's log
+  LogPosition requested;  // as in the request
+  bool matches = false;   // the batches follow. Otherwise the follower truncates its log, and sends a new request
+  EpochEnd epoch_end;     // where the follower's last epoch ends in the leader's log
   std::optional<SnapshotId> snapshot;  // the follower needs this first
 };
 
@@ -97,26 +97,28 @@ struct AppendEntriesRequest {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
   Offset start;   // the follower's log end when it arrives
-  Bytes batches;  // none: the leader lives, and wants to hear the same
-  Offset committed_end;
-  uint64_t question = 0;  // the newest (core/log/leadership_check.h)
+  Bytes batches;  // none: a heartbeat
+  Offset high_watermark;
+  uint64_t leadership_check = 0;  // the newest (core/log/leadership_check.h)
 };
 
+// Also sent without a request, when a sync has advanced synced_end.
 struct AppendEntriesResponse {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
   Offset log_end;
   Offset synced_end;
-  uint64_t answered = 0;  // the newest question that the follower has heard in this epoch
+  uint64_t leadership_check = 0;  // the newest that the follower has received in this epoch
 };
 
 struct TimeoutNow {
   LeaderEpoch epoch = kNoLeaderEpoch;
 };
 
-using QuorumMessage = std::variant<BootstrapRequest, BootstrapResponse, TimeoutNow, VoteRequest, VoteResponse,
-                                   FindLeaderRequest, LeaderHint, BeginQuorumEpoch, EpochFenced, StreamRequest,
-                                   StreamResponse, SnapshotRequest, SnapshotChunk, AppendEntriesRequest, AppendEntriesResponse>;
+using QuorumMessage =
+    std::variant<BootstrapRequest, BootstrapResponse, TimeoutNow, VoteRequest, VoteResponse, FindLeaderRequest,
+                 LeaderHint, BeginQuorumEpoch, EpochFenced, StreamRequest, StreamResponse, SnapshotRequest,
+                 SnapshotChunk, AppendEntriesRequest, AppendEntriesResponse>;
 
 struct QuorumEnvelope {
   BrokerId to = kNoBroker;

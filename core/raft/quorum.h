@@ -64,7 +64,7 @@ struct QuorumOptions {
   int64_t snapshot_after = int64_t{20} << 20;           // metadata.log.max.record.bytes.between.snapshots
   Duration snapshot_interval = Duration::from_s(3600);  // metadata.log.max.snapshot.interval.ms; 0: none
   bool may_vote = true;                                 // as process.roles says
-  size_t append_size_max = 256 * limits::kKiB;            // of the batches in one message, unless one batch is larger
+  size_t append_size_max = 256 * limits::kKiB;          // of the batches in one message, unless one batch is larger
   size_t voters_wanted = 3;  // up to which the leader makes nodes voters as soon as they have caught up
   Duration election_timeout = Duration::from_ms(1500);  // after which a node does not count as there any more
 };
@@ -88,7 +88,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // --- The other nodes
   void receive(BrokerId from, const QuorumMessage& message);
   // The node's process has ended: its connections did, and it takes no new ones.
-  void peer_ended(BrokerId peer);
+  void on_peer_exited(BrokerId peer);
   // So many voters have ended that no majority is left, as far as this node knows.
   [[nodiscard]] bool has_lost_majority() const;
   // What has to be sent, in order. To be called after turn().
@@ -105,7 +105,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void resign();
 
   // Why it can never start or go on; empty if it can.
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& failure() const { return trouble_; }
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }  // that it takes part in; -1 before that
   [[nodiscard]] BrokerId leader() const;                      // kNoBroker if it knows none
   [[nodiscard]] const VoterSet& voters() const { return history_.latest().members.voters; }

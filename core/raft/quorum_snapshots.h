@@ -1,8 +1,8 @@
-// The snapshots of the metadata log on this node: which there are, when the next one is due, and its saving. A follower
-// will need the same, so nothing here knows who leads.
+// The snapshots of the metadata log on this node: which there are, when the next one is due, and its saving. Leaders
+// and followers do the same here.
 //
 // The two newest are kept. The log must be kept from the end of the older one on: if the newest turns out to be
-// damaged, a start needs the older one and everything behind it.
+// damaged, a start needs the older one and everything after it.
 #pragma once
 
 #include <optional>
@@ -38,7 +38,7 @@ class QuorumSnapshots {
 
   // A snapshot from another node is on the disk, and those before it are not any more.
   void note_stored(const SnapshotId& received) { kept_.assign(1, received); }
-  // The log begins anew behind that snapshot.
+  // The log restarts at the end of that snapshot.
   void take_received(SnapshotStore& received);
   [[nodiscard]] const std::vector<SnapshotId>& kept() const { return kept_; }
 
@@ -49,7 +49,7 @@ class QuorumSnapshots {
   [[nodiscard]] bool is_due(Instant now) const;
   [[nodiscard]] Instant next_deadline(Instant now) const;
 
-  // Begins to save a snapshot, and to delete those that it makes superfluous.
+  // Begins to save a snapshot, and to delete those that it makes obsolete.
   LogResult<> save(Snapshot snapshot, const QuorumMembers& members, Instant now, Timestamp wall);
   // Returns false if the job belongs to another owner.
   bool completed(JobId id, Job& result, Instant now);

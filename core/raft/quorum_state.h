@@ -1,4 +1,4 @@
-// The file `quorum-state` has what a voter must not forget: its epoch and its vote. It is one line of JSON, as Kafka
+// The file `quorum-state` has Raft's persistent state: its epoch and its vote. It is one line of JSON, as Kafka
 // writes it.
 //
 //   {"leaderId":1,"leaderEpoch":4,"votedId":1,"votedDirectoryId":"9rBc2V5SQPe7rH2Fq1tWug","data_version":1}

@@ -4,7 +4,7 @@
 
 namespace ottla {
 
-// --- Founding
+// --- Bootstrap
 
 void record_empty(BootstrapState& bootstrap, const Voter& other) {
   if (!bootstrap.reported_empty.has(other)) {
@@ -15,14 +15,14 @@ void record_empty(BootstrapState& bootstrap, const Voter& other) {
   }
 }
 
-// All must be empty: two voters of three that have lost their disks would otherwise found a second cluster beside the
-// third one's.
+// All must be empty: two voters of three that have lost their disks would otherwise bootstrap a second cluster beside
+// the third one's.
 //
-// All must say so twice. Between the two rounds there was a moment at which no log of an earlier cluster was left.
-// After one round, the node that answered first may have got such a log since.
+// All must report it twice. Between the two rounds there was a moment at which no log of an earlier cluster was left.
+// After one round, the node that responded first may have got such a log since.
 //
-// A node that is configured alone has nobody to ask. Once others have joined it, it is started to join, like them: it
-// may come back with an empty disk.
+// A node that is configured alone has nobody to ask. Once others have joined it, it is restarted as a joining node,
+// like them: it may come back with an empty disk.
 bool may_bootstrap(const BootstrapState& bootstrap) {
   if (bootstrap.joins) return false;
   const size_t empty = bootstrap.reported_empty.count() + 1;
@@ -30,7 +30,8 @@ bool may_bootstrap(const BootstrapState& bootstrap) {
   return bootstrap.confirmed_empty == bootstrap.reported_empty;
 }
 
-// Two voters stop when either of them does. So of two configured ones only the founder votes: next_voters() has more.
+// Two voters stop when either of them does. So of two configured ones only the bootstrapping node votes: see
+// next_voters().
 VoterSet first_voters(const BootstrapState& bootstrap) {
   return bootstrap.configured == 2 ? VoterSet{bootstrap.self} : bootstrap.reported_empty.with(bootstrap.self);
 }
@@ -48,18 +49,19 @@ bool may_campaign(const PersistentState& me, const VoterSet& voters) {
   return me.log.end > Offset(0) && is_voter(voters, me.self);
 }
 
-// The candidate's log says who votes. The voter's own log may be older, and is not asked. It may even be empty: until
-// the first batch has gone round only the founder has it, and a founder that restarts then needs the others' votes.
-bool grants_pre_vote(const PersistentState& me, const Candidacy& question) {
-  if (!is_voter(VoterSet{question.asked}, me.self)) return false;
+// The candidate's log names the voters. The voter's own log may be older, and is not consulted. It may even be empty:
+// until the first batch is replicated only the bootstrapping node has it, and if that node restarts, it needs the
+// others' votes.
+bool grants_pre_vote(const PersistentState& me, const Candidacy& candidacy) {
+  if (!is_voter(VoterSet{candidacy.voter}, me.self)) return false;
   if (me.log.end == Offset(0)) return true;
-  return question.cluster == me.cluster && question.log >= me.log;
+  return candidacy.cluster == me.cluster && candidacy.log >= me.log;
 }
 
-bool may_vote(const PersistentState& me, const Candidacy& question) {
-  if (!grants_pre_vote(me, question)) return false;
-  const bool is_free = me.voted.id == kNoBroker || me.voted == question.candidate;
-  return question.epoch > me.epoch || (question.epoch == me.epoch && is_free);
+bool grants_vote(const PersistentState& me, const Candidacy& candidacy) {
+  if (!grants_pre_vote(me, candidacy)) return false;
+  const bool is_free = me.voted.id == kNoBroker || me.voted == candidacy.candidate;
+  return candidacy.epoch > me.epoch || (candidacy.epoch == me.epoch && is_free);
 }
 
 // --- Following
@@ -73,16 +75,16 @@ bool needs_snapshot(const LogPosition& follower, Offset log_start, LeaderEpoch b
   return log_start > Offset(0) && follower.epoch != before_start;
 }
 
-bool log_matches(const LogPosition& follower, const EpochEnd& here) {
-  return follower.end == Offset(0) || (here.epoch == follower.epoch && here.end_offset >= follower.end);
+bool log_matches(const LogPosition& follower, const EpochEnd& leader_end) {
+  return follower.end == Offset(0) || (leader_end.epoch == follower.epoch && leader_end.end_offset >= follower.end);
 }
 
-// Only what differs is cut: the leader may count the rest already. An answer to an older question may come from before
-// the leader wrote what the follower has acknowledged since.
-std::optional<Offset> truncation_offset(const LogPosition& asked, const LogPosition& now, const EpochEnd& there,
-                              const EpochEnd& own) {
-  if (asked != now) return std::nullopt;
-  return std::max(Offset(0), std::min(there.end_offset, own.end_offset));
+// Only what diverges is truncated: the leader may count the rest already. The response to an older request may come
+// from before the leader wrote what the follower has acknowledged since.
+std::optional<Offset> truncation_offset(const LogPosition& requested, const LogPosition& now,
+                                        const EpochEnd& leader_end, const EpochEnd& own_end) {
+  if (requested != now) return std::nullopt;
+  return std::max(Offset(0), std::min(leader_end.end_offset, own_end.end_offset));
 }
 
 // --- Leading
@@ -93,13 +95,14 @@ Offset sendable_end(const Leadership& leader) {
   return leader.voters_end <= leader.synced_end ? leader.log_end : leader.voters_start;
 }
 
-// A majority has it, and its last batch is of the leader's own epoch. Older batches count only below such a one: until
-// then a node may be elected whose log is newer and lacks them (figure 8 of the Raft paper).
+// The log is committed up to an offset if a majority has it, and its last batch is of the leader's own epoch. Older
+// batches count only below such a one: until then a node may be elected whose log is newer and lacks them (figure 8 of
+// the Raft paper).
 //
 // Nothing counts while a change of voters is not on the leader's own disk. Two new voters may have a batch that the
 // leader has not synced. If it restarted now, it would lose that batch and the change, and lead with the old voters.
-Offset committed_end(const Leadership& leader, const VoterSet& voters, std::span<const SyncedNode> nodes) {
-  Offset committed = leader.committed_end;
+Offset majority_high_watermark(const Leadership& leader, const VoterSet& voters, std::span<const SyncedNode> nodes) {
+  Offset committed = leader.high_watermark;
   if (leader.voters_end > leader.synced_end) return committed;
   for (const SyncedNode& candidate : nodes) {
     if (candidate.end <= committed) continue;
@@ -120,10 +123,10 @@ Offset committed_end(const Leadership& leader, const VoterSet& voters, std::span
 // back.
 //
 // A leader does not remove itself. If it stopped before the others had the change, nobody could be elected: it would be
-// no voter any more, and their logs would be too short for its vote. It hands over first.
+// no voter any more, and their logs would be too short for its vote. It transfers the leadership first.
 bool may_change_voters(const Leadership& leader, const VoterSet& next, std::span<const SyncedNode> nodes) {
-  if (leader.committed_end < leader.voters_end) return false;
-  if (leader.committed_end <= leader.epoch_start) return false;
+  if (leader.high_watermark < leader.voters_end) return false;
+  if (leader.high_watermark <= leader.epoch_start) return false;
   if (!is_voter(next, leader.self)) return false;
   size_t count = 0;
   for (const SyncedNode& node : nodes) count += node.end == leader.log_end && is_voter(next, node.node) ? 1 : 0;
@@ -131,9 +134,9 @@ bool may_change_voters(const Leadership& leader, const VoterSet& next, std::span
 }
 
 // One voter becomes three at once, never two. Two voters stop when either of them does, and for good when its disk is
-// lost: a node that joins would put the other one at risk. This step may be so long because a single voter decides
-// alone: any node that can be elected after it has the change from this voter, and all that came before. From three on,
-// it is one voter at a time.
+// lost: a node that joins would put the other one at risk. This step is safe without a joint consensus because a single
+// voter decides alone: any node that can be elected after it has the change from this voter, and all that came before.
+// From three on, it is one voter at a time.
 //
 // When a voter comes back with a new disk, its old directory leaves by one change, and the new one comes by the next.
 // The old one may have voted for a node that does not know yet that it is elected.

@@ -33,23 +33,24 @@ std::optional<T> read_digits(std::string_view text) {
 }
 
 // Which records a control batch of a snapshot has.
-struct ControlFacts {
+struct ControlRecords {
   bool header = false;
   bool footer = false;
 };
-FormatResult<ControlFacts> read_control(const BatchView& batch, DecompressionScratch& scratch, QuorumMembers& members) {
-  ControlFacts facts;
+FormatResult<ControlRecords> read_control(const BatchView& batch, DecompressionScratch& scratch,
+                                          QuorumMembers& members) {
+  ControlRecords found;
   RecordIterator records(batch, scratch);
   RecordView record;
   bool first = true;
   while (true) {
     const auto more = records.next(record);
     if (!more.ok()) return Failure(FormatFlaw::bad_text);
-    if (!*more) return facts;
+    if (!*more) return found;
     const auto type = record.has_key() ? read_control_key(*record.key()) : ControlRecordType::unknown;
     if (!type.ok()) return Failure(FormatFlaw::bad_text);
-    if (*type == ControlRecordType::snapshot_header) facts.header = first;
-    if (*type == ControlRecordType::snapshot_footer) facts.footer = true;
+    if (*type == ControlRecordType::snapshot_header) found.header = first;
+    if (*type == ControlRecordType::snapshot_footer) found.footer = true;
     if (*type == ControlRecordType::kraft_voters && record.has_value()) {
       OTTLA_TRY(members, read_voters(*record.value()));
     }
@@ -60,7 +61,7 @@ FormatResult<ControlFacts> read_control(const BatchView& batch, DecompressionScr
 }  // namespace
 
 std::string snapshot_file_name(const SnapshotId& id) {
-  OTTLA_ASSERT(id.end >= Offset(0) && id.epoch >= LeaderEpoch(0), id.end, id.epoch);
+  OTTLA_ASSERT(id.is_valid(), id.end, id.epoch);
   std::string name;
   append_digits(name, id.end.value(), kOffsetDigits);
   name += '-';
@@ -112,20 +113,20 @@ FormatResult<Bytes> decode_snapshot(const SnapshotId& id, const Bytes& bytes, Qu
       if (first) return Failure(FormatFlaw::bad_text);
       continue;
     }
-    OTTLA_TRY(const ControlFacts facts, read_control(*batch, scratch, members));
-    if (facts.header != first || facts.footer != rest.empty()) return Failure(FormatFlaw::bad_text);
+    OTTLA_TRY(const ControlRecords found, read_control(*batch, scratch, members));
+    if (found.header != first || found.footer != rest.empty()) return Failure(FormatFlaw::bad_text);
     // There are control batches at the two ends, and nowhere else.
-    if (facts.footer) return bytes.slice(records_start, start - records_start);
+    if (found.footer) return bytes.slice(records_start, start - records_start);
     if (!first) return Failure(FormatFlaw::bad_text);
     records_start = bytes.size() - rest.size();
   }
   return Failure(FormatFlaw::too_short);
 }
 
-Job::Step QuorumFilesRead::step() { return looked_ ? read_newest() : look(); }
+Job::Step QuorumFilesRead::step() { return has_listed_ ? read_newest() : list_files(); }
 
-Job::Step QuorumFilesRead::look() {
-  looked_ = true;
+Job::Step QuorumFilesRead::list_files() {
+  has_listed_ = true;
   const auto bytes = read_whole_file(disk_, folder_ + "/" + std::string(kQuorumStateFile), limits::kQuorumStateSizeMax);
   if (bytes.ok()) {
     auto state = decode_quorum_state(*bytes);

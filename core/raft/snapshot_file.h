@@ -1,5 +1,5 @@
 // Snapshots of the metadata log are files with Kafka's names, `<end offset, 20 digits>-<epoch, 10 digits>.checkpoint`,
-// and Kafka's format. A snapshot is a row of batches: a control batch (SnapshotHeader, KRaftVersion, Voters), the
+// and Kafka's format. A snapshot is a sequence of batches: a control batch (SnapshotHeader, KRaftVersion, Voters), the
 // batches of records, and a control batch (SnapshotFooter). Its offsets begin at 0, and every batch has the snapshot's
 // epoch. If the footer is missing or anything is wrong, the whole file counts as damaged.
 #pragma once
@@ -23,6 +23,9 @@ struct SnapshotId {
   Offset end;
   LeaderEpoch epoch = kNoLeaderEpoch;
 
+  // Only such an id has a file name.
+  [[nodiscard]] bool is_valid() const { return end >= Offset(0) && epoch >= LeaderEpoch(0); }
+
   friend auto operator<=>(const SnapshotId&, const SnapshotId&) = default;
 };
 std::string snapshot_file_name(const SnapshotId& id);
@@ -30,8 +33,8 @@ std::optional<SnapshotId> parse_snapshot_file_name(std::string_view name);
 
 void encode_snapshot(const ReplicatedLog::Snapshot& snapshot, const QuorumMembers& members, Timestamp now,
                      BytesBuffer& out);
-// Checks every byte, and returns the batches of records as a slice of `bytes`. What the snapshot says of the
-// quorum's nodes is put into `members`.
+// Checks every byte, and returns the batches of records as a slice of `bytes`. The voters that the snapshot names are
+// put into `members`.
 FormatResult<Bytes> decode_snapshot(const SnapshotId& id, const Bytes& bytes, QuorumMembers& members);
 
 // Reads the other files of the log's folder: quorum-state, and the newest snapshot that is not damaged.
@@ -54,12 +57,12 @@ class QuorumFilesRead final : public Job {
   std::optional<ReplicatedLog::Snapshot> take_snapshot() { return std::exchange(snapshot_, std::nullopt); }
 
  private:
-  Step look();
+  Step list_files();
   Step read_newest();
 
   Disk& disk_;
   std::string folder_;
-  bool looked_ = false;
+  bool has_listed_ = false;
   std::vector<SnapshotId> unread_;  // ordered by end
   std::optional<IoError> error_;
   std::optional<QuorumState> state_;
@@ -90,10 +93,10 @@ class VoteSave final : public Job {
   std::optional<IoError> error_;
 };
 
-// Reads a piece of a snapshot's file, for a node that gets it from this one.
+// Reads a chunk of a snapshot's file, for a follower that fetches it.
 class SnapshotChunkRead final : public Job {
  public:
-  static constexpr std::string_view kName = "read piece of a snapshot";
+  static constexpr std::string_view kName = "read snapshot chunk";
 
   SnapshotChunkRead(Disk& disk, std::string folder, const SnapshotId& id, int64_t position)
       : disk_(disk), folder_(std::move(folder)), id_(id), position_(position) {}
@@ -124,11 +127,7 @@ class SnapshotStore final : public Job {
   static constexpr std::string_view kName = "store snapshot";
 
   SnapshotStore(Disk& disk, std::string folder, const SnapshotId& id, Bytes bytes, std::vector<SnapshotId> obsolete)
-      : disk_(disk),
-        folder_(std::move(folder)),
-        id_(id),
-        bytes_(std::move(bytes)),
-        obsolete_(std::move(obsolete)) {}
+      : disk_(disk), folder_(std::move(folder)), id_(id), bytes_(std::move(bytes)), obsolete_(std::move(obsolete)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -150,7 +149,7 @@ class SnapshotStore final : public Job {
   ReplicatedLog::Snapshot snapshot_;
 };
 
-// Makes a snapshot durable, and then deletes those that it makes superfluous.
+// Makes a snapshot durable, and then deletes those that it makes obsolete.
 class SnapshotSave final : public Job {
  public:
   static constexpr std::string_view kName = "save snapshot";

@@ -115,7 +115,7 @@ std::vector<QuorumNode> Quorum::nodes() const {
   std::vector<QuorumNode> nodes;
   if (role_ != Role::leader) return nodes;
   for (const Voter& voter : voters()) {
-    nodes.push_back({.node = voter, .votes = true});
+    nodes.push_back({.node = voter, .is_voter = true});
     if (voter == self()) nodes.back() = {voter, true, log_end(), wall_, wall_};
   }
   for (const Follower& follower : followers_) {
@@ -123,7 +123,7 @@ std::vector<QuorumNode> Quorum::nodes() const {
     const QuorumNode known{follower.node, voters().has(follower.node), end, follower.heard_at, follower.caught_up_at};
     const auto at =
         std::find_if(nodes.begin(), nodes.end(), [&](const QuorumNode& one) { return one.node.id >= known.node.id; });
-    if (known.votes) {
+    if (known.is_voter) {
       *at = known;
     } else {
       nodes.insert(at, known);

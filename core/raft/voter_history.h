@@ -1,4 +1,5 @@
-// Who votes, as the metadata log says it: a change counts from where it is written, and no longer when it is cut off.
+// The voters, as the metadata log names them. A change takes effect when it is appended, and is undone when it is
+// truncated.
 #pragma once
 
 #include <vector>
@@ -20,7 +21,7 @@ class VoterHistory {
     changes_.assign(1, {.start = end, .end = end, .members = members});
   }
   void add(const Change& change) { changes_.push_back(change); }
-  // The log was cut at `end`.
+  // The log was truncated at `end`.
   void truncate(Offset end) {
     while (changes_.size() > 1 && changes_.back().end > end) changes_.pop_back();
   }

@@ -82,10 +82,10 @@ class VoterSet {
   size_t count_ = 0;
 };
 
-// What the log says of the nodes.
+// The content of a Voters record.
 struct QuorumMembers {
   VoterSet voters;
-  VoterSet removed{};  // by people: each stays an observer until people add it again
+  VoterSet removed{};  // by an operator: each stays an observer until an operator adds it again
   // The old directories of voters that came back with new disks. The next change makes such a node a voter again, also
   // if another leader writes it.
   VoterSet replaced{};

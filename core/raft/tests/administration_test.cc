@@ -1,4 +1,4 @@
-// What people ask of a quorum: to tell how far its nodes are, and to change its voters.
+// What operators request from a quorum: the state of its replicas, and changes of its voters.
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -18,16 +18,16 @@ class Administration : public testing::Test {
     machine.needs_turn = true;
     return *machine.quorum;
   }
-  // Asks until the moment is right, as the broker does.
-  static VoterChange retry_change(QuorumCluster& cluster, const auto& ask) {
-    VoterChange answer = VoterChange::retry_later;
-    for (int i = 0; i < 3000 && answer == VoterChange::retry_later; ++i) {
-      if (cluster.leader().has_value()) answer = ask(leader(cluster));
-      if (answer == VoterChange::not_leader) answer = VoterChange::retry_later;
+  // Retries until the change is accepted or rejected, as the broker does.
+  static VoterChange retry_change(QuorumCluster& cluster, const auto& change) {
+    VoterChange result = VoterChange::retry_later;
+    for (int i = 0; i < 3000 && result == VoterChange::retry_later; ++i) {
+      if (cluster.leader().has_value()) result = change(leader(cluster));
+      if (result == VoterChange::not_leader) result = VoterChange::retry_later;
       cluster.run(Duration::from_ms(1));
     }
     cluster.run(Duration::from_ms(100));
-    return answer;
+    return result;
   }
   static VoterChange add(QuorumCluster& cluster, size_t node) {
     return retry_change(cluster, [&](Quorum& quorum) { return quorum.add_voter(cluster[node].voter); });
@@ -38,8 +38,8 @@ class Administration : public testing::Test {
   static size_t voter_count(QuorumCluster& cluster) { return leader(cluster).voters().count(); }
 };
 
-// Of three voters two are removed. The wish for one of them outlives a power cut, and waits for the next.
-TEST_F(Administration, notes_who_is_wanted_until_a_third_node_can_vote) {
+// Of three voters two are removed. The request to add one of them again survives a power loss, and waits for the other.
+TEST_F(Administration, remembers_a_requested_voter_until_a_third_node_can_vote) {
   QuorumCluster cluster(1, 3, 1);
   ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_s(2));
@@ -49,7 +49,7 @@ TEST_F(Administration, notes_who_is_wanted_until_a_third_node_can_vote) {
   EXPECT_EQ(remove(cluster, 2), VoterChange::written);
   EXPECT_EQ(remove(cluster, 0), VoterChange::last_voter);
   cluster.run(Duration::from_s(3));
-  EXPECT_EQ(voter_count(cluster), 1U) << "who was removed by hand does not come back by itself";
+  EXPECT_EQ(voter_count(cluster), 1U) << "a voter that an operator removed is not promoted again";
 
   EXPECT_EQ(add(cluster, 1), VoterChange::awaits_third_voter);
   EXPECT_EQ(add(cluster, 1), VoterChange::awaits_third_voter);
@@ -78,7 +78,7 @@ TEST_F(Administration, forgets_removed_nodes_that_are_gone_first) {
   while (removed.size() < 10) {
     for (int i = 0; i < 60 && voter_count(cluster) < 3; ++i) cluster.run(Duration::from_ms(500));
     ASSERT_EQ(voter_count(cluster), 3U);
-    size_t node = 1;  // the founder leads
+    size_t node = 1;  // the bootstrapping node leads
     while (!leader(cluster).voters().has(cluster[node].voter)) ++node;
     if (removed.size() == 9) cluster.crash(*(gone = *std::next(removed.begin(), 5)));
     if (gone.has_value()) cluster.run(Duration::from_s(3));
@@ -93,7 +93,7 @@ TEST_F(Administration, forgets_removed_nodes_that_are_gone_first) {
   EXPECT_EQ(cluster.check_complete(), "");
 }
 
-// It hands over first, so the next leader does it.
+// It transfers the leadership first, so the next leader does it.
 TEST_F(Administration, removes_the_leader) {
   QuorumCluster cluster(2, 3);
   ASSERT_TRUE(cluster.run_until_leader());
@@ -108,7 +108,7 @@ TEST_F(Administration, removes_the_leader) {
   EXPECT_EQ(cluster.check_complete(), "");
 }
 
-TEST_F(Administration, says_why_a_node_cannot_vote) {
+TEST_F(Administration, reports_why_a_node_cannot_vote) {
   QuorumCluster cluster(3, 4, 3);
   ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));
@@ -125,7 +125,7 @@ TEST_F(Administration, says_why_a_node_cannot_vote) {
   EXPECT_EQ(voter_count(cluster), 4U);
 }
 
-TEST_F(Administration, tells_how_far_each_node_is) {
+TEST_F(Administration, reports_the_progress_of_each_node) {
   QuorumCluster cluster(4, 4, 3);
   ASSERT_TRUE(cluster.run_until_leader());
   const size_t at = *cluster.leader();
@@ -139,11 +139,11 @@ TEST_F(Administration, tells_how_far_each_node_is) {
   ASSERT_EQ(nodes.size(), 4U);
   for (size_t node = 0; node < 4; ++node) {
     EXPECT_EQ(nodes[node].node, cluster[node].voter);
-    EXPECT_EQ(nodes[node].votes, node < 3);
+    EXPECT_EQ(nodes[node].is_voter, node < 3);
     EXPECT_EQ(nodes[node].log_end, node == away ? end - 1 : end);
-    const Duration silence = nodes[at].state - nodes[node].state;
-    EXPECT_EQ(silence < Duration::from_ms(500), node != away) << node;
-    EXPECT_EQ(nodes[at].caught_up - nodes[node].caught_up < Duration::from_ms(500), node != away) << node;
+    const Duration since_contact = nodes[at].last_contact - nodes[node].last_contact;
+    EXPECT_EQ(since_contact < Duration::from_ms(500), node != away) << node;
+    EXPECT_EQ(nodes[at].last_caught_up - nodes[node].last_caught_up < Duration::from_ms(500), node != away) << node;
   }
   EXPECT_TRUE(cluster[away == 0 ? 1 : 0].quorum->nodes().empty() || at == (away == 0 ? 1U : 0U));
 
@@ -157,7 +157,7 @@ TEST_F(Administration, tells_how_far_each_node_is) {
 }
 
 // The disk takes the batch that removes the node from the voters only at the second try.
-TEST_F(Administration, does_not_take_up_voters_that_were_not_written) {
+TEST_F(Administration, does_not_apply_a_voter_change_that_was_not_written) {
   QuorumCluster cluster(5, 4, 3);
   ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));

@@ -9,7 +9,7 @@ namespace {
 using raft_testing::QuorumCluster;
 using raft_testing::Values;
 
-TEST(Quorum, of_three_elects_commits_and_copies) {
+TEST(Quorum, of_three_elects_commits_and_replicates) {
   QuorumCluster cluster(1, 3);
   ASSERT_TRUE(cluster.run_until_leader());
   for (int i = 0; i < 50; ++i) {
@@ -23,7 +23,7 @@ TEST(Quorum, of_three_elects_commits_and_copies) {
 }
 
 // Messages and disks have their own delays here, so this is far above what a real network needs.
-TEST(Quorum, has_a_new_leader_soon_after_the_old_one_ended) {
+TEST(Quorum, has_a_new_leader_soon_after_the_old_one_exited) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     QuorumCluster cluster(seed, 3);
     ASSERT_TRUE(cluster.run_until_leader());
@@ -39,16 +39,16 @@ TEST(Quorum, has_a_new_leader_soon_after_the_old_one_ended) {
     cluster.run(Duration::from_s(1));
     EXPECT_EQ(cluster.committed.size(), 2U);
     EXPECT_EQ(cluster.check_complete(), "") << "seed " << seed;
-    EXPECT_EQ(cluster.leaders.size(), 2U) << "who comes back does not disturb the others";
+    EXPECT_EQ(cluster.leaders.size(), 2U) << "a node that comes back does not disturb the others";
   }
 }
 
-TEST(Quorum, leaves_a_leader_that_is_cut_off) {
+TEST(Quorum, replaces_a_partitioned_leader) {
   QuorumCluster cluster(3, 3);
   ASSERT_TRUE(cluster.run_until_leader());
   const size_t old = *cluster.leader();
   cluster.isolate(old);
-  EXPECT_TRUE(cluster.append("nobody hears this"));
+  EXPECT_TRUE(cluster.append("is not replicated"));
   cluster.run(Duration::from_s(3));
   EXPECT_FALSE(cluster[old].quorum->leading().has_value());
   ASSERT_NE(cluster.leader(), old);
@@ -66,23 +66,23 @@ TEST(Quorum, confirms_that_its_leader_leads_and_no_other_node) {
   ASSERT_TRUE(cluster.run_until_leader());
   const size_t old = *cluster.leader();
   Quorum& leader = *cluster[old].quorum;
-  const uint64_t asked = leader.request_leadership_check();
-  EXPECT_LT(leader.confirmed_leadership_check(), asked);
+  const uint64_t check = leader.request_leadership_check();
+  EXPECT_LT(leader.confirmed_leadership_check(), check);
   cluster.run(Duration::from_ms(100));
-  EXPECT_GE(leader.confirmed_leadership_check(), asked);
+  EXPECT_GE(leader.confirmed_leadership_check(), check);
 
   cluster.isolate(old);
   cluster.run(Duration::from_ms(1));
-  const uint64_t asked_alone = leader.request_leadership_check();
-  ASSERT_GT(asked_alone, asked);
+  const uint64_t isolated_check = leader.request_leadership_check();
+  ASSERT_GT(isolated_check, check);
   for (int i = 0; i < 3000 && cluster.leader() == old; ++i) {
     cluster.run(Duration::from_ms(1));
-    EXPECT_LT(leader.confirmed_leadership_check(), asked_alone);
+    EXPECT_LT(leader.confirmed_leadership_check(), isolated_check);
   }
   EXPECT_NE(cluster.leader(), old);
   cluster.isolate(old, false);
   cluster.run(Duration::from_s(1));
-  EXPECT_LT(leader.confirmed_leadership_check(), asked_alone);
+  EXPECT_LT(leader.confirmed_leadership_check(), isolated_check);
 }
 
 TEST(Quorum, knows_when_no_majority_is_left) {
@@ -99,7 +99,7 @@ TEST(Quorum, knows_when_no_majority_is_left) {
 }
 
 // The leader drops what two snapshots cover. A node that was away, and one that comes for the first time, get one.
-TEST(Quorum, sends_a_snapshot_to_who_is_behind) {
+TEST(Quorum, sends_a_snapshot_to_a_follower_behind_the_log_start) {
   QuorumCluster cluster(4, 4, 3);
   ASSERT_TRUE(cluster.run_until_leader());
   cluster.crash(1);
@@ -116,7 +116,7 @@ TEST(Quorum, sends_a_snapshot_to_who_is_behind) {
   EXPECT_EQ(cluster.check_complete(), "");
   EXPECT_EQ(cluster.snapshots, 2U);
   EXPECT_EQ(cluster[3].quorum->log_start(), cluster[1].quorum->log_start());
-  // The snapshot names the voters, so who has it can lead.
+  // The snapshot names the voters, so a node that has it can lead.
   cluster.kill(0);
   ASSERT_TRUE(cluster.run_until_leader());
   ASSERT_TRUE(cluster.append("after"));
@@ -127,7 +127,7 @@ TEST(Quorum, sends_a_snapshot_to_who_is_behind) {
 
 VoterSet voters_of(QuorumCluster& cluster) { return cluster[*cluster.leader()].quorum->voters(); }
 
-TEST(Quorum, is_founded_when_all_configured_voters_are_there) {
+TEST(Quorum, bootstraps_when_all_configured_voters_are_up) {
   QuorumCluster cluster(5, 3);
   cluster.kill(2);
   cluster.run(Duration::from_s(20));
@@ -175,7 +175,7 @@ TEST(Quorum, replaces_the_directory_of_a_voter_with_a_new_disk) {
   EXPECT_EQ(voters_of(cluster), (VoterSet{cluster[0].voter, cluster[1].voter, cluster[2].voter}));
 }
 
-// Five voters stay five. The leader ends between the two changes, so its successor must know whose vote is missing.
+// Five voters stay five. The leader exits between the two changes, so its successor must know whose vote is missing.
 TEST(Quorum, gives_the_vote_back_to_a_replaced_voter_of_five_under_another_leader) {
   QuorumCluster cluster(7, 5);
   ASSERT_TRUE(cluster.run_until_leader());
@@ -198,7 +198,7 @@ TEST(Quorum, gives_the_vote_back_to_a_replaced_voter_of_five_under_another_leade
   EXPECT_FALSE(cluster[*cluster.leader()].quorum->is_becoming_voter(cluster[wiped].voter.id));
 }
 
-TEST(Quorum, leaves_out_who_was_removed_until_somebody_adds_it) {
+TEST(Quorum, does_not_promote_a_removed_voter_until_an_operator_adds_it) {
   QuorumCluster cluster(8, 3);
   ASSERT_TRUE(cluster.run_until_leader());
   cluster.run(Duration::from_ms(100));
@@ -238,7 +238,7 @@ TEST(Quorum, has_a_new_leader_at_once_when_the_old_one_resigns) {
   EXPECT_EQ(cluster.committed.size(), 20U);
 }
 
-TEST(Quorum, keeps_its_promises_whatever_fails) {
+TEST(Quorum, keeps_its_invariants_whatever_fails) {
   raft_testing::ClusterCounts counts;
   for (uint64_t seed = 1; seed <= 400; ++seed) ASSERT_EQ(raft_testing::run_cluster_workload(seed, counts), "");
   std::printf("%zu elections, %zu truncations, %zu snapshots taken, %zu disks lost, %zu voters changed, %zu values\n",

@@ -59,7 +59,7 @@ void QuorumCluster::start(size_t node) {
   options.voters_wanted = std::max<size_t>(3, voters_);
   options.segment_size_max = 2000;
   options.voters.emplace();
-  // Who founded alone is started to join once others are there, as people have to do it.
+  // A node that bootstrapped alone is restarted as a joining node once others have joined, as an operator has to do it.
   const bool bootstrapped_alone = voters_ == 1 && machine.voter != voter_of(node);
   for (size_t voter = 0; voter < voters_ && !bootstrapped_alone; ++voter) options.voters->push_back(voter_of(voter).id);
   for (size_t peer = 0; peer < machines_.size(); ++peer) options.peers.push_back(voter_of(peer).id);
@@ -73,12 +73,12 @@ void QuorumCluster::start(size_t node) {
 
 void QuorumCluster::kill(size_t node) {
   end(node);
-  add_trace(node, "ends");
+  add_trace(node, "exits");
   for (size_t other = 0; other < machines_.size(); ++other) {
     Machine& machine = *machines_[other];
     if (machine.quorum == nullptr || cuts_.contains({node, other}) || cuts_.contains({other, node})) continue;
     machine.quorum->tick(now, wall());
-    machine.quorum->peer_ended(voter_of(node).id);
+    machine.quorum->on_peer_exited(voter_of(node).id);
     machine.needs_turn = true;
   }
 }
@@ -202,7 +202,7 @@ void QuorumCluster::run_node(size_t node) {
     auto& in_flight = links_[{node, to}];
     const Instant arrives = now + Duration::from_ms(1 + (has_fixed_delays ? 0 : static_cast<int64_t>(prng.below(3))));
     in_flight.push_back({.arrives = in_flight.empty() ? arrives : std::max(arrives, in_flight.back().arrives),
-                       .message = std::move(sent.message)});
+                         .message = std::move(sent.message)});
   }
   note(node);
 }
@@ -210,14 +210,14 @@ void QuorumCluster::run_node(size_t node) {
 void QuorumCluster::note(size_t node) {
   Machine& machine = *machines_[node];
   const std::string name = "node " + std::to_string(node + 1);
-  if (!machine.quorum->trouble().empty()) violation_ = name + ": " + machine.quorum->trouble();
+  if (!machine.quorum->failure().empty()) violation_ = name + ": " + machine.quorum->failure();
   if (!machine.consumer->violation.empty()) violation_ = name + " " + machine.consumer->violation;
   snapshots += std::exchange(machine.consumer->snapshots_taken, 0);
   truncations += static_cast<size_t>(std::exchange(machine.consumer->truncations, 0));
   if (const BrokerId leader = machine.quorum->leader(); leader != kNoBroker) {
-    const auto [named, is_new] = named_.emplace(machine.quorum->epoch(), leader);
+    const auto [named, is_new] = reported_leaders_.emplace(machine.quorum->epoch(), leader);
     if (named->second != leader)
-      violation_ = "two nodes are said to lead epoch " + std::to_string(machine.quorum->epoch().value());
+      violation_ = "two leaders are reported for epoch " + std::to_string(machine.quorum->epoch().value());
   }
   if (machine.quorum->leader() == voter_of(node).id) {
     const LeaderEpoch epoch = machine.quorum->epoch();
@@ -285,7 +285,7 @@ std::string run_cluster_workload(uint64_t seed, ClusterCounts& counts) {
   for (int act = 0; act < 60 && cluster.check().empty(); ++act) {
     const size_t node = prng.below(nodes);
     const bool is_up = cluster[node].quorum != nullptr;
-    // In every other life the disks and voters stay, and links and power fail more often.
+    // In every other run the disks and voters stay, and links and power fail more often.
     uint64_t kind = prng.below(14);
     if (seed % 2 == 0 && (kind == 9 || kind == 10)) kind = kind == 9 ? 7 : 11;
     switch (kind) {
@@ -322,7 +322,7 @@ std::string run_cluster_workload(uint64_t seed, ClusterCounts& counts) {
           if (change == VoterChange::written) ++counts.voters_changed;
         }
         break;
-      case 11:  // a leader is cut off with a record that nobody hears, and others go in its place
+      case 11:  // a leader is partitioned with an unreplicated record, and others are committed in its place
         if (const auto leader = cluster.leader()) {
           cluster.append("act " + std::to_string(act));
           cluster.isolate(*leader);
@@ -337,13 +337,13 @@ std::string run_cluster_workload(uint64_t seed, ClusterCounts& counts) {
     cluster.run(up_to(act % 5 == 0 ? 2500 : 20));
   }
   cluster.heal();
-  cluster.run(Duration::from_s(2));  // a leader that was cut off may notice it only now
-  const std::string run = "seed " + std::to_string(seed) + ": ";
-  if (!cluster.run_until_leader()) return run + (cluster.check().empty() ? "nobody leads" : cluster.check());
+  cluster.run(Duration::from_s(2));  // a leader that was partitioned may notice it only now
+  const std::string prefix = "seed " + std::to_string(seed) + ": ";
+  if (!cluster.run_until_leader()) return prefix + (cluster.check().empty() ? "nobody leads" : cluster.check());
   cluster.append("last");
   cluster.run(Duration::from_s(2));
-  if (auto wrong = cluster.check_complete(); !wrong.empty()) return run + wrong;
-  if (cluster.committed.empty() || cluster.committed.rbegin()->second != "last") return run + "does not commit";
+  if (auto wrong = cluster.check_complete(); !wrong.empty()) return prefix + wrong;
+  if (cluster.committed.empty() || cluster.committed.rbegin()->second != "last") return prefix + "does not commit";
   counts.elections += cluster.leaders.size();
   counts.truncations += cluster.truncations;
   counts.committed += cluster.committed.size();

@@ -6,9 +6,9 @@
 //   cluster.append("a");
 //   cluster.crash(0);                       // a power cut
 //   cluster.run(Duration::from_s(2));
-//   EXPECT_EQ(cluster.check(), "");         // the promises below
+//   EXPECT_EQ(cluster.check(), "");         // the invariants below
 //
-// Promised are: one leader in an epoch; equal records at equal offsets, wherever they are committed; and no committed
+// The invariants: one leader in an epoch; equal records at equal offsets, wherever they are committed; and no committed
 // record is ever lost.
 #pragma once
 
@@ -27,7 +27,7 @@ namespace ottla::raft_testing {
 
 class QuorumCluster {
  public:
-  // The first `voters` nodes found a cluster, and the others join; 0: all found it.
+  // The first `voters` nodes bootstrap a cluster, and the others join; 0: all bootstrap it.
   QuorumCluster(uint64_t seed, size_t nodes, size_t voters = 0);
   ~QuorumCluster();
 
@@ -45,10 +45,10 @@ class QuorumCluster {
     std::unique_ptr<Consumer> consumer;
     Instant paused_until;
     bool needs_turn = true;  // something happened to it
-    Offset noted_end;      // of the consumer's values that were compared
+    Offset noted_end;        // of the consumer's values that were compared
   };
 
-  // --- Accidents
+  // --- Faults
   void kill(size_t node);   // ends the process; the page cache stays
   void crash(size_t node);  // cuts the power
   void start(size_t node);
@@ -57,10 +57,10 @@ class QuorumCluster {
   // No disk is lost or empty, and all nodes have everything: so one disk may go.
   [[nodiscard]] bool may_lose_disk() const;
   void pause(size_t node, Duration time);  // as a stopped process: its messages wait
-  // Nothing that `from` sends reaches `to` any more, and nobody is told; or it does again.
+  // Nothing that `from` sends reaches `to` any more, and nobody is notified; or it does again.
   void cut(size_t from, size_t to, bool is_cut = true);
   void isolate(size_t node, bool is_cut = true);
-  void heal();  // starts all, and mends all links
+  void heal();  // starts all, and repairs all links
   uint64_t lost_per_mille = 0;
   bool has_fixed_delays = false;  // every message takes a millisecond, and every job less
 
@@ -83,9 +83,9 @@ class QuorumCluster {
   Values committed;  // anywhere, ever
   std::map<LeaderEpoch, BrokerId> leaders;
   size_t truncations = 0;
-  size_t snapshots = 0;  // taken over, from the disk or from a leader
+  size_t snapshots = 0;  // loaded, from the disk or from a leader
   size_t disks_lost = 0;
-  // What was said and decided, a line each, while this is set.
+  // Messages and events, a line each, while this is set.
   std::string* trace = nullptr;
 
  private:
@@ -107,11 +107,11 @@ class QuorumCluster {
   // By sender and receiver.
   std::map<std::pair<size_t, size_t>, std::deque<InFlight>> links_;
   std::set<std::pair<size_t, size_t>> cuts_;
-  std::map<LeaderEpoch, BrokerId> named_;  // as leaders, by anybody
+  std::map<LeaderEpoch, BrokerId> reported_leaders_;  // by any node
   std::string violation_;
 };
 
-// A life in which any node may end, lose power or stop for a while, any link may fail in one direction, and messages
+// A run in which any node may exit, lose power or pause, any link may fail in one direction, and messages
 // get lost. Returns what went wrong, or nothing.
 struct ClusterCounts {
   size_t elections = 0;

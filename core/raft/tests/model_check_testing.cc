@@ -10,9 +10,9 @@ namespace ottla::raft_testing {
 
 namespace {
 
-using namespace toy;
+using namespace model;
 
-// --- What is promised
+// --- The invariants
 
 bool have_their_disks(Bits those, const Node* nodes) {
   for (int id = 0; id < kNodes; ++id) {
@@ -41,9 +41,9 @@ bool may_lose_disk(const State& s, int id, const ModelOptions& options) {
   return true;
 }
 
-// Once all are up and hear each other: can one that leads commit, or one that is elected now?
+// Once all are up and connected: can one that leads commit, or one that is elected now?
 bool can_make_progress(const State& s, const ModelOptions& options) {
-  if (std::all_of(s.nodes, s.nodes + kNodes, is_empty)) return true;  // they can found
+  if (std::all_of(s.nodes, s.nodes + kNodes, is_empty)) return true;  // they can bootstrap
   const auto is_older = [](const Node& a, const Node& b) { return a.epoch < b.epoch; };
   const int newest = std::max_element(s.nodes, s.nodes + kNodes, is_older)->epoch;
   for (int turn = 0; turn < 2 * kNodes; ++turn) {
@@ -54,7 +54,7 @@ bool can_make_progress(const State& s, const ModelOptions& options) {
       if (!may_campaign(persistent_state(me), voters(latest_voters(me.log)))) continue;
       campaign(me, newest + 1);
       for (Node& node : then.nodes) {
-        if (node.id != me.id && votes_for(node, me, may_vote)) vote(node, me);
+        if (node.id != me.id && votes_for(node, me, grants_vote)) vote(node, me);
       }
       if (!has_votes(me, then.nodes)) continue;
       lead(me, options);
@@ -103,26 +103,28 @@ void bootstrap_cluster(const State& s, const Node& me, const ModelOptions& optio
   for (int id = 1; id < options.configured; ++id) {
     const Node& node = s.nodes[id];
     if (!is_empty(node)) continue;
-    BootstrapState state = bootstrap(me, options);
+    BootstrapState state = bootstrap_state(me, options);
     record_empty(state, voter(node));
-    step(me, " hears " + name(id) + " empty", [&](Node& then) {
+    step(me, " sees " + name(id) + " empty", [&](Node& then) {
       then.reported_empty = bits(state.reported_empty);
       then.confirmed_empty = bits(state.confirmed_empty);
     });
   }
-  if (may_bootstrap(bootstrap(me, options))) step(me, " founds", [&](Node& then) { found(then, options); });
+  if (may_bootstrap(bootstrap_state(me, options)))
+    step(me, " bootstraps", [&](Node& then) { bootstrap(then, options); });
 }
 
 void elect(const State& s, const Node& me, const ModelOptions& options, auto step) {
   if (!may_campaign(persistent_state(me), voters(latest_voters(me.log))) || me.log.end == options.entries) return;
   const auto would = [&](const Node& node) { return votes_for(node, me, grants_pre_vote); };
   if (has_majority_of(me, s.nodes, would)) {
-    for (const Node& node : s.nodes) {  // it goes on from the newest epoch that it hears of when it asks
+    for (const Node& node : s.nodes) {  // it continues from the newest epoch in the responses to its pre-vote
       if (node.epoch < me.epoch || node.epoch >= options.epochs) continue;
       step(me, " campaigns e" + std::to_string(node.epoch + 1), [&](Node& then) { campaign(then, node.epoch + 1); });
     }
   }
-  if (me.role == Role::candidate && has_votes(me, s.nodes)) step(me, " leads", [&](Node& then) { lead(then, options); });
+  if (me.role == Role::candidate && has_votes(me, s.nodes))
+    step(me, " leads", [&](Node& then) { lead(then, options); });
 }
 
 void write(const State& s, const Node& me, const ModelOptions& options, auto step) {
@@ -147,26 +149,28 @@ void write(const State& s, const Node& me, const ModelOptions& options, auto ste
   }
 }
 
-// What `from` says reaches `me`. What a node sent in an earlier life is dropped once a later one has called, and a
-// founder calls everybody.
+// A message of `from` reaches `me`. What an earlier incarnation of a node has sent is dropped once a later one has
+// connected, and a bootstrapping node connects to everybody.
 void messages(const State& s, const Node& from, const Node& me, const ModelOptions& options, auto step) {
   if (from.id == me.id || from.directory != s.nodes[from.id].directory) return;
   const bool late = &from == &s.late;
   const std::string how = late ? " late" : " of " + name(from.id);
-  if (from.role == Role::candidate && votes_for(me, from, may_vote)) {
+  if (from.role == Role::candidate && votes_for(me, from, grants_vote)) {
     step(me, " votes" + (late ? how : " for " + name(from.id)), [&](Node& then) { vote(then, from); });
   }
-  if (from.role != Role::leader || !may_follow(persistent_state(me), cluster_id(from.log), LeaderEpoch(from.epoch))) return;
+  if (from.role != Role::leader || !may_follow(persistent_state(me), cluster_id(from.log), LeaderEpoch(from.epoch)))
+    return;
   const LogPosition now = position(me.log);
-  const EpochEnd there = end_of(from.log, now.epoch);
-  if (late && !log_matches(now, there)) {  // it is the answer to what the node had said by then
-    const Position sent_text = s.late_requested[me.id];
-    const LogPosition then_said{.epoch = LeaderEpoch(sent_text.end == 0 ? -1 : sent_text.epoch), .end = Offset(sent_text.end)};
-    const auto cut = truncation_offset(then_said, now, there, end_of(me.log, there.epoch));
-    if (!cut.has_value()) return;
-    step(me, " cuts late", [&](Node& then) {
+  const EpochEnd leader_end = end_of(from.log, now.epoch);
+  if (late && !log_matches(now, leader_end)) {  // it is the response to what the node had requested by then
+    const Position sent_position = s.late_requested[me.id];
+    const LogPosition requested{.epoch = LeaderEpoch(sent_position.end == 0 ? -1 : sent_position.epoch),
+                                .end = Offset(sent_position.end)};
+    const auto end = truncation_offset(requested, now, leader_end, end_of(me.log, leader_end.epoch));
+    if (!end.has_value()) return;
+    step(me, " truncates late", [&](Node& then) {
       enter(then, from.epoch, from.epoch == me.epoch ? me.voted : Bits());
-      then.log.truncate(std::max(1, static_cast<int>(cut->value())));
+      then.log.truncate(std::max(1, static_cast<int>(end->value())));
       then.synced_end = then.log.end;
     });
     return;
@@ -199,7 +203,7 @@ void steps(const State& s, const ModelOptions& options, auto emit) {
     if (!options.late || me.role == Role::follower || s.late.role != Role::follower) continue;
     next = s;
     next.late = me;
-    for (int other = 0; other < kNodes; ++other) next.late_requested[other] = asked(s.nodes[other].log);
+    for (int other = 0; other < kNodes; ++other) next.late_requested[other] = compact_position(s.nodes[other].log);
     emit(name(id) + " sends late", next);
   }
 }
@@ -209,14 +213,14 @@ State start(const ModelOptions& options) {
   for (int id = 0; id < kNodes; ++id) s.nodes[id].id = static_cast<uint8_t>(id);
   if (!options.bootstrapped) return s;
   for (int id = 1; id < options.configured; ++id) s.nodes[0].reported_empty = s.nodes[0].reported_empty.with(id, 1);
-  found(s.nodes[0], options);
+  bootstrap(s.nodes[0], options);
   s.nodes[0].synced_end = 1;
   for (int id = 1; id < options.configured; ++id) follow(s.nodes[id], s.nodes[0], 1);
   commit(s, s.nodes[0], options);
   return s;
 }
 
-// --- Telling
+// --- Traces
 
 std::string text(Bits those) {
   std::string all;
@@ -227,7 +231,7 @@ std::string text(Bits those) {
 }
 
 std::string text(const Node& me) {
-  constexpr const char* kRoles[] = {" in ", " asks ", " leads "};
+  constexpr const char* kRoles[] = {" in ", " campaigns ", " leads "};
   std::string all = text(only(me)) + kRoles[static_cast<int>(me.role)] + std::to_string(me.epoch) + ":";
   for (int i = 0; i < me.log.end; ++i) {
     const Entry& entry = me.log.entries[i];
@@ -241,10 +245,10 @@ std::string text(const Node& me) {
 explore_testing::SearchResult check_model(const ModelOptions& options) {
   constexpr uint64_t kStatesMax = 10'000'000;  // 1.6 GB
   const auto next = [&](const State& s, auto emit) { steps(s, options, emit); };
-  explore_testing::SearchResult found = explore_testing::explore(
+  explore_testing::SearchResult result = explore_testing::explore(
       start(options), next, [&](const State& s) { return violated_invariant(s, options); }, kStatesMax);
   State s = start(options);
-  for (std::string& label : found.trace) {
+  for (std::string& label : result.trace) {
     State after = s;
     steps(s, options, [&](const std::string& what, const State& then) { after = what == label ? then : after; });
     s = after;
@@ -252,7 +256,7 @@ explore_testing::SearchResult check_model(const ModelOptions& options) {
     for (int id = 0; id < options.configured + options.joiners; ++id) label += text(s.nodes[id]);
     label.erase(label.find_last_not_of(' ') + 1);
   }
-  return found;
+  return result;
 }
 
 }  // namespace ottla::raft_testing

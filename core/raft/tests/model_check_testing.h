@@ -1,16 +1,16 @@
-// Tries the quorum's rules (rules.h) in every order in which a few nodes, messages and accidents can meet: founding,
-// joining, elections, copying and cutting of logs, commits, changes of voters, restarts, lost disks, late messages.
+// Model checks the quorum's rules (rules.h) in every order of a few nodes, messages and faults: bootstrap, joining,
+// elections, replication and truncation, commits, changes of voters, restarts, lost disks, late messages.
 //
-// The rules are the real ones. The nodes around them are toys: a log is a row of epochs. There is no time, so a node
-// may campaign at any moment, and whatever can happen may also wait. A question and its answer are one step. Nothing is
-// lost by that: a message that gets lost is a step that is not taken, and `late` is an answer that comes when much has
-// happened since.
+// The rules are the real ones. The nodes around them are models: a log is a list of epochs. There is no time, so a node
+// may campaign at any moment, and whatever can happen may also wait. A request and its response are one step. Nothing
+// is lost by that: a message that gets lost is a step that is not taken, and `late` is a response that arrives when
+// much has happened since.
 //
-// Promised are:
+// The invariants:
 //   one leader    in each epoch of a cluster
-//   one history   nothing else is committed in the place of what was, nor in a second cluster, while a copy is left
+//   one history   nothing else is committed in the place of what was, nor in a second cluster, while a replica is left
 //   no loss       a new leader has all that was committed
-//   no wedge      once all nodes are up and hear each other, one can lead and commit. This is played through in every
+//   liveness      once all nodes are up and connected, one can lead and commit. This is played through in every
 //                 state
 // The last two hold while disks are lost one at a time, and never the only voter's nor one of two.
 #pragma once
@@ -22,20 +22,20 @@
 
 namespace ottla::raft_testing {
 
-// What is tried, and how far.
+// The events of the model, and its bounds.
 struct ModelOptions {
-  int configured = 3;         // nodes that the settings name as voters: A, B, ...
-  int joiners = 0;          // nodes that join: those after them
-  bool bootstrapped = false;     // begins when the founders have the first batch, and A leads
-  int epochs = 3;           // the last one
-  int entries = 4;          // in a log, at most
-  int disks = 0;            // that are lost
-  bool any_disk = false;    // lost at any time. Only one leader and one history are promised then
-  bool appends = false;     // the leader writes more than it must
-  bool removals = false;    // somebody asks for voters to be removed
-  bool late = false;        // one message comes late, and as often as it likes
-  bool syncs_late = false;  // the leader sends what is not on its own disk yet
-  int voters_max = 3;       // up to which the cluster adds voters by itself
+  int configured = 3;         // configured voters: A, B, ...
+  int joiners = 0;            // nodes that join: those after them
+  bool bootstrapped = false;  // begins when the configured voters have the first batch, and A leads
+  int epochs = 3;             // the last one
+  int entries = 4;            // in a log, at most
+  int disks = 0;              // that are lost
+  bool any_disk = false;      // lost at any time. Only "one leader" and "one history" hold then
+  bool appends = false;       // the leader writes more than it must
+  bool removals = false;      // an operator removes voters
+  bool late = false;          // one message comes late, and as often as it likes
+  bool syncs_late = false;    // the leader sends what is not on its own disk yet
+  int voters_max = 3;         // up to which the cluster adds voters by itself
 };
 
 struct NamedModel {
@@ -43,8 +43,9 @@ struct NamedModel {
   ModelOptions options;
 };
 
-// Stops at the first broken promise. `way` also shows the nodes after each step. "B' leads 3: 1(ABC) 3" says: B, with
-// its second disk, leads in epoch 3; its log has an entry of epoch 1, from which on A, B and C vote, and one of epoch
+// Stops at the first violated invariant. The trace also shows the nodes after each step. "B' leads 3: 1(ABC) 3" means:
+// B, with its second disk, leads in epoch 3; its log has an entry of epoch 1, from which on A, B and C vote, and one of
+// epoch
 // 3.
 explore_testing::SearchResult check_model(const ModelOptions& options);
 

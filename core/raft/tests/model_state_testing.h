@@ -1,4 +1,4 @@
-// The toy nodes of model_check_testing.h: what they have, what the rules see of that, and what they do. All is made of
+// The model nodes of model_check_testing.h: their state, what the rules see of that, and what they do. All is made of
 // bytes, because the explorer compares states as bytes.
 #pragma once
 
@@ -8,12 +8,12 @@
 #include "core/raft/rules.h"
 #include "core/raft/tests/model_check_testing.h"
 
-namespace ottla::raft_testing::toy {
+namespace ottla::raft_testing::model {
 
 inline constexpr int kNodes = 4;
-inline constexpr int kEntriesMax = 7;  // one more than any orders have, because can_make_progress() needs it
+inline constexpr int kEntriesMax = 7;  // one more than any model has, because can_make_progress() needs it
 
-// --- What there is
+// --- State
 
 // Two bits for each node: the number of its directory, 0 if it does not vote.
 struct Bits {
@@ -32,8 +32,8 @@ struct Entry {
   bool operator==(const Entry&) const = default;
 };
 
-struct ToyLog {
-  uint8_t cluster = 0;  // made at the founding; 0: the log is empty
+struct ModelLog {
+  uint8_t cluster = 0;  // chosen at the bootstrap; 0: the log is empty
   uint8_t end = 0;
   Entry entries[kEntriesMax] = {};
 
@@ -53,11 +53,11 @@ enum class Role : uint8_t { follower, candidate, leader };
 
 struct Node {
   uint8_t id = 0;
-  // On its disk, before anybody hears of it.
+  // On its disk, before any message depends on it.
   uint8_t directory = 1;
   uint8_t epoch = 0;
   Bits voted;
-  ToyLog log;
+  ModelLog log;
   uint8_t synced_end = 0;  // below log.end only while it leads, and syncs late
   // In its memory.
   Role role = Role::follower;
@@ -68,14 +68,14 @@ struct Node {
 
 struct State {
   Node nodes[kNodes];
-  Node late;                    // as it was when it sent what is still under way
-  Position late_requested[kNodes];  // what each had said of its log by then
-  ToyLog committed;             // the most that ever was
-  uint8_t committed_in = 0;     // the epoch of the leader that did it
-  uint8_t forked = 0;           // something else is committed in its place
+  Node late;                        // as it was when it sent what is still under way
+  Position late_requested[kNodes];  // what each had reported of its log by then
+  ModelLog committed;               // the most that ever was
+  uint8_t committed_in = 0;         // the epoch of the leader that did it
+  uint8_t forked = 0;               // something else is committed in its place
 };
 
-// --- The toys in the rules' words
+// --- The model in the types of the rules
 
 inline constexpr int kDirectories = 4;
 
@@ -88,7 +88,7 @@ inline Voter voter(int id, int directory) {
 }
 inline Voter voter(const Node& node) { return voter(node.id, node.directory); }
 
-// The rules are asked millions of times, so all sets are made once.
+// The rules are called millions of times, so all sets are made once.
 inline const VoterSet& voters(Bits bits) {
   static const auto kSets = [] {
     std::array<VoterSet, 256> sets;
@@ -111,29 +111,31 @@ inline Bits bits(const VoterSet& set) {
 
 inline Bits only(const Node& node) { return Bits().with(node.id, node.directory); }
 
-inline Uuid cluster_id(const ToyLog& log) {
+inline Uuid cluster_id(const ModelLog& log) {
   Uuid id;
   id.bytes[0] = log.cluster;
   return id;
 }
 
 inline bool is_empty(const Node& node) { return node.log.end == 0; }
-inline int last_epoch(const ToyLog& log) { return log.end == 0 ? -1 : log.entries[log.end - 1].epoch; }
-inline LogPosition position(const ToyLog& log) {
+inline int last_epoch(const ModelLog& log) { return log.end == 0 ? -1 : log.entries[log.end - 1].epoch; }
+inline LogPosition position(const ModelLog& log) {
   return {.epoch = LeaderEpoch(last_epoch(log)), .end = Offset(log.end)};
 }
-inline Position asked(const ToyLog& log) { return {static_cast<uint8_t>(last_epoch(log)), log.end}; }
+inline Position compact_position(const ModelLog& log) { return {static_cast<uint8_t>(last_epoch(log)), log.end}; }
 
 // The end of the latest change of voters.
-inline int voters_end(const ToyLog& log) {
+inline int voters_end(const ModelLog& log) {
   int end = log.end;
   while (end > 0 && log.entries[end - 1].voters == Bits()) --end;
   return end;
 }
-inline Bits latest_voters(const ToyLog& log) { return log.end == 0 ? Bits() : log.entries[voters_end(log) - 1].voters; }
+inline Bits latest_voters(const ModelLog& log) {
+  return log.end == 0 ? Bits() : log.entries[voters_end(log) - 1].voters;
+}
 
 // As LeaderEpochs::end_of().
-inline EpochEnd end_of(const ToyLog& log, LeaderEpoch epoch) {
+inline EpochEnd end_of(const ModelLog& log, LeaderEpoch epoch) {
   int end = log.end;
   while (end > 0 && log.entries[end - 1].epoch > epoch.value()) --end;
   if (end == 0) return {};
@@ -141,7 +143,7 @@ inline EpochEnd end_of(const ToyLog& log, LeaderEpoch epoch) {
 }
 
 // Up to where two logs are the same.
-inline int common_end(const ToyLog& a, const ToyLog& b) {
+inline int common_end(const ModelLog& a, const ModelLog& b) {
   int end = 0;
   while (a.cluster == b.cluster && end < std::min(a.end, b.end) && a.entries[end] == b.entries[end]) ++end;
   return end;
@@ -159,19 +161,19 @@ inline PersistentState persistent_state(const Node& me) {
           .log = position(me.log)};
 }
 
-// As the candidate asks the node with this id: it names the directory that its own log knows.
+// The candidate's request to the node with this id. It names the directory that its own log known.
 inline std::optional<Candidacy> candidacy(const Node& candidate, int id) {
   const Voter* target = voters(latest_voters(candidate.log)).find(BrokerId(id));
   if (target == nullptr) return std::nullopt;
   return Candidacy{.cluster = cluster_id(candidate.log),
-                      .asked = *target,
-                      .candidate = voter(candidate),
-                      .epoch = LeaderEpoch(candidate.epoch),
-                      .log = position(candidate.log)};
+                   .voter = *target,
+                   .candidate = voter(candidate),
+                   .epoch = LeaderEpoch(candidate.epoch),
+                   .log = position(candidate.log)};
 }
 
-// What the leader knows. Nobody notes votes or progress here: they are read off the disks that they speak of, because
-// whoever hears an answer late is like one who acts on it late.
+// What the leader known. Votes and progress are not recorded here. They are read off the other nodes' disks, because a
+// leader that receives a response late is like one that acts on it late.
 using Nodes = std::array<SyncedNode, kNodes>;
 inline Nodes synced_nodes(const Node& leader, const Node* nodes) {
   Nodes synced;
@@ -187,11 +189,11 @@ inline Leadership leadership(const Node& me, const ModelOptions& options) {
   int epoch_start = 0;
   while (epoch_start < me.log.end && me.log.entries[epoch_start].epoch != me.epoch) ++epoch_start;
   const int changed = voters_end(me.log);
-  // A later leader knows that the first batch is committed, if that happened before the beginning.
+  // A later leader known that the first batch is committed, if that happened before the beginning.
   const int committed = std::max<int>(me.committed_end, options.bootstrapped && me.epoch > 1 ? 1 : 0);
   return {.self = voter(me),
           .epoch_start = Offset(epoch_start),
-          .committed_end = Offset(committed),
+          .high_watermark = Offset(committed),
           .voters_start = Offset(changed - 1),
           .voters_end = Offset(changed),
           .synced_end = Offset(me.synced_end),
@@ -199,9 +201,9 @@ inline Leadership leadership(const Node& me, const ModelOptions& options) {
 }
 
 inline int committed_end(const Node& leader, const Node* nodes, const ModelOptions& options) {
-  const Leadership knows = leadership(leader, options);
-  const Offset end = committed_end(knows, voters(latest_voters(leader.log)), synced_nodes(leader, nodes));
-  return end > knows.committed_end ? static_cast<int>(end.value()) : leader.committed_end;
+  const Leadership known = leadership(leader, options);
+  const Offset end = majority_high_watermark(known, voters(latest_voters(leader.log)), synced_nodes(leader, nodes));
+  return end > known.high_watermark ? static_cast<int>(end.value()) : leader.committed_end;
 }
 
 // --- What a node does
@@ -229,7 +231,7 @@ inline void append(Node& me, Entry entry, const ModelOptions& options) {
   if (!options.syncs_late) me.synced_end = me.log.end;
 }
 
-inline BootstrapState bootstrap(const Node& me, const ModelOptions& options) {
+inline BootstrapState bootstrap_state(const Node& me, const ModelOptions& options) {
   return {.self = voter(me),
           .configured = static_cast<size_t>(options.configured),
           .is_lowest = me.id == 0,
@@ -238,8 +240,8 @@ inline BootstrapState bootstrap(const Node& me, const ModelOptions& options) {
           .confirmed_empty = voters(me.confirmed_empty)};
 }
 
-inline void found(Node& me, const ModelOptions& options) {
-  const Bits first = bits(first_voters(bootstrap(me, options)));
+inline void bootstrap(Node& me, const ModelOptions& options) {
+  const Bits first = bits(first_voters(bootstrap_state(me, options)));
   enter(me, 1, only(me));
   me.role = Role::leader;
   me.log.cluster = only(me).bits;
@@ -258,20 +260,21 @@ inline void lead(Node& me, const ModelOptions& options) {
   append(me, {me.epoch, {}}, options);
 }
 
-// Asks until the follower's log is the beginning of the leader's, and cuts it where they differ.
-inline void agree(Node& me, const ToyLog& leader) {
+// Truncates the follower's log until it is a prefix of the leader's.
+inline void match_leader(Node& me, const ModelLog& leader) {
   for (;;) {
     const LogPosition now = position(me.log);
-    const EpochEnd there = end_of(leader, now.epoch);
-    if (log_matches(now, there)) return;
-    me.log.truncate(static_cast<int>(truncation_offset(now, now, there, end_of(me.log, there.epoch))->value()));
+    const EpochEnd leader_end = end_of(leader, now.epoch);
+    if (log_matches(now, leader_end)) return;
+    me.log.truncate(
+        static_cast<int>(truncation_offset(now, now, leader_end, end_of(me.log, leader_end.epoch))->value()));
   }
 }
 
 // Takes the leader's entries up to `end`.
 inline void follow(Node& me, const Node& leader, int end) {
   enter(me, leader.epoch, leader.epoch == me.epoch ? me.voted : Bits());
-  agree(me, leader.log);
+  match_leader(me, leader.log);
   me.log.cluster = leader.log.cluster;
   while (me.log.end < end) me.log.append(leader.log.entries[me.log.end]);
   me.synced_end = me.log.end;
@@ -318,4 +321,4 @@ inline bool has_votes(const Node& me, const Node* nodes) {
   return has_majority_of(me, nodes, [&](const Node& node) { return node.epoch == me.epoch && node.voted == only(me); });
 }
 
-}  // namespace ottla::raft_testing::toy
+}  // namespace ottla::raft_testing::model

@@ -31,7 +31,7 @@ TEST(QuorumCrash, at_random_points_loses_nothing_that_was_committed) {
   size_t acknowledged = 0;
   for (uint64_t seed = 1; seed <= 1'500; ++seed) ASSERT_EQ(raft_testing::run_random_faults(seed, 80, acknowledged), "");
   EXPECT_GT(acknowledged, 10'000U);
-  std::printf("%zu values promised\n", acknowledged);
+  std::printf("%zu values acknowledged\n", acknowledged);
 }
 
 // The older snapshot is needed only when the newest is corrupt, and no crash causes that.
@@ -62,7 +62,7 @@ TEST(QuorumCrash, survives_one_failure_of_the_disk_at_every_point) {
       raft_testing::run_scenario(world);
       const bool hit = world.disk.faults().hit_count() > 0;
       world.disk.faults().clear();
-      if (!world.running() || !world.quorum().trouble().empty()) {
+      if (!world.running() || !world.quorum().failure().empty()) {
         operation == IoOperation::sync ? world.crash() : world.kill();  // see run_random_faults()
       }
       ASSERT_TRUE(world.lead()) << text(operation) << " " << nth << "\n" << world.lines.text();

@@ -38,7 +38,7 @@ TEST(QuorumStateFile, of_version_0_has_the_voters) {
   EXPECT_TRUE(read(R"({"leaderId":1,"leaderEpoch":2,"votedId":-1,"currentVoters":null,"data_version":0})").ok());
 }
 
-TEST(QuorumStateFile, can_be_read_again_but_not_when_it_is_cut) {
+TEST(QuorumStateFile, can_be_read_again_but_not_when_it_is_truncated) {
   const QuorumState state{.epoch = LeaderEpoch(77),
                           .leader = BrokerId(2),
                           .voted = BrokerId(2),
@@ -130,7 +130,7 @@ TEST(SnapshotFile, returns_its_records_and_voters) {
   EXPECT_TRUE(none->empty());
 }
 
-TEST(SnapshotFile, cut_anywhere_or_with_any_bit_changed_is_damaged) {
+TEST(SnapshotFile, truncated_anywhere_or_with_any_bit_changed_is_damaged) {
   const Bytes bytes = encoded(some_snapshot());
   const SnapshotId id{Offset(4711), LeaderEpoch(3)};
   QuorumMembers members;

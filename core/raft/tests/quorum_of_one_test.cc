@@ -57,7 +57,7 @@ TEST(QuorumOfOne, begins_a_new_epoch_at_every_start_and_keeps_what_was_committed
   QuorumWorld world(4);
   world.settle();
   for (int run = 0; run < 5; ++run) {
-    ASSERT_TRUE(world.append("life " + std::to_string(run)));
+    ASSERT_TRUE(world.append("start " + std::to_string(run)));
     world.settle();
     if (run % 2 == 0) {
       world.restart();
@@ -131,7 +131,7 @@ TEST(QuorumOfOne, fails_when_no_good_snapshot_reaches_its_log) {
   }
   world.disk.drop_cache();
   world.settle();
-  EXPECT_FALSE(world.quorum().trouble().empty());
+  EXPECT_FALSE(world.quorum().failure().empty());
   EXPECT_EQ(world.consumer().failures, 1);
   EXPECT_FALSE(world.quorum().leading().has_value());
   // The consumer gets no values at all, rather than some with a gap.
@@ -158,23 +158,23 @@ TEST(QuorumOfOne, refuses_a_directory_of_a_quorum_with_other_voters) {
                               R"("currentVoters":[{"voterId":1},{"voterId":2}],"data_version":0})";
   ASSERT_TRUE(replace_file(world.disk, path("quorum-state"), BytesView::of(several)).ok());
   world.settle();
-  EXPECT_EQ(world.quorum().trouble(), "quorum-state names voters other than this node");
+  EXPECT_EQ(world.quorum().failure(), "quorum-state names voters other than this node");
 }
 
 TEST(QuorumOfOne, is_the_same_voter_after_meta_properties_was_lost) {
   QuorumWorld world(9);
   world.settle();
   for (int run = 0; run < 2; ++run) {
-    ASSERT_TRUE(world.append("life " + std::to_string(run)));
+    ASSERT_TRUE(world.append("start " + std::to_string(run)));
     world.settle();
     world.lose_directory_id();
     world.restart();
-    ASSERT_TRUE(world.lead()) << world.quorum().trouble();
+    ASSERT_TRUE(world.lead()) << world.quorum().failure();
   }
   EXPECT_EQ(world.check(), "");
 }
 
-TEST(QuorumOfOne, goes_on_when_a_full_disk_has_room_again) {
+TEST(QuorumOfOne, continues_when_a_full_disk_has_space_again) {
   QuorumWorld world(10);
   world.settle();
   ASSERT_TRUE(world.append("before"));
@@ -193,7 +193,7 @@ TEST(QuorumOfOne, goes_on_when_a_full_disk_has_room_again) {
   EXPECT_EQ(world.check(), "");
 }
 
-TEST(QuorumOfOne, starts_when_a_full_disk_has_room_again) {
+TEST(QuorumOfOne, starts_when_a_full_disk_has_space_again) {
   QuorumWorld world(11);
   world.settle();
   ASSERT_TRUE(world.append("a"));
@@ -204,7 +204,7 @@ TEST(QuorumOfOne, starts_when_a_full_disk_has_room_again) {
   EXPECT_FALSE(world.quorum().leading().has_value());
   world.pass(Duration::from_s(5));
   EXPECT_FALSE(world.quorum().leading().has_value());
-  EXPECT_EQ(world.quorum().trouble(), "");
+  EXPECT_EQ(world.quorum().failure(), "");
   world.disk.set_capacity(int64_t{1} << 40);
   EXPECT_TRUE(world.lead());
   EXPECT_EQ(world.check(), "");

@@ -68,7 +68,7 @@ std::string run_random_faults(uint64_t seed, int acts, size_t& acknowledged_coun
   QuorumWorld world(seed, small_segments(), disk);
   std::string history;
   // After a failed sync the cache shows data that is not on disk. The process knows, and writes it again. If it is
-  // killed before that, the next one cannot know, and no log could promise more. So this must be a power cut.
+  // killed before that, the next one cannot know, and no log could guarantee more. So this must be a power cut.
   bool sync_may_fail = false;
   const auto end_process = [&] {
     if (!std::exchange(sync_may_fail, false)) return world.kill();
@@ -113,19 +113,19 @@ std::string run_random_faults(uint64_t seed, int acts, size_t& acknowledged_coun
       world.pass(Duration::from_s(static_cast<int64_t>(world.prng.below(100))));
     }
     if (!world.disk.has_power()) {
-      history += " dark";
+      history += " no-power";
       world.crash();
     }
     if (!world.running()) {
       world.disk.faults().clear();
       world.start();
     }
-    // Promises are checked in the end only: the consumer may not have read everything yet.
-    if (world.running() && !world.quorum().trouble().empty()) {
-      // A failure that cannot be repaired takes the log offline. The consumer is told, and everything is there after a
-      // restart.
+    // Acknowledged values are checked only in the end: the consumer may not have read everything yet.
+    if (world.running() && !world.quorum().failure().empty()) {
+      // A failure that cannot be repaired takes the log offline. The consumer is notified, and everything is there
+      // after a restart.
       world.disk.faults().clear();
-      history += " trouble";
+      history += " failure";
       end_process();
     }
   }
@@ -133,7 +133,7 @@ std::string run_random_faults(uint64_t seed, int acts, size_t& acknowledged_coun
   world.disk.cut_power_after(UINT64_MAX);
   if (world.disk.has_power()) world.settle();
   if (!world.disk.has_power()) world.crash();
-  if (!world.running() || !world.quorum().trouble().empty()) end_process();
+  if (!world.running() || !world.quorum().failure().empty()) end_process();
   if (!world.lead()) return wrong("does not lead: " + world.check());
   if (auto what = world.check(); !what.empty()) return wrong(what);
   world.crash();

@@ -9,7 +9,7 @@ namespace ottla::raft_testing {
 
 namespace {
 
-// Calls visit(offset, epoch, value) for every record but control records, and returns the offset behind the last one.
+// Calls visit(offset, epoch, value) for every record but control records, and returns the offset after the last one.
 template <class Visit>
 Offset for_each_record(BytesView batches, Visit&& visit) {
   DecompressionScratch scratch;
@@ -94,7 +94,7 @@ void Consumer::catch_up() {
       values[offset.value()] = text;
       applied_epoch = epoch;
       const auto own = expected.find(offset.value());
-      if (own != expected.end() && own->second != text) violation = "believes that it has committed " + own->second;
+      if (own != expected.end() && own->second != text) violation = "takes a lost record for committed: " + own->second;
     });
   }
 }
@@ -151,7 +151,7 @@ void QuorumWorld::complete(std::pair<JobId, JobResult> done) {
   directory_->completed(done.first, std::move(done.second));
 }
 
-// Everything that the consumer has got counts as promised from now on.
+// Everything that the consumer has got counts as acknowledged from now on.
 void QuorumWorld::note() {
   for (const auto& [offset, value] : consumer_->values) {
     const auto [at, added] = acknowledged.emplace(offset, value);
@@ -184,7 +184,7 @@ void QuorumWorld::settle() {
   }
   std::string names;
   for (size_t i = 0; i < jobs.count(); ++i) names += " " + std::string(jobs.name_of(i));
-  violation_ = "does not come to rest:" + names + "\n" + disk.history();
+  violation_ = "does not become idle:" + names + "\n" + disk.history();
 }
 
 void QuorumWorld::pass(Duration time) {
@@ -217,7 +217,7 @@ bool QuorumWorld::save_snapshot() {
 std::string QuorumWorld::check() {
   if (!violation_.empty()) return violation_;
   if (!running()) return "not running";
-  if (!quorum_->trouble().empty()) return quorum_->trouble();
+  if (!quorum_->failure().empty()) return quorum_->failure();
   if (consumer_->truncations > 0) return "truncated";
   if (consumer_->read_error.has_value()) return "unreadable: " + std::string(text(consumer_->read_error->code()));
   for (const auto& [offset, value] : acknowledged) {

@@ -1,13 +1,13 @@
 // A quorum of one on a simulated disk. A consumer keeps all committed values, and a list of everything that was
-// promised survives every crash.
+// acknowledged survives every crash.
 //
 //   QuorumWorld world(seed);
 //   world.settle();                   // it leads
 //   world.append("a");
-//   world.settle();                   // "a" is committed, and promised
+//   world.settle();                   // "a" is committed, and acknowledged
 //   world.crash();                    // a power cut
 //   world.lead();
-//   EXPECT_EQ(world.check(), "");     // all that was promised is there
+//   EXPECT_EQ(world.check(), "");     // all that was acknowledged is there
 #pragma once
 
 #include <map>
@@ -56,8 +56,8 @@ class Consumer final : public ReplicatedLog::Observer {
   int truncations = 0;
   size_t snapshots_taken = 0;
   std::optional<LogError> read_error;
-  // What this node appended since it leads, if the test says so. Nothing else may be committed in its place before the
-  // consumer hears that the leadership is lost.
+  // What this node appended since it leads, if the test fills it in. Nothing else may be committed in its place before
+  // the consumer is notified that the leadership is lost.
   Values expected;
   std::string violation;
 
@@ -102,7 +102,7 @@ class QuorumWorld {
   bool append(const std::string& value);
   bool save_snapshot();
 
-  // --- Promises. check() compares the running quorum with them, and returns what is wrong, or nothing.
+  // --- Acknowledged values. check() compares the running quorum with them, and returns what is wrong, or nothing.
   Values acknowledged;
   std::vector<LeaderEpoch> epochs;  // all epochs in which it led, in order
   [[nodiscard]] std::string check();

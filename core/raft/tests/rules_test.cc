@@ -39,13 +39,13 @@ TEST(Rules, commit_what_a_majority_of_the_voters_has) {
   Leadership leader;
   leader.self = voter(2);
   leader.epoch_start = Offset(2);
-  EXPECT_EQ(committed_end(leader, voters, nodes), Offset(3));
-  EXPECT_EQ(committed_end(leader, voters.with(voter(1)), nodes), Offset(7));
+  EXPECT_EQ(majority_high_watermark(leader, voters, nodes), Offset(3));
+  EXPECT_EQ(majority_high_watermark(leader, voters.with(voter(1)), nodes), Offset(7));
   leader.epoch_start = Offset(7);
-  EXPECT_EQ(committed_end(leader, voters.with(voter(1)), nodes), Offset(0));
+  EXPECT_EQ(majority_high_watermark(leader, voters.with(voter(1)), nodes), Offset(0));
 }
 
-TEST(Rules, leave_room_for_the_voters_that_are_wanted) {
+TEST(Rules, add_voters_up_to_the_wanted_count) {
   const Voter ready[] = {voter(1), voter(2), voter(3), voter(4), voter(5)};
   const VoterSet one{voter(1)};
   EXPECT_EQ(next_voters(one, std::span(ready, 2), 3), one);
@@ -59,10 +59,10 @@ TEST(Rules, leave_room_for_the_voters_that_are_wanted) {
 TEST(Rules, keep_their_invariants_in_every_order) {
   const raft_testing::NamedModel kModels[] = {
       {"one", {.configured = 1, .epochs = 6, .entries = 6}},
-      {"two found, one joins", {.configured = 2, .joiners = 1, .epochs = 4, .disks = 1, .removals = true}},
-      {"three found", {.epochs = 4, .disks = 2}},
-      {"three found, any disk", {.disks = 3, .any_disk = true}},
-      {"three found, any disk, late", {.disks = 1, .any_disk = true, .late = true}},
+      {"two bootstrap, one joins", {.configured = 2, .joiners = 1, .epochs = 4, .disks = 1, .removals = true}},
+      {"three bootstrap", {.epochs = 4, .disks = 2}},
+      {"three bootstrap, any disk", {.disks = 3, .any_disk = true}},
+      {"three bootstrap, any disk, late", {.disks = 1, .any_disk = true, .late = true}},
       {"three", {.bootstrapped = true, .epochs = 4, .entries = 5, .appends = true}},
       {"three, late", {.bootstrapped = true, .epochs = 4, .late = true}},
       {"three, disks", {.bootstrapped = true, .epochs = 4, .entries = 5, .disks = 2}},
@@ -74,10 +74,10 @@ TEST(Rules, keep_their_invariants_in_every_order) {
       {"three become four", {.joiners = 1, .bootstrapped = true, .removals = true, .voters_max = 4}},
   };
   for (const auto& [name, options] : kModels) {
-    const auto found = raft_testing::check_model(options);
-    const std::string told = describe(name, found);
-    std::fputs(told.c_str(), stdout);
-    EXPECT_TRUE(found.holds()) << told;
+    const auto result = raft_testing::check_model(options);
+    const std::string report = describe(name, result);
+    std::fputs(report.c_str(), stdout);
+    EXPECT_TRUE(result.holds()) << report;
   }
 }
 
