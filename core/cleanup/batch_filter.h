@@ -32,7 +32,7 @@
 namespace ottla {
 
 // A producer that the log still remembers. Its last batch must stay. Otherwise a recovery that reads nothing but the
-// log would accept a retry of that batch. If the last batch may still be cut off, the one before it must stay too.
+// log would accept a retry of that batch. If the last batch may still be truncated, the one before it must stay too.
 struct LastOfProducer {
   Offset last_offset{-1};  // of its last batch of data; -1: the producer is known by markers alone
   ProducerEpoch epoch = kNoProducerEpoch;
@@ -71,7 +71,7 @@ class BatchFilter {
     bool verbatim = false;
   };
   // Takes checked batches in the order of their offsets. A result may be larger than its batch was, up to `size_max`. A
-  // batch whose records cannot be read is refused, because it is damaged.
+  // batch whose records cannot be read is rejected, because it is damaged.
   Result<Outcome, BatchRefusal> apply(const BatchView& batch, size_t size_max, BytesBuffer& out);
 
   [[nodiscard]] const FilterCounts& counts() const { return counts_; }

@@ -67,8 +67,8 @@ void CompactionPass::note(const IoResult<>& done) {
   if (!done.ok()) error_ = done.error();
 }
 
-// The file that was being written may be what filled the disk, so it is deleted. If that fails, the next pass or start
-// removes it.
+// The file that was being written may be what filled the disk, so it is deleted. If that fails, the next pass or
+// startup removes it.
 CompactionPass::Progress CompactionPass::fail() {
   if (compacted_file_ != nullptr) (void)input_.disk->unlink(path_of(content_->base(), kCleanedLogSuffix)).ok();
   compacted_file_.reset();

@@ -1,5 +1,5 @@
 // One pass of compaction over a log. First it gathers the keys of the dirty part, as many as fit into memory. Then it
-// writes the segments from the log's start up to there anew, without the records that those keys supersede, one group
+// writes the segments from the log's start up to there again, without the records that those keys supersede, one group
 // of segments at a time. It reads immutable inputs in steps of about a MiB and changes nothing in the log.
 //
 // What a group does on the disk:
@@ -84,7 +84,7 @@ class CompactionPass {
 
   enum class Progress : uint8_t {
     more,
-    group_done,  // take_group() has the result; go on when the log has taken it over
+    group_done,  // take_group() has the result; continue when the log has taken it over
     finished,    // the log is compacted below compacted_end()
     failed,      // see error() and damage(); neither: the pass was cancelled
   };

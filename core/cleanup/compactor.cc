@@ -17,8 +17,8 @@ Bytes sum_of(BytesView checkpoint) {
   return out.freeze();
 }
 
-// Unsynced records are not compacted, for two reasons. A power cut may take an unsynced record after compaction has
-// removed the older record that it replaced. And if a segment was never whole on the disk, a start could not tell what
+// Unsynced records are not compacted, for two reasons. A power loss may take an unsynced record after compaction has
+// removed the older record that it replaced. And if a segment was never whole on the disk, recovery could not tell what
 // became of it.
 Offset compactable_below(const Log& log, Offset high_watermark) {
   return log.stable_end(std::min(high_watermark, log.synced_end()));
@@ -158,7 +158,7 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
   auto aborted = log.aborted_in(log.segment(0).base(), range.compactable_end);
   if (!aborted.ok()) return false;
   if (aborted->needs_cold_read) {
-    // The aborted indexes are brought into memory first, one segment at a time. A later tick goes on.
+    // The aborted indexes are brought into memory first, one segment at a time. A later tick continues.
     return log.start_cold_read({.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1}).ok();
   }
   CompactionInput input;
@@ -176,9 +176,9 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
   input.read_from = read_from;
   input.aborted = std::move(aborted->aborted);
   for (const ProducerView& producer : log.producers().producers()) {
-    // A producer's last batch may lie above the compactable end, and be cut later. Then an earlier batch is its last
-    // one. If the log no longer remembers that one, the pass meets it in the dirty part, or earlier passes have kept
-    // it.
+    // A producer's last batch may lie above the compactable end, and be truncated later. Then an earlier batch is its
+    // last one. If the log no longer remembers that one, the pass meets it in the dirty part, or earlier passes have
+    // kept it.
     const bool above = producer.last_offset >= range.compactable_end;
     const Offset below = log.producers().last_offset_below(producer.producer_id, range.compactable_end);
     input.producers[producer.producer_id] = {.last_offset = above ? below : producer.last_offset,
@@ -239,8 +239,8 @@ bool Compactor::completed(JobId id, Job& job, Instant at) {
 }
 
 bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
-  // If the log was truncated or has failed, the result is of no use, and a later pass or start removes its file.
-  // The same holds once a stop has begun, because the description of the log's files is not written again then.
+  // If the log was truncated or has failed, the result is of no use, and a later pass or startup removes its file.
+  // The same holds once a shutdown has begun, because the description of the log's files is not written again then.
   if (log.state() != LogState::ready || log.generation() != generation_ || directory_.stopping()) return false;
   std::unique_ptr<CompactionPass> pass = done.take_pass();
   resume_at_ = throttler_.end_of_pause(job_began_, done.io_size());

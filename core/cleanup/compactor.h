@@ -7,7 +7,7 @@
 //
 //   The checkpoint is written after the names of the compacted files are durable.
 //   A log that was truncated or rewritten, which changes its generation, counts as not compacted at all.
-//   So do all logs after an unclean stop, because a crash may bring originals back. That only costs a pass.
+//   So do all logs after an unclean shutdown, because a crash may bring originals back. That only costs a pass.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +40,8 @@ class Compactor {
     Offset read_from{INT64_MAX};  // where lagging followers still replicate
   };
 
-  // Reads the checkpoint, which blocks, as a start may. If it is missing or damaged, no log counts as compacted.
+  // Reads the checkpoint, which blocks, as is allowed at startup. If it is missing or damaged, no log counts as
+  // compacted.
   Compactor(LogDirectory& directory, Jobs& jobs, Entropy& entropy, Options options);
 
   // Begins a pass if none is running and one of the logs needs it. `at` is the clock for retries, `wall` the one for
@@ -76,7 +77,7 @@ class Compactor {
   };
 
   void read_checkpoint();
-  // The log's state, reset if the log was truncated or made anew since.
+  // The log's state, reset if the log was truncated or recreated since.
   State& state_of(const Log& log);
   bool start_pass(Log& log, const CompactionRange& range, Offset read_from, Timestamp wall, Instant at);
   void continue_pass(std::unique_ptr<CompactionPass> pass, Instant at);

@@ -20,7 +20,7 @@ class IoThrottler {
     constexpr double kPiecesPerSecond = 4;
     return limit_ >= kUnlimited ? std::numeric_limits<int64_t>::max() : static_cast<int64_t>(limit_ / kPiecesPerSecond);
   }
-  // When work may go on after a piece of `size` bytes that began at `began`.
+  // When work may continue after a piece of `size` bytes that began at `began`.
   [[nodiscard]] Instant end_of_pause(Instant began, int64_t size) const {
     constexpr double kLongest = 3600;
     const double seconds = std::min(static_cast<double>(size) / limit_, kLongest);

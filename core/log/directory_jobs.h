@@ -56,7 +56,7 @@ class ReplaceFiles final : public Job {
   std::optional<IoError> error_;
 };
 
-// Deletes a partition's folder that was renamed for it. If it fails, or a crash comes, the next start finds the rest
+// Deletes a partition directory that was renamed for it. If it fails, or a crash comes, the next startup finds the rest
 // and deletes it.
 class DeleteFolder final : public Job {
  public:

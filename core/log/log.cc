@@ -29,7 +29,7 @@ Log::Log(LogHost& host, LogNumber number, LogOrigin origin, LogSettingsPtr setti
       high_watermark_(origin.high_watermark),
       producers_(settings_->producers_max),
       dormant_(DormantLog::found(origin)),
-      // After an unclean stop the checkpoints' content is uncertain until they are written again: some of the three
+      // After an unclean shutdown the checkpoints' content is uncertain until they are written again: some of the three
       // files may be older than others.
       pending_load_(origin.exact.has_value() ? origin.recovery_point : Offset(INT64_MAX)),
       sync_(origin.exact.has_value() ? log_end_ : origin.recovery_point) {}
@@ -63,7 +63,7 @@ LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, Top
     return log->begin_segment(start);
   };
   if (const auto made = make_files(); !made.ok()) {
-    // If the files stayed, the next attempt would find the name taken. If they cannot be removed now, the next start
+    // If the files stayed, the next attempt would find the name taken. If they cannot be removed now, the next startup
     // finds them.
     (void)host.disk.unlink(metadata).ok();
     (void)host.disk.remove_directory(folder).ok();
@@ -126,7 +126,8 @@ void Log::quarantine(std::string what) {
   give_up(LogState::quarantined, std::move(what));
 }
 
-// A planned cut is dropped: it would make the log ready again, with batches below its end that the disk never got.
+// A planned truncation is dropped: it would make the log ready again, with batches below its end that the disk never
+// got.
 void Log::give_up(LogState state, std::string why) {
   failure_reason_ = std::move(why);
   ++generation_;
@@ -264,8 +265,8 @@ LogResult<> Log::replace_segments(uint64_t generation, Offset first, Offset end,
   OTTLA_ASSERT(from != segments_.end() && to != segments_.end() && from != to && compacted.content.base() == first,
                first, end);
   const std::string path = path_of(**from);
-  // Until this is durable, a crash leaves the originals. After it, a crash leaves the new file, and the next start
-  // removes what is left of the originals. The replacement note tells a start which of the two it is: see
+  // Until this is durable, a crash leaves the originals. After it, a crash leaves the new file, and the next startup
+  // removes what is left of the originals. The replacement note tells recovery which of the two it is: see
   // compaction_pass.h.
   const auto renamed = host_.disk.rename(path + std::string(kCleanedSuffix), path);
   if (!renamed.ok()) return Failure(LogError(renamed.error()));

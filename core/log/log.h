@@ -6,7 +6,7 @@
 //   ready        appends and reads
 //   quarantined  damage was found below the recovery point, or in bytes about to be served. The log serves nothing and
 //                changes nothing any more: a replica elsewhere has the data
-//   offline      the disk failed in a way that leaves no sound state here
+//   offline      the disk failed in a way that leaves no valid state here
 //
 // Everything that needs files fails with not_ready until the log is ready. load() starts that, and the host is notified
 // when it is done. A new partition's log is ready at once.
@@ -15,10 +15,10 @@
 // durability policy guarantees: synced_end under `persisted`, otherwise log_end.
 //
 // Failures. A failed write leaves the log as it was, and the next append may succeed. After a failed sync the page
-// cache is not believed: the log goes back to its synced end, continues in a new file, and writes the lost batches
+// cache is not trusted: the log goes back to its synced end, continues in a new file, and writes the lost batches
 // again from memory (unsynced_batches.h). Readers never notice. If memory does not have them, the log goes offline.
 //
-// Jobs never touch a Log. They get values, and completed() takes up their results. A result is dropped when the log was
+// Jobs never touch a Log. They get values, and completed() applies their results. A result is dropped when the log was
 // truncated, or rewritten after a failed sync, since the job began: its generation is over.
 //
 // The parts: DormantLog (what is known while no file is open), PendingLoad (a load or truncation that is planned or
@@ -86,7 +86,7 @@ class Log {
   [[nodiscard]] LogState state() const { return state_; }
   // A human-readable reason why the log is quarantined or offline.
   [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
-  // False while a log that was not stopped cleanly has yet to be loaded: log_end() and size() mean nothing then.
+  // False while a log that was not shut down cleanly has yet to be loaded: log_end() and size() mean nothing then.
   [[nodiscard]] bool ends_known() const { return !segments_.empty() || dormant_.is_exact(); }
 
   [[nodiscard]] Offset log_start() const { return log_start_; }
@@ -94,24 +94,24 @@ class Log {
   [[nodiscard]] Offset durable_end() const { return settings_->persisted ? sync_.end() : log_end_; }
   [[nodiscard]] Offset synced_end() const { return sync_.end(); }
   [[nodiscard]] int64_t size() const;  // bytes of all segments
-  // Empty for a log that was not stopped cleanly and has yet to be loaded.
+  // Empty for a log that was not shut down cleanly and has yet to be loaded.
   [[nodiscard]] std::optional<OldestSegment> oldest_segment() const;
 
   // --- Loading and truncation (log_load.cc)
 
   // Begins to load a dormant log, and does nothing in any other state.
   void load();
-  // Cuts everything at and above `end`; nothing happens at or above log_end. A batch that holds `end` in its middle
-  // is removed whole, and the log then ends at its base. The log is loading until the cut is done, and then durable up
-  // to its end.
+  // Truncates everything at and above `end`; nothing happens at or above log_end. A batch that holds `end` in its
+  // middle is removed whole, and the log then ends at its base. The log is loading until the truncation is done, and
+  // then durable up to its end.
   LogResult<> truncate_to(Offset end);
   // Drops everything and starts empty at `start`: for a follower whose leader's log begins above the follower's end.
   LogResult<> restart_at(Offset start);
   // Raises the log start to `start`, at most log_end. release_below_log_start() drops the segments below.
   LogResult<> raise_log_start(Offset start);
   // Unloads the log, which makes it dormant again. Its ends stay exact, and slices that readers hold stay good. False
-  // when the log is busy, or has to write first what a stop would write: a later call succeeds. load() reloads the log
-  // as after a clean stop. The host is not notified.
+  // when the log is busy, or has to write first what a shutdown would write: a later call succeeds. load() reloads the
+  // log as after a clean shutdown. The host is not notified.
   bool unload(Instant now);
 
   // --- Append (log_append.cc). One write each, and no allocation in steady state.
@@ -153,16 +153,16 @@ class Log {
   void drop_verification(ProducerId producer, VerificationGuard guard) {
     producers_.drop_verification(producer, guard);
   }
-  // Readers of committed records stop here, at or below `high_watermark`. (As in Kafka, a start after a clean stop does
-  // not know of transactions that ended above the high watermark, and does not stop before them.)
+  // Readers of committed records stop here, at or below `high_watermark`. (As in Kafka, recovery after a clean shutdown
+  // does not know of transactions that ended above the high watermark, and does not stop before them.)
   [[nodiscard]] Offset stable_end(Offset high_watermark) const;
   // The high watermark never falls, so transactions that ended below it can be forgotten.
   void advance_high_watermark(Offset high_watermark) {
     high_watermark_ = high_watermark;
     producers_.forget_decided(high_watermark);
   }
-  // The latest value passed to advance_high_watermark(). After a start it is that of the last checkpoint. A cut may
-  // have left less.
+  // The latest value passed to advance_high_watermark(). After a restart it is that of the last checkpoint. A
+  // truncation may have left less.
   [[nodiscard]] Offset last_high_watermark() const { return std::min(high_watermark_, log_end_); }
   void expire_producers(Timestamp now);
 
@@ -189,9 +189,9 @@ class Log {
 
   // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_sync.cc, seal_job.h)
 
-  // Writes what is missing beside closed segments, and unlinks files that left the log and are due. At a stop (`all`)
-  // also what belongs to the active segment, with a snapshot at the log end. No job when there is nothing to do, or not
-  // now.
+  // Writes what is missing beside closed segments, and unlinks files that left the log and are due. At a shutdown
+  // (`all`) also what belongs to the active segment, with a snapshot at the log end. No job when there is nothing to
+  // do, or not now.
   std::optional<JobId> seal(Instant now, bool all);
   // The same for a caller that starts the job itself, and reports it with seal_begun().
   std::unique_ptr<SealJob> make_seal(Instant now, bool all);
@@ -211,14 +211,14 @@ class Log {
   size_t release_below_log_start(Instant now);
   [[nodiscard]] size_t pending_deletion_count() const { return deletions_.count(); }
   [[nodiscard]] Instant unlink_due() const { return deletions_.due(); }  // never(): there is none
-  // A compaction pass begins or ends. No cut runs beside it: the flag becomes true when one waits, and the pass should
-  // end. Null while a seal runs, because that may unlink replacement notes (compaction_pass.h).
+  // A compaction pass begins or ends. No truncation runs beside it: the flag becomes true when one waits, and the pass
+  // should end. Null while a seal runs, because that may unlink replacement notes (compaction_pass.h).
   std::shared_ptr<const std::atomic<bool>> begin_compaction();
   void end_compaction();
   // Puts `compacted` in the place of the closed segments with bases in [first, end). Its file is durable in the folder
   // as "<first>.log.cleaned", beside its replacement note, and gets its name here. The originals' files are deleted
   // like those of released segments. Fails with not_ready when the log's generation is not `generation`: the next pass
-  // or start removes the file.
+  // or startup removes the file.
   LogResult<> replace_segments(uint64_t generation, Offset first, Offset end, LoadedSegment compacted, Instant now);
   // Compaction may have dropped tombstones and transaction markers below this offset. A replica that ends lower may
   // lack them, and keep what they would have removed. After a restart it is unknown, so it covers all closed segments.
@@ -231,7 +231,7 @@ class Log {
   void release_preallocation();
   // A job of this log ended. False when the log does not wait for it.
   bool completed(JobId id, Job& job);
-  // A truncation that waits for the checkpoints does not count: that may take long, and nothing was cut yet.
+  // A truncation that waits for the checkpoints does not count: that may take long, and nothing was truncated yet.
   [[nodiscard]] bool waits_for_jobs() const { return pending_load_.is_running() || seal_job_.has_value() || syncing(); }
   // Frees memory that only a busy partition needs.
   void trim_memory();
@@ -240,7 +240,7 @@ class Log {
   using BatchHeader = std::array<uint8_t, batch_format::kHeaderSize>;
 
   [[nodiscard]] LogResult<> check_ready() const;
-  [[nodiscard]] LogResult<> check_open() const;  // for changes: ready, and no stop has begun
+  [[nodiscard]] LogResult<> check_open() const;  // for changes: ready, and no shutdown has begun
   void set_state(LogState state);
   void go_offline(std::string what);
   void give_up(LogState state, std::string why);

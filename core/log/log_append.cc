@@ -73,7 +73,7 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
 
 LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
   OTTLA_TRY_DONE(check_open());
-  // Batches for one segment go out in one write. They are checked first: the sound ones before a bad one are still
+  // Batches for one segment go out in one write. They are checked first: the valid ones before a bad one are still
   // written.
   BytesView rest = batches;
   while (!rest.empty()) {
@@ -108,7 +108,7 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
       const BatchView batch = BatchView::first_of(left).value();
       std::optional<ProducerBatch> producer;
       if (batch.has_producer()) {
-        // The leader accepted it, and the caller's check refuses a marker that cannot be read.
+        // The leader accepted it, and the caller's check rejects a marker that cannot be read.
         if (auto facts = ProducerBatch::of(batch); facts.ok()) producer = *facts;
       }
       BatchHeader header;
@@ -152,7 +152,7 @@ LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
   return {};
 }
 
-// In reserved room the file system works once for an extent, not for every page by which the file grows: on ext4 an
+// In reserved space the file system works once for an extent, not for every page by which the file grows: on ext4 an
 // append of 256 KiB then costs 0.14 s/GB instead of 0.23. A small segment reserves nothing, and no segment more than
 // its own size. A full disk is noticed at the write.
 void Log::preallocate_ahead(File& file, int64_t end) {
@@ -167,12 +167,12 @@ void Log::release_preallocation() {
   if (segment.reserved_end == 0) return;
   const auto file = host_.files.use(segment.file, Access::read_write, [&] { return path_of(segment); });
   if (!file.ok()) return;
-  // (If a failed write could not be cut back, the file is longer, and recovery deals with the rest.)
+  // (If a failed write could not be truncated, the file is longer, and recovery deals with the rest.)
   if (const auto size = (*file)->size(); !size.ok() || *size != segment.size()) return;
   if ((*file)->truncate(segment.size()).ok()) segment.reserved_end = 0;
 }
 
-// A write failed half way, so some of its bytes may be in the file above the segment's end. Recovery would take them
+// A write failed half way, so some of its bytes may be in the file above the segment's end. Recovery would mistake them
 // for a torn tail, which is harmless. But the next append would write over them, and no byte of a file is ever written
 // twice.
 LogResult<> Log::roll_back_write(File& file, IoError cause) {
@@ -192,8 +192,8 @@ LogResult<> Log::roll_back_write(File& file, IoError cause) {
     host_.marks.hit(Mark::failed_write_rolled_back);
     return Failure(LogError(cause));
   }
-  // The log goes on in a new file, whose base says where this one ends. An empty segment cannot be rolled, because the
-  // new file would have the same name.
+  // The log continues in a new file, whose base shows where this one ends. An empty segment cannot be rolled, because
+  // the new file would have the same name.
   if (segment.empty() || !begin_segment(log_end_).ok()) {
     go_offline(describe(cause, file.path()));
     return Failure(LogError::offline);
@@ -278,8 +278,8 @@ bool Log::undo_jump() {
 }
 
 // The new segment's name and bytes may reach the disk while the old one's tail is unsynced, and a crash then leaves the
-// old one torn below the new one's base. Recovery cuts the old segment and drops the new one with it: a batch counts
-// only when every batch before it is there.
+// old one torn below the new one's base. Recovery truncates the old segment and drops the new one with it: a batch
+// counts only when every batch before it is there.
 LogResult<> Log::begin_segment(Offset base) {
   auto segment = std::make_unique<Segment>(base);
   const std::string path = path_of(*segment);

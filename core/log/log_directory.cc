@@ -388,7 +388,8 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
       return {};
     }
     marks.hit(Mark::checkpoint_damaged);
-    sink.warn("ignores a damaged checkpoint", {{"file", kDirectoryCheckpointFile}, {"flaw", text(checkpoint.error())}});
+    sink.warn("ignoring a damaged checkpoint",
+              {{"file", kDirectoryCheckpointFile}, {"flaw", text(checkpoint.error())}});
   } else {
     marks.hit(Mark::checkpoint_missing);
   }
@@ -449,7 +450,7 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
   return {};
 }
 
-// From here on, a crash counts as an unclean stop.
+// From here on, a crash counts as an unclean shutdown.
 IoResult<> LogDirectory::remove_clean_shutdown_file() {
   const auto gone = disk.unlink(kCleanShutdownFile);
   if (!gone.ok()) {
@@ -460,7 +461,7 @@ IoResult<> LogDirectory::remove_clean_shutdown_file() {
 }
 
 void LogDirectory::lower_recovery_point(Log& log) {
-  // A checkpoint job that runs now may have begun before the cut was planned. The next one has not.
+  // A checkpoint job that runs now may have begun before the truncation was planned. The next one has not.
   lowering_next_.push_back(log.number());
   write_checkpoints();
 }
@@ -511,7 +512,7 @@ void LogDirectory::checkpoints_done(bool succeeded) {
     for (const LogNumber number : lowered) lowering_next_.push_back(number);
     if (!lowering_next_.empty()) next_checkpoint_ = std::min(next_checkpoint_, now_ + kRetryDelay);
     checkpointing_.clear();
-    if (stop_step_ == StopStep::checkpointing) stop_step_ = StopStep::stopped;  // the next start takes longer
+    if (stop_step_ == StopStep::checkpointing) stop_step_ = StopStep::stopped;  // the next startup takes longer
     return;
   }
   std::erase_if(gone_, [&](const auto& one) { return one.second.checkpoint < last_checkpoint_; });

@@ -5,10 +5,10 @@
 // directory. Every partition is dormant then, and loads at its first use. Before anything changes, the start durably
 // removes the clean shutdown file.
 //
-// Checkpoints. `ottla.checkpoint` has what a start needs to know of every partition; Kafka's two files have a part of
-// that. They are written every checkpoint_interval, before a truncation below a recovery point in them, and at a stop.
-// Above a recovery point a start believes only batches. So a checkpoint may be old or missing, but never ahead of the
-// log.
+// Checkpoints. `ottla.checkpoint` has what recovery needs to know of every partition; Kafka's two files have a part of
+// that. They are written every checkpoint_interval, before a truncation below a recovery point in them, and at a
+// shutdown. Above a recovery point recovery trusts only batches. So a checkpoint may be old or missing, but never ahead
+// of the log.
 //
 // Sync. One round at a time covers every `persisted` log that was dirty when the round began. It is split into jobs
 // that may run at once, and the next round begins when all are done: that is group commit. Logs that are not persisted
@@ -64,7 +64,7 @@ class LogDirectory final : public LogHost {
  public:
   using Options = LogDirectoryOptions;
 
-  // Blocks, because a start has nothing else to do. Fails with `locked` when another process has the directory.
+  // Blocks, because recovery has nothing else to do. Fails with `locked` when another process has the directory.
   static IoResult<std::unique_ptr<LogDirectory>> start(Disk& disk, Jobs& jobs, LogSink& sink, Marks& marks,
                                                        Entropy& entropy, Options options, Instant now);
   ~LogDirectory() override;
@@ -77,7 +77,7 @@ class LogDirectory final : public LogHost {
   [[nodiscard]] size_t partition_count() const { return logs_.size(); }
   // Fails with not_ready while jobs still run for an earlier log of this name, because they know its files by their
   // paths. The same holds while a checkpoint on the disk lists an earlier log of the same topic, whose replica was
-  // reassigned away and back: the next start would miss records that the new log never had.
+  // reassigned away and back: the next startup would miss records that the new log never had.
   LogResult<Log*> create(const TopicPartition& partition, const TopicId& topic_id, LogSettingsPtr settings,
                          Offset start = Offset(0));
   // Renames the folder so that it counts as deleted, and starts a job that deletes it. The Log is gone when this
@@ -86,7 +86,7 @@ class LogDirectory final : public LogHost {
   // The same, but keeps the files: the folder gets Kafka's name for a stray one, and stays for an operator to inspect.
   // Returns that name.
   LogResult<std::string> mark_stray(const TopicPartition& partition);
-  // The stop before this start was clean, so the ends of dormant logs are exact.
+  // The shutdown before this startup was clean, so the ends of dormant logs are exact.
   [[nodiscard]] bool started_clean() const { return started_clean_; }
 
   // --- Turns of the loop
@@ -106,8 +106,8 @@ class LogDirectory final : public LogHost {
   bool completed(JobId id, JobResult&& result);
   std::vector<LogNotice> take_notices();
 
-  // --- Stop. Jobs sync, seal and checkpoint everything. The process may end when stopped(). Appends and cuts fail with
-  // not_ready from here on.
+  // --- Stop. Jobs sync, seal and checkpoint everything. The process may end when stopped(). Appends and truncations
+  // fail with not_ready from here on.
   void stop();
   [[nodiscard]] bool stopping() const { return stop_step_ != StopStep::none; }
   [[nodiscard]] bool stopped() const { return stop_step_ == StopStep::stopped; }

@@ -26,7 +26,7 @@ class LogError {
     batch_too_large,       // does not fit a segment
     offset_not_after_end,  // a follower's batch starts below the log end, or a batch's offsets do not rise
     epoch_too_old,         // a batch of an older leader epoch than the log's latest
-    batch_malformed,       // no sound batch has such a header
+    batch_malformed,       // no valid batch has such a header
     // what a producer sent
     out_of_order_sequence,
     duplicate_sequence,  // appended so long ago that its offset is forgotten
@@ -61,7 +61,7 @@ using LogResult = Result<T, LogError>;
 ErrorCode error_code(LogError error);
 std::string_view text(LogError::Code code);  // "offset out of range"
 
-// The ways in which the bytes of a file can be wrong. The reaction is always the same: the file is not believed. The
+// The ways in which the bytes of a file can be wrong. The reaction is always the same: the file is not trusted. The
 // reason is only for log messages.
 enum class FormatFlaw : uint8_t {
   too_short,

@@ -32,9 +32,9 @@ class LogHost {
   LogSink& sink;
   Marks& marks;
   FilePool files;
-  // A stop has begun. Appends and cuts fail with not_ready, so that the ends in its checkpoint stay true.
+  // A shutdown has begun. Appends and truncations fail with not_ready, so that the ends in its checkpoint stay true.
   bool closing = false;
-  // The disk was full a short time ago, so logs reserve no room.
+  // The disk was full a short time ago, so logs reserve no space.
   bool short_of_space = false;
 
   // Starts a job of this log; its result comes to Log::completed.
@@ -42,14 +42,14 @@ class LogHost {
   // The log has something to sync. The next round should call its sync_item().
   virtual void on_dirty(Log& log) = 0;
   // The log has a new segment file, and may have closed the one before. The next round syncs its name, even if the log
-  // is not persisted: if a power cut kept this name and lost the earlier ones, the log would seem to begin here.
+  // is not persisted: if a power loss kept this name and lost the earlier ones, the log would seem to begin here.
   virtual void on_new_segment(Log& log) = 0;
   // Files left the log, and a seal should unlink them at `due`.
   virtual void on_deletion_scheduled(Log& log, Instant due) = 0;
-  // The disk is full. Every log should give back the room that it has reserved.
+  // The disk is full. Every log should free the space that it has reserved.
   virtual void ran_out_of_space() = 0;
-  // The log is about to be cut below the recovery point that the checkpoints give. The host writes new ones, and calls
-  // Log::recovery_point_lowered() when they are durable.
+  // The log is about to be truncated below the recovery point that the checkpoints give. The host writes new ones, and
+  // calls Log::recovery_point_lowered() when they are durable.
   virtual void lower_recovery_point(Log& log) = 0;
   // Something happened that the log's owner may react to: its state or durable_end changed, or a job ended.
   virtual void notify_changed(Log& log) = 0;

@@ -68,11 +68,11 @@ std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
   return base;
 }
 
-// Called whenever something has ended that a cut waits for.
+// Called whenever something has ended that a truncation waits for.
 //
 // A seal and a load both write the side file, so they take turns. on_stale_sync() explains why a truncation waits for a
-// sync. A compaction pass would leave its replacement note beside a segment that was cut since, or that is another one
-// by then.
+// sync. A compaction pass would leave its replacement note beside a segment that was truncated since, or that is
+// another one by then.
 void Log::maybe_start_load() {
   if (!pending_load_.is_planned() || pending_load_.waits_for_checkpoints() || seal_job_.has_value() ||
       compaction_cancelled_ != nullptr)
@@ -169,10 +169,10 @@ void Log::loaded(LoadJob& job) {
   } else if (plan.truncate_to.has_value()) {
     producers_.merge_windows(before);
   }
-  // The cut removed the batch that holds the log start. If the log went on from an end below its start, a crash would
-  // find those new batches deleted.
+  // The truncation removed the batch that holds the log start. If the log continued from an end below its start, a
+  // crash would find those new batches deleted.
   if (log_end_ < log_start_) return schedule_load({.restart_at = log_start_});
-  high_watermark_ = std::min(high_watermark_, log_end_);  // other records may come in the place of what was cut
+  high_watermark_ = std::min(high_watermark_, log_end_);  // other records may come in the place of what was truncated
   set_state(LogState::ready);
   if (plan.then_truncate_to.value_or(log_end_) < log_end_) {
     schedule_load({.truncate_to = std::max(*plan.then_truncate_to, log_start_)});
@@ -181,7 +181,7 @@ void Log::loaded(LoadJob& job) {
 
 void Log::load_failed(IoError error) {
   const std::string what = describe(error, folder());
-  // A start that lacked a descriptor or found a full disk succeeds later, and nothing is lost by trying again. But a
+  // A load that lacked a descriptor or found a full disk succeeds later, and nothing is lost by trying again. But a
   // failed sync is final: the next one succeeds, and does not report what the cache dropped (file.h).
   const bool transient =
       (error == IoError::no_space && error.operation() != IoOperation::sync) || error == IoError::too_many_files;
@@ -207,16 +207,16 @@ void Log::install_segments(LoadJob& job) {
       continue;
     }
     auto segment = std::make_unique<Segment>(std::move(output.segments[index]));
-    // The same file, cut, and readers may still hold slices of it. (An empty one is a new file of the same name.)
+    // The same file, truncated, and readers may still hold slices of it. (An empty one is a new file of the same name.)
     if (old != segments_.end() && !segment->empty()) segment->served((*old)->served_end());
-    // Before an unload, readers got slices of any of these files. A cut may also have left bytes above a segment's end
-    // for them.
+    // Before an unload, readers got slices of any of these files. A truncation may also have left bytes above a
+    // segment's end for them.
     if (dormant_.served) segment->served(INT64_MAX);
     segments.push_back(std::move(segment));
   }
   segments_ = std::move(segments);
   removed_tombstones_end_ = settings_->compacts && segments_.size() > 1 ? active().base() : Offset(0);
-  // A process that was killed may have reserved room here.
+  // A process that was killed may have reserved space here.
   if (!dormant_.is_exact() && active().size() > settings_->reserve_from) {
     active_segment().reserved_end = active().size();
   }
@@ -285,12 +285,12 @@ bool Log::completed(JobId id, Job& job) {
 //
 // An unload is a clean shutdown of one log: it writes what a shutdown writes, and memory keeps what a checkpoint would
 // hold. A reload is like a startup after a clean shutdown, and the same rules hold. Three things differ, because the
-// process goes on:
+// process continues:
 //
 //   Readers may still hold slices of the files. If a log was unloaded, reloaded and then truncated in place, such a reader would see
 //   batches appended since. So after a reload everything in the files counts as served.
 //
-//   A file may go on above its segment's end, since an earlier cut left bytes there for readers. A load can tell this
+//   A file may extend beyond its segment's end, since an earlier truncation left bytes there for readers. A load can tell this
 //   from a file that has grown, because the side file is known to be from the same moment.
 //
 //   The generation stays the same, since no job from before the unload is left. So the compactor, which remembers by
@@ -299,7 +299,7 @@ bool Log::completed(JobId id, Job& job) {
 bool Log::can_unload() const {
   if (state_ != LogState::ready || dirty() || waits_for_jobs() || !read_jobs_.empty()) return false;
   if (log_end_ != synced_end() || compaction_cancelled_ != nullptr) return false;
-  // A start drops segments below the log start that it finds in a checkpoint. This log start may not be in one yet.
+  // Recovery drops segments below the log start that it finds in a checkpoint. This log start may not be in one yet.
   if (segments_.size() > 1 && segments_[1]->base() <= log_start_) return false;
   return deletions_.count() == 0 && !producers_.has_verifications();
 }

@@ -31,7 +31,7 @@ struct LogSettings {
   int64_t segment_index_size_max;
   int64_t index_interval;
   bool preallocate;
-  // Without `preallocate`, segments that have grown to this size get room reserved ahead of them, which halves the
+  // Without `preallocate`, segments that have grown to this size get space reserved ahead of them, which halves the
   // system's cost of an append.
   int64_t reserve_from = int64_t{1} << 20;
 

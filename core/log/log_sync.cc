@@ -53,12 +53,12 @@ void Log::synced(const SyncItem& item, bool succeeded) {
   if (sync_.succeeded(item)) host_.notify_changed(*this);
 }
 
-// The log is waiting for this sync before it is cut, or it was quarantined.
+// The log is waiting for this sync before it is truncated, or it was quarantined.
 //
-// A cut cannot run beside a sync. It would sync the same files itself, and after a failure here that second sync would
-// succeed and report nothing (file.h): batches below the cut would count as durable that the disk never got. And
-// batches appended after the cut could have offsets below the sync's end, although only the old bytes there reached the
-// disk.
+// A truncation cannot run beside a sync. It would sync the same files itself, and after a failure here that second sync
+// would succeed and report nothing (file.h): batches below the truncation would count as durable that the disk never
+// got. And batches appended after the truncation could have offsets below the sync's end, although only the old bytes
+// there reached the disk.
 void Log::on_stale_sync(bool succeeded) {
   host_.marks.hit(Mark::stale_sync_dropped);
   if (state_ != LogState::loading) return;
@@ -68,8 +68,9 @@ void Log::on_stale_sync(bool succeeded) {
     host_.marks.hit(Mark::failed_sync_offline);
     return go_offline("a sync failed");
   }
-  // Two truncations in one: the log is cut to its synced end, and memory's batches between that and the planned cut
-  // come back. This may be lower than the planned cut, so the checkpoints may have to be lowered further.
+  // Two truncations in one: the log is truncated to its synced end, and memory's batches between that and the planned
+  // truncation come back. This may be lower than the planned truncation, so the checkpoints may have to be lowered
+  // further.
   schedule_load({.truncate_to = std::min(synced_end(), planned.truncate_to.value_or(synced_end())),
                  .rewrite = true,
                  .rewrite_end = planned.truncate_to});
@@ -89,10 +90,10 @@ PartitionCheckpoint Log::checkpoint() const {
   const Offset recovery_point =
       pending_load_.bounded(std::min(synced_end(), unsealed_.epochs_from().value_or(synced_end())));
   const bool open = !segments_.empty();
-  // Only a ready log may record its end, or a dormant one that knows it exactly. A start believes that end after a
-  // clean stop: it would cut off what lies above, and make no names and bytes below durable. But a log that nobody
-  // loaded since an unclean stop may go on above its recovery point; and one that is loading or has failed may have
-  // unsynced names and bytes.
+  // Only a ready log may record its end, or a dormant one that knows it exactly. Recovery trusts that end after a clean
+  // shutdown: it would truncate what lies above, and make no names and bytes below durable. But a log that nobody
+  // loaded since an unclean shutdown may continue above its recovery point; and one that is loading or has failed may
+  // have unsynced names and bytes.
   const bool exact = open ? state_ == LogState::ready : ends_known();
   return {.partition = partition_,
           .topic_id = topic_id_,
@@ -123,7 +124,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
   input.folder = folder();
   input.generation = generation_;
   input.durable = all;
-  // A log without a single append needs no files: the next start is as quick without them.
+  // A log without a single append needs no files: the next startup is as quick without them.
   const bool blank = log_start_ == log_end_ && segments_.size() == 1 && active().empty() && producers_.empty();
   const bool closes_active = all && !blank;
   if (closes_active) unsealed_.take_snapshot(producers_, log_end_);
@@ -194,7 +195,7 @@ std::vector<Offset> Log::notes_to_unlink(const std::vector<Offset>& sealing, con
 void Log::sealed(SealJob& job) {
   const SealJob::Input& input = job.input();
   if (job.error().has_value()) {
-    // The next tick tries again. Only the time that a start takes depends on these files.
+    // The next tick tries again. Only the time that recovery takes depends on these files.
     unsealed_.change_side_file();
     deletions_.unlinking_failed();
     host_.sink.warn("cannot write the index and checkpoint files of a log",

@@ -87,9 +87,9 @@ struct LogOrigin {
   Offset log_start;
   Offset recovery_point;
   Offset high_watermark{};
-  // After a clean stop: the exact ends. Otherwise recovery finds them.
+  // After a clean shutdown: the exact ends. Otherwise recovery finds them.
   std::optional<PartitionCheckpoint> exact;
-  // After an unclean stop: where the recovery point is in the segment that was active at the last checkpoint.
+  // After an unclean shutdown: where the recovery point is in the segment that was active at the last checkpoint.
   std::optional<SyncedPosition> synced = std::nullopt;
 };
 

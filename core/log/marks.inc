@@ -42,7 +42,7 @@ OTTLA_MARK(deleted_to_remove)
 OTTLA_MARK(temporary_to_remove)
 OTTLA_MARK(segment_below_log_start)
 
-// --- a start of the data directory
+// --- recovery of the data directory
 
 OTTLA_MARK(clean_shutdown)
 OTTLA_MARK(checkpoint_damaged)

@@ -6,7 +6,7 @@
 
 namespace ottla {
 
-// Takes up a batch that is in the log, after an append or during a scan.
+// Applies a batch that is in the log, after an append or during a scan.
 inline void replay(const std::optional<ProducerBatch>& batch, ProducerState& producers, SegmentContent& content) {
   if (!batch.has_value()) return;
   const std::optional<EndedTransaction> ended = producers.apply(*batch);

@@ -125,7 +125,7 @@ LogResult<> ProducerState::check_marker(const ProducerBatch& batch) const {
   return {};
 }
 
-// An unknown producer may start at any sequence: its earlier batches were deleted or have expired, and refusing it
+// An unknown producer may start at any sequence: its earlier batches were deleted or have expired, and rejecting it
 // would stop it for good. Kafka once returned UNKNOWN_PRODUCER_ID here, and no longer does (KIP-360).
 //
 // A batch from before the window counts as out of order, although it may be in the log. The producer may have been

@@ -8,8 +8,8 @@
 //   const auto ended = producers.apply(batch);           // a marker ended a transaction
 //
 // The state depends on the batches applied and on what was forgotten (expire, truncate_start), and on nothing else.
-// When the bound on the number of producers is reached, clients' batches of new producers are refused. Replication and
-// recovery are never refused, because the leader accepted those batches.
+// When the bound on the number of producers is reached, clients' batches of new producers are rejected. Replication and
+// recovery are never rejected, because the leader accepted those batches.
 #pragma once
 
 #include <array>
@@ -29,7 +29,7 @@
 
 namespace ottla {
 
-// The sender of a batch. Clients are checked, the coordinator's markers are fenced, replication is believed.
+// The sender of a batch. Clients are checked, the coordinator's markers are fenced, replication is trusted.
 enum class BatchOrigin : uint8_t { client, coordinator, replication };
 
 // The part of a batch that producer state depends on. The batch has a producer id.
@@ -148,7 +148,7 @@ class ProducerState {
   [[nodiscard]] Offset last_offset_below(ProducerId producer, Offset end) const;
   [[nodiscard]] size_t count() const;
   [[nodiscard]] bool empty() const { return count() == 0; }
-  // The offset after the last batch applied: recovery goes on from here.
+  // The offset after the last batch applied: recovery continues from here.
   [[nodiscard]] Offset map_end() const { return map_end_; }
   void set_map_end(Offset end) { map_end_ = end; }
 
@@ -161,9 +161,9 @@ class ProducerState {
   // Skips producers whose last batch is another one than in `bytes`, and returns false when there were any. Changes
   // nothing when it fails.
   FormatResult<bool> restore_windows(BytesView bytes);
-  // This state was read from files after a cut, and `before` is the one from before it. Takes the windows' earlier
-  // batches from there. The files may have only each producer's last batch before a snapshot, and a producer sends up
-  // to a whole window again.
+  // This state was read from files after a truncation, and `before` is the one from before it. Takes the windows'
+  // earlier batches from there. The files may have only each producer's last batch before a snapshot, and a producer
+  // sends up to a whole window again.
   void merge_windows(const ProducerState& before);
 
  private:

@@ -4,7 +4,8 @@
 // Ends, each at or below the one before (see the glossary): log_end, durable_end, committed_end, and stable_end, where
 // readers of committed transactions stop. Records below committed_end never change.
 //
-// Everything happens on one loop. Notices come in the implementation's own turn, never during a call of the consumer.
+// Everything happens on one loop. Notifications come in the implementation's own turn, never during a call of the
+// consumer.
 #pragma once
 
 #include <cstdint>
@@ -69,7 +70,7 @@ class ReplicatedLog {
   // duplicate returns the original offsets.
   virtual LogResult<Appended> append(LeaderEpoch expected_epoch, Bytes batch) = 0;
   // The same for a marker (record/control_records.h), with the transaction version of the request for it. An outdated
-  // marker is refused with producer_fenced or coordinator_fenced. A log without producer state treats it as any batch.
+  // marker is rejected with producer_fenced or coordinator_fenced. A log without producer state treats it as any batch.
   virtual LogResult<Appended> append_marker(LeaderEpoch expected_epoch, Bytes marker, int16_t transaction_version) {
     (void)transaction_version;
     return append(expected_epoch, std::move(marker));

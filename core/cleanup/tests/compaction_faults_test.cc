@@ -100,7 +100,7 @@ TEST(Compaction, changes_no_value_that_a_consumer_of_committed_records_sees) {
   }
 }
 
-// Removes what a start removes after a broken pass, as far as it concerns batches (core/log/load/load_folder.cc).
+// Removes what recovery removes after a broken pass, as far as it concerns batches (core/log/load/load_folder.cc).
 void remove_leftovers(SimDisk& disk) {
   const auto entries = disk.list(FakeLog::kFolder);
   ASSERT_TRUE(entries.ok());
@@ -112,7 +112,7 @@ void remove_leftovers(SimDisk& disk) {
   }
 }
 
-TEST(Compaction, loses_nothing_whenever_the_power_goes) {
+TEST(Compaction, loses_nothing_in_a_power_loss_at_any_point) {
   uint64_t cuts = 0;
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     for (uint64_t changes = 0;; ++changes) {

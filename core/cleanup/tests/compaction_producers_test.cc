@@ -96,7 +96,7 @@ TEST(Compaction, keeps_the_last_batch_of_a_producer) {
   EXPECT_TRUE(content.producers.check(again, BatchOrigin::client).ok()) << "and so is the next one";
 }
 
-TEST(Compaction, keeps_sequences_when_half_of_the_records_go) {
+TEST(Compaction, keeps_sequences_when_half_of_the_records_are_removed) {
   SimDisk disk(1);
   FakeLog log(disk);
   const ProducerId p(7);

@@ -33,7 +33,7 @@ TEST(CompactorLeftovers, unlinks_originals_when_their_delay_is_over) {
   EXPECT_EQ(one.committed(), after_write_transactions());
 }
 
-TEST(CompactorLeftovers, a_stop_unlinks_originals_before_their_delay_is_over) {
+TEST(CompactorLeftovers, a_shutdown_unlinks_originals_before_their_delay_is_over) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
   CompactedLog one(1, settings);
@@ -66,7 +66,7 @@ int cut_everywhere(const LogSettings& settings, Prepare prepare, Work work) {
       const bool done = one.world.disk.has_power();
       one.world.crash();
       EXPECT_EQ(one.committed(), before) << one.world.disk.history();
-      // A second crash finds what the first start left.
+      // A second crash finds what the first startup left.
       one.world.crash();
       EXPECT_EQ(one.committed(), before) << one.world.disk.history();
       one.expect_producers_go_on();
@@ -78,7 +78,7 @@ int cut_everywhere(const LogSettings& settings, Prepare prepare, Work work) {
   return cuts;
 }
 
-TEST(CompactorLeftovers, loses_nothing_when_the_power_goes_while_a_stop_unlinks_originals) {
+TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_a_shutdown_unlinks_originals) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
   int cuts = 0;
@@ -106,7 +106,7 @@ TEST(CompactorLeftovers, loses_nothing_when_the_power_goes_while_a_stop_unlinks_
   EXPECT_GT(cuts, 300);
 }
 
-TEST(Retention, loses_nothing_when_the_power_goes_before_the_log_start_is_checkpointed) {
+TEST(Retention, loses_nothing_in_a_power_loss_before_the_log_start_is_checkpointed) {
   LogSettings settings = CompactedLog::settings();
   settings.segment_size_max = 400;
   const auto write = [](CompactedLog& one) {

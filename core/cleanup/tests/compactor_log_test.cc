@@ -152,7 +152,7 @@ TEST(Compactor, compacts_a_log_without_changing_its_values) {
   EXPECT_EQ(one.compactor->compacted_end({"t", PartitionIndex(0)}), one.log().active().base());
 }
 
-TEST(Compactor, remembers_compacted_ends_over_a_clean_stop_but_not_over_a_crash) {
+TEST(Compactor, remembers_compacted_ends_over_a_clean_shutdown_but_not_over_a_crash) {
   CompactorWorld one(1);
   one.put_many(500, 20);
   one.settle();
@@ -169,8 +169,9 @@ TEST(Compactor, remembers_compacted_ends_over_a_clean_stop_but_not_over_a_crash)
   EXPECT_EQ(one.newest(), one.model);
 }
 
-// After the crash, the broker stopped cleanly before it had looked at any log. That makes the old checkpoint no better.
-TEST(Compactor, forgets_compacted_ends_over_a_crash_even_if_a_clean_stop_follows) {
+// After the crash, the broker shut down cleanly before it had looked at any log. That makes the old checkpoint no
+// better.
+TEST(Compactor, forgets_compacted_ends_over_a_crash_even_if_a_clean_shutdown_follows) {
   CompactorWorld one(1);
   one.put_many(500, 20);
   one.settle();
@@ -239,7 +240,7 @@ TEST(Compactor, drops_its_result_when_the_log_was_truncated_meanwhile) {
   EXPECT_EQ(one.records, 40) << "nothing of it was compacted";
 }
 
-TEST(Compactor, loses_nothing_whenever_the_power_goes) {
+TEST(Compactor, loses_nothing_in_a_power_loss_at_any_point) {
   int cuts = 0;
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     for (uint64_t changes = 0;; ++changes) {
@@ -259,7 +260,7 @@ TEST(Compactor, loses_nothing_whenever_the_power_goes) {
                                          << one.world.lines.text();
       one.world.wall = one.world.wall + Duration::from_s(2);
       one.compact();
-      ASSERT_EQ(one.newest(), one.model) << "seed " << seed << ", compacted again after a cut after " << changes;
+      ASSERT_EQ(one.newest(), one.model) << "seed " << seed << ", compacted again after a power loss after " << changes;
       if (done) break;
       ++cuts;
     }

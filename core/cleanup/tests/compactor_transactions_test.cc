@@ -17,7 +17,7 @@ TEST(CompactorTransactions, removes_aborted_data_and_serves_what_was_committed) 
   EXPECT_LT(left.size(), records / 4);
   for (const auto& [offset, value] : left) EXPECT_EQ(value.find("never"), std::string::npos) << value;
   EXPECT_GT(one.world.marks.count(Mark::aborted_data_removed), 0U);
-  // Neither a crash nor a stop brings the removed data back.
+  // Neither a crash nor a shutdown brings the removed data back.
   one.world.crash();
   EXPECT_EQ(one.committed(), after_write_transactions());
   one.world.restart();
@@ -77,7 +77,7 @@ TEST(CompactorTransactions, leaves_an_open_transaction_and_everything_above_it_a
   EXPECT_EQ(one.committed(), (ByKey{{"a", "last"}, {"b", "above"}}));
 }
 
-TEST(CompactorTransactions, keeps_the_last_batch_of_producers_through_stops_crashes_and_lost_snapshots) {
+TEST(CompactorTransactions, keeps_the_last_batch_of_producers_through_shutdowns_crashes_and_lost_snapshots) {
   for (const int how : {0, 1, 2, 3}) {
     SCOPED_TRACE(how);
     CompactedLog one;

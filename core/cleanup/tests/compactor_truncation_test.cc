@@ -1,4 +1,4 @@
-// Passes of compaction that meet a truncation, the removal of a partition or a power cut.
+// Passes of compaction that meet a truncation, the removal of a partition or a power loss.
 #include <gtest/gtest.h>
 
 #include "core/cleanup/tests/compacted_log_testing.h"
@@ -8,7 +8,7 @@ namespace {
 
 const TopicPartition kPartition{"t", PartitionIndex(0)};
 
-TEST(CompactorTruncation, a_cut_unlinks_waiting_originals_before_new_segments_take_their_names) {
+TEST(CompactorTruncation, a_truncation_unlinks_waiting_originals_before_new_segments_take_their_names) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
   CompactedLog one(1, settings);
@@ -39,7 +39,7 @@ TEST(CompactorTruncation, a_cut_unlinks_waiting_originals_before_new_segments_ta
   EXPECT_EQ(one.world.read(one.ready()).values, before);
 }
 
-TEST(CompactorTruncation, a_partition_created_anew_waits_for_the_pass_over_the_old_one) {
+TEST(CompactorTruncation, a_partition_recreated_waits_for_the_pass_over_the_old_one) {
   uint64_t waited = 0;
   for (int steps = 1; steps < 60; ++steps) {
     SCOPED_TRACE(steps);
@@ -86,7 +86,7 @@ TEST(CompactorTruncation, unsynced_records_supersede_nothing) {
   }
 }
 
-TEST(CompactorTruncation, a_log_cut_before_the_first_tick_after_a_start_counts_as_not_compacted) {
+TEST(CompactorTruncation, a_log_truncated_before_the_first_tick_after_a_restart_counts_as_not_compacted) {
   CompactedLog one;
   one.put({"victim=alive"});
   for (int i = 0; i < 150; ++i) one.put({"k" + std::to_string(i) + "=" + std::to_string(i)});

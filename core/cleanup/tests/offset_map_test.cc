@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-TEST(OffsetMap, hashes_as_siphash_says) {
+TEST(OffsetMap, hashes_like_the_siphash_test_vectors) {
   const HashSecret secret{0x0706050403020100, 0x0f0e0d0c0b0a0908};
   const auto hash = [&](size_t size) {
     std::string key;

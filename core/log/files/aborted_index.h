@@ -39,8 +39,8 @@ class AbortedIndex {
   [[nodiscard]] const AbortedTransaction& at(size_t index) const { return entries_[index]; }
   [[nodiscard]] size_t encoded_size() const { return entries_.size() * kEntrySize; }
   void encode(BytesBuffer& out) const;
-  // An entry whose marker is at or above `log_end` is refused as beyond_log. A transaction may have begun in an earlier
-  // segment.
+  // An entry whose marker is at or above `log_end` is rejected as beyond_log. A transaction may have begun in an
+  // earlier segment.
   static FormatResult<AbortedIndex> decode(Offset base, Offset log_end, BytesView bytes);
 
  private:

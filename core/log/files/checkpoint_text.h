@@ -2,8 +2,8 @@
 // line for each entry. Every line ends with '\n'.
 //
 // Kafka's reader is more generous. It accepts a missing last '\n', any white space, signs, and an empty file for no
-// entries. Ours accepts only what Kafka's writer writes, so that every cut and most flipped bits show. A file that is
-// refused is made again from the log.
+// entries. Ours accepts only what Kafka's writer writes, so that every truncation and most flipped bits show. A file
+// that is rejected is made again from the log.
 #pragma once
 
 #include <cstdint>

@@ -60,7 +60,7 @@ std::optional<OffsetFileName> parse_offset_file_name(std::string_view name);
 
 // Parses "topic-7". Nothing when the folder is not a partition's, as one that ends in "-delete".
 std::optional<TopicPartition> parse_partition_folder(std::string_view name);
-// "topic-7.<32 hex digits>-delete". The topic is cut where the name would be too long for a file system.
+// "topic-7.<32 hex digits>-delete". The topic is truncated where the name would be too long for a file system.
 std::string deleted_folder_name(const TopicPartition& partition, const Uuid& unique);
 bool is_deleted_folder(std::string_view name);
 // "topic-7.<32 hex digits>-stray": the folder of a partition that does not belong to this broker.
@@ -75,7 +75,7 @@ struct OffsetCheckpointLine {
   friend auto operator<=>(const OffsetCheckpointLine&, const OffsetCheckpointLine&) = default;
 };
 void encode_offset_checkpoint(const std::vector<OffsetCheckpointLine>& lines, BytesBuffer& out);
-// Refuses illegal topic names, a partition that comes twice, and a wrong count.
+// Rejects illegal topic names, a partition that comes twice, and a wrong count.
 FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesView bytes);
 
 // --- ottla.cleaned: the checksum of cleaner-offset-checkpoint
@@ -126,7 +126,7 @@ struct SyncedPosition {
   int64_t size = 0;
 };
 struct DirectoryCheckpoint {
-  bool clean = false;                           // written by a clean stop, so that the ends are exact
+  bool clean = false;                           // written by a clean shutdown, so that the ends are exact
   std::vector<PartitionCheckpoint> partitions;  // by topic and partition
 
   friend bool operator==(const DirectoryCheckpoint&, const DirectoryCheckpoint&) = default;

@@ -1,12 +1,12 @@
-// The partition's side file, ottla.sums. It has the checksums that Kafka's formats lack, and what a start needs to know
-// about closed segments without opening them. Kafka's tools ignore it.
+// The partition's side file, ottla.sums. It has the checksums that Kafka's formats lack, and what recovery needs to
+// know about closed segments without opening them. Kafka's tools ignore it.
 //
 // A chunk is a run of whole batches of about kChunkSize bytes. Its sum is the CRC32C of all its bytes, including the
 // header bytes that a batch's own checksum omits. It is combined from the batches' checksums (crc32c_combine), so an
 // append reads nothing twice. A closed chunk never changes.
 //
-// The side file is replaced whole when a segment closes, after compaction, and at a clean stop. It may be missing, or
-// older than the log. A segment that it does not list is read and checked in full before its first use.
+// The side file is replaced whole when a segment closes, after compaction, and at a clean shutdown. It may be missing,
+// or older than the log. A segment that it does not list is read and checked in full before its first use.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +52,7 @@ class ChunkSums {
   [[nodiscard]] int64_t covered_end() const { return open_.end; }
 
   // Keeps the chunks that end at or below `position`, and returns where the last of them ends. The caller reads what
-  // lies between and appends it anew.
+  // lies between and appends it again.
   int64_t truncate(int64_t position);
 
   [[nodiscard]] std::vector<ChunkSum> all() const;  // with the open chunk as the last

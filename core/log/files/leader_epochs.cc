@@ -32,7 +32,7 @@ EpochEnd LeaderEpochs::end_of(LeaderEpoch epoch, Offset log_end) const {
   const auto above =
       std::partition_point(lines_.begin(), lines_.end(), [&](const EpochStart& line) { return line.epoch <= epoch; });
   // The epoch is older than the first line, so nothing that its leader wrote is left here. A follower with that epoch
-  // goes on from the first line's start.
+  // continues from the first line's start.
   if (above == lines_.begin()) return {epoch, above->start_offset};
   return {std::prev(above)->epoch, above->start_offset};
 }

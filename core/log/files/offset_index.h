@@ -46,7 +46,7 @@ class OffsetIndex {
   [[nodiscard]] IndexEntry at(size_t index) const;
   [[nodiscard]] size_t encoded_size() const { return entries_.size() * kEntrySize; }
   void encode(BytesBuffer& out) const;
-  // `log_size` is the segment's size: an entry at or above it is refused as beyond_log. The tail of zeros that Kafka
+  // `log_size` is the segment's size: an entry at or above it is rejected as beyond_log. The tail of zeros that Kafka
   // preallocates is dropped.
   static FormatResult<OffsetIndex> decode(Offset base, int64_t log_size, BytesView bytes);
 

@@ -1,6 +1,6 @@
 // The replacement note, "<base>.index.swap": compaction leaves it beside a segment whose file it replaces by one that
 // stands for several. While the note is there, the segment's file is either the new one or the one before. The note
-// describes both, so a start can tell which it found and whether it is whole.
+// describes both, so recovery can tell which it found and whether it is whole.
 //
 // Originals that the file stands for may still lie in the folder. They must not count again: they may hold a value
 // whose tombstone is gone. The same holds for the file before, where an earlier pass made it.

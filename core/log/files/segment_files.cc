@@ -128,8 +128,8 @@ IoResult<> unlink_segment(Disk& disk, const std::string& folder, Offset base) {
        {kIndexSuffix, kTimeIndexSuffix, kAbortedIndexSuffix, kSnapshotSuffix, kLogSuffix}) {
     OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(folder, base, suffix)));
   }
-  // The replacement note outlives the batches. A start that found compaction's batches beside their originals, and no
-  // note, would take them for damage.
+  // The replacement note outlives the batches. If recovery found compaction's batches beside their originals, and no
+  // note, it would mistake them for damage.
   const std::string note = segment_file_path(folder, base, kReplacementNoteSuffix);
   if (!disk.status(note).ok()) return {};
   OTTLA_TRY_DONE(disk.sync_directory(folder));

@@ -15,7 +15,7 @@ namespace ottla {
 std::string segment_file_path(const std::string& folder, Offset base, std::string_view suffix);
 
 // Reads the index files of a segment. Null where one is missing, does not have the checksum that the side file gives,
-// or cannot be decoded: the caller then makes them anew from the batches. Only a failing disk is an error.
+// or cannot be decoded: the caller then rebuilds them from the batches. Only a failing disk is an error.
 IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks, const std::string& folder,
                                                        const SegmentSummary& summary);
 

@@ -43,8 +43,8 @@ class TimeIndex {
   [[nodiscard]] TimeEntry at(size_t index) const;
   [[nodiscard]] size_t encoded_size() const { return entries_.size() * kEntrySize; }
   void encode(BytesBuffer& out) const;
-  // `log_end` is the segment's end: an offset at or above it is refused as beyond_log. A tail of zeros is dropped as in
-  // OffsetIndex.
+  // `log_end` is the segment's end: an offset at or above it is rejected as beyond_log. A tail of zeros is dropped as
+  // in OffsetIndex.
   static FormatResult<TimeIndex> decode(Offset base, Offset log_end, BytesView bytes);
 
  private:

@@ -31,7 +31,7 @@ struct DormantLog {
   static DormantLog unloaded(const PartitionCheckpoint& at, bool served) { return of(at, Since::unload, served); }
 
   [[nodiscard]] bool is_exact() const { return since != Since::unclean_shutdown; }
-  // After an unclean stop: how much of the active segment the last checkpoint knew to be synced.
+  // After an unclean shutdown: how much of the active segment the last checkpoint knew to be synced.
   [[nodiscard]] std::optional<SyncedPosition> synced() const {
     if (is_exact() || active_size == 0) return std::nullopt;
     return SyncedPosition{.base = active_base, .size = active_size};
@@ -40,7 +40,7 @@ struct DormantLog {
   Since since = Since::unclean_shutdown;
   Offset active_base;
   int64_t active_size = 0;
-  int64_t total_size = 0;  // of all segments; after an unclean stop at least this
+  int64_t total_size = 0;  // of all segments; after an unclean shutdown at least this
   std::optional<OldestSegment> oldest = std::nullopt;
   bool served = false;
 

@@ -19,7 +19,7 @@ LoadResult<TopicId> identify_topic(const PartitionFolder& folder, const TopicId&
   const auto id = decode_partition_metadata(bytes.ok() ? BytesView(*bytes) : BytesView());
   if (!id.ok()) {
     // Missing: the folder was made and the crash came before the file in it was durable, or somebody deleted it.
-    // Damaged: the file's name survived the crash and its bytes did not, or they rotted.
+    // Damaged: the file's name survived the crash and its bytes did not, or they were corrupted.
     const bool missing = !bytes.ok() && bytes.error() == IoError::not_found;
     folder.marks.hit(missing ? Mark::metadata_missing : Mark::metadata_damaged);
     if (wanted.is_zero()) return wanted;
@@ -33,8 +33,8 @@ LoadResult<TopicId> identify_topic(const PartitionFolder& folder, const TopicId&
     return Failure(Damage{path + " belongs to topic " + id->text()});
   }
   if (!stopped_clean) {
-    // A killed process may have left the file in the page cache alone. If a power cut took it and not the batches, a
-    // later start could believe that the log belongs to another topic.
+    // A killed process may have left the file in the page cache alone. If a power loss took it and not the batches, a
+    // later startup could assume that the log belongs to another topic.
     OTTLA_TRY(const FilePtr file, folder.disk.open(path, Access::read));
     OTTLA_TRY_DONE(file->sync());
   }
@@ -62,8 +62,8 @@ LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionFolder&
   return Content(std::move(*content));
 }
 
-// Epoch lines below the believed end were durable before the recovery point passed them. Their file has no checksum, so
-// the side file has it. If the checksum differs, the lines are made anew from the batches' own epochs.
+// Epoch entries below the trusted end were durable before the recovery point passed them. Their file has no checksum,
+// so the side file has it. If the checksum differs, the lines are rebuilt from the batches' own epochs.
 IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionFolder& folder, const SideFileContent* side_file) {
   const auto bytes = read_whole_file(folder.disk, folder.path(kLeaderEpochFile), limits::kLeaderEpochFileSizeMax);
   if (!bytes.ok() && bytes.error() != IoError::not_found && !is_unreadable(bytes.error())) {

@@ -1,4 +1,4 @@
-// Reads the files beside the batches. Any of them may be missing or damaged. The load then takes longer, but is still
+// Reads the auxiliary files. Any of them may be missing or damaged. The load then takes longer, but is still
 // correct. Only a disk that fails is an error, and a file that belongs to another topic is damage.
 #pragma once
 
@@ -13,7 +13,7 @@
 namespace ottla {
 
 // Reads partition.metadata and returns the topic's id. `wanted` is the one that is asked for; zero: any. A file that is
-// missing or damaged is written anew where the topic is known, and one of an unclean stop is synced.
+// missing or damaged is written again where the topic is known, and one of an unclean shutdown is synced.
 LoadResult<TopicId> identify_topic(const PartitionFolder& folder, const TopicId& wanted, bool stopped_clean);
 
 // Reads the side file. Sets `topic_id` to its topic if that is zero.
@@ -22,8 +22,8 @@ LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionFolder&
 // Returns nothing if the file is missing or damaged, or does not have the checksum in the side file.
 IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionFolder& folder, const SideFileContent* side_file);
 
-// Reads the indexes of the segment that was active at a clean stop. Null if they are missing or damaged, or if the side
-// file does not know the segment.
+// Reads the indexes of the segment that was active at a clean shutdown. Null if they are missing or damaged, or if the
+// side file does not know the segment.
 IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionFolder& folder,
                                                               const PartitionCheckpoint& stop,
                                                               const SideFileContent& side_file);

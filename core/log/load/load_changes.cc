@@ -53,11 +53,11 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
     dropped.push_back(plan.segments[index].base);
   }
   // If the last process was killed, the name of the checkpoint with this log start may be in the page cache alone. If a
-  // power cut took it after the segments below the log start are gone, those segments would count as missing.
+  // power loss took it after the segments below the log start are gone, those segments would count as missing.
   if (!plan.dropped.empty()) changes.push_back({.kind = Kind::sync_data_directory});
 
-  // The last segment's file may go on behind its batches. No reader can have a slice of that rest, so it is cut off. In
-  // the other files the rest stays. It may have batches behind the next segment's base, which show that nothing is
+  // The last segment's file may extend beyond its batches. No reader can have a slice of that rest, so it is truncated.
+  // In the other files the rest stays. It may have batches behind the next segment's base, which show that nothing is
   // missing before that base: compaction has removed the batches there, and some of its originals are left.
   const PlannedSegment& last = plan.segments[log.segments.size() - 1];
   const SegmentContent& content = log.segments.back().content;
@@ -66,13 +66,13 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   log.outgrew_checkpoint = plan.outgrew_checkpoint;
   if (last.read && last.file_size > content.size()) {
     changes.push_back({.kind = Kind::truncate_file, .at = last.base, .size = content.size()});
-    // An earlier cut may have left bytes in this file for a reader. Only the base of the next segment says that they do
-    // not count. So they are removed durably before that segment is; otherwise a crash would bring them back.
+    // An earlier truncation may have left bytes in this file for a reader. Only the base of the next segment shows that
+    // they do not count. So they are removed durably before that segment is; otherwise a crash would bring them back.
     if (!dropped.empty()) sync_now(last.base, read, changes);
   }
   // The oldest segment is removed first, and each removal is durable before the next. So a crash leaves no gap between
-  // segments, except above the believed end. And if a file goes on above its segment's end, the next segment is still
-  // there, whose base says where that end is.
+  // segments, except above the trusted end. And if a file extends beyond its segment's end, the next segment is still
+  // there, whose base shows where that end is.
   for (const Offset base : dropped) changes.push_back({.kind = Kind::unlink_segment, .at = base});
 
   if (log_start > log.log_end) {
@@ -170,7 +170,7 @@ IoResult<> begin_file(const PartitionFolder& folder, Offset base) {
   const std::string made = path + std::string(kReplacementSuffix);
   OTTLA_TRY_DONE(unlink_if_exists(folder.disk, made));
   OTTLA_TRY_DONE(folder.disk.create(made));
-  // If the replaced segment's note stayed, a start would take the new segment for damaged.
+  // If the replaced segment's note stayed, recovery would mistake the new segment for damaged.
   OTTLA_TRY_DONE(unlink_if_exists(folder.disk, folder.path(base, kReplacementNoteSuffix)));
   return folder.disk.rename(made, path);
 }

@@ -1,6 +1,6 @@
-// Once the batches are read, a load changes the partition's folder: it removes what does not count, and makes durable
+// Once the batches are read, a load changes the partition directory: it removes what does not count, and makes durable
 // what counts. Pure functions write the changes down as a list, and apply() makes them one by one. The order of the
-// list matters, because a crash between any two changes must leave a folder that a start understands.
+// list matters, because a crash between any two changes must leave a folder that recovery understands.
 // load_changes_test.cc has tables of such lists.
 #pragma once
 
@@ -27,7 +27,7 @@ struct FolderChange {
     unlink_side_file,     // removes the side file
     write_side_file,      // replaces the side file by `bytes`
     write_metadata,       // replaces partition.metadata by `bytes`
-    sync_folder,          // makes the names in the partition's folder durable
+    sync_folder,          // makes the names in the partition directory durable
     sync_data_directory,  // makes the names of the folder and of the checkpoints durable
   };
   Kind kind = Kind::sync_folder;
@@ -45,13 +45,13 @@ struct ReadLog {
   std::optional<SideFileContent> side_file;  // a plan points into it, and is over once this is changed
 };
 
-// A start: the log ends inside a file that goes on, or before files that follow.
+// Recovery: the log ends inside a file that continues, or before files that follow.
 FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& files, Offset log_start, Marks& marks,
                                      ReadLog& read);
 
 struct Truncation {
   int64_t served_end = 0;  // readers have slices of the last segment's file up to here
-  bool rewrite = false;    // a sync failed, so that no file is believed beyond what was synced before
+  bool rewrite = false;    // a sync failed, so that no file is trusted beyond what was synced before
 };
 FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& files, const Truncation& truncation,
                                        Marks& marks, ReadLog& read);

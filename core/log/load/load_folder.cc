@@ -1,4 +1,4 @@
-// The leftovers that a crash or a stop leaves in a partition's folder, a function a case.
+// The leftovers that a crash or a shutdown leaves in a partition directory, a function a case.
 #include "core/log/load/load_folder.h"
 
 #include <algorithm>
@@ -17,7 +17,7 @@ bool is_finished_swap(const Leftover& leftover) {
   return leftover.name.state == kSwapSuffix && leftover.name.suffix == kLogSuffix;
 }
 
-// Reads a segment's file from its front to the end of its sound batches.
+// Reads a segment's file from its front to the end of its valid batches.
 IoResult<SegmentScan> scan_whole(const FilePtr& file, Offset base, const SegmentScan::Bounds& bounds) {
   SegmentScan scan(file, base, bounds, nullptr);
   while (true) {
@@ -91,7 +91,7 @@ LoadResult<> resolve_replacement_note(Offset base, const PartitionFolder& folder
   OTTLA_TRY(const FilePtr file, folder.disk.open(log, Access::read));
   auto found = note->files.begin();
   for (; found != note->files.end(); ++found) {
-    // A cut may have left the old file longer than its segment, with bytes that a reader had.
+    // A truncation may have left the old file longer than its segment, with bytes that a reader had.
     OTTLA_TRY(const SegmentScan scan, scan_whole(file, base, {.size_max = found->size}));
     if (found->is(scan.content())) break;
   }
@@ -101,7 +101,7 @@ LoadResult<> resolve_replacement_note(Offset base, const PartitionFolder& folder
     return Failure(Damage{log + " matches neither the compacted segment nor the original"});
   }
   const auto is_original = [&](const SegmentFile& one) { return one.base > base && one.base < found->end; };
-  // A process that was killed may have left the new file's name in the cache alone. If a power cut took that name when
+  // A process that was killed may have left the new file's name in the cache alone. If a power loss took that name when
   // the originals are gone, their records would be lost.
   if (std::any_of(files.segments.begin(), files.segments.end(), is_original)) OTTLA_TRY_DONE(folder.sync());
   for (const SegmentFile& one : files.segments) {

@@ -1,4 +1,4 @@
-// Lists a partition's folder when a load begins. A start also finds leftovers there: files that were being written,
+// Lists a partition directory when a load begins. Recovery also finds leftovers there: files that were being written,
 // replaced or deleted when the process ended. Each is settled before anything else is looked at (load_folder.cc).
 #pragma once
 

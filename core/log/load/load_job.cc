@@ -44,7 +44,8 @@ Job::Step LoadJob::step() {
   return phase_ == Phase::over ? Step::done : Step::more;
 }
 
-// A start finds out which topic the folder belongs to. A truncation first syncs what the loaded log has not synced yet.
+// Recovery finds out which topic the folder belongs to. A truncation first syncs what the loaded log has not synced
+// yet.
 LoadJob::Next LoadJob::prepare() {
   if (!input_.known.has_value()) {
     OTTLA_TRY(read_.log.topic_id, identify_topic(folder_, input_.topic_id, input_.exact.has_value()));
@@ -199,9 +200,9 @@ void LoadJob::finish() {
 }
 
 // A snapshot has one batch of each producer. The side file has the earlier ones, but only of the snapshot that it was
-// written with. So a cut below that snapshot leaves a producer's last batch and no earlier one, except in the memory of
-// a log that goes on (ProducerState::merge_windows). If the windows do not fit, they belong to another snapshot at the
-// same offset, and the last batches stay known too.
+// written with. So a truncation below that snapshot leaves a producer's last batch and no earlier one, except in the
+// memory of a log that continues (ProducerState::merge_windows). If the windows do not fit, they belong to another
+// snapshot at the same offset, and the last batches stay known too.
 void LoadJob::restore_windows(ProducerState& producers) const {
   if (!read_.side_file.has_value() || read_.side_file->windows_offset != producers.map_end()) return;
   (void)producers.restore_windows(read_.side_file->windows);

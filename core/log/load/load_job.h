@@ -3,11 +3,11 @@
 //
 // One rule decides it. Above the trusted end (at startup, the recovery point) only batches are trusted. A contiguous
 // run of complete, valid batches is kept, and the log is truncated at the first invalid one. Indexes, snapshots, epoch
-// lines and checksums from there on are made anew. Below the believed end everything was synced: something missing or
-// wrong there is damage, which is reported and never repaired by cutting.
+// entries and checksums from there on are rebuilt. Below the trusted end everything was synced: something missing or
+// wrong there is damage, which is reported and never repaired by truncation.
 //
 // What lies below need not be read: the side file describes each segment, and its bytes are checked when they are first
-// read. A segment that the side file does not list is read in full, now. So every companion file may be lost: the load
+// read. A segment that the side file does not list is read in full, now. So every auxiliary file may be lost: the load
 // takes longer, but is still correct.
 //
 // After the job everything it found is durable, up to the log's end. A process that was killed leaves bytes in the page
@@ -15,11 +15,11 @@
 //
 // The phases, and where to read on:
 //
-//   prepare   a start identifies the topic; a truncation syncs the log        load_auxiliary_files.h
-//   settle    a start finishes or removes what was under way at the crash     load_folder.h
-//   plan      what is read, believed and dropped: pure functions              load_plan.h, load_truncation.cc
+//   prepare   recovery identifies the topic; a truncation syncs the log        load_auxiliary_files.h
+//   settle    recovery finishes or removes what was under way at the crash     load_folder.h
+//   plan      what is read, trusted and dropped: pure functions              load_plan.h, load_truncation.cc
 //   replay    reads batches; checks where they end                            load_replay.h, load_tail.cc
-//   change    cuts, unlinks and syncs, from a list that pure functions made   load_changes.h, load_truncation.cc
+//   change    truncates, unlinks and syncs, from a list that pure functions made   load_changes.h, load_truncation.cc
 #pragma once
 
 #include <memory>
@@ -60,8 +60,8 @@ class LoadJob final : public Job {
     Offset trusted_end;  // below, everything is synced
     std::optional<PartitionCheckpoint> exact;
     bool is_reload = false;                // exact, and no other process was here since it was written
-    std::optional<SyncedPosition> synced;  // where the last checkpoint has the believed end in the active segment
-    std::optional<Known> known;            // nothing: a start
+    std::optional<SyncedPosition> synced;  // where the last checkpoint has the trusted end in the active segment
+    std::optional<Known> known;            // nothing: recovery
     std::optional<Offset> truncate_to;     // of a known log
     std::optional<Offset> restart_at;      // all segments are deleted, and the log starts empty here
     bool rewrite = false;                  // the log continues in a new file, whatever was served

@@ -14,8 +14,8 @@ void LoadPlan::read_from(Offset offset) {
   }
 }
 
-// The newest snapshot at or below the believed end is the best start for producer state. A snapshot above the believed
-// end may be older than a truncation that a crash half undid. It would know sequences that were never kept, and refuse
+// The newest snapshot at or below the trusted end is the best start for producer state. A snapshot above the trusted
+// end may be older than a truncation that a crash half undid. It would know sequences that were never kept, and reject
 // what a producer sends again.
 void LoadPlan::choose_snapshots(const std::vector<Offset>& in_folder) {
   Offset newest = std::min(trusted_end, truncate_to.value_or(trusted_end));
@@ -65,7 +65,7 @@ class RecoveryPlanner {
     for (size_t index = 0; index < plan_.segments.size(); ++index) {
       OTTLA_TRY(plan_.segments[index].read, has_to_be_read(index));
     }
-    // The active segment goes on growing, so it needs its indexes in memory.
+    // The active segment keeps growing, so it needs its indexes in memory.
     PlannedSegment& active = plan_.segments.back();
     if (!auxiliary.active_indexes_are_valid) active.read = true;
     if (plan_.exact) active.size_max = known_.exact->active_size;
@@ -78,9 +78,9 @@ class RecoveryPlanner {
   }
 
  private:
-  // After a clean stop everything is written down, and nothing else needs to be read. Only the sizes are compared.
+  // After a clean shutdown everything is recorded, and nothing else needs to be read. Only the sizes are compared.
   //
-  // The checkpoint may be older than the log: somebody has restored it from a backup. So if the files go on beyond its
+  // The checkpoint may be older than the log: somebody has restored it from a backup. So if the files extend beyond its
   // end, it is only a recovery point, and the rest is read as after a crash. After an unload that cannot happen: such
   // bytes are left from an append that failed.
   void compare_with_clean_shutdown(const PartitionCheckpoint& exact) {
@@ -105,18 +105,18 @@ class RecoveryPlanner {
     if (!ends_at_checkpoint()) drop_epoch_entries_ahead_of_log();
   }
 
-  // An epoch line is written when a leader begins, perhaps long before its first batch is durable. Say the log was cut
-  // to 8 and the entry (3, from 10) was dropped with it, in memory. Then epoch 4 wrote from 8 to 20, and the crash came
-  // before the epochs' file was written again. The entry for 10 is still in it and would claim epoch 4's batches for
-  // epoch 3: followers would truncate where the logs agree, or not truncate where they diverge. So entries from the
-  // trusted end on are dropped. The batches above it carry their epochs, and restore the correct entries.
+  // An epoch entry is written when a leader begins, perhaps long before its first batch is durable. Say the log was
+  // truncated to 8 and the entry (3, from 10) was dropped with it, in memory. Then epoch 4 wrote from 8 to 20, and the
+  // crash came before the epochs' file was written again. The entry for 10 is still in it and would claim epoch 4's
+  // batches for epoch 3: followers would truncate where the logs agree, or not truncate where they diverge. So entries
+  // from the trusted end on are dropped. The batches above it carry their epochs, and restore the correct entries.
   void drop_epoch_entries_ahead_of_log() {
     if (!plan_.epochs.truncate_end(plan_.trusted_end)) return;
     marks_.hit(Mark::epoch_entry_ahead_of_log);
     plan_.epochs_unsaved_from = plan_.trusted_end;
   }
 
-  // Retention had released these segments, and a crash or a stop came before their files were unlinked.
+  // Retention had released these segments, and a crash or a shutdown came before their files were unlinked.
   void drop_below_log_start() {
     auto& segments = plan_.segments;
     while (segments.size() > 1 && segments[1].base <= known_.log_start && segments[1].base <= plan_.trusted_end) {
@@ -128,13 +128,13 @@ class RecoveryPlanner {
 
   // The side file lists a segment whose end was synced, and there is no such file. Retention and compaction take a
   // segment out of the side file, durably, before they unlink it, so this one was lost. A missing empty
-  // segment is damage, too: its name says where the segment before it ends.
+  // segment is damage, too: its name shows where the segment before it ends.
   LoadResult<> find_missing_segments() {
     if (side_file_ == nullptr) return {};
     for (const SegmentSummary& summary : side_file_->segments) {
       if (summary.end > plan_.trusted_end) continue;
       if (summary.size == 0 ? summary.end < known_.log_start : summary.end <= known_.log_start) continue;
-      // If a crash interrupted a cut, an empty segment at the very end may be gone.
+      // If a crash interrupted a truncation, an empty segment at the very end may be gone.
       if (summary.size == 0 && summary.end == plan_.trusted_end && !ends_at_checkpoint()) continue;
       if (std::any_of(files_.segments.begin(), files_.segments.end(),
                       [&](const SegmentFile& file) { return file.base == summary.base; })) {
@@ -172,7 +172,7 @@ class RecoveryPlanner {
     }
     const bool last = index + 1 == plan_.segments.size();
     if (last && plan_.exact) {
-      // A clean stop whose side file could not be written leaves an older one, which knows less of this segment.
+      // A clean shutdown whose side file could not be written leaves an older one, which knows less of this segment.
       if (summary->size == known_.exact->active_size) return false;
       marks_.hit(Mark::side_file_stale);
       return true;
@@ -186,7 +186,7 @@ class RecoveryPlanner {
     }
     // The active segment has grown since the side file was written.
     if (last) return true;
-    // The file has the size that is written down, and was longer when the next one began: a crash took the rest.
+    // The file has the size that is recorded, and was longer when the next one began: a crash took the rest.
     return summary->end < next_base && next_base > plan_.trusted_end;
   }
 

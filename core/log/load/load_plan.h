@@ -1,6 +1,6 @@
-// Decides, before any batch is read, which segments of a partition are read, which are taken as they are written down,
+// Decides, before any batch is read, which segments of a partition are read, which are taken as they are recorded,
 // which are deleted, and where producer state starts. These are pure functions of what lies in the folder and of what
-// was written down about it, so every case is a row of a table in load_plan_test.cc.
+// was recorded about it, so every case is a row of a table in load_plan_test.cc.
 //
 // There are two kinds of plan. Recovery (load_plan.cc) runs after a shutdown or a crash and trusts little. Truncation
 // (load_truncation.cc) knows the log and removes its tail. Both plans are read by the same LogReplay.
@@ -22,7 +22,7 @@
 
 namespace ottla {
 
-// Something below the recovery point is missing or wrong. It is reported, and never repaired by cutting.
+// Something below the recovery point is missing or wrong. It is reported, and never repaired by truncation.
 struct Damage {
   std::string what;
 };
@@ -47,25 +47,25 @@ struct CompactedRange {
   Offset end;
 };
 
-// A partition's folder without its leftovers (load_folder.h).
+// A partition directory without its leftovers (load_folder.h).
 struct FolderFiles {
   std::vector<SegmentFile> segments;      // by base
   std::vector<Offset> snapshots;          // the newest first
   std::vector<CompactedRange> compacted;  // originals in these ranges were replaced, and are not missing
 };
 
-// The contents of the files beside the batches.
+// The contents of the auxiliary files.
 struct AuxiliaryFiles {
   const SideFileContent* side_file = nullptr;  // null: missing or damaged
-  std::optional<LeaderEpochs> epochs;          // none: they are made anew from the batches
-  bool active_indexes_are_valid = false;       // those of the segment that was active at a clean stop
+  std::optional<LeaderEpochs> epochs;          // none: they are rebuilt from the batches
+  bool active_indexes_are_valid = false;       // those of the segment that was active at a clean shutdown
 };
 
 // The log's ends according to the data directory's last checkpoint.
 struct KnownEnds {
   Offset log_start;
   Offset trusted_end;                        // the recovery point: everything below was synced
-  std::optional<PartitionCheckpoint> exact;  // after a clean stop
+  std::optional<PartitionCheckpoint> exact;  // after a clean shutdown
   bool is_reload = false;                    // exact, and no other process was here since it was written
   std::optional<SyncedPosition> synced;      // where the recovery point stands in the segment that was active
 };
@@ -75,7 +75,7 @@ struct KnownEnds {
 struct PlannedSegment {
   Offset base;
   bool read = true;                        // otherwise it is taken as `listed`
-  const SegmentSummary* listed = nullptr;  // the facts that are written down about these bytes; not owned
+  const SegmentSummary* listed = nullptr;  // the facts that are recorded about these bytes; not owned
   bool replaced = false;
   int64_t file_size = 0;
   int64_t size_max = std::numeric_limits<int64_t>::max();  // bytes beyond this do not count
@@ -86,12 +86,12 @@ struct LoadPlan {
   std::vector<Offset> dropped;           // segments that are deleted whole, the oldest first
   Offset trusted_end;                    // everything below was synced: something missing or wrong there is damage
   std::optional<Offset> truncate_to;     // only for a truncation: a batch that reaches it does not count
-  bool exact = false;                    // the stop was clean, and the files are as it left them
-  bool outgrew_checkpoint = false;       // the checkpoint claims a clean stop, and the files go on beyond its end
+  bool exact = false;                    // the shutdown was clean, and the files are as it left them
+  bool outgrew_checkpoint = false;       // the checkpoint claims a clean shutdown, and the files extend beyond its end
   bool has_side_file = false;
   std::optional<SyncedPosition> synced;
 
-  LeaderEpochs epochs;                        // the lines that are believed
+  LeaderEpochs epochs;                        // the lines that are trusted
   std::optional<Offset> epochs_unsaved_from;  // from here on the epochs' file differs from them
 
   // Producer state starts from the first of these snapshots that is whole, and batches from there on are replayed.
@@ -110,11 +110,11 @@ struct LoadPlan {
   void choose_snapshots(const std::vector<Offset>& in_folder);
 };
 
-// The plan of a start. It points into the side file.
+// The plan of a recovery. It points into the side file.
 LoadResult<LoadPlan> plan_recovery(const std::string& folder, const FolderFiles& files, const AuxiliaryFiles& auxiliary,
                                    const KnownEnds& known, Marks& marks);
 
-// The plan of a cut: `segments` and `epochs` are the loaded log's. It points into `segments`.
+// The plan of a truncation: `segments` and `epochs` are the loaded log's. It points into `segments`.
 LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const LeaderEpochs& epochs, Offset truncate_to,
                          const std::vector<Offset>& snapshots);
 

@@ -16,7 +16,7 @@ LogReplay::LogReplay(const PartitionFolder& folder, const LoadPlan& plan, LogSet
   log_.producers = std::move(producers);
 }
 
-// A batch whose epoch is not the one that the epoch lines give its offset is damaged: the field stands outside the
+// A batch whose epoch is not the one that the epoch entries give its offset is damaged: the field stands outside the
 // batch's checksum, and both were synced.
 bool LogReplay::accept(const BatchView& batch) {
   const LeaderEpoch epoch = batch.leader_epoch();
@@ -76,7 +76,8 @@ LoadResult<bool> LogReplay::end_scan() {
                          .stop = scan_->stop(),
                          .file_size = scan_->file_size(),
                          .trusted_size = trusted_size_};
-  OTTLA_TRY(const LogContinues continues, check_segment_end(folder_.name, plan_, log_.segments.size(), read, folder_.marks));
+  OTTLA_TRY(const LogContinues continues,
+            check_segment_end(folder_.name, plan_, log_.segments.size(), read, folder_.marks));
   last_epoch_ = scan_->last_epoch();
   log_.stop = read.stop;
   log_.add({.content = scan_->take_content(), .verified = true, .sealed = false}, false);

@@ -1,8 +1,8 @@
 // Reads the segments that a plan wants read, batch by batch, and replays them: producer state, leader epochs and
-// indexes follow from the batches. Segments that need no reading are taken as they are written down.
+// indexes follow from the batches. Segments that need no reading are taken as they are recorded.
 //
-// Where the batches of a segment end decides what becomes of the log (load_tail.cc): it goes on with the next segment,
-// it ends here, or something is damaged.
+// Where the batches of a segment end decides what becomes of the log (load_tail.cc): it continues with the next
+// segment, it ends here, or something is damaged.
 #pragma once
 
 #include <cstdint>
@@ -95,7 +95,7 @@ class LogReplay final : private SegmentScan::Visitor {
   std::vector<OpenSegment> open_;
 
   std::optional<SegmentScan> scan_;          // of the segment after the last one in log_
-  int64_t trusted_size_ = -1;                // where the believed end stands in it
+  int64_t trusted_size_ = -1;                // where the trusted end stands in it
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;  // of the last batch that was read
   bool ended_ = false;
 };
@@ -106,7 +106,7 @@ struct SegmentRead {
   const SegmentContent& content;
   SegmentScan::Stop stop = SegmentScan::Stop::end;
   int64_t file_size = 0;
-  int64_t trusted_size = -1;  // where the believed end stands in the file; -1: not in this one
+  int64_t trusted_size = -1;  // where the trusted end stands in the file; -1: not in this one
 };
 enum class LogContinues : bool { no, yes };  // with the next segment
 

@@ -67,7 +67,7 @@ class TailChecker {
     const bool jumped =
         read_.content.empty() && !last_ && next_base_ - segment_.base > std::numeric_limits<int32_t>::max();
     if (!jumped && !last_ && next_base_ > plan_.trusted_end) return tail_lost_before_next();
-    // The log had rolled, and the crash came before the first batch reached the disk. It goes on from here.
+    // The log had rolled, and the crash came before the first batch reached the disk. It continues from here.
     if (last_ && !first_ && read_.content.empty()) marks_.hit(Mark::empty_segment_at_end);
     return LogContinues::yes;
   }
@@ -91,8 +91,9 @@ class TailChecker {
 
   // The side file has no checksums of the active segment yet. So if damage made a base offset greater, the batch would
   // look like one behind a gap. But the last checkpoint says how many bytes of the file lie below the recovery point,
-  // and this number must fit. A cut below that place lowers the recovery point first. (A segment that is active again
-  // since a cut took the later ones may have been compacted before. Then it has a replacement note, or is shorter.)
+  // and this number must fit. A truncation below that place lowers the recovery point first. (A segment that is active
+  // again since a truncation took the later ones may have been compacted before. Then it has a replacement note, or is
+  // shorter.)
   [[nodiscard]] bool contradicts_checkpoint() const {
     if (!plan_.synced.has_value() || plan_.synced->base != segment_.base) return false;
     if (segment_.replaced || read_.file_size < plan_.synced->size) return false;

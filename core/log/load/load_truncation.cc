@@ -1,9 +1,9 @@
 // Truncates a loaded log: removes everything at and above `truncate_to`. The plan comes first. When its segments are
 // read, the changes to the folder follow.
 //
-// The log is known, so little needs to be read: the segment that will be the last, up to the cut, and those before it
-// from which producer state is replayed. Readers may still hold slices of what is cut off. Their bytes stay as they
-// are: the log then goes on in a new file.
+// The log is known, so little needs to be read: the segment that will be the last, up to the truncation, and those
+// before it from which producer state is replayed. Readers may still hold slices of what is truncated. Their bytes stay
+// as they are: the log then continues in a new file.
 #include <algorithm>
 
 #include "core/log/load/load_changes.h"
@@ -19,7 +19,7 @@ LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const Lead
   plan.truncate_to = truncate_to;
   plan.epochs = epochs;
   for (const SegmentSummary& segment : segments) {
-    // At least one segment stays. It is emptied if the cut is at or below its base.
+    // At least one segment stays. It is emptied if the truncation is at or below its base.
     if (!plan.segments.empty() && segment.base >= truncate_to) {
       plan.dropped.push_back(segment.base);
     } else {
@@ -41,8 +41,9 @@ FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& 
   log.log_end = end;
 
   // The last segment may be one that compaction put in the place of several. If its originals stayed, they would follow
-  // behind the cut. If its replacement note stayed, a start would drop the records that are appended there, or take the
-  // rest for damaged.
+  // behind the truncation. If its replacement note stayed, recovery would drop the records that are appended there, or
+  // mistake the rest
+  // for damaged.
   for (const SegmentFile& file : files.segments) {
     if (file.base > base && std::find(dropped.begin(), dropped.end(), file.base) == dropped.end()) {
       changes.push_back({.kind = Kind::unlink_segment, .at = file.base});
@@ -53,12 +54,12 @@ FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& 
   if (const int64_t size = log.segments.back().content.size(); !truncation.rewrite && size >= truncation.served_end) {
     marks.hit(Mark::truncated_in_place);
     changes.push_back({.kind = Kind::truncate_file, .at = base, .size = size});
-    // An earlier cut may have left bytes in this file for a reader. Only the base of the next segment says that they do
-    // not count. So they are removed durably before that segment is; otherwise a crash would bring them back.
+    // An earlier truncation may have left bytes in this file for a reader. Only the base of the next segment shows that
+    // they do not count. So they are removed durably before that segment is; otherwise a crash would bring them back.
     if (!dropped.empty()) sync_now(base, read, changes);
   } else {
     marks.hit(Mark::truncated_to_new_file);
-    // The new file begins where the old one ends, so a start knows that what follows in the old one does not count.
+    // The new file begins where the old one ends, so recovery knows that what follows in the old one does not count.
     changes.push_back({.kind = Kind::begin_file, .at = end});
     if (!dropped.empty()) changes.push_back({.kind = Kind::sync_folder});
     std::erase(dropped, end);  // that one was replaced

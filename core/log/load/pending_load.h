@@ -1,9 +1,9 @@
 // The load that a log waits for: its first one, or one after a partial or full truncation, from when it is planned
 // until its LoadJob has succeeded.
 //
-// A cut must wait while the checkpointed recovery point is above the end that it will leave. Otherwise a crash
-// soon after it would find new batches torn below the recovery point, and take that for damage; or it would find old
-// batches there, and believe them. So this class also knows what the checkpoints on the disk may say, and holds the
+// A truncation must wait while the checkpointed recovery point is above the end that it will leave. Otherwise a crash
+// soon after it would find new batches torn below the recovery point, and mistake that for damage; or it would find old
+// batches there, and trust them. So this class also knows what the checkpoints on the disk may say, and holds the
 // recovery point down (bounded()) from the plan on.
 //
 //   plan()        the log is loading. The job may begin when waits_for_checkpoints() is false
@@ -28,8 +28,8 @@ namespace ottla {
 struct PlannedLoad {
   std::optional<Offset> truncate_to = std::nullopt;
   std::optional<Offset> restart_at = std::nullopt;
-  // A sync failed. The log is cut to its synced end and goes on in a new file, into which memory's copy of the lost
-  // batches is written again: all of them, or those below `rewrite_end` if a truncation was requested as well.
+  // A sync failed. The log is truncated to its synced end and continues in a new file, into which memory's copy of the
+  // lost batches is written again: all of them, or those below `rewrite_end` if a truncation was requested as well.
   bool rewrite = false;
   std::optional<Offset> rewrite_end = std::nullopt;
   // The truncation that follows, if the log was dormant and has to be loaded first.
@@ -42,7 +42,8 @@ class PendingLoad {
   // unknown.
   explicit PendingLoad(Offset checkpointed) : checkpointed_(checkpointed) {}
 
-  // `recovery_point_max`: above it, nothing that was synced before counts after the cut. None if nothing is truncated.
+  // `recovery_point_max`: above it, nothing that was synced before counts after the truncation. None if nothing is
+  // truncated.
   void plan(const PlannedLoad& plan, std::optional<Offset> recovery_point_max) {
     OTTLA_ASSERT(!job_.has_value());
     plan_ = plan;
@@ -68,7 +69,7 @@ class PendingLoad {
     plan_ = {};
     recovery_point_max_.reset();
   }
-  // The recovery point stays low, because a job that runs may have cut the files already.
+  // The recovery point stays low, because a job that runs may have truncated the files already.
   void give_up() {
     plan_ = {};
     planned_ = false;
@@ -84,7 +85,7 @@ class PendingLoad {
     return recovery_point_max_.has_value() && checkpointed_ > *recovery_point_max_;
   }
   [[nodiscard]] std::optional<Offset> recovery_point_max() const { return recovery_point_max_; }
-  // Lowers a recovery point for a checkpoint that is written now, if a cut is pending.
+  // Lowers a recovery point for a checkpoint that is written now, if a truncation is pending.
   [[nodiscard]] Offset bounded(Offset recovery_point) const {
     return std::min(recovery_point, recovery_point_max_.value_or(recovery_point));
   }

@@ -57,7 +57,8 @@ Job::Step ColdRead::check_chunk() {
   buffer_.resize(static_cast<size_t>(chunk->end - chunk->start));
   const auto count = input_.file->read(chunk->start, {buffer_.data(), buffer_.size()});
   if (!count.ok()) return fail(count.error());
-  if (*count < buffer_.size()) return report_damage(path + " ends at " + std::to_string(chunk->start + int64_t(*count)));
+  if (*count < buffer_.size())
+    return report_damage(path + " ends at " + std::to_string(chunk->start + int64_t(*count)));
   if (crc32c(buffer_.view()) != chunk->crc) {
     return report_damage("checksum does not match in " + path + " at " + std::to_string(chunk->start));
   }
@@ -84,7 +85,7 @@ Job::Step ColdRead::check_chunk() {
 }
 
 // Which transactions the segment's markers abort depends on the transactions that were open at its base. The snapshot
-// there knows them. It is not needed if no transaction was aborted in the segment, if the aborted index is sound, or if
+// there knows them. It is not needed if no transaction was aborted in the segment, if the aborted index is valid, or if
 // this is the partition's first segment.
 std::optional<ColdRead::Loaded> ColdRead::load_producers() {
   const Offset base = input_.summary.base;

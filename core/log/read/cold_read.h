@@ -74,7 +74,7 @@ class ColdRead final : public Job {
   std::optional<ProducerReplay> replay_;
   std::optional<SegmentScan> scan_;
   std::unique_ptr<SegmentIndexes> indexes_;
-  std::optional<AbortedIndex> aborted_;  // kept when it is sound and another index is not
+  std::optional<AbortedIndex> aborted_;  // kept when it is valid and another index is not
   bool rebuilt_ = false;
   int64_t position_;
   int64_t end_ = 0;

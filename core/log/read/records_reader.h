@@ -15,7 +15,7 @@ class RecordsReader {
   // As ReplicatedLog::read, below `end`. Fails with io after some cold reads that did not help: a caller that tried
   // again at once would never stop.
   LogResult<std::optional<ReplicatedLog::Records>> read(Log& log, Offset offset, Offset end, size_t size_max);
-  // To be called when a job of the log ended, after the log has taken up its result.
+  // To be called when a job of the log ended, after the log has applied its result.
   void job_ended(JobId id);
   // Offsets where a read that had to wait may be tried again. Each is returned once.
   std::vector<Offset> take_readable();

@@ -2,16 +2,16 @@
 // sent them.
 //
 // No bytes of the file are ever reused in place: readers may read a slice at any later time, and the kernel's sendfile
-// reads even after it has returned. So a segment only grows. A truncation cuts the file only if no reader has a slice
-// of those bytes. Otherwise the file stays as it is, and the segment ends before its file does (size() is below the
-// file's size). Recovery's rule makes that safe: a segment ends where the next one's base begins.
+// reads even after it has returned. So a segment only grows. A truncation shortens the file only if no reader has a
+// slice of those bytes. Otherwise the file stays as it is, and the segment ends before its file does (size() is below
+// the file's size). Recovery's rule makes that safe: a segment ends where the next one's base begins.
 //
 // Bytes that this process wrote or checked are "verified", and served at once. The others were written by an earlier
-// process and may have rotted, so a ColdRead job checks them first.
+// process and may be corrupt, so a ColdRead job checks them first.
 //
 // The active segment's indexes are always in memory; a closed segment's from when they are read until they are dropped.
-// The index files are written when a segment closes, and at a clean stop. They may be missing or wrong: the batches are
-// the truth.
+// The index files are written when a segment closes, and at a clean shutdown. They may be missing or wrong: the batches
+// are the truth.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +20,9 @@
 #include <string>
 #include <utility>
 
+#include "core/log/files/checkpoints.h"
 #include "core/log/segment/byte_ranges.h"
 #include "core/log/segment/file_pool.h"
-#include "core/log/files/checkpoints.h"
 #include "core/log/segment/latest_batches.h"
 #include "core/log/segment/segment_content.h"
 #include "core/model/ids.h"
@@ -76,7 +76,7 @@ class Segment {
   // the round that runs.
   bool dirty = false;
   bool syncing = false;
-  // The file may have room reserved up to here (Log::preallocate_ahead); 0: none was asked for.
+  // The file may have space reserved up to here (Log::preallocate_ahead); 0: none was asked for.
   int64_t reserved_end = 0;
 
   [[nodiscard]] std::string file_name() const { return offset_file_name(base(), kLogSuffix); }

@@ -44,7 +44,7 @@ class SegmentContent {
  public:
   // An empty segment, with indexes to fill.
   explicit SegmentContent(Offset base);
-  // A segment as it was written down, without indexes.
+  // A segment as it was recorded, without indexes.
   explicit SegmentContent(const SegmentSummary& summary);
 
   // Adds the next batch, and an index entry if more than `index_interval` bytes came since the last one.

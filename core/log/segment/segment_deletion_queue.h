@@ -41,7 +41,7 @@ class SegmentDeletionQueue {
   void unlinked(const std::vector<Offset>& bases);
   void unlinking_failed();
 
-  // A cut removed the files from `base` on, and their names may be used again.
+  // A truncation removed the files from `base` on, and their names may be used again.
   void forget_from(Offset base);
 
  private:

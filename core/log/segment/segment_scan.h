@@ -1,5 +1,5 @@
-// Walks a segment's file from its front, batch by batch, and believes nothing. Recovery, scrubs and the rebuilding of
-// indexes use it. The scan stops at the end, at a bound, or at the first bytes that are not a whole, sound batch. The
+// Walks a segment's file from its front, batch by batch, and trusts nothing. Recovery, scrubs and the rebuilding of
+// indexes use it. The scan stops at the end, at a bound, or at the first bytes that are not a whole, valid batch. The
 // caller decides what that means, because the caller knows how much of this file was synced.
 #pragma once
 
@@ -50,7 +50,7 @@ class SegmentScan {
   IoResult<bool> step();
 
   [[nodiscard]] Stop stop() const { return stop_; }
-  // The content of the whole, sound batches before the stop.
+  // The content of the whole, valid batches before the stop.
   [[nodiscard]] const SegmentContent& content() const { return content_; }
   [[nodiscard]] SegmentContent take_content() { return std::move(content_); }
   [[nodiscard]] LeaderEpoch last_epoch() const { return epoch_; }

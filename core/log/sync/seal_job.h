@@ -1,13 +1,13 @@
-// Writes the files beside a log's batches: the index files of closed segments, a producer snapshot, the leader epochs,
+// Writes the auxiliary files: the index files of closed segments, a producer snapshot, the leader epochs,
 // and the side file, which has the checksums of all of them and of the batches.
 //
 // The order matters: the side file comes last and is durable, so every file that it lists was written before. If a
 // crash leaves one of them torn, it does not match its checksum, and is written again.
 //
-// Sealing one log takes a handful of syncs, each a wait for the device. So a stop with many logs in use seals them all
-// in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one sync_all(),
-// and then renames them in the same order, with a sync_all() after each kind. If that fails, it does the seals one by
-// one.
+// Sealing one log takes a handful of syncs, each a wait for the device. So a shutdown with many logs in use seals them
+// all in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one
+// sync_all(), and then renames them in the same order, with a sync_all() after each kind. If that fails, it does the
+// seals one by one.
 #pragma once
 
 #include <memory>

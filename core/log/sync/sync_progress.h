@@ -4,15 +4,15 @@
 // A round takes what is dirty (begin) and reports how it went (ended, then succeeded). One runs at a time, and what
 // becomes dirty meanwhile waits for the next.
 //
-// A new partition's folder and its metadata file are synced by the first round. Until then the log should not begin a
-// second segment: if a power cut lost the first one's name and kept the second's, a start would take the second's base
-// for the log start, and miss nothing.
+// A new partition directory and its metadata file are synced by the first round. Until then the log should not begin a
+// second segment: if a power loss lost the first one's name and kept the second's, recovery would mistake the second's
+// base for the log start, and miss nothing.
 #pragma once
 
 #include <cstdint>
 
-#include "core/log/segment/file_pool.h"
 #include "core/log/log_types.h"
+#include "core/log/segment/file_pool.h"
 #include "core/log/sync/unsynced_batches.h"
 
 namespace ottla {

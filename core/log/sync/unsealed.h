@@ -2,7 +2,8 @@
 // and the side file, which has the checksums of all files. (Each Segment knows itself whether its index files are
 // missing.)
 //
-// All of it can be rebuilt from the batches. If something is missing, the next start takes longer, but no data is lost.
+// All of it can be rebuilt from the batches. If something is missing, the next startup takes longer, but no data is
+// lost.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +24,7 @@ class Unsealed {
 
   // From `offset` on the epochs' file is out of date.
   void epochs_changed(Offset offset);
-  // The recovery point must stay at or below this: a start believes the file up to there.
+  // The recovery point must stay at or below this: recovery trusts the file up to there.
   [[nodiscard]] std::optional<Offset> epochs_from() const { return epochs_from_; }
   // The file has `written` now, with every line that starts below `end`.
   void epochs_written(const LeaderEpochs& current, BytesView written, Offset end);

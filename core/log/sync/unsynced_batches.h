@@ -1,4 +1,4 @@
-// The batches that a persisted log has written and not synced yet. If the sync fails, the page cache is not believed,
+// The batches that a persisted log has written and not synced yet. If the sync fails, the page cache is not trusted,
 // and these are written again to a new file. They refer to the clients' bytes, and have a copy of the patched header.
 // Nothing is allocated once the ring has grown to what gathers during a sync round.
 #pragma once
@@ -31,7 +31,7 @@ class UnsyncedBatches {
     clear();
     missing_end_ = end;
   }
-  // Gives back the ring's memory if it is empty.
+  // Frees the ring's memory if it is empty.
   void shrink() {
     if (count_ == 0) ring_ = {};
   }

@@ -44,7 +44,7 @@ TEST(LatestRecord, is_the_first_one_with_the_largest_timestamp) {
 
 // Compares the search with a look at every record: with times that rise, fall and repeat, segments of all sizes, logs
 // with any start and end, and indexes in memory or not.
-TEST(LatestRecord, is_the_same_as_a_look_at_every_record_finds) {
+TEST(LatestRecord, equals_the_result_of_a_full_scan) {
   size_t beyond_bounds = 0;
   for (uint64_t seed = 1; seed <= 150; ++seed) {
     SCOPED_TRACE(seed);

@@ -2,7 +2,7 @@
 //
 //   append     batches of 64 KiB and 1 MiB against a bare pwrite of the same bytes with a CRC32C of each
 //   recovery   1 GiB without a checkpoint against reading the file with a CRC32C
-//   start      10,000 empty partitions after a clean stop
+//   start      10,000 empty partitions after a clean shutdown
 #include <chrono>
 #include <cstdio>
 #include <string>

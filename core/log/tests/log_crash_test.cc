@@ -1,5 +1,5 @@
 // Random runs of one log with crashes at any moment, compared with a map. Durable records stay, no other records
-// appear than those that were appended, and a sound partition always starts.
+// appear than those that were appended, and a healthy partition always starts.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -106,7 +106,8 @@ class CrashRun {
       world_.run_jobs();
     }
     if (log().state() != LogState::ready) {
-      // A planned fault may have taken the log offline until the next start. The records may or may not be there then.
+      // A planned fault may have taken the log offline until the next startup. The records may or may not be there
+      // then.
       ASSERT_EQ(text(log().state()), "offline");
       model_.durable_end = std::min(model_.durable_end, end - 3);
       return;

@@ -21,7 +21,7 @@ TEST(LogDirectory, starts_ten_thousand_partitions_from_one_file_and_opens_nothin
   const uint64_t opened = counters(IoOperation::open);
   const uint64_t listed = counters(IoOperation::list);
   world.kill();
-  // Nothing changed since the clean stop, so this start finds what that stop wrote.
+  // Nothing changed since the clean shutdown, so this startup finds what that stop wrote.
   EXPECT_LE(counters(IoOperation::open) - opened, 1U);
   EXPECT_EQ(counters(IoOperation::list) - listed, 1U);
   EXPECT_EQ(world.directory().partition_count(), 10'000U);
@@ -176,9 +176,9 @@ TEST(LogDirectory, a_deleted_partition_can_be_created_again) {
   EXPECT_EQ(folders, 1U);
 }
 
-// A replica is reassigned away and back. If the checkpoint still held the first replica's end offset, a start
-// after a crash would take the second one for damaged.
-TEST(LogDirectory, a_copy_that_comes_back_is_not_measured_by_the_first) {
+// A replica is reassigned away and back. If the checkpoint still held the first replica's end offset, recovery
+// after a crash would mistake the second one for damaged.
+TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint) {
   LogWorld world(3);
   const TopicPartition partition{"t", PartitionIndex(0)};
   const auto create = [&] { return world.directory().create(partition, LogWorld::topic_id("t"), world.settings()); };

@@ -162,7 +162,7 @@ void names(BytesView bytes) {
   OTTLA_ASSERT(!folder || !is_deleted_folder(name), name);
 }
 
-// A batch's header may say anything. It is refused, or producer state takes it and can be written and read.
+// A batch's header may say anything. It is rejected, or producer state takes it and can be written and read.
 void producer_batch(BytesView bytes) {
   const auto view = BatchView::first_of(bytes);
   if (!view.ok()) return;

@@ -149,7 +149,7 @@ TEST(Unsealed, notes_epochs_that_came_while_the_file_was_written) {
   EXPECT_EQ(unsealed.epochs_from(), std::nullopt);
 }
 
-TEST(DormantLog, knows_its_ends_after_a_clean_stop_only) {
+TEST(DormantLog, knows_its_ends_after_a_clean_shutdown_only) {
   LogOrigin origin;
   EXPECT_FALSE(DormantLog::found(origin).synced().has_value());
   origin.synced = SyncedPosition{.base = Offset(7), .size = 20};

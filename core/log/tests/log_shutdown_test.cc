@@ -1,4 +1,4 @@
-// Requests that come during a stop, and failures at one.
+// Requests that come during a shutdown, and failures at one.
 #include <gtest/gtest.h>
 
 #include "core/log/tests/log_testing.h"
@@ -8,7 +8,7 @@ namespace {
 
 using Values = std::map<int64_t, std::string>;
 
-TEST(LogStop, appends_and_cuts_are_refused_during_a_stop) {
+TEST(LogShutdown, appends_and_truncations_are_rejected_during_a_shutdown) {
   LogSettings settings;
   settings.persisted = false;
   for (int steps = 0; steps < 40; ++steps) {
@@ -38,9 +38,9 @@ TEST(LogStop, appends_and_cuts_are_refused_during_a_stop) {
   }
 }
 
-// The checkpoints were written, so the stop was clean and the log's length is known. But the side file is still the one
-// of the stop before, with a shorter active segment. The start must not believe it.
-TEST(LogStop, an_old_side_file_is_not_believed_after_a_seal_failed) {
+// The checkpoints were written, so the shutdown was clean and the log's length is known. But the side file is still the
+// one of the shutdown before, with a shorter active segment. Recovery must not trust it.
+TEST(LogShutdown, an_old_side_file_is_not_trusted_after_a_seal_failed) {
   for (const IoOperation operation :
        {IoOperation::write, IoOperation::sync, IoOperation::rename, IoOperation::create}) {
     for (uint64_t nth = 1; nth <= 8; ++nth) {
@@ -84,9 +84,9 @@ TEST(LogStop, an_old_side_file_is_not_believed_after_a_seal_failed) {
   }
 }
 
-// The log went offline with a new segment whose name is not durable. The stop still counts as clean, and does not know
-// of that segment.
-TEST(LogStop, a_stop_does_not_record_the_end_of_an_offline_log) {
+// The log went offline with a new segment whose name is not durable. The shutdown still counts as clean, and does not
+// know of that segment.
+TEST(LogShutdown, a_shutdown_does_not_record_the_end_of_an_offline_log) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     LogWorld world(seed, {});

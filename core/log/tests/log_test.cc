@@ -97,7 +97,7 @@ TEST(Log, rolls_by_time_of_its_batches) {
   EXPECT_EQ(log.active().base(), Offset(2));
 }
 
-// Otherwise a power cut could keep the second segment's name and lose the first one's, and nothing would seem to be
+// Otherwise a power loss could keep the second segment's name and lose the first one's, and nothing would seem to be
 // missing.
 TEST(Log, does_not_roll_before_the_first_segments_name_is_durable) {
   LogSettings settings;
@@ -141,7 +141,7 @@ TEST(Log, a_follower_appends_many_batches_at_their_own_offsets) {
             LogError::epoch_too_old);
 }
 
-TEST(Log, a_duplicate_returns_its_original_offsets_and_a_gap_is_refused) {
+TEST(Log, a_duplicate_returns_its_original_offsets_and_a_gap_is_rejected) {
   LogWorld world(1);
   Log& log = world.create();
   const Producing first{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(0)};
@@ -205,7 +205,7 @@ TEST(Log, a_failed_append_changes_nothing) {
   EXPECT_EQ(world.read(log).values, (Values{{0, "a"}, {1, "b"}, {2, "b"}}));
 }
 
-TEST(Log, continues_in_a_new_file_when_a_failed_append_cannot_be_cut_back) {
+TEST(Log, continues_in_a_new_file_when_a_failed_append_cannot_be_rolled_back) {
   LogWorld world(1);
   Log& log = world.create();
   world.append(log, {"a"});
@@ -268,8 +268,8 @@ TEST(Log, a_truncation_removes_the_batch_that_holds_the_offset_as_a_whole) {
   EXPECT_EQ(log.log_end(), Offset(1));
 }
 
-// A new leader may have cut its log shortly before, and its producers send up to five batches again. The snapshot that
-// is left has only the last of them.
+// A new leader may have truncated its log shortly before, and its producers send up to five batches again. The snapshot
+// that is left has only the last of them.
 TEST(Log, a_truncation_forgets_no_batch_that_a_producer_may_send_again) {
   LogWorld world(1);
   Log& log = world.create();

@@ -71,9 +71,9 @@ class LogWorld {
   void set_settings(const LogSettings& settings);
 
   // --- Starting and stopping the directory
-  // Ends the directory as a killed process would, and starts it again. The constructor does the first start.
+  // Ends the directory as a killed process would, and starts it again. The constructor starts it the first time.
   IoResult<> start();
-  // A clean stop and a start.
+  // A clean shutdown and recovery.
   void restart();
   // Kills the process: the stop is not clean, and yet nothing is lost.
   void kill();

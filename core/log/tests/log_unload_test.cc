@@ -30,7 +30,7 @@ uint64_t operations(const LogWorld& world, IoOperation operation) {
   return world.disk.counters().operations[static_cast<size_t>(operation)];
 }
 
-TEST(LogUnload, a_sleeping_log_holds_no_files_and_knows_its_ends) {
+TEST(LogUnload, an_unloaded_log_holds_no_files_and_knows_its_ends) {
   LogWorld world(3, unload_settings());
   Log& log = world.create();
   Values expected;
@@ -52,7 +52,7 @@ TEST(LogUnload, a_sleeping_log_holds_no_files_and_knows_its_ends) {
   EXPECT_EQ(world.read(log).values, expected);
 }
 
-TEST(LogUnload, waking_reads_no_batches) {
+TEST(LogUnload, reloading_reads_no_batches) {
   LogWorld world(3);
   Log& log = world.create();
   for (int i = 0; i < 50; ++i) world.append(log, {std::string(10'000, 'x')});
@@ -62,7 +62,7 @@ TEST(LogUnload, waking_reads_no_batches) {
   EXPECT_LE(operations(world, IoOperation::read) - reads, 6U) << "metadata, side file, epochs, two indexes, snapshot";
 }
 
-TEST(LogUnload, a_log_stays_awake_while_something_is_under_way) {
+TEST(LogUnload, a_log_stays_loaded_while_something_is_under_way) {
   LogSettings settings = unload_settings();
   settings.retention_size = 500;
   LogWorld world(3, settings);
@@ -79,7 +79,7 @@ TEST(LogUnload, a_log_stays_awake_while_something_is_under_way) {
   unload_log(world, log);
 }
 
-TEST(LogUnload, a_woken_log_knows_its_producers) {
+TEST(LogUnload, a_reloaded_log_knows_its_producers) {
   LogWorld world(3);
   Log& log = world.create();
   const auto sent = [](int32_t sequence) {
@@ -93,9 +93,9 @@ TEST(LogUnload, a_woken_log_knows_its_producers) {
   EXPECT_EQ(world.append(log, {"v"}, sent(3)).first_offset, Offset(3));
 }
 
-// A reader got its slice before the unload. If the reloaded log forgot that, it would cut the file in place, and the
-// reader would see later batches.
-TEST(LogUnload, slices_from_before_the_sleep_stay_as_they_are) {
+// A reader got its slice before the unload. If the reloaded log forgot that, it would truncate the file in place, and
+// the reader would see later batches.
+TEST(LogUnload, slices_from_before_the_unload_stay_as_they_are) {
   LogWorld world(3);
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"old " + std::to_string(i)});
@@ -112,7 +112,7 @@ TEST(LogUnload, slices_from_before_the_sleep_stay_as_they_are) {
   EXPECT_EQ(world.read(log).values.at(5), "new 0");
 }
 
-TEST(LogUnload, a_sleeping_log_can_be_truncated) {
+TEST(LogUnload, an_unloaded_log_can_be_truncated) {
   LogWorld world(3);
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"v" + std::to_string(i)});
@@ -124,7 +124,7 @@ TEST(LogUnload, a_sleeping_log_can_be_truncated) {
   EXPECT_EQ(world.read(log).values.size(), 4U);
 }
 
-// The failed restart has removed the segments already. The next load must go on with it, not miss them.
+// The failed restart has removed the segments already. The next load must continue with it, not miss them.
 TEST(LogUnload, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {
   LogWorld world(1);
   world.append(world.create(), {"x"});
@@ -139,7 +139,7 @@ TEST(LogUnload, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {
   EXPECT_EQ(log.log_end(), Offset(100));
 }
 
-TEST(LogUnload, a_sleeping_log_survives_a_crash) {
+TEST(LogUnload, an_unloaded_log_survives_a_crash) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     LogWorld world(seed, unload_settings());
     Log& log = world.create();
@@ -151,7 +151,7 @@ TEST(LogUnload, a_sleeping_log_survives_a_crash) {
   }
 }
 
-TEST(LogUnload, a_woken_log_has_the_same_generation) {
+TEST(LogUnload, a_reloaded_log_has_the_same_generation) {
   LogWorld world(3, unload_settings());
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"v"});
@@ -161,7 +161,7 @@ TEST(LogUnload, a_woken_log_has_the_same_generation) {
   EXPECT_EQ(log.generation(), generation) << "compaction remembers by generation how far it came";
 }
 
-TEST(LogUnload, retention_decides_without_waking_a_log) {
+TEST(LogUnload, retention_decides_without_loading_a_log) {
   LogSettings settings = unload_settings();
   settings.retention_ms = 1'000'000;
   LogWorld world(3, settings);
@@ -180,7 +180,7 @@ TEST(LogUnload, retention_decides_without_waking_a_log) {
   EXPECT_TRUE(wants_retention(log, world.wall));
 }
 
-TEST(LogUnload, the_oldest_segment_is_known_after_a_clean_stop_only) {
+TEST(LogUnload, the_oldest_segment_is_known_after_a_clean_shutdown_only) {
   LogSettings settings = unload_settings();
   settings.retention_ms = 1'000'000;
   LogWorld world(3, settings);
@@ -196,7 +196,7 @@ TEST(LogUnload, the_oldest_segment_is_known_after_a_clean_stop_only) {
   EXPECT_TRUE(wants_retention(*world.directory().find({"t", PartitionIndex(0)}), world.wall));
 }
 
-TEST(LogUnload, a_stop_is_short_when_all_partitions_sleep) {
+TEST(LogUnload, a_shutdown_is_short_when_all_partitions_are_unloaded) {
   LogWorld world(3);
   for (int i = 0; i < 100; ++i) world.append(world.create("used", i), {"v"});
   for (int i = 0; i < 300; ++i) world.create("blank", i);

@@ -96,8 +96,8 @@ TEST_F(PosixLog, a_slice_whose_middle_has_left_memory_is_cold) {
   EXPECT_EQ(waited->records.size, warm->records.size);
 }
 
-// Looks at the room that a segment takes on the disk, as `du` does.
-TEST_F(PosixLog, reserves_room_ahead_of_a_growing_segment_and_gives_it_back_when_it_closes) {
+// Looks at the space that a segment takes on the disk, as `du` does.
+TEST_F(PosixLog, reserves_space_ahead_of_a_growing_segment_and_frees_it_when_it_closes) {
   LogSettings settings;
   settings.segment_size_max = 8 << 20;
   Log& log =
@@ -138,7 +138,7 @@ TEST_F(PosixLog, reserves_room_ahead_of_a_growing_segment_and_gives_it_back_when
   ASSERT_TRUE(again.roll().ok());
   EXPECT_LT(allocated(second), again.segment(1).size() + 100'000);
 
-  // A stop also gives it back, and so does a full disk.
+  // A shutdown also gives it back, and so does a full disk.
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(again.append_as_leader(append_of(sent)).ok());
   const char* third = "00000000000000000007";
   EXPECT_GT(allocated(third), again.active().size() + 500'000);
@@ -155,7 +155,7 @@ TEST_F(PosixLog, reserves_room_ahead_of_a_growing_segment_and_gives_it_back_when
   Log& last = *logs_->find({"t", PartitionIndex(0)});
   last.load();
   settle();
-  EXPECT_GT(allocated(third), last.active().size() + 500'000) << "the killed process had reserved room";
+  EXPECT_GT(allocated(third), last.active().size() + 500'000) << "the killed process had reserved space";
   logs_->stop();
   settle();
   ASSERT_TRUE(logs_->stopped());

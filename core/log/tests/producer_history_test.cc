@@ -113,7 +113,7 @@ class GoldenReplay {
   Offset high_watermark_{0};
 };
 
-TEST(ProducerHistory, gets_the_same_answers_as_from_kafka) {
+TEST(ProducerHistory, gets_the_same_results_as_from_kafka) {
   std::map<std::string, int> results;
   GoldenReplay replay;
   int line = 0;
@@ -196,7 +196,7 @@ class Reference {
 
 // The state forgets, is written and read back with its windows, and is truncated. The reference does none of that, and
 // both must give the same results.
-TEST(ProducerHistory, gets_the_same_answers_as_from_the_whole_log) {
+TEST(ProducerHistory, gets_the_same_results_as_from_the_whole_log) {
   int64_t duplicates = 0, rejected = 0, restarts = 0;
   EXPECT_TRUE(rc::check([&] {
     Prng prng(*rc::gen::arbitrary<uint64_t>());

@@ -58,7 +58,7 @@ TEST(ProducerState, a_higher_epoch_starts_again_and_fences_the_lower_one) {
   EXPECT_EQ(p.send(1, 4, 3, 1), "producer epoch too old");
   EXPECT_EQ(p.send(1, 6, 3, 1), "sequence out of order") << "a new epoch starts at 0";
   EXPECT_EQ(p.send(1, 6, 0, 3), "3-5");
-  EXPECT_EQ(p.send(1, 5, 0, 3), "producer epoch too old") << "even a duplicate is refused in the old epoch";
+  EXPECT_EQ(p.send(1, 5, 0, 3), "producer epoch too old") << "even a duplicate is rejected in the old epoch";
   EXPECT_EQ(p.send(1, 6, 0, 3), "again 3-5");
 }
 
@@ -102,13 +102,13 @@ TEST(ProducerState, hides_ended_transactions_until_the_marker_is_replicated) {
   EXPECT_EQ(p.state.first_unstable(Offset(2)), std::nullopt);
 }
 
-TEST(ProducerState, refuses_other_batches_of_a_producer_with_an_open_transaction) {
+TEST(ProducerState, rejects_other_batches_of_a_producer_with_an_open_transaction) {
   Partition p;
   p.send(1, 0, 0, 1, true);
   EXPECT_EQ(p.send(1, 0, 1, 1, false), "batch does not fit the producer's transaction");
   EXPECT_EQ(p.send(1, 0, 1, 1, true), "1-1");
   p.mark(1, 0, true);
-  EXPECT_EQ(p.send(1, 0, 2, 1, false), "3-3") << "the sequence goes on under the same epoch";
+  EXPECT_EQ(p.send(1, 0, 2, 1, false), "3-3") << "the sequence continues under the same epoch";
 }
 
 TEST(ProducerState, accepts_markers_of_transactions_without_data_here) {
@@ -257,7 +257,7 @@ TEST(ProducerState, keeps_producers_when_the_log_start_rises) {
   EXPECT_TRUE(p.state.has_open_transaction(ProducerId(2), ProducerEpoch(0)));
 }
 
-TEST(ProducerState, refuses_only_new_clients_when_it_is_full) {
+TEST(ProducerState, rejects_only_new_clients_when_it_is_full) {
   Partition p(2);
   p.send(1, 0, 0, 1);
   p.send(2, 0, 0, 1);

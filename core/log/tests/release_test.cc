@@ -52,7 +52,7 @@ TEST(Release, files_are_unlinked_when_they_are_due_and_not_at_the_next_checkpoin
   EXPECT_GT(world.directory().next_deadline(), world.now + Duration::from_s(5));
 }
 
-TEST(Release, lazy_logs_do_not_sync_segments_that_go_soon) {
+TEST(Release, lazy_logs_do_not_sync_segments_that_are_deleted_soon) {
   LogWorld world(1, lazy_settings());
   Log& log = fill_segments(world, 3);
   EXPECT_EQ(log.synced_end(), Offset(0));
@@ -66,7 +66,7 @@ TEST(Release, lazy_logs_do_not_sync_segments_that_go_soon) {
   EXPECT_EQ(log.synced_end(), Offset(3));
 }
 
-TEST(Release, persisted_logs_sync_a_segment_before_it_goes) {
+TEST(Release, persisted_logs_sync_a_segment_before_it_is_deleted) {
   LogSettings settings = lazy_settings();
   settings.persisted = true;
   LogWorld world(1, settings);
@@ -81,7 +81,7 @@ TEST(Release, persisted_logs_sync_a_segment_before_it_goes) {
 
 // Cuts the power at every change on the disk: while segments that left the log unsynced are still there, and while some
 // of them are gone. Everything that was synced must be there, and nothing may count as damage.
-TEST(Release, a_power_cut_at_any_change_leaves_a_sound_log) {
+TEST(Release, a_power_loss_at_any_change_leaves_a_valid_log) {
   size_t released = 0;
   for (uint64_t changes = 0, done = 0; done < 3; ++changes) {
     SCOPED_TRACE(changes);

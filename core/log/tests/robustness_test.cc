@@ -7,8 +7,8 @@
 
 #include "core/log/files/checksums.h"
 #include "core/log/files/segment_files.h"
-#include "core/log/tests/log_testing.h"
 #include "core/log/sync/unsynced_batches.h"
+#include "core/log/tests/log_testing.h"
 
 namespace ottla::log_testing {
 namespace {
@@ -140,11 +140,11 @@ TEST(LogRobustness, the_stable_end_is_never_below_the_log_start) {
   EXPECT_EQ(log.stable_end(Offset(2)), Offset(2));
 }
 
-// The first seal after a start writes the side file anew. It must keep the producers' windows, whose snapshot is still
-// there.
+// The first seal after a restart writes the side file again. It must keep the producers' windows, whose snapshot is
+// still there.
 class ProducerWindows : public ::testing::TestWithParam<bool> {};
 
-TEST_P(ProducerWindows, outlive_the_first_seal_after_a_start) {
+TEST_P(ProducerWindows, outlive_the_first_seal_after_a_restart) {
   LogWorld world(1);
   const auto minute = [&] {
     world.now = world.now + Duration::from_s(61);
@@ -174,11 +174,11 @@ TEST_P(ProducerWindows, outlive_the_first_seal_after_a_start) {
   EXPECT_TRUE(again->duplicate);
   EXPECT_EQ(again->first_offset, Offset(1));
 }
-INSTANTIATE_TEST_SUITE_P(with_and_without_a_cut, ProducerWindows, ::testing::Bool());
+INSTANTIATE_TEST_SUITE_P(with_and_without_truncation, ProducerWindows, ::testing::Bool());
 
-// A stop writes a snapshot at the log end only if there is none. So a damaged one must be noticed, before the batches
-// go from which it can be made anew.
-TEST(LogRobustness, a_damaged_snapshot_is_written_anew_before_its_batches_go) {
+// A shutdown writes a snapshot at the log end only if there is none. So a damaged one must be noticed, before the
+// batches go from which it can be rebuilt.
+TEST(LogRobustness, a_damaged_snapshot_is_rewritten_before_its_batches_are_deleted) {
   LogSettings settings;
   settings.retention_ms = 1000;
   LogWorld world(1, settings);
@@ -200,7 +200,7 @@ TEST(LogRobustness, a_damaged_snapshot_is_written_anew_before_its_batches_go) {
   EXPECT_TRUE(again->duplicate);
 }
 
-// A full disk may refuse a thousand appends a second. That is logged once, and once more only after an append has
+// A full disk may reject a thousand appends a second. That is logged once, and once more only after an append has
 // succeeded.
 TEST(LogRobustness, failing_appends_are_logged_once_until_one_succeeds) {
   LogWorld world(1);

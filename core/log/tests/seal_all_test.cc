@@ -1,4 +1,4 @@
-// A stop with many logs in use takes few syncs for all of them. A crash or a failure during it costs time at most.
+// A shutdown with many logs in use takes few syncs for all of them. A crash or a failure during it costs time at most.
 #include <gtest/gtest.h>
 
 #include "core/log/tests/log_testing.h"
@@ -62,11 +62,11 @@ TEST(SealAll, hundreds_of_logs_take_a_few_syncs) {
   EXPECT_TRUE(world.directory().started_clean());
   const uint64_t bytes = world.disk.counters().bytes_read;
   world.ready(topic_of(6));
-  EXPECT_LT(world.disk.counters().bytes_read - bytes, 2'000U) << "the files beside the batches were enough";
+  EXPECT_LT(world.disk.counters().bytes_read - bytes, 2'000U) << "the auxiliary files were enough";
   expect_all(world, expected);
 }
 
-TEST(SealAll, producers_are_known_after_the_next_start) {
+TEST(SealAll, producers_are_known_after_the_next_startup) {
   LogWorld world(2, {}, together());
   fill_logs(world, kLogs);
   world.restart();
@@ -76,14 +76,14 @@ TEST(SealAll, producers_are_known_after_the_next_start) {
   }
 }
 
-// Cuts the power after each step of the stop.
-TEST(SealAll, a_power_cut_at_any_step_loses_nothing) {
+// Cuts the power after each step of the shutdown.
+TEST(SealAll, a_power_loss_at_any_step_loses_nothing) {
   size_t clean = 0;
   for (size_t steps = 0; clean < 20 && steps < 400; ++steps) {
     SCOPED_TRACE(steps);
     LogWorld world(steps + 1, seal_settings(), together());
     auto expected = fill_logs(world, kLogs);
-    if (steps % 2 == 1) {  // an earlier stop left older files of every kind
+    if (steps % 2 == 1) {  // an earlier shutdown left older files of every kind
       world.restart();
       for (int i = 0; i < kLogs; ++i) {
         const int64_t at = world.append(world.ready(topic_of(i)), {"second life"}).first_offset.value();
@@ -101,7 +101,7 @@ TEST(SealAll, a_power_cut_at_any_step_loses_nothing) {
     world.restart();
     expect_all(world, expected);
   }
-  EXPECT_EQ(clean, 20U) << "only the last stop was complete";
+  EXPECT_EQ(clean, 20U) << "only the last shutdown was complete";
 }
 
 TEST(SealAll, a_failure_of_any_operation_loses_nothing) {

@@ -1,5 +1,5 @@
 // Damages every kind of file in a data directory: flips bits, zeroes pages, cuts the end off, or removes the file. It
-// also puts old versions back. All records were acknowledged, so a start must serve all of them or name the damaged
+// also puts old versions back. All records were acknowledged, so recovery must serve all of them or name the damaged
 // file.
 #include <gtest/gtest.h>
 
@@ -180,7 +180,7 @@ class FaultFiles : public ::testing::Test {
   int total_ = 0;
 };
 
-TEST_F(FaultFiles, after_a_clean_stop) {
+TEST_F(FaultFiles, after_a_clean_shutdown) {
   scenario.stop();
   const DiskImage image = scenario.image();
   ASSERT_TRUE(image.files.contains(std::string(kCleanShutdownFile)));
@@ -212,7 +212,7 @@ class OldFiles : public FaultFiles {
     }
     EXPECT_EQ(scenario.log().segment_count(), segment_count + 1);
   }
-  // As they are while the directory runs, and after a clean stop.
+  // As they are while the directory runs, and after a clean shutdown.
   void remember_files() {
     scenario.checkpoint();
     past_.push_back(scenario.image());
@@ -247,7 +247,7 @@ class OldFiles : public FaultFiles {
   std::vector<DiskImage> past_;
 };
 
-TEST_F(OldFiles, lose_nothing_after_a_clean_stop) {
+TEST_F(OldFiles, lose_nothing_after_a_clean_shutdown) {
   scenario.stop();
   put_back_everything(scenario.image());
 }
@@ -257,7 +257,7 @@ TEST_F(OldFiles, lose_nothing_after_a_crash) {
   put_back_everything(scenario.image());
 }
 
-TEST_F(OldFiles, and_what_recovery_cuts_are_logged) {
+TEST_F(OldFiles, and_what_recovery_truncates_are_logged) {
   scenario.stop();
   DiskImage image = scenario.image();
   EXPECT_EQ(scenario.start_on(image).lines.find("recover"), std::string::npos);

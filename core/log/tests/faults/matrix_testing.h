@@ -1,5 +1,5 @@
-// Support for the fault matrix. RecordedLog writes down what is true of a log after every batch, DiskImage holds the
-// files of a data directory as values, and start_on() checks what a start makes of damaged files.
+// Support for the fault matrix. RecordedLog records what is true of a log after every batch, DiskImage holds the
+// files of a data directory as values, and start_on() checks what recovery makes of damaged files.
 //
 //   RecordedLog scenario(settings);
 //   scenario.append({"a", "b"});                      // and notes what is true of the log now
@@ -49,7 +49,7 @@ struct LogView {
 };
 std::string describe(const LogView& facts);
 
-// The result of a start on damaged files.
+// The result of recovery on damaged files.
 struct Found {
   enum Result : uint8_t { served, quarantined } result;
   Offset log_end;              // if served
@@ -75,7 +75,7 @@ class RecordedLog {
   void truncate(Offset end);
   // Syncs and seals everything so far, and writes the checkpoints that say so.
   void checkpoint();
-  // Does checkpoint(), then stops cleanly.
+  // Does checkpoint(), then shuts down cleanly.
   void stop();
   // Does checkpoint(). From here on only what is in the log now counts: for use after compaction or retention.
   void reset_baseline();
@@ -90,7 +90,7 @@ class RecordedLog {
   [[nodiscard]] std::optional<Offset> intact_end(const DiskImage& image) const;
 
   // Starts on the files, and fails the running test unless all of this holds:
-  //   The sound partition serves everything it had.
+  //   The healthy partition serves everything it had.
   //   t-0 is either quarantined and says why, or in every respect as it was when its end was the one found.
   //   If it is served, it takes what its producers send next, and has that after a crash.
   Found start_on(const DiskImage& image);

@@ -56,7 +56,7 @@ TEST(FaultOperations, each_fails_once) {
   EXPECT_GT(total, 1000);
 }
 
-TEST(FaultOperations, each_write_fails_and_cannot_be_cut_back) {
+TEST(FaultOperations, each_write_fails_and_cannot_be_rolled_back) {
   const int count = fail_every({.operation = IoOperation::write}, IoOperation::truncate, 130);
   std::printf("%d failures\n", count);
   EXPECT_EQ(count, 130);

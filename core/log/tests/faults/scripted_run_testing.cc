@@ -163,7 +163,7 @@ void ScriptedRun::truncate(const std::string& topic, int64_t end) {
   if (log->state() == LogState::ready) {
     truncate_model(acked, log->log_end().value());
   } else {
-    acked.durable_end = std::min(acked.durable_end, end - 1);  // the cut was half done
+    acked.durable_end = std::min(acked.durable_end, end - 1);  // the truncation was half done
   }
 }
 
@@ -208,8 +208,8 @@ void ScriptedRun::stop_and_start() {
   world_.directory().stop();
   for (int turn = 0; turn < 100 && !world_.directory().stopped(); ++turn) world_.run_jobs();
   ASSERT_TRUE(world_.directory().stopped()) << diagnostics();
-  // After a failed sync the page cache still shows the next process bytes that never reached the disk. Only a power cut
-  // shows what is really there.
+  // After a failed sync the page cache still shows the next process bytes that never reached the disk. Only a power
+  // loss shows what is really there.
   if (syncs_fail_ && fault_fired()) return power_cut();
   start();
 }

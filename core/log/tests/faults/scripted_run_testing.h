@@ -85,7 +85,7 @@ class ScriptedRun {
   void settle_for_what_is_known();
   void start();
 
-  // --- What is found after a start
+  // --- What is found after a restart
 
   void reconcile_model(const Log& log, Acknowledged& acked);
   void expect_values(const std::string& topic, Log& log, const Acknowledged& acked, bool must_be_readable);

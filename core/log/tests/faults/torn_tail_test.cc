@@ -1,5 +1,5 @@
 // Truncates a log's files at every byte of the last three batches. If acknowledged records are lost, recovery must
-// report it. If not, it must keep exactly the batches before the cut.
+// report it. If not, it must keep exactly the batches before the truncation.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -105,7 +105,7 @@ class TornTail : public ::testing::Test {
   int quarantined = 0;
 };
 
-TEST_F(TornTail, after_a_clean_stop) {
+TEST_F(TornTail, after_a_clean_shutdown) {
   RecordedLog scenario(settings_of(600));
   write_history(scenario);
   for (int i = 0; i < 3; ++i) scenario.produce(2, {"a", "b"});
@@ -156,7 +156,7 @@ TEST_F(TornTail, across_rolls_with_sealed_segments_before_the_checkpoint) {
   EXPECT_EQ(quarantined, 0);
 }
 
-TEST_F(TornTail, across_rolls_after_a_clean_stop) {
+TEST_F(TornTail, across_rolls_after_a_clean_shutdown) {
   RecordedLog scenario(settings_of(150));
   write_history(scenario);
   const std::string path = active_path(scenario);
@@ -238,7 +238,7 @@ class TornTailOfCompacted : public TornTail {
   Compactor compactor_;
 };
 
-TEST_F(TornTailOfCompacted, after_a_clean_stop) {
+TEST_F(TornTailOfCompacted, after_a_clean_shutdown) {
   const std::string path = compacted_path();
   scenario.stop();
   tear_everywhere(scenario, scenario.image(), path);

@@ -49,7 +49,7 @@ TEST(AbortedIndex, finds_the_transactions_that_touch_a_range) {
   EXPECT_EQ(found, (std::vector{index.at(2)}));
 }
 
-TEST(AbortedIndex, forgets_markers_that_are_cut_off) {
+TEST(AbortedIndex, forgets_markers_that_are_truncated) {
   AbortedIndex index;
   index.append(aborted(1, 990, 1010, 995));
   index.append(aborted(2, 995, 1020, 1021));
@@ -74,7 +74,7 @@ TEST(AbortedIndex, reads_and_writes_kafkas_bytes) {
   EXPECT_EQ(index->encoded_size(), golden.bytes.size());
 }
 
-TEST(AbortedIndex, refuses_impossible_entries) {
+TEST(AbortedIndex, rejects_impossible_entries) {
   const auto decode = [](const std::vector<AbortedTransaction>& entries) {
     std::string bytes;
     for (const AbortedTransaction& entry : entries) {
@@ -113,7 +113,7 @@ TEST(AbortedIndex, refuses_impossible_entries) {
             text(FormatFlaw::too_large));
 }
 
-TEST(AbortedIndex, is_refused_or_read_as_it_stands_when_cut_or_flipped_anywhere) {
+TEST(AbortedIndex, is_rejected_or_read_unchanged_when_truncated_or_flipped_anywhere) {
   AbortedIndex index;
   index.append(aborted(1, 990, 1010, 995));
   index.append(aborted(2, 995, 1020, 1021));

@@ -46,7 +46,7 @@ TEST(OffsetCheckpoint, may_have_any_order) {
   EXPECT_EQ(*read_offsets(offsets_text(lines)), lines);
 }
 
-TEST(OffsetCheckpoint, is_refused_when_the_text_is_impossible) {
+TEST(OffsetCheckpoint, is_rejected_when_the_text_is_impossible) {
   EXPECT_EQ(flaw_of(read_offsets("0\n1\nt 0 5\n")), "accepted");
   EXPECT_EQ(flaw_of(read_offsets("")), text(FormatFlaw::too_short));
   EXPECT_EQ(flaw_of(read_offsets("0\n")), text(FormatFlaw::too_short));
@@ -65,7 +65,7 @@ TEST(OffsetCheckpoint, is_refused_when_the_text_is_impossible) {
   }
 }
 
-TEST(OffsetCheckpoint, is_refused_when_cut_and_refused_or_read_as_it_stands_when_flipped) {
+TEST(OffsetCheckpoint, is_rejected_when_truncated_and_rejected_or_read_unchanged_when_flipped) {
   const std::string text = offsets_text(
       {checkpoint_line("orders", 0, 12), checkpoint_line("orders", 1, 0), checkpoint_line("__x", 49, 123'456'789'012)});
   expect_truncations_rejected(text, decode_offset_checkpoint);
@@ -81,7 +81,7 @@ TEST(PartitionMetadata, reads_and_writes_kafkas_text) {
   EXPECT_EQ(written_by([&](BytesBuffer& out) { encode_partition_metadata(*id, out); }), golden.bytes);
 }
 
-TEST(PartitionMetadata, is_refused_when_it_is_impossible) {
+TEST(PartitionMetadata, is_rejected_when_it_is_impossible) {
   const auto read = [](std::string_view text) { return flaw_of(decode_partition_metadata(BytesView::of(text))); };
   const std::string id = "ASNFZ4mrze_-3LqYdlQyEA";
   EXPECT_EQ(read("version: 0\ntopic_id: " + id), "accepted");
@@ -187,7 +187,7 @@ TEST(DirectoryCheckpoint, survives_a_round_trip) {
   }));
 }
 
-TEST(DirectoryCheckpoint, is_refused_when_cut_or_flipped_anywhere) {
+TEST(DirectoryCheckpoint, is_rejected_when_truncated_or_flipped_anywhere) {
   const std::string bytes = written({false, {partition("orders", 0), partition("orders", 1)}});
   expect_truncations_rejected(bytes, decode_directory_checkpoint);
   log_testing::expect_flips_rejected(bytes, decode_directory_checkpoint);
@@ -201,7 +201,7 @@ std::string resealed(std::string bytes) {
   return std::string(out.view().text());
 }
 
-TEST(DirectoryCheckpoint, is_refused_when_it_is_impossible_though_its_checksum_is_right) {
+TEST(DirectoryCheckpoint, is_rejected_when_it_is_impossible_though_its_checksum_is_right) {
   const std::string good = written({false, {partition("orders", 0), partition("orders", 1)}});
   const auto read = [](const std::string& bytes) {
     return flaw_of(decode_directory_checkpoint(BytesView::of(resealed(bytes))));
@@ -227,7 +227,7 @@ TEST(DirectoryCheckpoint, is_refused_when_it_is_impossible_though_its_checksum_i
   EXPECT_EQ(read(good + '\0'), text(FormatFlaw::size_mismatch));
 }
 
-TEST(CleanerSum, has_the_checksum_and_is_refused_when_cut_or_flipped) {
+TEST(CleanerSum, has_the_checksum_and_is_rejected_when_truncated_or_flipped) {
   const BytesView checkpoint = BytesView::of("0\n1\norders 7 4711\n");
   const std::string bytes = written_by([&](BytesBuffer& out) { encode_cleaner_sum(checkpoint, out); });
   EXPECT_EQ(*decode_cleaner_sum(BytesView::of(bytes)), crc32c(checkpoint));

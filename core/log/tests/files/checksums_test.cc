@@ -90,7 +90,7 @@ TEST(ChunkSums, go_on_after_they_were_written_down) {
   EXPECT_EQ(ChunkSums::of({}), ChunkSums());
 }
 
-TEST(ChunkSums, keep_whole_chunks_when_cut_anywhere) {
+TEST(ChunkSums, keep_whole_chunks_when_truncated_anywhere) {
   EXPECT_TRUE(rc::check([] {
     Prng prng(*rc::gen::arbitrary<uint64_t>());
     SummedSegment segment;
@@ -197,13 +197,13 @@ TEST(SideFile, survives_a_round_trip) {
   }));
 }
 
-TEST(SideFile, is_refused_when_cut_or_flipped_anywhere) {
+TEST(SideFile, is_rejected_when_truncated_or_flipped_anywhere) {
   const std::string bytes = written(sample());
   log_testing::expect_truncations_rejected(bytes, decode_side_file);
   log_testing::expect_flips_rejected(bytes, decode_side_file);
 }
 
-TEST(SideFile, is_refused_when_it_is_impossible_though_its_checksum_is_right) {
+TEST(SideFile, is_rejected_when_it_is_impossible_though_its_checksum_is_right) {
   SideFileContent two = sample();
   two.segments.push_back(two.segments[0]);
   two.segments[1].base = Offset(150);

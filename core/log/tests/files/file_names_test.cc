@@ -21,7 +21,7 @@ TEST(FileNames, are_kafkas_with_twenty_digits) {
   }
 }
 
-TEST(FileNames, say_base_kind_and_state) {
+TEST(FileNames, encode_base_kind_and_state) {
   for (const std::string_view suffix :
        {kLogSuffix, kIndexSuffix, kTimeIndexSuffix, kAbortedIndexSuffix, kSnapshotSuffix}) {
     for (const std::string_view state :

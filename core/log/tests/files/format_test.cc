@@ -67,7 +67,7 @@ TEST(Format, shows_the_bytes_that_kafka_writes) {
   EXPECT_EQ(page.text.at(3), golden_file("clean-shutdown--1").bytes + "\n");
 }
 
-TEST(Format, shows_text_that_is_read_and_written_as_it_stands) {
+TEST(Format, shows_text_that_is_read_and_written_unchanged) {
   const Page page = read_page();
   ASSERT_EQ(page.text.size(), 4u);
   const auto epochs = LeaderEpochs::decode(BytesView::of(page.text[0]));

@@ -1,4 +1,4 @@
-// The offset index and the time index: their lookups, Kafka's bytes, and what they refuse.
+// The offset index and the time index: their lookups, Kafka's bytes, and what they reject.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
@@ -34,7 +34,7 @@ std::vector<TimeEntry> entries_of(const TimeIndex& index) {
   return entries;
 }
 
-TEST(OffsetIndex, answers_with_the_last_entry_at_or_below) {
+TEST(OffsetIndex, returns_the_last_entry_at_or_below) {
   const OffsetIndex index = offset_index({{1009, 4100}, {1025, 9000}, {1400, 13'000}});
   EXPECT_EQ(index.floor(Offset(0)), (IndexEntry{kBase, 0}));
   EXPECT_EQ(index.floor(Offset(1008)), (IndexEntry{kBase, 0}));
@@ -46,7 +46,7 @@ TEST(OffsetIndex, answers_with_the_last_entry_at_or_below) {
   EXPECT_EQ(index.floor_position(INT64_MAX), (IndexEntry{Offset(1400), 13'000}));
 }
 
-TEST(OffsetIndex, forgets_batches_that_are_cut_off) {
+TEST(OffsetIndex, forgets_batches_that_are_truncated) {
   OffsetIndex index = offset_index({{1009, 4100}, {1025, 9000}, {1400, 13'000}});
   index.truncate(13'001);
   EXPECT_EQ(index.count(), 3u);
@@ -89,7 +89,7 @@ TEST(OffsetIndex, of_zeros_is_empty) {
   EXPECT_EQ(index->count(), 0u);
 }
 
-TEST(OffsetIndex, refuses_impossible_entries) {
+TEST(OffsetIndex, rejects_impossible_entries) {
   const auto decode = [](const std::string& bytes, int64_t log_size = 10'000) {
     return flaw_of(OffsetIndex::decode(kBase, log_size, BytesView::of(bytes)));
   };
@@ -143,7 +143,7 @@ TimeIndex time_index(const std::vector<TimeEntry>& entries, Offset base = kBase)
   return index;
 }
 
-TEST(TimeIndex, answers_with_the_last_entry_before_a_time) {
+TEST(TimeIndex, returns_the_last_entry_before_a_time) {
   const TimeIndex index = time_index({time(50, 1003), time(70, 1010), time(71, 1030)});
   const TimeEntry none{Timestamp::none(), kBase};
   EXPECT_EQ(index.before(Timestamp::from_ms(50)), none);
@@ -162,7 +162,7 @@ TEST(TimeIndex, takes_only_entries_with_a_later_time_and_offset) {
   EXPECT_EQ(entries_of(time_index({time(0, 1000)})), (std::vector<TimeEntry>{time(0, 1000)}));
 }
 
-TEST(TimeIndex, forgets_what_is_cut_off) {
+TEST(TimeIndex, forgets_what_is_truncated) {
   TimeIndex index = time_index({time(50, 1003), time(70, 1010), time(71, 1030)});
   index.truncate(Offset(1031));
   EXPECT_EQ(index.count(), 3u);
@@ -184,7 +184,7 @@ TEST(TimeIndex, reads_and_writes_kafkas_bytes) {
   }
 }
 
-TEST(TimeIndex, refuses_impossible_entries) {
+TEST(TimeIndex, rejects_impossible_entries) {
   const auto decode = [](const std::string& bytes, Offset end = Offset(2000)) {
     return flaw_of(TimeIndex::decode(kBase, end, BytesView::of(bytes)));
   };
@@ -225,9 +225,9 @@ TEST(TimeIndex, survives_a_round_trip_and_finds_what_a_scan_finds) {
   }));
 }
 
-// A cut between two entries does not show in the file itself, nor does a flipped bit that makes another valid index.
-// The checksums in the side file are there for that.
-TEST(Indexes, are_refused_or_read_as_they_stand_when_cut_or_flipped_anywhere) {
+// A truncation between two entries does not show in the file itself, nor does a flipped bit that makes another valid
+// index. The checksums in the side file are there for that.
+TEST(Indexes, are_rejected_or_read_unchanged_when_truncated_or_flipped_anywhere) {
   const std::string offsets = encoded(offset_index({{1009, 4100}, {1025, 9000}, {1400, 13'000}}));
   const std::string times = encoded(time_index({time(50, 1003), time(70, 1010), time(71, 1030)}));
   const auto read_offsets = [](BytesView bytes) { return OffsetIndex::decode(kBase, 20'000, bytes); };

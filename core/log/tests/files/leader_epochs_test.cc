@@ -91,7 +91,7 @@ TEST(LeaderEpochs, drop_the_oldest_line_when_there_are_too_many) {
   EXPECT_EQ(log.lines().front().epoch, LeaderEpoch(INT32_MAX - count + 1));
 }
 
-TEST(LeaderEpochs, give_the_same_answers_as_kafkas_cache) {
+TEST(LeaderEpochs, give_the_same_results_as_kafkas_cache) {
   LeaderEpochs log;
   size_t lookup_count = 0;
   for (const auto& fields : log_testing::golden_lines("epochs.tsv")) {
@@ -139,7 +139,7 @@ TEST(LeaderEpochs, read_and_write_kafkas_text) {
       << "Kafka creates the file before it has anything to write; the log is empty too, so nothing is lost";
 }
 
-TEST(LeaderEpochs, are_refused_if_the_text_cannot_be_right) {
+TEST(LeaderEpochs, are_rejected_if_the_text_cannot_be_right) {
   EXPECT_EQ(flaw_of(decode_epochs("0\n1\n3 17\n")), "accepted");
   EXPECT_EQ(flaw_of(decode_epochs("1\n1\n3 17\n")), text(FormatFlaw::bad_version));
   EXPECT_EQ(flaw_of(decode_epochs("x\n1\n3 17\n")), text(FormatFlaw::bad_text));
@@ -156,7 +156,7 @@ TEST(LeaderEpochs, are_refused_if_the_text_cannot_be_right) {
   EXPECT_EQ(flaw_of(decode_epochs(std::string(limits::kLeaderEpochFileSizeMax + 1, '0'))), text(FormatFlaw::too_large));
 }
 
-TEST(LeaderEpochs, are_refused_if_the_text_is_cut_or_a_flipped_bit_makes_it_invalid) {
+TEST(LeaderEpochs, are_rejected_if_the_text_is_truncated_or_a_flipped_bit_makes_it_invalid) {
   const std::string text = encoded(epochs({epoch_start(0, 0), epoch_start(3, 17), epoch_start(12, 9'000'000'000)}));
   log_testing::expect_truncations_rejected(text, decode_bytes);
   const size_t rejected = log_testing::flips_rejected_or_round_trip(

@@ -68,7 +68,7 @@ std::string flaw_of_log(const LogResult<T>& result) {
   return result.ok() ? std::string("accepted") : std::string(text(result.error().code()));
 }
 
-// Expects that `decode` refuses every shorter beginning of the bytes, and every longer file.
+// Expects that `decode` rejects every shorter beginning of the bytes, and every longer file.
 template <class Decode>
 void expect_truncations_rejected(const std::string& bytes, Decode decode) {
   for (size_t size = 0; size < bytes.size(); ++size) {
@@ -80,7 +80,7 @@ void expect_truncations_rejected(const std::string& bytes, Decode decode) {
   }
 }
 
-// The same for a row of entries of one size, where a cut between two entries leaves a valid file.
+// The same for a row of entries of one size, where a truncation between two entries leaves a valid file.
 template <class Decode>
 void expect_truncations_within_entries_rejected(const std::string& bytes, size_t entry_size, Decode decode) {
   for (size_t size = 0; size < bytes.size(); ++size) {
@@ -92,7 +92,7 @@ void expect_truncations_within_entries_rejected(const std::string& bytes, size_t
   }
 }
 
-// Expects that `decode` refuses the bytes with any one bit flipped.
+// Expects that `decode` rejects the bytes with any one bit flipped.
 template <class Decode>
 void expect_flips_rejected(const std::string& bytes, Decode decode) {
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
@@ -102,8 +102,8 @@ void expect_flips_rejected(const std::string& bytes, Decode decode) {
   }
 }
 
-// For formats without a checksum. Expects that a flipped bit is refused, or gives a value that is written as just those
-// bytes. Returns how many flips are refused.
+// For formats without a checksum. Expects that a flipped bit is rejected, or gives a value that is written as just
+// those bytes. Returns how many flips are rejected.
 template <class Decode, class Write>
 size_t flips_rejected_or_round_trip(const std::string& bytes, Decode decode, Write write) {
   size_t rejected = 0;

@@ -108,14 +108,14 @@ TEST(ProducerWindows, of_another_snapshot_are_ignored) {
   EXPECT_TRUE(nobody.state.empty());
 }
 
-TEST(ProducerSnapshot, is_refused_if_it_is_cut_or_any_bit_is_flipped) {
+TEST(ProducerSnapshot, is_rejected_if_it_is_truncated_or_any_bit_is_flipped) {
   const std::string bytes = snapshot_of(busy().state);
   const auto decode = [](BytesView view) { return ProducerState::decode_snapshot(Offset(1000), view); };
   log_testing::expect_truncations_rejected(bytes, decode);
   log_testing::expect_flips_rejected(bytes, decode);
 }
 
-TEST(ProducerWindows, are_refused_if_they_are_cut_or_a_flipped_bit_makes_them_invalid) {
+TEST(ProducerWindows, are_rejected_if_they_are_truncated_or_a_flipped_bit_makes_them_invalid) {
   const Partition p = busy();
   const std::string bytes = windows_of(p.state);
   const auto decode = [&](BytesView view) -> FormatResult<ProducerState> {
@@ -123,7 +123,7 @@ TEST(ProducerWindows, are_refused_if_they_are_cut_or_a_flipped_bit_makes_them_in
     const auto restored = state.restore_windows(view);
     if (!restored.ok()) {
       EXPECT_EQ(windows_of(state), windows_of(read(snapshot_of(p.state), p.end()).value()))
-          << "it was refused, and still changed the state";
+          << "it was rejected, and still changed the state";
       return Failure(restored.error());
     }
     if (!*restored) return Failure(FormatFlaw::bad_identity);
@@ -134,7 +134,7 @@ TEST(ProducerWindows, are_refused_if_they_are_cut_or_a_flipped_bit_makes_them_in
   EXPECT_GT(rejected, bytes.size() * 8 / 3);
 }
 
-TEST(ProducerSnapshot, with_impossible_content_is_refused_despite_a_right_checksum) {
+TEST(ProducerSnapshot, with_impossible_content_is_rejected_despite_a_right_checksum) {
   Partition p;
   p.send(1, 3, 0, 4);
   p.send(2, 3, 0, 4, true);

@@ -1,4 +1,4 @@
-// The replacement note of compaction: its bytes, and how a start and a cut use it.
+// The replacement note of compaction: its bytes, and how recovery and a truncation use it.
 #include "core/log/files/replacement_note.h"
 
 #include <gtest/gtest.h>
@@ -31,10 +31,10 @@ TEST(ReplacementNote, has_these_bytes) {
             "0000000000000064"
             "f92fef8a");
   EXPECT_EQ(*decode_replacement_note(BytesView::of(bytes)), one);
-  EXPECT_NE(bytes.size() % 8, 0U) << "Kafka is to take it for a damaged index";
+  EXPECT_NE(bytes.size() % 8, 0U) << "Kafka is to mistake it for a damaged index";
 }
 
-TEST(ReplacementNote, is_refused_when_cut_or_flipped_anywhere) {
+TEST(ReplacementNote, is_rejected_when_truncated_or_flipped_anywhere) {
   const std::string bytes = written({.files = {NotedFile::of(one_chunk(), 100, Offset(42)), {Offset(7), 5, 3}}});
   expect_truncations_rejected(bytes, decode_replacement_note);
   expect_flips_rejected(bytes, decode_replacement_note);
@@ -50,8 +50,8 @@ TEST(ReplacementNote, recognizes_its_file_by_size_and_checksums) {
   EXPECT_FALSE(NotedFile::of(one_chunk(), 101, Offset(42)).is(content));
 }
 
-// A start that found compaction's batches beside their originals, and no note, would take them for damage.
-TEST(ReplacementNote, is_unlinked_after_its_segment_wherever_the_power_is_cut) {
+// If recovery found compaction's batches beside their originals, and no note, it would mistake them for damage.
+TEST(ReplacementNote, is_unlinked_after_its_segment_despite_a_power_loss_at_any_point) {
   const std::string log = "t-0/" + offset_file_name(Offset(5), kLogSuffix);
   const std::string note = "t-0/" + offset_file_name(Offset(5), kReplacementNoteSuffix);
   int cut = 0;
@@ -134,7 +134,7 @@ TEST(ReplacementNote, keeps_originals_from_counting_again) {
   EXPECT_GT(merged.world.marks.count(Mark::original_left_behind), 0U);
 }
 
-TEST(ReplacementNote, is_removed_by_a_cut_together_with_the_originals) {
+TEST(ReplacementNote, is_removed_by_a_truncation_together_with_the_originals) {
   MergedLog merged;
   const Offset end(3);
   merged.world.truncate(merged.log(), end);

@@ -97,7 +97,7 @@ void HistoryRun::append_leader(Log& log, ModelBatch batch, const Expected& expec
     return;
   }
   if (appended.ok()) {
-    if (expected.result != Result::appended) return violate("accepted a batch that should have been refused");
+    if (expected.result != Result::appended) return violate("accepted a batch that should have been rejected");
     if (appended->first_offset != model_.log_end)
       return violate("appended a batch at " + number(appended->first_offset));
     return model_.append(std::move(batch));
@@ -239,7 +239,7 @@ void HistoryRun::append_replicated(Log& log, const Operation& operation) {
 void HistoryRun::append_invalid(Log& log, const Operation& operation) {
   ModelBatch batch = draw_batch(operation.a);
   const auto expect = [&](const auto& result, LogError::Code code) {
-    if (result.ok() || result.error() != code) violate("did not refuse a batch: " + std::string(text(code)));
+    if (result.ok() || result.error() != code) violate("did not reject a batch: " + std::string(text(code)));
   };
   if (operation.a % 3 == 0 && model_.log_end > Offset(0)) {
     const Bytes sent = build(batch, model_.log_end - 1);

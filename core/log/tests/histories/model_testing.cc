@@ -17,7 +17,7 @@ void LogModel::truncate_model(Offset end) {
   log_end = boundary(end);
   while (!batches.empty() && batches.back().last >= end) batches.pop_back();
   std::erase_if(undecided, [&](const ModelBatch& batch) { return batch.last >= end; });
-  // The cut removed the batch that holds the log start, so nothing is left.
+  // The truncation removed the batch that holds the log start, so nothing is left.
   if (log_end < log_start) return restart(log_start);
   acknowledged = std::min(acknowledged, log_end);
   rebuild_producers();

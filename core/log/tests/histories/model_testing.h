@@ -62,7 +62,7 @@ struct ModelProducer {
   bool unknown = true;
   std::optional<Offset> transaction_first;
 
-  // The log has only been cut, so it still knows what it knew `before` of the batches that are left.
+  // The log has only been truncated, so it still knows what it knew `before` of the batches that are left.
   void recall(const ModelProducer& before);
   [[nodiscard]] Sequence next_sequence() const {
     return window.empty() ? Sequence(0) : sequence_after(window.back().last, 1);
@@ -91,8 +91,8 @@ class LogModel {
   void truncate_model(Offset end);
   // Starts empty at `start`.
   void restart(Offset start);
-  // The lowest end that a cut may lead to. A cut inside a gap between batches may end below the gap, and a cut that
-  // removes the batch with the log start in it removes everything.
+  // The lowest end that a truncation may lead to. A truncation inside a gap between batches may end below the gap, and
+  // a truncation that removes the batch with the log start in it removes everything.
   [[nodiscard]] Offset least_end(Offset offset) const;
   // Batches below `base` left the log with their segment.
   void forget_below(Offset base);
@@ -102,7 +102,7 @@ class LogModel {
   [[nodiscard]] const ModelBatch* at(Offset base) const;
   // The batch that a reader from `offset` gets first, if it does not reach `end`.
   [[nodiscard]] const ModelBatch* first_from(Offset offset, Offset end) const;
-  // The log end after a cut of everything at and above `offset`.
+  // The log end after a truncation of everything at and above `offset`.
   [[nodiscard]] Offset boundary(Offset offset) const;
   [[nodiscard]] std::vector<ModelTransaction> transactions() const;
   // The log may or may not know of an open transaction whose beginning is gone.

@@ -59,7 +59,7 @@ void HistoryRun::apply(const Operation& operation) {
   if (over()) return;
   Log* found = ready_log();
   if (found == nullptr) {
-    // A failed log can do nothing before the next start.
+    // A failed log can do nothing before the next startup.
     if (log() != nullptr && log()->state() == LogState::offline) {
       ++outcome_.crashes;
       end_process(Shutdown::power, std::nullopt);
@@ -75,7 +75,7 @@ void HistoryRun::apply(const Operation& operation) {
     case OperationKind::append_invalid: append_invalid(log, operation); break;
     case OperationKind::begin_epoch:
       epoch_ = LeaderEpoch(epoch_.value() + 1);
-      if (!log.begin_epoch(epoch_).ok()) violate("a new epoch is refused");
+      if (!log.begin_epoch(epoch_).ok()) violate("a new epoch is rejected");
       break;
     case OperationKind::roll:
       if (!log.roll().ok() && !disturbed()) violate("rolling fails");
@@ -116,7 +116,7 @@ void HistoryRun::apply(const Operation& operation) {
 
 void HistoryRun::truncate(Log& log, const Operation& operation) {
   const int64_t length = model_.log_end - model_.log_start;
-  // Mostly a short piece, as a follower cuts it for the leader of a new epoch.
+  // Mostly a short piece, as a follower truncates it for the leader of a new epoch.
   const int64_t back = operation.a % (operation.b % 4 == 0 ? length + 1 : std::min<int64_t>(length, 8) + 1);
   const Offset end = std::max(model_.log_end - back, std::min(model_.committed, model_.log_end));
   if (end < model_.log_end) {

@@ -30,7 +30,7 @@ void print_seed(const CrashReport& report) {
                static_cast<unsigned long>(running_seed));
 }
 
-TEST(LogHistory, random_histories_keep_every_promise) {
+TEST(LogHistory, random_histories_violate_no_invariant) {
   const CrashHook hook_before = set_crash_hook(print_seed);
   const uint64_t histories = number_from("OTTLA_HISTORIES", kHistories);
   const uint64_t first = number_from("OTTLA_SEED", 1);

@@ -1,4 +1,4 @@
-// Checks the log after a start: no acknowledged batch may be missing, no other batches may be there than those that
+// Checks the log after a restart: no acknowledged batch may be missing, no other batches may be there than those that
 // were written, and order and offsets must be the same.
 #include <algorithm>
 

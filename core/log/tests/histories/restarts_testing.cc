@@ -85,7 +85,7 @@ void HistoryRun::end_process(Shutdown shutdown, std::optional<Damage> damage) {
   kept_end_.reset();
 }
 
-// True when the whole stop succeeded, so that the next start knows everything.
+// True when the whole shutdown succeeded, so that the next startup knows everything.
 bool HistoryRun::run_to_stop() {
   const auto settled = [this] { return log() == nullptr || log()->state() != LogState::loading; };
   for (int turn = 0; turn < 100 && !settled() && disk_.has_power() && !over(); ++turn) advance(97);
@@ -128,7 +128,7 @@ bool HistoryRun::start_and_load(bool exact) {
   }
   Log& log = *found;
   if (exact && (!directory_->started_clean() || !log.ends_known() || log.log_end() != model_.log_end)) {
-    violate("the log end is not known after a clean stop");
+    violate("the log end is not known after a clean shutdown");
     return true;
   }
   log.load();
@@ -140,11 +140,11 @@ bool HistoryRun::start_and_load(bool exact) {
     return true;
   }
   if (log.state() != LogState::ready) {
-    violate("the log is " + std::string(text(log.state())) + " after a start: " + log.failure_reason());
+    violate("the log is " + std::string(text(log.state())) + " after a restart: " + log.failure_reason());
     return true;
   }
-  if (exact && log.log_end() != model_.log_end) violate("a clean stop lost batches");
-  if (exact && log.log_start() != model_.log_start) violate("a clean stop lost the start");
+  if (exact && log.log_end() != model_.log_end) violate("a clean shutdown lost batches");
+  if (exact && log.log_start() != model_.log_start) violate("a clean shutdown lost the start");
   const std::vector<std::pair<ProducerId, size_t>> sure = [&] {
     std::vector<std::pair<ProducerId, size_t>> counts;
     for (const auto& [id, producer] : model_.producers) counts.emplace_back(id, producer.sure_count);
@@ -152,7 +152,7 @@ bool HistoryRun::start_and_load(bool exact) {
   }();
   if (!adopt(log)) return false;
   if (over()) return true;
-  // A clean stop saves everything that is known of producers.
+  // A clean shutdown saves everything that is known of producers.
   if (exact) {
     for (const auto& [id, count] : sure) {
       ModelProducer& producer = model_.producers[id];
@@ -221,7 +221,7 @@ void HistoryRun::damage_files(const Damage& damage) {
       paths.push_back(in.empty() ? entry.name : in + "/" + entry.name);
     }
   }
-  // Index files are chosen more often than their number suggests, because they are believed once their checksums fit.
+  // Index files are chosen more often than their number suggests, because they are trusted once their checksums fit.
   std::vector<std::string> indexes;
   std::copy_if(paths.begin(), paths.end(), std::back_inserter(indexes), [](const std::string& path) {
     return path.ends_with(kIndexSuffix) || path.ends_with(kTimeIndexSuffix);

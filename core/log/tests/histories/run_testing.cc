@@ -204,7 +204,7 @@ void HistoryRun::changed(Log& log) {
     const std::map<ProducerId, ModelProducer> before = model_.producers;
     model_.truncate_model(*model_.truncating);
     model_.truncating.reset();
-    // If the cut is inside a gap between two batches, the log ends below the gap.
+    // If the truncation is inside a gap between two batches, the log ends below the gap.
     const Offset least = model_.batches.empty() ? log.segment(0).base() : model_.batches.back().last + 1;
     if (log.log_end() >= least && log.log_end() < model_.log_end) model_.log_end = log.log_end();
     model_.acknowledged = std::min(model_.acknowledged, model_.log_end);

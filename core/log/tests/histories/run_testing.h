@@ -1,6 +1,6 @@
 // A running history: the directory, its world, and the model. run_testing.cc lets time pass and checks what must hold
 // at any time; restarts_testing.cc has crashes and recovery; recovery_check_testing.cc checks what must be there after
-// a start; operations_testing.cc and appends_testing.cc do what a log's owner does; reads_testing.cc has the readers.
+// a restart; operations_testing.cc and appends_testing.cc do what a log's owner does; reads_testing.cc has the readers.
 #pragma once
 
 #include <deque>
@@ -92,7 +92,7 @@ class HistoryRun {
   void reload();
 
   // --- recovery_check_testing.cc
-  // Checks that the log has what it must have after a start, and adjusts the model. False when the power was cut
+  // Checks that the log has what it must have after a restart, and adjusts the model. False when the power was cut
   // meanwhile.
   bool adopt(Log& log);
   bool ends_may_be(Offset start, Offset end, Offset needed);
@@ -156,7 +156,7 @@ class HistoryRun {
   bool disk_full_ = false;
   bool was_full_ = false;  // in this process
   bool quarantine_allowed_ = false;
-  std::optional<Offset> kept_end_;  // after a kill, when the machine went on: everything written below this is there
+  std::optional<Offset> kept_end_;  // after a kill, when the machine continued: everything written below this is there
   uint64_t hits_at_start_ = 0;
   uint64_t changes_ = 0;  // of the log's content, apart from appends
   uint64_t serial_ = 0;

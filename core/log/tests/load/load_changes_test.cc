@@ -38,7 +38,7 @@ ReadLog read_log(std::string_view segments) {
   read.log.topic_id = {.bytes = {1}};
   const std::vector<NotedSegment> all = noted(segments);
   for (const NotedSegment& one : all) read.log.add({.content = content_of(one)}, false);
-  read.unsynced = {Offset(all.back().base)};  // the others were taken as they are written down
+  read.unsynced = {Offset(all.back().base)};  // the others were taken as they are recorded
   return read;
 }
 
@@ -46,22 +46,22 @@ TEST(LoadChanges, of_a_truncation) {
   struct Row {
     std::string_view description;
     int64_t truncation;
-    std::string_view left;  // what the reading found up to the cut
+    std::string_view left;  // what the reading found up to the truncation
     int64_t served;         // bytes of the last segment that readers may have slices of
     bool rewrite;
     std::string_view changes;
     std::string_view log;
   };
   const Row rows[] = {
-      {"Nobody reads above the cut, so the file is shortened.",  //
-       45, "0..20 20..40 40..45", 500, false,                    //
+      {"Nobody reads above the truncation, so the file is shortened.",  //
+       45, "0..20 20..40 40..45", 500, false,                           //
        "unlink note 40, cut 40 to 5, unlink snapshot 55, sync 40, sync folder, sync directory", "0..20 20..40 40..45"},
-      {"Somebody may read on above the cut. The bytes stay, and a new file begins where the old one ends.",  //
-       45, "0..20 20..40 40..45", 600, false,                                                                //
+      {"Somebody may read on above the truncation. The bytes stay, and a new file begins where the old one ends.",  //
+       45, "0..20 20..40 40..45", 600, false,                                                                       //
        "unlink note 40, begin 45, unlink snapshot 55, sync 40, sync folder, sync directory",
        "0..20 20..40 40..45 45..45"},
-      {"The cut is durable before the next segment goes: its base says where this one ends.",  //
-       30, "0..20 20..30", 0, false,                                                           //
+      {"The truncation is durable before the next segment goes: its base shows where this one ends.",  //
+       30, "0..20 20..30", 0, false,                                                                   //
        "unlink note 20, cut 20 to 10, sync 20, unlink 40, unlink snapshot 55, unlink snapshot 40, sync folder, "
        "sync directory",
        "0..20 20..30"},
@@ -75,8 +75,8 @@ TEST(LoadChanges, of_a_truncation) {
        "folder, "
        "sync directory",
        "0..0"},
-      {"A sync failed: what was synced before stays, and the log goes on in a new file.",  //
-       45, "0..20 20..40 40..45", 0, true,                                                 //
+      {"A sync failed: what was synced before stays, and the log continues in a new file.",  //
+       45, "0..20 20..40 40..45", 0, true,                                                   //
        "unlink note 40, begin 45, unlink snapshot 55, write metadata, sync 40, sync folder, sync directory",
        "0..20 20..40 40..45 45..45"},
   };
@@ -120,11 +120,11 @@ TEST(LoadChanges, of_a_recovery) {
     std::string_view changes;
   };
   const Row rows[] = {
-      {"All batches are sound. They may be in the page cache alone, and so may names.",  //
+      {"All batches are valid. They may be in the page cache alone, and so may names.",  //
        "0..20 20..40 40..55", "0..20 20..40 40..55", 0,                                  //
        "unlink note 40, sync 40, sync folder, sync directory"},
-      {"The tail is torn: the file is cut where the last whole batch ends.",  //
-       "0..20 20..40 40..55", "0..20 20..40 40..52", 0,                       //
+      {"The tail is torn: the file is truncated where the last whole batch ends.",  //
+       "0..20 20..40 40..55", "0..20 20..40 40..52", 0,                             //
        "cut 40 to 12, unlink note 40, sync 40, sync folder, sync directory"},
       {"Batches are lost in the middle. What follows would leave a hole in the log, so it goes.",  //
        "0..20 20..40 40..55", "0..20 20..38", 0,                                                   //

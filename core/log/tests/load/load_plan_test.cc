@@ -1,5 +1,5 @@
-// Tables of plans. Each row has the files in a folder, what was written down about them, and the plan that follows. See
-// load_testing.h for the notation. A plan does one of three things with a segment: it trusts what was written down,
+// Tables of plans. Each row has the files in a folder, what was recorded about them, and the plan that follows. See
+// load_testing.h for the notation. A plan does one of three things with a segment: it trusts what was recorded,
 // reads the file, or drops it.
 #include "core/log/load/load_plan.h"
 
@@ -61,9 +61,9 @@ std::string planned(const PlanRow& row, Marks& marks) {
   return text(*plan);
 }
 
-TEST(LoadPlan, of_a_start_after_a_clean_stop) {
+TEST(LoadPlan, of_a_recovery_after_a_clean_shutdown) {
   const PlanRow rows[] = {
-      {"Everything is written down, so nothing is read.",  //
+      {"Everything is recorded, so nothing is read.",  //
        "0..20 20..40 40..55",
        "0..20 20..40 40..55",
        after_clean_shutdown("40..55"),
@@ -72,7 +72,7 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
       {"Without the snapshot at the log's end, producers are replayed from the one before.",  //
        "0..20 20..40 40..55", "0..20 20..40 40..55", after_clean_shutdown("40..55"),
        "take 0, take 20, read 40; producers from 40"},
-      {"The active segment goes on growing. Without its indexes it is read, which makes them anew.",
+      {"The active segment keeps growing. Without its indexes it is read, which rebuilds them.",
        "0..20 20..40 40..55",
        "0..20 20..40 40..55",
        after_clean_shutdown("40..55"),
@@ -81,7 +81,7 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
        {},
        true,
        false},
-      {"The side file could not be written at the stop, and knows less of the active segment.",  //
+      {"The side file could not be written at the shutdown, and knows less of the active segment.",  //
        "0..20 20..40 40..55",
        "0..20 20..40 40..50",
        after_clean_shutdown("40..55"),
@@ -90,7 +90,7 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
       {"The active segment lost bytes that were synced.",  //
        "0..20 20..40 40..50", "0..20 20..40 40..55", after_clean_shutdown("40..55"),
        "damage: t-0/00000000000000000040.log is shorter than it was"},
-      {"A file is longer than its segment. After a stop somebody may have written to it, so it is read.",
+      {"A file is longer than its segment. After a shutdown somebody may have written to it, so it is read.",
        "0..20+5 20..40 40..55",
        "0..20 20..40 40..55",
        after_clean_shutdown("40..55"),
@@ -112,9 +112,9 @@ TEST(LoadPlan, of_a_start_after_a_clean_stop) {
   }
 }
 
-TEST(LoadPlan, of_a_start_after_a_crash) {
+TEST(LoadPlan, of_a_recovery_after_a_crash) {
   const PlanRow rows[] = {
-      {"Closed segments are written down. The active one is read to find its end.",  //
+      {"Closed segments are recorded. The active one is read to find its end.",  //
        "0..20 20..40 40..55", "0..20 20..40", after_crash(50), "take 0, take 20, read 40; producers from 40"},
       {"The side file is older than a segment: that one is read too, and so is all that follows.",  //
        "0..20 20..40 40..55", "0..20", after_crash(50), "take 0, read 20, read 40; producers from 20"},
@@ -128,11 +128,11 @@ TEST(LoadPlan, of_a_start_after_a_crash) {
        {Offset(40)},
        {},
        false},
-      {"Above the recovery point nothing is believed but batches: neither a summary nor a snapshot.",
+      {"Above the recovery point nothing is trusted but batches: neither a summary nor a snapshot.",
        "0..20 20..40 40..55", "0..20 20..40", after_crash(30), "take 0, read 20, read 40; producers from 20"},
       {"A crash took the tail of a closed segment. The reading finds where the log ends.",  //
        "0..20 20..35 40..55", "0..20 20..35", after_crash(35), "take 0, read 20, read 40; producers from 20"},
-      {"Offsets 35 to 39 were compacted away, which is no damage: the segment is as it is written down.",
+      {"Offsets 35 to 39 were compacted away, which is no damage: the segment is as it is recorded.",
        "0..20 20..35 40..55", "0..20 20..35", after_crash(45), "take 0, take 20, read 40; producers from 40"},
   };
   for (const PlanRow& row : rows) {
@@ -161,7 +161,7 @@ TEST(LoadPlan, where_segments_are_missing_or_too_many) {
        "40..55", "0..20 20..40", after_crash(50, 40), "read 40; producers from 40"},
       {"Retention was about to unlink what lies below the log start.",  //
        "0..20 20..40 40..55", "20..40", after_crash(50, 25), "drop 0; take 20, read 40; producers from 40"},
-      {"Its originals are gone because compaction put one file in their place. What is written down is of the "
+      {"Its originals are gone because compaction put one file in their place. What is recorded is of the "
        "originals.",
        "0..40* 40..55",
        "0..20 20..40",
@@ -179,7 +179,7 @@ TEST(LoadPlan, where_segments_are_missing_or_too_many) {
   }
 }
 
-TEST(LoadPlan, believes_epoch_lines_below_the_recovery_point_only) {
+TEST(LoadPlan, trusts_epoch_entries_below_the_recovery_point_only) {
   AuxiliaryFiles auxiliary;
   auxiliary.epochs.emplace();
   auxiliary.epochs->assign(LeaderEpoch(1), Offset(0));
@@ -199,9 +199,10 @@ TEST(LoadPlan, of_a_truncation) {
     std::string_view plan;
   };
   const Truncation truncations[] = {
-      {"The last segment is read up to the cut.", 45, "take 0, take 20, read 40; producers from 40"},
+      {"The last segment is read up to the truncation.", 45, "take 0, take 20, read 40; producers from 40"},
       {"Later segments go whole.", 30, "drop 40; take 0, read 20; producers from 20"},
-      {"The cut lies between two segments: the earlier one goes on.", 20, "drop 20, drop 40; read 0; producers from 0"},
+      {"The truncation lies between two segments: the earlier one continues.", 20,
+       "drop 20, drop 40; read 0; producers from 0"},
       {"Nothing is left. The first segment stays, empty.", 0, "drop 20, drop 40; read 0; producers from 0"},
   };
   const std::vector<SegmentSummary> current = summaries_of("0..20 20..40 40..55");

@@ -1,7 +1,7 @@
 // A notation for the tables in load_plan_test.cc and load_changes_test.cc.
 //
 //   "0..20 20..40 40..55"   three segments. Each offset is a batch of 100 bytes, so the first file has 2,000
-//   "20..40+3"              the file goes on for 3 more batches than the segment has
+//   "20..40+3"              the file continues for 3 more batches than the segment has
 //   "20..40*"               compaction replaced the file, or was about to
 #pragma once
 

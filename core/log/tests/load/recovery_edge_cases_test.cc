@@ -32,9 +32,9 @@ Values fill_and_checkpoint(LogWorld& world, int count) {
 }
 
 // A new checkpoint says that the log starts at 20. Its name is in the page cache alone when the process is killed. The
-// next start removes what lies below 20. A power cut then must not bring the old checkpoint back, which lists those
+// next startup removes what lies below 20. A power loss then must not bring the old checkpoint back, which lists those
 // segments.
-TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_go) {
+TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_are_deleted) {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE(seed);
     LogWorld world(seed, edge_case_settings());
@@ -59,9 +59,9 @@ TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_go) 
   }
 }
 
-// A cut lowers the recovery point in our checkpoint, and fails to lower it in Kafka's file. The next process repeats
-// the cut. Then our checkpoint is lost, and Kafka's file must not claim more than is there.
-TEST(RecoveryEdgeCases, a_cut_lowers_the_recovery_point_in_all_files) {
+// A truncation lowers the recovery point in our checkpoint, and fails to lower it in Kafka's file. The next process
+// repeats the truncation. Then our checkpoint is lost, and Kafka's file must not claim more than is there.
+TEST(RecoveryEdgeCases, a_truncation_lowers_the_recovery_point_in_all_files) {
   LogWorld world(1, edge_case_settings());
   Values expected = fill_and_checkpoint(world, 30);
   world.disk.faults().add(
@@ -131,7 +131,7 @@ TEST(RecoveryEdgeCases, a_damaged_replacement_note_beside_originals_is_damage) {
 }
 
 // A checkpoint knows at which byte of the active segment the recovery point stood. Since then the segment was closed
-// and compacted, which made it shorter, and a cut made it the active one again.
+// and compacted, which made it shorter, and a truncation made it the active one again.
 TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contradict_an_older_checkpoint) {
   int cuts = 0;
   for (uint64_t changes = 0;; ++changes) {
@@ -176,9 +176,9 @@ TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contra
   EXPECT_GT(cuts, 10);
 }
 
-// A cut leaves the bytes that a reader holds in the old file. They must stay even if the log is unloaded and is cut
-// there again.
-TEST(RecoveryEdgeCases, a_slice_outlives_a_cut_a_sleep_and_another_cut) {
+// A truncation leaves the bytes that a reader holds in the old file. They must stay even if the log is unloaded and is
+// truncated there again.
+TEST(RecoveryEdgeCases, a_slice_outlives_a_truncation_an_unload_and_another_truncation) {
   LogWorld world(1);
   fill_and_checkpoint(world, 30);
   Log& log = world.ready();

@@ -76,7 +76,7 @@ class Recovery : public ::testing::Test {
   Values expected;
 };
 
-TEST_F(Recovery, a_clean_stop_reads_no_batches_at_the_next_start) {
+TEST_F(Recovery, a_clean_shutdown_reads_no_batches_at_the_next_startup) {
   fill();
   world.restart();
   EXPECT_TRUE(world.directory().started_clean());
@@ -98,7 +98,7 @@ TEST_F(Recovery, a_killed_process_loses_nothing_that_was_written) {
   expect_all();
 }
 
-TEST_F(Recovery, a_torn_tail_is_cut) {
+TEST_F(Recovery, a_torn_tail_is_truncated) {
   fill();
   world.append(log(), {"lost"});
   const std::string path = log().folder() + "/" + log().active().file_name();
@@ -113,7 +113,7 @@ TEST_F(Recovery, a_torn_tail_is_cut) {
   EXPECT_EQ(log().active().size(), world.disk.status(path)->size);
 }
 
-TEST_F(Recovery, a_tail_of_zeros_is_cut) {
+TEST_F(Recovery, a_tail_of_zeros_is_truncated) {
   fill();
   const std::string path = log().folder() + "/" + log().active().file_name();
   const int64_t size = log().active().size();
@@ -127,7 +127,7 @@ TEST_F(Recovery, a_tail_of_zeros_is_cut) {
   EXPECT_EQ(count(Mark::zero_tail), 1U);
 }
 
-TEST_F(Recovery, damage_in_a_synced_batch_is_never_cut_away) {
+TEST_F(Recovery, damage_in_a_synced_batch_is_never_truncated) {
   fill();
   world.kill();
   flip(names(".log").back(), 70);
@@ -146,7 +146,7 @@ TEST_F(Recovery, damage_in_a_closed_segment_is_found_before_it_is_served) {
   EXPECT_EQ(count(Mark::cold_read_damage), 1U);
 }
 
-TEST_F(Recovery, a_scrub_finds_damage_at_leisure) {
+TEST_F(Recovery, a_scrub_finds_damage_in_the_background) {
   fill();
   world.restart();
   Log& found = world.ready();
@@ -187,7 +187,7 @@ TEST_F(Recovery, every_segment_gone_is_damage) {
   EXPECT_EQ(count(Mark::missing_segment_at_recovery_point), 1U);
 }
 
-TEST_F(Recovery, indexes_are_made_anew_when_they_are_missing_or_wrong) {
+TEST_F(Recovery, indexes_are_rebuilt_when_they_are_missing_or_wrong) {
   fill();
   for (const std::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     for (const int how : {0, 1, 2}) {
@@ -222,7 +222,7 @@ TEST_F(Recovery, snapshots_may_be_missing_or_damaged) {
   EXPECT_GT(count(Mark::snapshot_missing), 0U);
 }
 
-TEST_F(Recovery, a_snapshot_above_the_recovery_point_is_not_believed) {
+TEST_F(Recovery, a_snapshot_above_the_recovery_point_is_not_trusted) {
   fill();
   ASSERT_TRUE(replace_file(world.disk, "t-0/00000000000000000031.snapshot", BytesView::of("nonsense")).ok());
   world.kill();
@@ -230,7 +230,7 @@ TEST_F(Recovery, a_snapshot_above_the_recovery_point_is_not_believed) {
   EXPECT_EQ(count(Mark::snapshot_ahead), 1U);
 }
 
-TEST_F(Recovery, epoch_lines_are_made_anew_from_batches) {
+TEST_F(Recovery, epoch_entries_are_rebuilt_from_batches) {
   Log& log = world.create();
   for (int i = 0; i < 20; ++i) {
     world.epoch = LeaderEpoch(i / 5);
@@ -289,7 +289,7 @@ TEST_F(Recovery, the_folder_of_another_topic_is_not_served) {
   EXPECT_EQ(count(Mark::foreign_partition_metadata), 1U);
 }
 
-TEST_F(Recovery, the_metadata_file_is_made_anew) {
+TEST_F(Recovery, the_metadata_file_is_rebuilt) {
   fill();
   world.restart();
   flip("t-0/" + std::string(kPartitionMetadataFile), 2);
