@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/access/carried_record.h"
+#include "core/access/opaque_record.h"
 #include "core/access/credentials.h"
 #include "core/metadata/features.h"
 #include "core/model/settings_handles.h"
