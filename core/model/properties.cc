@@ -183,7 +183,7 @@ class Parser {
     const auto twice = std::adjacent_find(sorted.begin(), sorted.end(),
                                           [](const Property* a, const Property* b) { return a->name == b->name; });
     if (twice == sorted.end()) return std::nullopt;
-    return PropertiesError{twice[1]->line, quoted(twice[0]->name) + " is set in line " +
+    return PropertiesError{twice[1]->line, ottla::quoted(twice[0]->name) + " is set in line " +
                                                std::to_string(twice[0]->line) + " and again in line " +
                                                std::to_string(twice[1]->line)};
   }

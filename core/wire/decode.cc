@@ -6,9 +6,8 @@
 #include "core/wire/reading.h"
 
 namespace ottla::wire {
+namespace reading {
 namespace {
-
-using namespace reading;
 
 template <bool flexible>
 Cursor read_struct(Reading& r, Cursor at, const Schema& schema, void* out);
@@ -188,6 +187,7 @@ Cursor read_struct(Reading& r, Cursor at, const Schema& schema, void* out) {
 }
 
 }  // namespace
+}  // namespace reading
 
 Result<size_t, Error> decode_front(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
                                    size_t elements_max) {
@@ -196,11 +196,12 @@ Result<size_t, Error> decode_front(const Message& message, BytesView bytes, Vers
   // A null cursor means failure, so even an empty input needs an address.
   static constexpr uint8_t kNothing = 0;
   if (bytes.data() == nullptr) bytes = BytesView(&kNothing, 0);
-  Reading r{bytes.begin(),           bytes.end(),  arena,   limits::arena_size_max(bytes.size()),
-            limits::kTagsSkippedMax, elements_max, version, {}};
+  reading::Reading r{bytes.begin(),           bytes.end(),  arena,   limits::arena_size_max(bytes.size()),
+                     limits::kTagsSkippedMax, elements_max, version, {}};
   message.schema->set_defaults(out);
-  const Cursor at = message.flexible.contains(version) ? read_struct<true>(r, r.begin, *message.schema, out)
-                                                       : read_struct<false>(r, r.begin, *message.schema, out);
+  const reading::Cursor at = message.flexible.contains(version)
+                                 ? reading::read_struct<true>(r, r.begin, *message.schema, out)
+                                 : reading::read_struct<false>(r, r.begin, *message.schema, out);
   if (at == nullptr) return Failure(r.error);
   return static_cast<size_t>(at - r.begin);
 }
@@ -209,7 +210,7 @@ Result<void, Error> decode(const Message& message, BytesView bytes, Version vers
   const auto used = decode_front(message, bytes, version, arena, out);
   if (!used.ok()) return Failure(used.error());
   if (*used != bytes.size()) {
-    return Failure(Error{What::left_over, static_cast<uint32_t>(*used), message.name(), nullptr});
+    return Failure(Error{Error::What::left_over, static_cast<uint32_t>(*used), message.name(), nullptr});
   }
   return {};
 }

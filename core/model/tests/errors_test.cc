@@ -11,15 +11,15 @@
 namespace ottla {
 namespace {
 
-struct Fact {
+struct KafkaError {
   std::string name;
   bool retriable;
   bool invalid_metadata;
 };
 
-std::map<int, Fact> facts() {
+std::map<int, KafkaError> kafka_errors() {
   std::ifstream file(std::string(OTTLA_SOURCE_DIR) + "/core/model/tests/testdata/kafka_errors.tsv");
-  std::map<int, Fact> result;
+  std::map<int, KafkaError> result;
   std::string line;
   while (std::getline(file, line)) {
     std::istringstream fields(line);
@@ -32,7 +32,7 @@ std::map<int, Fact> facts() {
 }
 
 TEST(Errors, have_all_codes_of_kafka_with_their_names_and_classes) {
-  const auto expected = facts();
+  const auto expected = kafka_errors();
   ASSERT_EQ(expected.size(), 138U);
   size_t seen = 0;
   for (const ErrorInfo& error : errors()) {

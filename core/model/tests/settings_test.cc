@@ -16,17 +16,17 @@
 namespace ottla {
 namespace {
 
-struct Fact {
+struct KafkaSetting {
   std::string scope, defined_by, name, type, value;
 };
 
-std::vector<Fact> facts() {
+std::vector<KafkaSetting> kafka_settings() {
   std::ifstream file(std::string(OTTLA_SOURCE_DIR) + "/core/model/tests/testdata/kafka_settings.tsv");
-  std::vector<Fact> result;
+  std::vector<KafkaSetting> result;
   std::string line;
   while (std::getline(file, line)) {
     std::istringstream fields(line);
-    Fact fact;
+    KafkaSetting fact;
     for (std::string* field : {&fact.scope, &fact.defined_by, &fact.name, &fact.type, &fact.value}) {
       std::getline(fields, *field, '\t');
     }
@@ -35,7 +35,7 @@ std::vector<Fact> facts() {
   return result;
 }
 
-std::vector<SettingScope> scopes_of(const Fact& fact) {
+std::vector<SettingScope> scopes_of(const KafkaSetting& fact) {
   if (fact.scope == "clients") return {SettingScope::producer, SettingScope::consumer, SettingScope::admin};
   for (const SettingScope scope : kSettingScopes) {
     if (scope_name(scope) == (fact.scope == "client_metrics" ? "client metrics" : fact.scope)) return {scope};
@@ -56,9 +56,9 @@ std::string error_of(SettingScope scope, std::string_view name, std::string_view
 }
 
 TEST(Settings, all_definitions_of_kafka_are_there_with_type_and_default) {
-  const auto expected = facts();
+  const auto expected = kafka_settings();
   ASSERT_EQ(expected.size(), 655U);
-  for (const Fact& fact : expected) {
+  for (const KafkaSetting& fact : expected) {
     ASSERT_FALSE(scopes_of(fact).empty()) << fact.scope;
     for (const SettingScope scope : scopes_of(fact)) {
       const Setting* setting = find_setting(scope, fact.name);
@@ -72,8 +72,8 @@ TEST(Settings, all_definitions_of_kafka_are_there_with_type_and_default) {
 // Rows beyond Kafka's list are there on purpose. Two are those of its authorizer.
 TEST(Settings, rows_that_kafka_does_not_define_are_known) {
   std::set<std::pair<SettingScope, std::string_view>> known;
-  const auto expected = facts();
-  for (const Fact& fact : expected) {
+  const auto expected = kafka_settings();
+  for (const KafkaSetting& fact : expected) {
     for (const SettingScope scope : scopes_of(fact)) known.emplace(scope, fact.name);
   }
   std::set<std::string> beyond;

@@ -12,6 +12,7 @@
 
 #include "core/io/tests/disk_test_testing.h"
 #include "core/sim/sim_disk.h"
+#include "core/sim/tests/sim_disk_testing.h"
 
 namespace ottla::sim {
 namespace {
@@ -20,15 +21,6 @@ constexpr uint64_t kSeeds = 400;
 
 void write(File& file, int64_t position, std::string_view text) {
   ASSERT_TRUE(file.write(position, BytesView::of(text)).ok());
-}
-FilePtr create(SimDisk& disk, std::string_view path, std::string_view content) {
-  FilePtr file = disk.create(path).value();
-  write(*file, 0, content);
-  return file;
-}
-std::string content(SimDisk& disk, std::string_view path) {
-  const auto bytes = read_whole_file(disk, path, 1 << 24);
-  return bytes.ok() ? std::string(bytes->view().text()) : std::string(text(bytes.error().code()));
 }
 std::string names(SimDisk& disk, std::string_view path = "") {
   std::string out;

@@ -7,19 +7,10 @@
 
 #include "core/io/tests/disk_test_testing.h"
 #include "core/sim/sim_disk.h"
+#include "core/sim/tests/sim_disk_testing.h"
 
 namespace ottla::sim {
 namespace {
-
-FilePtr create(SimDisk& disk, std::string_view path, std::string_view content) {
-  FilePtr file = disk.create(path).value();
-  EXPECT_IO_OK(file->write(0, BytesView::of(content)));
-  return file;
-}
-std::string content(SimDisk& disk, std::string_view path) {
-  const auto bytes = read_whole_file(disk, path, 1 << 24);
-  return bytes.ok() ? std::string(bytes->view().text()) : std::string(text(bytes.error().code()));
-}
 
 TEST(FaultRule, fails_the_nth_operation_of_its_kind_once) {
   SimDisk disk(1);

@@ -1,7 +1,7 @@
 // The trace of a world, with one line for each event: the time, who, and what.
 //
 //     2.318406 node 2              is killed
-//     2.318702 node 1 > node 3     would you vote for me in epoch 4? my log ends at 71, in epoch 3
+//     2.318702 node 1 > node 3     VoteRequest pre-vote, epoch 4, log ends at 71 in epoch 3
 //     2.319120 member-3 > node 3   OffsetCommit {"groupId":"g0",...
 //
 // No line is formatted unless there is a function that prints it.

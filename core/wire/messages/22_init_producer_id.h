@@ -2,7 +2,7 @@
 //
 // Without a transactional id, any broker serves it, and every call gets a new id. With one, its coordinator does. The
 // id then stays the same and the epoch rises, which fences the producer that used the id before. If that one left a
-// transaction open, the coordinator aborts it first, and responses CONCURRENT_TRANSACTIONS until that is done.
+// transaction open, the coordinator aborts it first, and returns CONCURRENT_TRANSACTIONS until that is done.
 //
 //   v1  as v0; a throttled response is sent before the client is muted
 //   v2  flexible

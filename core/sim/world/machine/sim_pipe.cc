@@ -26,9 +26,9 @@ void SimPipe::plan() {
 
 void SimPipe::arrive() {
   planned_ = false;
-  const size_t under_way = bytes_.size() - arrived_;
-  if (options_.split_one_in > 0 && under_way > 0 && prng_.chance(1, options_.split_one_in)) {
-    arrived_ += prng_.below(under_way) + 1;
+  const size_t in_flight = bytes_.size() - arrived_;
+  if (options_.split_one_in > 0 && in_flight > 0 && prng_.chance(1, options_.split_one_in)) {
+    arrived_ += prng_.below(in_flight) + 1;
   } else {
     arrived_ = bytes_.size();
     arrived_end_ = ended_;

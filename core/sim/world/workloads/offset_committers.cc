@@ -63,7 +63,7 @@ StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariant
       task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(100), [this] { act(); }) {}
 
 void StaleCoordinatorProbe::act() {
-  const MemberIdentity as{.group = "roaming-" + std::to_string(++offers_), .member = {}, .epoch = -1};
+  const MemberIdentity as{.group = "roaming-" + std::to_string(++group_count_), .member = {}, .epoch = -1};
   const BrokerId at(static_cast<int32_t>(prng_.between(1, node_count_)));
   writer_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
       Duration::from_s(1),
@@ -126,7 +126,7 @@ void TxnOffsetCommitter::act() {
   switch (step_) {
     case Step::begins: return begin();
     case Step::stages: return quiescing_ ? void(step_ = Step::idle) : stage();
-    case Step::looks:
+    case Step::fetches:
     case Step::waits: return look_up();
     case Step::ends: return end();
     case Step::idle: return;
@@ -146,7 +146,7 @@ void TxnOffsetCommitter::begin() {
         if (error != ErrorCode::none || response.error_code != 0) return;
         producer_ = response.producer_id;
         epoch_ = response.producer_epoch;
-        step_ = Step::looks;
+        step_ = Step::fetches;
       });
 }
 
@@ -226,7 +226,7 @@ void TxnOffsetCommitter::end() {
         if (commits) possible_ = {staged_};
         producer_ = response.producer_id;
         epoch_ = response.producer_epoch;
-        step_ = Step::looks;
+        step_ = Step::fetches;
       });
 }
 

@@ -49,7 +49,7 @@ class StaleCoordinatorProbe {
   Prng prng_;
   SimClient& writer_;
   SimClient& reader_;  // its requests do not wait behind commits
-  uint64_t offers_ = 0;
+  uint64_t group_count_ = 0;
   uint64_t commits_ = 0;
   PeriodicTask task_;
 };
@@ -64,7 +64,7 @@ class TxnOffsetCommitter {
   void quiesce() { quiescing_ = true; }
 
  private:
-  enum class Step : uint8_t { begins, looks, stages, waits, ends, idle };
+  enum class Step : uint8_t { begins, fetches, stages, waits, ends, idle };
   void act();
   void begin();
   void stage();

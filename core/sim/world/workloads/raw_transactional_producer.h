@@ -1,6 +1,7 @@
 // A transactional producer that builds its own requests. It writes to several partitions, commits
 // or aborts, crashes at any moment and starts again. A producer with an input partition reads it, writes one record for
 // each record that it read, and commits its input offset in the same transaction.
+//
 // The guarantee for every producer: if it made no mistake, it never gets a fatal error. So it does all that a correct
 // client may do. It begins the next transaction while markers of the last one are written, aborts an empty one, gives
 // up waiting for a response and aborts, and bumps its epoch afterwards. Any fatal error then violates the invariant,

@@ -128,7 +128,7 @@ class SimulationRun {
   std::vector<Machine> machines_;
   std::optional<PeriodicTask> minor_faults_;
   std::optional<PeriodicTask> cluster_faults_;        // of several machines
-  std::optional<PeriodicTask> coordinator_watchdog_;  // of the coordinators
+  std::optional<PeriodicTask> coordinator_watchdog_;  // restarts a broker whose coordinator has failed
   size_t disks_lost_ = 0;
   size_t last_wiped_ = 0;  // the node
 };

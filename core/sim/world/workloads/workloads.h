@@ -52,7 +52,7 @@ struct RunOutcome {
 // Whether the nodes lose their disks one after the other, each as soon as Metadata shows full ISRs again.
 bool replaces_disks_in_turn(uint64_t seed, const RunOptions& options);
 
-// With writers, readers, and clients that create and delete topics.
+// With producers, consumers, and clients that create and delete topics.
 RunOutcome run_record_workload(uint64_t seed, const RunOptions& options = {});
 // With members of groups.
 RunOutcome run_group_workload(uint64_t seed, const RunOptions& options = {});
