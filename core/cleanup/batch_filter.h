@@ -84,7 +84,6 @@ class BatchFilter {
     Timestamp earliest = Timestamp::none();
     size_t plain_size = 0;
   };
-  enum class Emptied : uint8_t { goes, stays };
 
   Result<std::optional<ControlRecordType>, BatchFlaw> control_type(const BatchView& batch);
   Result<Survey, BatchRefusal> survey(const BatchView& batch);

@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-// Room for a placeholder at a group's end.
+// Space for a placeholder at a group's end.
 constexpr auto kPlaceholderSize = static_cast<int64_t>(batch_format::kHeaderSize);
 
 }  // namespace
@@ -234,8 +234,8 @@ void CompactionPass::copy_batch(const BatchView& batch) {
   if (damage_.has_value()) return;
   unread_ -= static_cast<int64_t>(batch.size());
   // The rest of the group must fit the file even if none of it is dropped.
-  const int64_t room = limits::kSegmentSizeMax - content_->size() - unread_ - kPlaceholderSize;
-  const auto outcome = filter_->apply(batch, static_cast<size_t>(std::max<int64_t>(room, 0)), out_);
+  const int64_t size_left = limits::kSegmentSizeMax - content_->size() - unread_ - kPlaceholderSize;
+  const auto outcome = filter_->apply(batch, static_cast<size_t>(std::max<int64_t>(size_left, 0)), out_);
   if (!outcome.ok()) {
     damage_ = path_of(input_.sources[source_].info.base) + ": the batch at offset " +
               std::to_string(batch.base_offset().value()) + " cannot be read";

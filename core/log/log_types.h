@@ -27,7 +27,7 @@ struct LeaderAppend {
   BatchOrigin origin = BatchOrigin::client;
   VerificationGuard guard{0};
   bool verification_required = false;
-  int16_t transaction_version = 0;  // of the request that asked for a marker; see ProducerBatch::Marker
+  int16_t transaction_version = 0;  // of the request for a marker; see ProducerBatch::Marker
   // The timestamp that goes into the header: the broker's time under log_append_time, else the latest of the records'
   // own (BatchFacts::max_timestamp).
   TimestampType timestamp_type = TimestampType::create_time;

@@ -46,7 +46,7 @@ struct ProducerBatch {
   struct Marker {
     bool commit = false;
     int32_t coordinator_epoch = 0;
-    // The version of the request that asked for the marker; the log does not store it. From 2 on (KIP-890) each
+    // The version of the request for the marker; the log does not store it. From 2 on (KIP-890) each
     // transaction has an epoch of its own. The marker's epoch is above that of the data, and fences whatever is still
     // on its way.
     int16_t transaction_version = 0;

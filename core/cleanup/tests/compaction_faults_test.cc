@@ -113,7 +113,7 @@ void remove_leftovers(SimDisk& disk) {
 }
 
 TEST(Compaction, loses_nothing_in_a_power_loss_at_any_point) {
-  uint64_t cuts = 0;
+  uint64_t power_losses = 0;
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     for (uint64_t changes = 0;; ++changes) {
       SimDisk disk(seed * 1000 + changes);
@@ -128,14 +128,14 @@ TEST(Compaction, loses_nothing_in_a_power_loss_at_any_point) {
       disk.crash();
       remove_leftovers(disk);
       expect_the_same_log(before, FakeLog::read(disk),
-                          "seed " + std::to_string(seed) + ", cut after " + std::to_string(changes));
+                          "seed " + std::to_string(seed) + ", power loss after " + std::to_string(changes));
       if (HasFailure()) return;
       if (done) break;
-      ++cuts;
+      ++power_losses;
     }
   }
-  RecordProperty("cuts", static_cast<int>(cuts));
-  EXPECT_GT(cuts, 300U);
+  RecordProperty("power_losses", static_cast<int>(power_losses));
+  EXPECT_GT(power_losses, 300U);
 }
 
 TEST(Compaction, leaves_the_log_as_it_was_when_an_operation_fails) {

@@ -126,7 +126,7 @@ TEST(Compaction, keeps_a_tombstone_until_its_horizon) {
   LogSettings settings;
   settings.delete_retention_ms = 500;
   ASSERT_TRUE(log.compact(at_ms(10'000), settings));
-  EXPECT_EQ(offsets(FakeLog::read(disk).records), (Offsets{1, 2})) << "the value goes at once";
+  EXPECT_EQ(offsets(FakeLog::read(disk).records), (Offsets{1, 2})) << "the value is removed at once";
   const std::string batch = FakeLog::read(disk).batches[0];
   const BatchView stamped = BatchView::only(BytesView::of(batch)).value();
   EXPECT_EQ(stamped.delete_horizon(), at_ms(10'500));

@@ -53,11 +53,11 @@ TEST(CompactorLeftovers, a_shutdown_unlinks_originals_before_their_delay_is_over
 // Runs `work` again and again, and cuts the power after its first change to the disk, its second, and so on. After each
 // crash committed() must be as it was before. Returns the number of power losses.
 template <class Prepare, class Work>
-int cut_everywhere(const LogSettings& settings, Prepare prepare, Work work) {
-  int cuts = 0;
+int lose_power_everywhere(const LogSettings& settings, Prepare prepare, Work work) {
+  int power_losses = 0;
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     for (uint64_t changes = 0;; ++changes) {
-      SCOPED_TRACE("seed " + std::to_string(seed) + ", cut after " + std::to_string(changes));
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", power loss after " + std::to_string(changes));
       CompactedLog one(1000 * seed + changes, settings);
       prepare(one);
       const ByKey before = one.committed();
@@ -70,22 +70,22 @@ int cut_everywhere(const LogSettings& settings, Prepare prepare, Work work) {
       one.world.crash();
       EXPECT_EQ(one.committed(), before) << one.world.disk.history();
       one.expect_producers_go_on();
-      if (::testing::Test::HasFailure()) return cuts;
+      if (::testing::Test::HasFailure()) return power_losses;
       if (done) break;
-      ++cuts;
+      ++power_losses;
     }
   }
-  return cuts;
+  return power_losses;
 }
 
 TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_a_shutdown_unlinks_originals) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
-  int cuts = 0;
+  int power_losses = 0;
   // After so many minutes the checkpointed recovery point covers none, some or all of the compacted segments.
   for (const int minutes : {0, 1, 2}) {
     SCOPED_TRACE(minutes);
-    cuts += cut_everywhere(
+    power_losses += lose_power_everywhere(
         settings,
         [&](CompactedLog& one) {
           write_transactions(one);
@@ -102,8 +102,8 @@ TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_a_shutdown_unlinks_
         });
     if (HasFailure()) return;
   }
-  std::printf("%d cuts\n", cuts);
-  EXPECT_GT(cuts, 300);
+  std::printf("%d power losses\n", power_losses);
+  EXPECT_GT(power_losses, 300);
 }
 
 TEST(Retention, loses_nothing_in_a_power_loss_before_the_log_start_is_checkpointed) {
@@ -123,9 +123,9 @@ TEST(Retention, loses_nothing_in_a_power_loss_before_the_log_start_is_checkpoint
     one.world.run_jobs();
     one.pass_a_minute();
   };
-  const int cuts = cut_everywhere(settings, write, release_segments);
-  std::printf("%d cuts\n", cuts);
-  EXPECT_GT(cuts, 100);
+  const int power_losses = lose_power_everywhere(settings, write, release_segments);
+  std::printf("%d power losses\n", power_losses);
+  EXPECT_GT(power_losses, 100);
 }
 
 }  // namespace

@@ -198,29 +198,29 @@ TEST(Compactor, ignores_a_damaged_checkpoint) {
   one.world.restart();
   int cases = 0;
   const auto trusted_after = [&](std::string_view path, const std::string& bytes) {
-    const Bytes sound = read_whole_file(one.world.disk, path, 1 << 20).value();
+    const Bytes intact = read_whole_file(one.world.disk, path, 1 << 20).value();
     EXPECT_TRUE(replace_file(one.world.disk, path, BytesView::of(bytes)).ok());
     one.begin();
-    EXPECT_TRUE(replace_file(one.world.disk, path, sound).ok());
+    EXPECT_TRUE(replace_file(one.world.disk, path, intact).ok());
     ++cases;
     return one.compactor->compacted_end(partition);
   };
   for (const std::string_view path : {kCleanerFile, kCleanerSumFile}) {
-    const std::string sound(read_whole_file(one.world.disk, path, 1 << 20).value().view().text());
-    EXPECT_EQ(trusted_after(path, sound), compacted);
-    for (size_t at = 0; at < sound.size(); ++at) {
-      EXPECT_EQ(trusted_after(path, sound.substr(0, at)), Offset(0));
+    const std::string intact(read_whole_file(one.world.disk, path, 1 << 20).value().view().text());
+    EXPECT_EQ(trusted_after(path, intact), compacted);
+    for (size_t at = 0; at < intact.size(); ++at) {
+      EXPECT_EQ(trusted_after(path, intact.substr(0, at)), Offset(0));
       for (unsigned bit = 0; bit < 8; ++bit) {
-        std::string flipped = sound;
+        std::string flipped = intact;
         flipped[at] = static_cast<char>(flipped[at] ^ (1 << bit));
         EXPECT_EQ(trusted_after(path, flipped), Offset(0)) << path << " at " << at;
       }
     }
-    EXPECT_EQ(trusted_after(path, std::string(sound.size(), '\0')), Offset(0));
+    EXPECT_EQ(trusted_after(path, std::string(intact.size(), '\0')), Offset(0));
     ASSERT_TRUE(one.world.disk.unlink(path).ok());
     one.begin();
     EXPECT_EQ(one.compactor->compacted_end(partition), Offset(0));
-    ASSERT_TRUE(replace_file(one.world.disk, path, BytesView::of(sound)).ok());
+    ASSERT_TRUE(replace_file(one.world.disk, path, BytesView::of(intact)).ok());
   }
   std::printf("cleaner-offset-checkpoint and ottla.cleaned: %d cases\n", cases);
 }
@@ -241,7 +241,7 @@ TEST(Compactor, drops_its_result_when_the_log_was_truncated_meanwhile) {
 }
 
 TEST(Compactor, loses_nothing_in_a_power_loss_at_any_point) {
-  int cuts = 0;
+  int power_losses = 0;
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     for (uint64_t changes = 0;; ++changes) {
       CompactorWorld one(seed * 1000 + changes);
@@ -256,16 +256,16 @@ TEST(Compactor, loses_nothing_in_a_power_loss_at_any_point) {
       const bool done = one.world.disk.has_power();
       one.world.crash();
       one.begin();
-      ASSERT_EQ(one.newest(), one.model) << "seed " << seed << ", cut after " << changes << "\n"
+      ASSERT_EQ(one.newest(), one.model) << "seed " << seed << ", power loss after " << changes << "\n"
                                          << one.world.lines.text();
       one.world.wall = one.world.wall + Duration::from_s(2);
       one.compact();
       ASSERT_EQ(one.newest(), one.model) << "seed " << seed << ", compacted again after a power loss after " << changes;
       if (done) break;
-      ++cuts;
+      ++power_losses;
     }
   }
-  EXPECT_GT(cuts, 60);
+  EXPECT_GT(power_losses, 60);
 }
 
 TEST(RetentionOfALog, removes_expired_segments_and_their_files) {

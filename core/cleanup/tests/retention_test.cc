@@ -80,7 +80,7 @@ TEST(Retention, drops_what_is_beyond_retention_bytes) {
     return plan_retention(segments(5), Offset(0), kEverything, keeping(-1, size), at_ms(0)).log_start.value();
   };
   EXPECT_EQ(start(500), 0);
-  EXPECT_EQ(start(401), 0) << "a segment goes only if as much as it holds is too much";
+  EXPECT_EQ(start(401), 0) << "a segment is deleted only if the excess covers all of it";
   EXPECT_EQ(start(400), 10);
   EXPECT_EQ(start(250), 20);
   EXPECT_EQ(start(0), 50);

@@ -11,8 +11,8 @@ bool LeaderEpochs::assign(LeaderEpoch epoch, Offset start) {
   OTTLA_ASSERT(epoch >= LeaderEpoch(0) && start >= Offset(0), epoch, start);
   if (!lines_.empty() && lines_.back().epoch == epoch && lines_.back().start_offset <= start) return false;
   while (!lines_.empty() && (lines_.back().epoch >= epoch || lines_.back().start_offset >= start)) lines_.pop_back();
-  // When there are too many lines, the oldest goes. Its records then belong to no epoch, as if retention had removed
-  // them.
+  // When there are too many entries, the oldest is dropped. Its records then belong to no epoch, as if retention had
+  // removed them.
   if (lines_.size() == limits::kLeaderEpochsMax) lines_.erase(lines_.begin());
   lines_.push_back({epoch, start});
   return true;

@@ -23,9 +23,9 @@ LoadResult<TopicId> identify_topic(const PartitionFolder& folder, const TopicId&
     const bool missing = !bytes.ok() && bytes.error() == IoError::not_found;
     folder.marks.hit(missing ? Mark::metadata_missing : Mark::metadata_damaged);
     if (wanted.is_zero()) return wanted;
-    BytesBuffer anew;
-    encode_partition_metadata(wanted, anew);
-    OTTLA_TRY_DONE(replace_file(folder.disk, path, anew.view()));
+    BytesBuffer encoded;
+    encode_partition_metadata(wanted, encoded);
+    OTTLA_TRY_DONE(replace_file(folder.disk, path, encoded.view()));
     return wanted;
   }
   if (!wanted.is_zero() && *id != wanted) {

@@ -12,7 +12,7 @@
 
 namespace ottla {
 
-// Reads partition.metadata and returns the topic's id. `wanted` is the one that is asked for; zero: any. A file that is
+// Reads partition.metadata and returns the topic's id. `wanted` is the expected one; zero: any. A file that is
 // missing or damaged is written again where the topic is known, and one of an unclean shutdown is synced.
 LoadResult<TopicId> identify_topic(const PartitionFolder& folder, const TopicId& wanted, bool stopped_clean);
 

@@ -116,13 +116,13 @@ FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const 
   changes.push_back({.kind = Kind::sync_data_directory});
   read.side_file.reset();
   read.unsynced.clear();
-  LoadedLog anew;
-  anew.topic_id = read.log.topic_id;
-  anew.truncations = std::move(read.log.truncations);
-  anew.log_start = anew.log_end = start;
-  anew.epochs_unsaved_from = start;
-  anew.add_empty(start);
-  read.log = std::move(anew);
+  LoadedLog empty;
+  empty.topic_id = read.log.topic_id;
+  empty.truncations = std::move(read.log.truncations);
+  empty.log_start = empty.log_end = start;
+  empty.epochs_unsaved_from = start;
+  empty.add_empty(start);
+  read.log = std::move(empty);
   return changes;
 }
 

@@ -110,8 +110,8 @@ LoadJob::Next LoadJob::start_empty_at(Offset start) {
   std::vector<Offset> bases;
   for (const SegmentFile& file : listing_.files.segments) bases.push_back(file.base);
   if (input_.known.has_value()) {
-    // Files that left the log before go first. Compaction's file loses its replacement note when it goes. If a crash
-    // came then, an original that is still there would count again.
+    // Files that left the log earlier are deleted first. Compaction's file loses its replacement note when it is
+    // deleted. If a crash came then, an original that is still there would count again.
     const auto& current = input_.known->segments;
     std::stable_partition(bases.begin(), bases.end(), [&](Offset base) {
       return std::none_of(current.begin(), current.end(), [&](const SegmentSummary& one) { return one.base == base; });

@@ -37,7 +37,7 @@ class SealJob final : public Job {
     std::optional<Bytes> epochs;
     Offset epochs_end;                    // `epochs` has every line that starts below
     SideFileContent side;                 // the new content
-    bool durable = false;                 // sync the index files too: a stop
+    bool durable = false;                 // sync the index files too: at a shutdown
     std::vector<Offset> segments;         // that this seals
     std::vector<Offset> notes_to_unlink;  // compaction's, of segments that the side file lists now
     std::vector<Offset> to_unlink;        // segments that left the log, after the side file stopped listing them

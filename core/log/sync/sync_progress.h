@@ -41,7 +41,7 @@ class SyncProgress {
   // Adds names and the metadata file to `item`. `all`: the round takes every dirty byte, not a part of them.
   void begin(FilePool& files, bool all, SyncItem& item);
   void ended() { running_ = false; }
-  // The item's syncs succeeded, and the log was not cut since. True when the synced end moved.
+  // The item's syncs succeeded, and the log was not truncated since. True when the synced end moved.
   bool succeeded(const SyncItem& item);
   // Whether the unsynced batches can be written again after a failed sync. `persisted`: the log keeps them.
   [[nodiscard]] bool can_rewrite(bool persisted) const { return persisted && batches_.complete(); }

@@ -51,7 +51,7 @@ TEST(PendingLoad, holds_the_recovery_point_down_after_it_was_given_up) {
   load.plan({.truncate_to = Offset(30)}, Offset(20));
   load.begun(JobId(7));
   load.give_up();
-  EXPECT_TRUE(load.is_running()) << "and the job may cut the files";
+  EXPECT_TRUE(load.is_running()) << "and the job may truncate the files";
   EXPECT_EQ(load.bounded(Offset(40)), Offset(20));
 }
 

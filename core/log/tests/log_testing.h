@@ -83,7 +83,7 @@ class LogWorld {
   void settle();
   // Runs jobs, and begins no sync round.
   void run_jobs();
-  // Another owner of jobs here (a compactor). It is asked first, and returns whether the job was its own.
+  // Another owner of jobs here (a compactor). It is called first, and returns whether the job was its own.
   std::function<bool(JobId, Job&)> other_owner;
 
   // --- Logs

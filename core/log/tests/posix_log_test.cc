@@ -124,7 +124,7 @@ TEST_F(PosixLog, reserves_space_ahead_of_a_growing_segment_and_frees_it_when_it_
   ASSERT_TRUE(log.roll().ok());
   EXPECT_LT(allocated(first.c_str()), log.segment(0).size() + 100'000);
 
-  // Room that a killed process reserved is given back when the segment closes.
+  // Space that a killed process reserved is freed when the segment closes.
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
   settle();
   start();

@@ -120,8 +120,8 @@ TEST(RareMarks, index_ahead_of_log) {
       summary = rare.log().segment(index).content().summary();
     }
     ASSERT_GT(summary.index.size, 0U);
-    const auto sound = read_indexes(rare.world.disk, rare.world.marks, "t-0", summary);
-    EXPECT_NE(sound.value(), nullptr);
+    const auto intact = read_indexes(rare.world.disk, rare.world.marks, "t-0", summary);
+    EXPECT_NE(intact.value(), nullptr);
     summary.size = 1;
     const auto ahead = read_indexes(rare.world.disk, rare.world.marks, "t-0", summary);
     EXPECT_EQ(ahead.value(), nullptr);

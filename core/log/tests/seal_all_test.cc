@@ -86,8 +86,8 @@ TEST(SealAll, a_power_loss_at_any_step_loses_nothing) {
     if (steps % 2 == 1) {  // an earlier shutdown left older files of every kind
       world.restart();
       for (int i = 0; i < kLogs; ++i) {
-        const int64_t at = world.append(world.ready(topic_of(i)), {"second life"}).first_offset.value();
-        expected[i][at] = "second life";
+        const int64_t at = world.append(world.ready(topic_of(i)), {"second run"}).first_offset.value();
+        expected[i][at] = "second run";
       }
       world.settle();
     }

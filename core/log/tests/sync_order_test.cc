@@ -193,7 +193,7 @@ TEST(SyncOrder, strace_shows_a_sync_between_every_write_and_its_acknowledgement)
 // Tests the test: it must notice an acknowledgement without a sync, after a sync of another file, after a failed sync,
 // and after a sync that came before the write.
 TEST(SyncOrder, the_trace_check_notices_every_wrong_order) {
-  const std::vector<std::string> sound = {
+  const std::vector<std::string> intact = {
       R"(openat(4</d>, "t-0/1.log", O_RDWR|O_CREAT|O_EXCL|O_CLOEXEC, 0666) = 5</d/t-0/1.log>)",
       R"(pwritev(5</d/t-0/1.log>, [{iov_base="x", iov_len=61}], 1, 0) = 61)",
       "fsync(6</d>) = 0",
@@ -207,15 +207,15 @@ TEST(SyncOrder, the_trace_check_notices_every_wrong_order) {
     for (const std::string& line : lines) trace.read(line);
     return flaws.size();
   };
-  EXPECT_EQ(flaws_of(sound), 0);
+  EXPECT_EQ(flaws_of(intact), 0);
   for (const size_t sync : {2U, 3U, 4U}) {
-    auto lines = sound;
+    auto lines = intact;
     lines[sync] = "";
     EXPECT_EQ(flaws_of(lines), 1) << sync;
-    lines[sync] = sound[sync].substr(0, sound[sync].size() - 1) + "-1 EIO (Input/output error)";
+    lines[sync] = intact[sync].substr(0, intact[sync].size() - 1) + "-1 EIO (Input/output error)";
     EXPECT_EQ(flaws_of(lines), 1) << sync;
   }
-  auto lines = sound;
+  auto lines = intact;
   std::swap(lines[1], lines[3]);
   EXPECT_EQ(flaws_of(lines), 1);
 }

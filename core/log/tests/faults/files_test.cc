@@ -136,7 +136,7 @@ class FaultFiles : public ::testing::Test {
   }
   void truncate_files(const DiskImage& image, const FileKind& kind, const std::string& path) {
     for (size_t size = 0; size < image.files.at(path).size(); ++size) {
-      try_out(image, kind, path, "cut to " + std::to_string(size),
+      try_out(image, kind, path, "truncated to " + std::to_string(size),
               [&](DiskImage& damaged, const std::string& file) { damaged.files[file].resize(size); });
     }
   }
@@ -267,9 +267,9 @@ TEST_F(OldFiles, and_what_recovery_truncates_are_logged) {
   const Found found = scenario.start_on(image);
   EXPECT_EQ(found.log_end, scenario.log_end());
   EXPECT_NE(found.lines.find("extends beyond the checkpoint"), std::string::npos) << found.lines;
-  const std::string cut =
+  const std::string truncation_line =
       "recovery truncated a log partition=t-0 offset=" + std::to_string(scenario.log_end().value()) + " bytes=4";
-  EXPECT_NE(found.lines.find(cut), std::string::npos) << found.lines;
+  EXPECT_NE(found.lines.find(truncation_line), std::string::npos) << found.lines;
   EXPECT_NE(found.lines.find("the file ends inside a batch"), std::string::npos) << found.lines;
 }
 

@@ -139,10 +139,10 @@ std::string describe(const LogView& facts) {
 // --- Writing
 
 RecordedLog::RecordedLog(const LogSettings& settings, uint64_t seed) : world(seed, settings), settings_(settings) {
-  Log& sound = world.create("sound");
-  for (int i = 0; i < 3; ++i) world.append(sound, {"sound " + std::to_string(i)});
+  Log& healthy = world.create("sound");
+  for (int i = 0; i < 3; ++i) world.append(healthy, {"sound " + std::to_string(i)});
   world.create();
-  healthy_ = *LogView::of(world, sound, {});
+  healthy_ = *LogView::of(world, healthy, {});
   checkpoint();
   note(0);
 }
@@ -249,10 +249,10 @@ std::optional<Offset> RecordedLog::intact_end(const DiskImage& image) const {
 // --- What is found
 
 void RecordedLog::expect_healthy(LogWorld& again) const {
-  Log& sound = again.load("sound");
-  ASSERT_EQ(text(sound.state()), "ready") << sound.failure_reason();
-  const auto facts = LogView::of(again, sound, {});
-  ASSERT_TRUE(facts.has_value()) << sound.failure_reason();
+  Log& healthy = again.load("sound");
+  ASSERT_EQ(text(healthy.state()), "ready") << healthy.failure_reason();
+  const auto facts = LogView::of(again, healthy, {});
+  ASSERT_TRUE(facts.has_value()) << healthy.failure_reason();
   EXPECT_EQ(facts->values, healthy_.values);
   EXPECT_EQ(facts->log_end, healthy_.log_end);
 }

@@ -4,7 +4,7 @@
 //
 //   ScriptedRun scenario(seed);
 //   scenario.plan({.operation = IoOperation::write, .nth = 7});
-//   life.run();
+//   scenario.run();
 //   scenario.expect_acknowledged_records();
 #pragma once
 

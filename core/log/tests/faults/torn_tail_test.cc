@@ -59,7 +59,7 @@ class TornTail : public ::testing::Test {
           if (rest == Rest::nothing_of_later_files && paths.back() == last_path) continue;
           DiskImage damaged = image;
           tear(damaged, paths.back(), at, rest);
-          SCOPED_TRACE(paths.back() + " cut at " + std::to_string(at) + ", rest " +
+          SCOPED_TRACE(paths.back() + " torn at " + std::to_string(at) + ", rest " +
                        std::to_string(static_cast<int>(rest)));
           check(scenario, damaged, counts);
           if (HasFailure()) return;

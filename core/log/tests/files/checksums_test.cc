@@ -112,7 +112,7 @@ TEST(ChunkSums, keep_whole_chunks_when_truncated_anywhere) {
   }));
 }
 
-std::string written(const SideFileContent& content) {
+std::string side_file_bytes(const SideFileContent& content) {
   return log_testing::written_by([&](BytesBuffer& out) { encode_side_file(content, out); });
 }
 
@@ -138,7 +138,7 @@ SideFileContent sample() {
 
 // FORMAT.md shows the same bytes.
 TEST(SideFile, has_the_bytes_of_its_format) {
-  const std::string bytes = written(sample());
+  const std::string bytes = side_file_bytes(sample());
   EXPECT_EQ(hex_encode(BytesView::of(bytes)),
             "6f74736d"
             "adcccb49"
@@ -162,7 +162,7 @@ TEST(SideFile, has_the_bytes_of_its_format) {
             "00000007"
             "77696e646f7773");
   EXPECT_EQ(*decode_side_file(BytesView::of(bytes)), sample());
-  EXPECT_EQ(*decode_side_file(BytesView::of(written({}))), SideFileContent());
+  EXPECT_EQ(*decode_side_file(BytesView::of(side_file_bytes({}))), SideFileContent());
 }
 
 TEST(SideFile, survives_a_round_trip) {
@@ -191,14 +191,14 @@ TEST(SideFile, survives_a_round_trip) {
     }
     content.windows_offset = Offset(prng.between(-1, INT64_MAX));
     content.windows = Bytes::copy_of(BytesView::of(std::string(prng.below(100), 'w')));
-    const auto again = decode_side_file(BytesView::of(written(content)));
+    const auto again = decode_side_file(BytesView::of(side_file_bytes(content)));
     RC_ASSERT(again.ok());
     RC_ASSERT(*again == content);
   }));
 }
 
 TEST(SideFile, is_rejected_when_truncated_or_flipped_anywhere) {
-  const std::string bytes = written(sample());
+  const std::string bytes = side_file_bytes(sample());
   log_testing::expect_truncations_rejected(bytes, decode_side_file);
   log_testing::expect_flips_rejected(bytes, decode_side_file);
 }
@@ -208,7 +208,7 @@ TEST(SideFile, is_rejected_when_it_is_impossible_though_its_checksum_is_right) {
   two.segments.push_back(two.segments[0]);
   two.segments[1].base = Offset(150);
   two.segments[1].end = Offset(160);
-  const std::string good = written(two);
+  const std::string good = side_file_bytes(two);
   constexpr size_t kFirst = 34;
   constexpr size_t kSecond = kFirst + 76 + 16;
   const auto with = [&](size_t at, char value) {

@@ -22,7 +22,7 @@ LeaderEpochs epochs(const std::vector<EpochStart>& lines) {
   EXPECT_EQ(result.lines(), lines);
   return result;
 }
-FormatResult<LeaderEpochs> decode_bytes(BytesView bytes) { return LeaderEpochs::decode_epochs(bytes); }
+FormatResult<LeaderEpochs> decode_bytes(BytesView bytes) { return LeaderEpochs::decode(bytes); }
 FormatResult<LeaderEpochs> decode_epochs(std::string_view text) { return decode_bytes(BytesView::of(text)); }
 
 TEST(LeaderEpochs, remember_where_each_epoch_began) {
@@ -30,7 +30,7 @@ TEST(LeaderEpochs, remember_where_each_epoch_began) {
   EXPECT_TRUE(log.empty());
   EXPECT_EQ(log.latest(), kNoLeaderEpoch);
   EXPECT_TRUE(log.assign(LeaderEpoch(2), Offset(10)));
-  EXPECT_FALSE(log.assign(LeaderEpoch(2), Offset(15))) << "it goes on";
+  EXPECT_FALSE(log.assign(LeaderEpoch(2), Offset(15))) << "the epoch continues";
   EXPECT_TRUE(log.assign(LeaderEpoch(5), Offset(20)));
   EXPECT_EQ(log.lines(), (std::vector{epoch_start(2, 10), epoch_start(5, 20)}));
   EXPECT_EQ(log.latest(), LeaderEpoch(5));

@@ -72,7 +72,7 @@ std::string flaw_of_log(const LogResult<T>& result) {
 template <class Decode>
 void expect_truncations_rejected(const std::string& bytes, Decode decode) {
   for (size_t size = 0; size < bytes.size(); ++size) {
-    EXPECT_FALSE(decode(BytesView::of(std::string_view(bytes).substr(0, size))).ok()) << "cut to " << size;
+    EXPECT_FALSE(decode(BytesView::of(std::string_view(bytes).substr(0, size))).ok()) << "truncated to " << size;
   }
   for (const char c : {'\0', '\n', '1', '\xff'}) {
     const std::string longer = bytes + c;
@@ -85,7 +85,7 @@ template <class Decode>
 void expect_truncations_within_entries_rejected(const std::string& bytes, size_t entry_size, Decode decode) {
   for (size_t size = 0; size < bytes.size(); ++size) {
     const auto result = decode(BytesView::of(std::string_view(bytes).substr(0, size)));
-    EXPECT_EQ(result.ok(), size % entry_size == 0) << "cut to " << size;
+    EXPECT_EQ(result.ok(), size % entry_size == 0) << "truncated to " << size;
     if (result.ok()) {
       EXPECT_EQ(encoded(*result), bytes.substr(0, size));
     }

@@ -54,7 +54,7 @@ TEST(ReplacementNote, recognizes_its_file_by_size_and_checksums) {
 TEST(ReplacementNote, is_unlinked_after_its_segment_despite_a_power_loss_at_any_point) {
   const std::string log = "t-0/" + offset_file_name(Offset(5), kLogSuffix);
   const std::string note = "t-0/" + offset_file_name(Offset(5), kReplacementNoteSuffix);
-  int cut = 0;
+  int interrupted = 0;
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     sim::SimDisk disk(seed);
     ASSERT_TRUE(disk.make_directory("t-0").ok());
@@ -62,11 +62,11 @@ TEST(ReplacementNote, is_unlinked_after_its_segment_despite_a_power_loss_at_any_
     ASSERT_TRUE(disk.sync_directory("t-0").ok());
     ASSERT_TRUE(disk.sync_directory("").ok());
     disk.cut_power_after(seed % 9);
-    if (!unlink_segment(disk, "t-0", Offset(5)).ok()) ++cut;
+    if (!unlink_segment(disk, "t-0", Offset(5)).ok()) ++interrupted;
     disk.crash();
     EXPECT_TRUE(disk.status(note).ok() || !disk.status(log).ok()) << "seed " << seed;
   }
-  EXPECT_TRUE(cut > 0 && cut < 300) << cut;
+  EXPECT_TRUE(interrupted > 0 && interrupted < 300) << interrupted;
 }
 
 // A log of one key whose closed segments were merged into one, the originals' files still there.

@@ -17,7 +17,7 @@ std::string listed(const FolderChanges& changes) {
     const std::string at = std::to_string(change.at.value());
     if (!text.empty()) text += ", ";
     switch (change.kind) {
-      case Kind::truncate_file: text += "cut " + at + " to " + std::to_string(change.size / kBatchSize); break;
+      case Kind::truncate_file: text += "truncate " + at + " to " + std::to_string(change.size / kBatchSize); break;
       case Kind::sync_file: text += "sync " + at; break;
       case Kind::begin_file: text += "begin " + at; break;
       case Kind::unlink_segment: text += "unlink " + at; break;
@@ -55,14 +55,15 @@ TEST(LoadChanges, of_a_truncation) {
   const Row rows[] = {
       {"Nobody reads above the truncation, so the file is shortened.",  //
        45, "0..20 20..40 40..45", 500, false,                           //
-       "unlink note 40, cut 40 to 5, unlink snapshot 55, sync 40, sync folder, sync directory", "0..20 20..40 40..45"},
+       "unlink note 40, truncate 40 to 5, unlink snapshot 55, sync 40, sync folder, sync directory",
+       "0..20 20..40 40..45"},
       {"Somebody may read on above the truncation. The bytes stay, and a new file begins where the old one ends.",  //
        45, "0..20 20..40 40..45", 600, false,                                                                       //
        "unlink note 40, begin 45, unlink snapshot 55, sync 40, sync folder, sync directory",
        "0..20 20..40 40..45 45..45"},
-      {"The truncation is durable before the next segment goes: its base shows where this one ends.",  //
-       30, "0..20 20..30", 0, false,                                                                   //
-       "unlink note 20, cut 20 to 10, sync 20, unlink 40, unlink snapshot 55, unlink snapshot 40, sync folder, "
+      {"The truncation is durable before the next segment is deleted: its base shows where this one ends.",  //
+       30, "0..20 20..30", 0, false,                                                                         //
+       "unlink note 20, truncate 20 to 10, sync 20, unlink 40, unlink snapshot 55, unlink snapshot 40, sync folder, "
        "sync directory",
        "0..20 20..30"},
       {"A new file that takes the place of the next segment.",  //
@@ -108,7 +109,7 @@ TEST(LoadChanges, of_a_truncation_remove_originals_that_would_count_again) {
   ReadLog read = read_log("0..10");
   Marks marks;
   EXPECT_EQ(listed(changes_after_truncation(plan, files, {}, marks, read)),
-            "unlink 20, unlink note 0, cut 0 to 10, sync 0, unlink 40, sync folder, sync directory");
+            "unlink 20, unlink note 0, truncate 0 to 10, sync 0, unlink 40, sync folder, sync directory");
 }
 
 TEST(LoadChanges, of_a_recovery) {
@@ -125,16 +126,17 @@ TEST(LoadChanges, of_a_recovery) {
        "unlink note 40, sync 40, sync folder, sync directory"},
       {"The tail is torn: the file is truncated where the last whole batch ends.",  //
        "0..20 20..40 40..55", "0..20 20..40 40..52", 0,                             //
-       "cut 40 to 12, unlink note 40, sync 40, sync folder, sync directory"},
-      {"Batches are lost in the middle. What follows would leave a hole in the log, so it goes.",  //
-       "0..20 20..40 40..55", "0..20 20..38", 0,                                                   //
-       "cut 20 to 18, sync 20, unlink 40, unlink note 20, sync folder, sync directory"},
-      {"What lies below the log start goes once the checkpoint that says so is durable.",  //
-       "0..20 20..40 40..55", "20..40 40..55", 30,                                         //
+       "truncate 40 to 12, unlink note 40, sync 40, sync folder, sync directory"},
+      {"Batches are lost in the middle. What follows would leave a hole in the log, so it is deleted.",  //
+       "0..20 20..40 40..55", "0..20 20..38", 0,                                                         //
+       "truncate 20 to 18, sync 20, unlink 40, unlink note 20, sync folder, sync directory"},
+      {"What lies below the log start is deleted once the checkpoint with that start is durable.",  //
+       "0..20 20..40 40..55", "20..40 40..55", 30,                                                  //
        "sync directory, unlink 0, unlink note 40, sync 40, sync folder, sync directory"},
       {"Everything below the log start was deleted, and the batches never got as far.",  //
        "0..20 20..40 40..55", "20..40 40..45", 50,                                       //
-       "sync directory, cut 40 to 5, sync 40, unlink 0, unlink 20, unlink 40, unlink side file, begin 50, sync folder, "
+       "sync directory, truncate 40 to 5, sync 40, unlink 0, unlink 20, unlink 40, unlink side file, begin 50, sync "
+       "folder, "
        "sync directory"},
   };
   for (const Row& row : rows) {

@@ -133,7 +133,7 @@ TEST(RecoveryEdgeCases, a_damaged_replacement_note_beside_originals_is_damage) {
 // A checkpoint knows at which byte of the active segment the recovery point stood. Since then the segment was closed
 // and compacted, which made it shorter, and a truncation made it the active one again.
 TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contradict_an_older_checkpoint) {
-  int cuts = 0;
+  int power_losses = 0;
   for (uint64_t changes = 0;; ++changes) {
     SCOPED_TRACE(changes);
     LogSettings settings = CompactedLog::settings();
@@ -170,10 +170,10 @@ TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contra
       }
     }
     if (done) break;
-    ++cuts;
+    ++power_losses;
   }
-  std::printf("%d cuts\n", cuts);
-  EXPECT_GT(cuts, 10);
+  std::printf("%d power losses\n", power_losses);
+  EXPECT_GT(power_losses, 10);
 }
 
 // A truncation leaves the bytes that a reader holds in the old file. They must stay even if the log is unloaded and is
