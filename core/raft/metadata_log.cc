@@ -1,0 +1,90 @@
+#include "core/raft/metadata_log.h"
+
+#include <algorithm>
+#include <string>
+
+#include "core/base/assert.h"
+#include "core/model/topic_name.h"
+#include "core/raft/control_batches.h"
+#include "core/record/batch_check.h"
+#include "core/record/batch_view.h"
+
+namespace ottla::raft {
+
+std::optional<Offset> next_offset_after(BytesView batches) {
+  std::optional<Offset> next;
+  while (!batches.empty()) {
+    const auto batch = BatchView::first_of(batches);
+    if (!batch.ok()) return std::nullopt;
+    next = batch->next_offset();
+    batches = batches.from(batch->size());
+  }
+  return next;
+}
+
+MetadataLog::MetadataLog(const QuorumOptions& options, LogDirectory& directory, Jobs& jobs, LogSink& sink)
+    : partition_{std::string(kMetadataTopic), PartitionIndex(0)},
+      directory_(directory),
+      snapshots_({.size_between = options.snapshot_after, .interval = options.snapshot_interval}, directory.disk,
+                 partition_.text(), jobs, sink) {}
+
+// The leader may still send batches while the directory stops.
+Log* MetadataLog::ready() const {
+  return log_ != nullptr && log_->state() == LogState::ready && !directory_.stopping() ? log_ : nullptr;
+}
+
+// The log records an epoch with its first batch. After a snapshot there may be none yet.
+LogPosition MetadataLog::position() const {
+  if (empty()) return {};
+  const LeaderEpoch epoch = log_->epochs().at(end() - 1);
+  const auto& found = snapshots_.found();
+  const bool only_snapshot = epoch == kNoLeaderEpoch && found.has_value() && found->end == end();
+  return {.epoch = only_snapshot ? found->epoch : epoch, .end = end()};
+}
+
+void MetadataLog::advance_high_watermark(Offset offset) { high_watermark_ = offset; }
+
+bool MetadataLog::are_intact(BytesView batches) {
+  while (!batches.empty()) {
+    const auto batch = BatchView::first_of(batches);
+    if (!batch.ok() || !check_stored(*batch, scratch_).ok()) return false;
+    batches = batches.from(batch->size());
+  }
+  return true;
+}
+
+bool MetadataLog::apply_voter_changes(BytesView batches) {
+  while (!batches.empty()) {
+    const auto batch = BatchView::first_of(batches);
+    OTTLA_ASSERT(batch.ok());
+    batches = batches.from(batch->size());
+    if (!batch->attributes().control()) continue;
+    const auto members = voters_in(*batch, scratch_);
+    if (!members.ok()) return false;
+    if (!members->has_value()) continue;
+    history_.add({.start = batch->base_offset(), .end = batch->next_offset(), .members = **members});
+  }
+  return true;
+}
+
+void MetadataLog::truncate_to(Offset offset) { is_truncating_ = log_->truncate_to(offset).ok(); }
+
+// The snapshot is on the disk before the log below it is dropped. If the node stops in between, the next start sees
+// that the log ends below the snapshot.
+bool MetadataLog::install(SnapshotStore& stored) {
+  const Offset snapshot_end = stored.id().end;
+  snapshots_.note_stored(stored.id());
+  if (ready() == nullptr || !log_->restart_at(snapshot_end).ok()) return false;
+  snapshots_.take_received(stored);
+  history_.begin(snapshot_end, stored.members());
+  advance_high_watermark(std::max(high_watermark_, snapshot_end));
+  is_truncating_ = true;
+  return true;
+}
+
+void MetadataLog::finish_truncation() {
+  is_truncating_ = false;
+  history_.truncate(end());
+}
+
+}  // namespace ottla::raft
