@@ -71,11 +71,11 @@ CLUSTER_WORDS = [
     (r"\bco_(await|return|yield)\b", "no coroutines: GCC crashes on one that returns kj::Promise, and destroys twice inside co_await expressions"),
     (r"\bkj\s*::\s*(setupAsyncIo|getCurrentThreadExecutor)\b", "use the loop of net/loop.h, which polls the system itself"),
 ]
-# Handlers reach what a client names only through Rights, whose look-ups ask for an operation.
-HANDLERS = ("core/broker/api/", "core/broker/fetch_read.")
+# Handlers reach what a client names only through RequestAuthorizer, whose lookups require a permission.
+HANDLERS = ("core/broker/api/", "core/broker/fetch/fetch_read.")
 HANDLERS_EXEMPT = {"core/broker/api/internal_topics.cc": "it finds the coordinators' own topics only"}
 LOOK_UP = re.compile(r"(?:\.|->)\s*(?:find_topic|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*find\s*\(")
-WITH_RIGHT = re.compile(r"\s*(?:AclOperation\s*::|Right\s*::\s*on_cluster\b|(?:operation|right|kRight)\s*,|right_of\s*\()")
+WITH_PERMISSION = re.compile(r"\s*(?:AclOperation\s*::|Permission\s*::\s*on_cluster\b|(?:operation|permission|kPermission)\s*,|permission_for\s*\()")
 CORE_WORDS_EXEMPT = {
     ("core/base/hash_map.h", "unordered_map"): "the wrapper itself",
 }
@@ -275,12 +275,10 @@ def check_look_ups(layers):
             layers.find(f"{path}:{number + 1}", lines[number], rule)
 
         for match in LOOK_UP.finditer(code):
-            if not WITH_RIGHT.match(code, match.end()):
-                find(match, "a handler finds topics, groups and transactions through Rights (core/broker/auth/request_authorizer.h), and names the operation")
-        for match in re.finditer(r"\bRight\s*::\s*(none|On)\b", code):
-            statement = code[code.rfind(";", 0, match.start()) + 1:match.start()]
-            if "is_planted(" not in statement:
-                find(match, "only a planted bug looks something up without a right")
+            if not WITH_PERMISSION.match(code, match.end()):
+                find(match, "a handler finds topics, groups and transactions through RequestAuthorizer (core/broker/auth/request_authorizer.h), and names the operation")
+        for match in re.finditer(r"\bPermission\s*::\s*(none|On)\b", code):
+            find(match, "a handler looks nothing up without a permission: name an operation, or use Permission::on_cluster()")
 
 
 def check_test_files(layers):

@@ -230,23 +230,23 @@ def test_line_numbers_stay_right_after_a_continued_line(tree):
 @pytest.mark.parametrize(
     "code, rule",
     [
-        ("services.image->find_topic(name);", "through Rights"),
-        ("view.image().find_topic(\n    asked.topic_id);", "through Rights"),
-        ("image.for_each_topic([&](const TopicImage& topic) { return true; });", "through Rights"),
-        ("services.image->topic(name);", "through Rights"),
-        ("services.groups->find(id);", "through Rights"),
-        ("services_->transactions->find(id);", "through Rights"),
-        ("is_planted(bug); rights.find_group(Right::none(), id);", "only a planted bug"),
+        ("services.image->find_topic(name);", "through RequestAuthorizer"),
+        ("view.image().find_topic(\n    request.topic_id);", "through RequestAuthorizer"),
+        ("image.for_each_topic([&](const TopicImage& topic) { return true; });", "through RequestAuthorizer"),
+        ("services.image->topic(name);", "through RequestAuthorizer"),
+        ("services.groups->find(id);", "through RequestAuthorizer"),
+        ("services_->transactions->find(id);", "through RequestAuthorizer"),
+        ("auth.find_group(Permission::none(), id);", "without a permission"),
     ],
 )
-def test_a_handler_that_looks_something_up_without_a_right(tree, code, rule):
+def test_a_handler_that_looks_something_up_without_a_permission(tree, code, rule):
     tree.file("core/broker/api/99_new.cc", f"\n{code}\n")
     found = only(tree.findings())
     assert found.startswith("core/broker/api/99_new.cc:2: ") and rule in found
 
 
-def test_a_handler_may_look_up_through_rights(tree):
-    tree.file("core/broker/api/99_new.cc", "rights.find_topic(\n    AclOperation::read, name); services.metrics->topic(name);\n")
+def test_a_handler_may_look_up_through_the_request_authorizer(tree):
+    tree.file("core/broker/api/99_new.cc", "auth.find_topic(\n    AclOperation::read, name); services.metrics->topic(name);\n")
     tree.file("core/broker/coordinators/markers.cc", "services.image->find_topic(name);\n")
     assert tree.findings() == []
 
