@@ -1,4 +1,4 @@
-// Reads the records that the metadata's image only carries (MetadataImage::for_each_opaque_record()).
+// Reads the records that the metadata image stores without interpreting them (MetadataImage::for_each_opaque_record()).
 #pragma once
 
 #include "core/base/assert.h"

@@ -433,8 +433,8 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
                   [](const ConfigResource& resource) { return resource.type == ConfigResource::Type::broker; });
   if ((first || brokers_changed) && apply_broker_settings(*options.settings, *image, self, *options.sink)) {
     topics->forget_all();
-    groups->take_settings();
-    transactions->take_settings();
+    groups->reconfigure();
+    transactions->reconfigure();
   }
   fetch_size_max = options.settings->get(settings::kFetchMaxBytes);
   const bool acls_changed = first || delta.acls_changed() || delta.features_changed();

@@ -80,7 +80,7 @@ class ProduceOperation {
   static constexpr wire::Version kZstdSince = 7;
   static constexpr wire::Version kTopicIdsSince = 13;
 
-  // One partition of the request. Lies in the request's arena.
+  // One partition of the request. Lives in the request's arena.
   struct Part {
     const wire::ProduceRequest::Partition* request = nullptr;
     wire::ProduceResponse::Partition* response = nullptr;
@@ -130,7 +130,7 @@ class ProduceOperation {
   std::vector<BatchToValidate> take_batches_for_job();
   std::span<const LogNumber> watch_logs();
 
-  void fail(Part& part, ErrorCode error, std::string_view sentence = {});
+  void fail(Part& part, ErrorCode error, std::string_view message = {});
   void fail(Part& part, const BatchValidationError& problem);
   void note_refused(const Part& part, ErrorCode why);
   void respond();
@@ -249,14 +249,14 @@ void ProduceOperation::append(Part& part) {
 
   if (!check_transaction_start(part, *access.replica)) return;
   const BytesView records = part.request->records->view();
-  const auto taken = services_->validator->validate({.batch = context_->frame().slice_of(records),
-                                                     .rules = services_->topic_rules(*topic),
-                                                     .now = services_->wall,
-                                                     .zstd_allowed = context_->version() >= kZstdSince},
-                                                    BatchValidator::Where::on_the_loop);
-  if (taken.ok()) return append(part, *access.replica, *topic, *taken);
-  if (taken.error().too_large_for_the_loop) return enter(part, Stage::for_job);
-  fail(part, taken.error());
+  const auto validated = services_->validator->validate({.batch = context_->frame().slice_of(records),
+                                                         .rules = services_->topic_rules(*topic),
+                                                         .now = services_->wall,
+                                                         .zstd_allowed = context_->version() >= kZstdSince},
+                                                        BatchValidator::Where::on_the_loop);
+  if (validated.ok()) return append(part, *access.replica, *topic, *validated);
+  if (validated.error().too_large_for_the_loop) return enter(part, Stage::for_job);
+  fail(part, validated.error());
 }
 
 // --- Append
@@ -531,14 +531,14 @@ void ProduceOperation::take_validated(std::span<const Result<LeaderAppend, Batch
 
 // --- The response
 
-void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view sentence) {
+void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view message) {
   OTTLA_ASSERT(error != ErrorCode::unknown_server_error && error != ErrorCode::none, error);
   wire::ProduceResponse::Partition& response = *part.response;
   response.error_code = static_cast<int16_t>(error);
   response.base_offset = kNoOffset;
   response.log_append_time_ms = Timestamp::none().ms();
   response.log_start_offset = kNoOffset;
-  if (!sentence.empty()) response.error_message = sentence;
+  if (!message.empty()) response.error_message = message;
   if (part.end == Offset(0) && is_retriable(error)) note_refused(part, error);
   enter(part, Stage::done);
   failed_ = true;
@@ -549,12 +549,12 @@ void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view senten
 
 // Clients fail the records that are listed, and may send the others again.
 void ProduceOperation::fail(Part& part, const BatchValidationError& problem) {
-  fail(part, problem.code, problem.sentence);
+  fail(part, problem.code, problem.message);
   const size_t count = std::min(problem.records.size(), limits::kRecordErrorsMax - record_errors_);
   if (count == 0) return;
   record_errors_ += count;
   wire::Arena& arena = context_->arena();
-  // Kafka's words, which people look for.
+  // Kafka's own message, which users search for.
   std::string no_key = "Compacted topic cannot accept message without key in topic partition ";
   if (const TopicImage* topic = find_again(part).image) no_key += topic->name;
   const wire::String no_key_text = arena.copy(no_key + "-" + std::to_string(part.request->index));

@@ -64,7 +64,7 @@ class FetchOperation {
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
 
  private:
-  // A partition's part of the response. Lies in the request's arena; the slice with its records lies in the scratch.
+  // A partition's part of the response. Lives in the request's arena; the slice with its records lies in the scratch.
   struct Part {
     FetchItem* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
     wire::FetchResponse::Partition response;
@@ -111,7 +111,7 @@ class FetchOperation {
   std::span<Part> parts_;
   size_t part_count_ = 0;
 
-  // Sums over all partitions, each as it was when it was last looked at (FetchTally).
+  // Sums over all partitions, each as it was when it was last looked at (FetchTotals).
   int64_t found_ = 0;
   int64_t cold_count_ = 0;
   int64_t readable_count_ = 0;  // counts only without a session
@@ -182,7 +182,7 @@ bool FetchOperation::continue_session() {
   fetch_session->begin_fetch(services_->now);
   session_id_ = fetch_session->id;
   for (const FetchItem& item : items_) {
-    if (sessions.want(*fetch_session, item)) continue;
+    if (sessions.upsert(*fetch_session, item)) continue;
     sessions.remove(session_id_);
     return refuse(ErrorCode::fetch_session_id_not_found);
   }
@@ -251,7 +251,7 @@ bool FetchOperation::attempt(MayWait may_wait) {
   if (fetch_session != nullptr) {
     fetch_session->keep_dirty([&](FetchItem& item) {
       const bool has_part = add(item, limits, false);
-      return has_part || item.tally.cold || item.more;
+      return has_part || item.totals.cold || item.more;
     });
   } else {
     for (FetchItem& item : items_) add(item, limits, true);
@@ -273,14 +273,14 @@ FetchRead FetchOperation::read_partition(FetchItem& item, FetchLimits& limits) {
     item.log = read.log;
   }
   item.more = read.more;
-  const FetchTally before = std::exchange(item.tally, {.size = read.records.size,
-                                                       .cold = read.cold || read.loading,
-                                                       .readable = read.response.error_code == 0 || read.loading,
-                                                       .unconfirmed = read.unconfirmed});
-  found_ += item.tally.size - before.size;
-  cold_count_ += int64_t{item.tally.cold} - int64_t{before.cold};
-  readable_count_ += int64_t{item.tally.readable} - int64_t{before.readable};
-  unconfirmed_count_ += int64_t{item.tally.unconfirmed} - int64_t{before.unconfirmed};
+  const FetchTotals before = std::exchange(item.totals, {.size = read.records.size,
+                                                         .cold = read.cold || read.loading,
+                                                         .readable = read.response.error_code == 0 || read.loading,
+                                                         .unconfirmed = read.unconfirmed});
+  found_ += item.totals.size - before.size;
+  cold_count_ += int64_t{item.totals.cold} - int64_t{before.cold};
+  readable_count_ += int64_t{item.totals.readable} - int64_t{before.readable};
+  unconfirmed_count_ += int64_t{item.totals.unconfirmed} - int64_t{before.unconfirmed};
   refused_ |= read.refused;
   return read;
 }
@@ -319,14 +319,14 @@ bool FetchOperation::recheck(LogNumber log, MayWait may_wait) {
 void FetchOperation::recheck(FetchItem& item) {
   services_->fetch_scratch->clear();
   FetchLimits limits = request_limits();
-  const int64_t others = found_ - item.tally.size;
+  const int64_t others = found_ - item.totals.size;
   limits.size_left = std::max<int64_t>(limits.size_left - others, 0);
   limits.at_least_one = others == 0;
   const bool cold_started = item.cold_started;
   (void)read_partition(item, limits);
   // The attempt that follows reads the same records again, and has to know that a cold read was made for them. Then it
   // takes them even if they have left memory since, and reports an error if the disk did not give them.
-  if (!item.tally.cold) item.cold_started = cold_started;
+  if (!item.totals.cold) item.cold_started = cold_started;
 }
 
 // --- Waiting for records

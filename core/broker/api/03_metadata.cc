@@ -61,8 +61,8 @@ struct RequestedTopics {
         has_unnamed = true;
       }
     }
-    names = each_once(names.first(name_count), arena);
-    ids = each_once(ids.first(id_count), arena);
+    names = distinct(names.first(name_count), arena);
+    ids = distinct(ids.first(id_count), arena);
   }
 };
 
@@ -259,7 +259,7 @@ std::optional<Bytes> creation_of_missing(const Services& services, RequestContex
     auto& topic = topics[count++];
     topic.name = name;
     topic.num_partitions = static_cast<int32_t>(services.settings->get(settings::kNumPartitions));
-    topic.replication_factor = -1;  // the controller notes that nobody has named a number
+    topic.replication_factor = -1;  // the controller uses the default
   }
   if (count == 0) return std::nullopt;
   wire::CreateTopicsRequest creation;

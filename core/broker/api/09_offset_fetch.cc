@@ -89,31 +89,31 @@ void respond(Services& services, RequestContextPtr context, const Request& reque
   const RequestAuthorizer auth(services, *context);
   Request::Group single;
   const std::span<const Request::Group> groups = groups_of(*context, request, single);
-  const auto result = arena.array<Response::Group>(groups.size());
+  const auto results = arena.array<Response::Group>(groups.size());
   size_t count = 0;
   std::set<std::string_view> named;
   for (const Request::Group& group : groups) {
     if (!named.insert(group.group_id.view()).second) continue;
-    Response::Group& one = result[count++];
+    Response::Group& result = results[count++];
     const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, group.group_id.view());
     const ErrorCode error =
         access.error == ErrorCode::none && is_unconfirmed ? ErrorCode::coordinator_not_available : access.error;
-    one.group_id = group.group_id;
+    result.group_id = group.group_id;
     if (error == ErrorCode::none) {
-      access.coordinator->fetch_offsets(group, request.require_stable, arena, one);
-      if (context->version() >= kIdsSince && !group.topics) drop_deleted_topics(one, arena);
-      filter_unauthorized_topics(auth, !group.topics, arena, one);
+      access.coordinator->fetch_offsets(group, request.require_stable, arena, result);
+      if (context->version() >= kIdsSince && !group.topics) drop_deleted_topics(result, arena);
+      filter_unauthorized_topics(auth, !group.topics, arena, result);
     } else {
-      one.error_code = static_cast<int16_t>(error);
-      if (context->version() < kTopErrorSince) refuse_partitions(group, error, arena, one);
+      result.error_code = static_cast<int16_t>(error);
+      if (context->version() < kTopErrorSince) refuse_partitions(group, error, arena, result);
     }
   }
   Response response;
   if (context->version() >= kManySince) {
-    response.groups = result.first(count);
+    response.groups = results.first(count);
   } else {
-    response.topics = result[0].topics;
-    response.error_code = result[0].error_code;
+    response.topics = results[0].topics;
+    response.error_code = results[0].error_code;
   }
   context->respond(response);
 }

@@ -1,8 +1,8 @@
 // DeleteRecords, versions 0 to 2.
 //
-// The log start rises at once, and files go when they lie below it as a whole. The new start is written to the disk
-// within a second or so: a crash before that may bring the records back. A topic that is only compacted refuses
-// (POLICY_VIOLATION), and so does an internal topic (INVALID_TOPIC_EXCEPTION).
+// The log start rises at once, and segments are deleted when they lie below it as a whole. The new start is written to
+// the disk within a second or so: a crash before that may bring the records back. A topic that is only compacted
+// refuses (POLICY_VIOLATION), and so does an internal topic (INVALID_TOPIC_EXCEPTION).
 //
 // The response waits until every replica that may be elected has received the new start. Otherwise the next leader
 // would serve the records again. In the same way an offset that is too high is refused only when they have confirmed

@@ -221,7 +221,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
     const Request::Resource& resource = request.resources[i];
     resources[i] = {resource.resource_type, resource.resource_name, &resource};
   }
-  resources = each_once(resources, arena);
+  resources = distinct(resources, arena);
 
   const auto results = arena.array<Response::Resource>(resources.size());
   Describer describer(services, *context, request);

@@ -56,7 +56,7 @@ void handle(Services& services, RequestContextPtr context, const wire::ListParti
       const std::span<int32_t> indexes = arena.array<int32_t>(wanted.partition_indexes.size());
       std::copy(wanted.partition_indexes.begin(), wanted.partition_indexes.end(), indexes.begin());
       std::vector<Response::Partition> reassigning;
-      for (const int32_t index : each_once(indexes, arena)) {
+      for (const int32_t index : distinct(indexes, arena)) {
         if (topic->find(PartitionIndex(index)) != nullptr) {
           add_if_reassigning(*topic, static_cast<size_t>(index), arena, reassigning);
         }

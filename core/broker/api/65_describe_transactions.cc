@@ -33,7 +33,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   auto ids = arena.array<std::string_view>(request.transactional_ids.size());
   std::transform(request.transactional_ids.begin(), request.transactional_ids.end(), ids.begin(),
                  [](const wire::String& id) { return id.view(); });
-  ids = each_once(ids, arena);
+  ids = distinct(ids, arena);
   const auto result = arena.array<Response::TransactionState>(ids.size());
   for (size_t i = 0; i < result.size(); ++i) {
     const TransactionCoordinators::Access access = auth.find_transaction(AclOperation::describe, ids[i]);

@@ -36,7 +36,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   wire::Arena& arena = context->arena();
   std::span<wire::String> names = arena.array<wire::String>(request.group_ids.size());
   std::copy(request.group_ids.begin(), request.group_ids.end(), names.begin());
-  names = each_once(names, arena);
+  names = distinct(names, arena);
   const auto groups = arena.array<Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
     const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, names[i].view());

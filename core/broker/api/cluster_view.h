@@ -66,7 +66,7 @@ wire::Array<int32_t> broker_numbers(std::span<const BrokerId> brokers, wire::Are
 // Moves the first of each value to the front, in their order, and returns these. So a client that names something twice
 // gets one response.
 template <class T>
-std::span<T> each_once(std::span<T> values, wire::Arena& arena) {
+std::span<T> distinct(std::span<T> values, wire::Arena& arena) {
   if (values.size() < 2) return values;
   const std::span<uint32_t> by_value = arena.array<uint32_t>(values.size());
   for (uint32_t i = 0; i < by_value.size(); ++i) by_value[i] = i;

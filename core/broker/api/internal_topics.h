@@ -17,8 +17,8 @@ inline constexpr Duration kInternalTopicWait = Duration::from_s(5);
 // or the transactional id that it looks for there.
 const TopicImage* find_internal_topic(const Services& services, std::string_view topic);
 
-// Whether as many brokers are registered as `topic` gets replicas. Otherwise the first client of a cluster that still
-// starts would leave it with too few for ever.
+// Whether enough brokers are registered for the replication factor of `topic`. Otherwise the first client of a cluster
+// that still starts would leave it with too few replicas for ever.
 bool may_make_internal_topic(const Services& services, std::string_view topic);
 
 // The request that creates `topic`, which is kOffsetsTopic or kTransactionsTopic. Its replication factor is that of its

@@ -56,7 +56,7 @@ void wait_for_transactions(Services& services, RequestContextPtr context, const 
       std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again), deadline, {}));
 }
 
-// The coordinator of the id. There is none if the request was answered or waits for it; `request` is empty then.
+// The coordinator of the id. There is none if the request was answered or waits for it; `context` is empty then.
 template <class M>
 TransactionCoordinators::Access find_transaction_coordinator(Services& services, std::string_view id,
                                                              RequestContextPtr& context, const M& request,

@@ -1,5 +1,5 @@
-// Checks passwords beside the loop. A check takes milliseconds, and unauthenticated clients decide how many there are.
-// So only one runs at a time, which leaves the other threads to the disks, and the clients' addresses take turns.
+// Checks passwords off the event loop. A check takes milliseconds, and unauthenticated clients decide how many there
+// are. So only one runs at a time, which leaves the other threads to the disks, and the clients' addresses take turns.
 #pragma once
 
 #include <deque>

@@ -43,7 +43,7 @@ CoordinatorShards::~CoordinatorShards() {
   stop();
 }
 
-// --- The cluster changes
+// --- Metadata changes
 
 void CoordinatorShards::apply(const ImagePtr& image, const MetadataDelta& delta) {
   image_ = image;
@@ -83,7 +83,7 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
   Replica* replica = options_.replicas->find(topic, index);
   if (replica == nullptr) return nullptr;
   CoordinatorRuntime::Options runtime{.name = replica->partition().text(),
-                                      .maker = options_.maker,
+                                      .factory = options_.factory,
                                       .log = &replica->replicated(),
                                       .sink = options_.sink,
                                       .batch_size_max = limits::kMaxMessageBytesDefault,
@@ -95,7 +95,7 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
   return &made;
 }
 
-// --- Looking for one
+// --- Lookup
 
 CoordinatorShards::Access CoordinatorShards::find(std::string_view key) {
   const TopicImage* topic = image_->find_topic(options_.topic);

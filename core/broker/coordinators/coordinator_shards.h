@@ -28,7 +28,7 @@ class CoordinatorShards {
   struct Options {
     BrokerId self = kNoBroker;
     std::string_view topic;
-    CoordinatorShardFactory* maker = nullptr;  // this and the following outlive the shards
+    CoordinatorShardFactory* factory = nullptr;  // this and the following outlive the shards
     ReplicaManager* replicas = nullptr;
     Parking* parking = nullptr;
     LogSink* sink = nullptr;
@@ -68,7 +68,7 @@ class CoordinatorShards {
   std::vector<CoordinatorShard*> serving();
   // Why a coordinator cannot follow its log any more; empty if all can.
   [[nodiscard]] std::string error() const;
-  // Wakes the request (Parked::Wake::answered) when any coordinator has loaded.
+  // Wakes the request (Parked::Wake::completed) when any coordinator has loaded.
   void wake_after_load(ParkedId waiting) { waiting_.push_back(waiting); }
 
   // Refuses requests that wait for other clients. Requests that wait for a commit are still answered.
@@ -92,7 +92,7 @@ class CoordinatorShards {
   ImagePtr image_;
   std::map<PartitionIndex, Shard> shards_;
   std::vector<ParkedId> waiting_;
-  bool load_ended_ = false;  // a coordinator went while it was loading
+  bool load_ended_ = false;  // a coordinator was dropped while it was loading
   bool stopped_ = false;
   Instant now_;
   Timestamp wall_;

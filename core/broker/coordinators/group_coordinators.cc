@@ -15,7 +15,7 @@ GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timest
                 .sink = options.sink}),
       shards_({.self = options.self,
                .topic = kOffsetsTopic,
-               .maker = this,
+               .factory = this,
                .replicas = options.replicas,
                .parking = options.parking,
                .sink = options.sink,
@@ -27,7 +27,7 @@ std::unique_ptr<CoordinatorShard> GroupCoordinators::make(Timeline& timeline, Jo
   return std::make_unique<GroupCoordinator>(context_, timeline, journal);
 }
 
-void GroupCoordinators::take_settings() { context_.settings = GroupSettings(*options_.node); }
+void GroupCoordinators::reconfigure() { context_.settings = GroupSettings(*options_.node); }
 
 void GroupCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta) {
   context_.image = image;

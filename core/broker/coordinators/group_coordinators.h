@@ -37,7 +37,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
 
   void apply(const ImagePtr& image, const MetadataDelta& delta);
   // The node's settings have changed.
-  void take_settings();
+  void reconfigure();
   void tick(Instant now, Timestamp wall) { shards_.tick(now, wall); }
   [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
   bool turn() { return shards_.turn(); }

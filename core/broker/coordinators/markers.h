@@ -31,7 +31,7 @@ class Markers final : public MarkerChannel {
     static Marker of(const TransactionMarkers& markers);
     [[nodiscard]] bool is_dropped() const { return link != nullptr && !*link; }
   };
-  // Gets an error as MarkerReply::told() does.
+  // Gets an error as MarkerReply::on_result() does.
   using Done = std::function<void(ErrorCode)>;
 
   // The services outlive this object and must be complete before the first marker.

@@ -26,7 +26,7 @@ TransactionCoordinators::TransactionCoordinators(const Options& options, Instant
                 .sink = options.sink}),
       shards_({.self = options.self,
                .topic = kTransactionsTopic,
-               .maker = this,
+               .factory = this,
                .replicas = options.replicas,
                .parking = options.parking,
                .sink = options.sink},
@@ -42,7 +42,7 @@ std::optional<ProducerId> TransactionCoordinators::take() {
   return id;
 }
 
-void TransactionCoordinators::take_settings() { context_.settings = settings_of(*options_.node); }
+void TransactionCoordinators::reconfigure() { context_.settings = settings_of(*options_.node); }
 
 void TransactionCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta) {
   context_.image = image;

@@ -13,13 +13,13 @@ void FetchSession::begin_fetch(Instant now) {
   epoch = epoch == INT32_MAX ? 1 : epoch + 1;
   used_ = now;
   advanced.clear();
-  for (const uint32_t slot : dirty_) items[slot].tally = {};  // it was of the fetch before
+  for (const uint32_t slot : dirty_) items[slot].totals = {};  // it was of the fetch before
 }
 
 void FetchSession::mark_dirty(uint32_t slot) {
   FetchItem& item = items[slot];
   if (std::exchange(item.dirty, true)) return;
-  item.tally = {};
+  item.totals = {};
   dirty_.push_back(slot);
 }
 
@@ -49,7 +49,7 @@ FetchSession* FetchSessions::create(std::span<const FetchItem> items, bool by_id
   session.created_ = session.used_ = now;
   sessions_.emplace(session.id, std::move(made));
   for (const FetchItem& item : items) {
-    if (!want(session, item)) {
+    if (!upsert(session, item)) {
       remove(session.id);
       return nullptr;
     }
@@ -103,7 +103,7 @@ void FetchSessions::remove(int32_t id) {
   sessions_.erase(id);
 }
 
-bool FetchSessions::want(FetchSession& session, const FetchItem& item) {
+bool FetchSessions::upsert(FetchSession& session, const FetchItem& item) {
   const FetchSession::Key key{.topic_id = item.topic_id, .name = item.name, .index = item.index};
   if (const uint32_t* slot = session.slots_.find(key); slot != nullptr) {
     FetchItem& known = session.items[*slot];

@@ -27,7 +27,7 @@
 namespace ottla {
 
 // What a fetch found in one partition when it last looked there. The fetch keeps sums of these.
-struct FetchTally {
+struct FetchTotals {
   int64_t size = 0;          // of the records
   bool cold = false;         // the records are being read from the disk, or the log is being loaded
   bool readable = false;     // records may come
@@ -53,7 +53,7 @@ struct FetchItem {
   bool failed = false;            // the response has an error for it
   int64_t sent_high_watermark = -1;
   int64_t sent_log_start = -1;
-  FetchTally tally;
+  FetchTotals totals;
 
   // In a session:
   bool used = true;    // the slot is taken
@@ -132,7 +132,7 @@ class FetchSessions {
   void remove(int32_t id);
 
   // Adds the item, or changes what is wanted of it, and makes it dirty. False: there are too many partitions.
-  bool want(FetchSession& session, const FetchItem& item);
+  bool upsert(FetchSession& session, const FetchItem& item);
   void forget(FetchSession& session, const FetchSession::Key& key);
   // The item's partition is in this log now. The item becomes dirty when the log advances.
   void watch(FetchSession& session, FetchItem& item, LogNumber log);

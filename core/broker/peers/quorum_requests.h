@@ -65,7 +65,7 @@ class QuorumRequests final : public LocalController {
   wire::DescribeQuorumResponse describe(const wire::DescribeQuorumRequest& body, wire::Arena& arena) const;
   std::span<const wire::DescribeQuorumResponse::Listener> listeners_of(const BrokerImage& broker,
                                                                        wire::Arena& arena) const;
-  void describe_quorum(wire::Arena& arena, wire::DescribeQuorumResponse::Partition& told) const;
+  void describe_quorum(wire::Arena& arena, wire::DescribeQuorumResponse::Partition& result) const;
   std::optional<ControllerResponse> begin(Change change, const wire::Nullable<wire::String>& cluster_id,
                                           int64_t timeout_ms);
   [[nodiscard]] std::string reason(const Change& change, VoterChange why) const;

@@ -10,13 +10,12 @@ namespace ottla {
 namespace {
 
 BatchValidationError to_error(BatchRefusal refusal) {
-  BatchValidationError problem{
-      .code = error_code(refusal.flaw), .sentence = flaw_sentence(refusal.flaw), .records = {}};
+  BatchValidationError problem{.code = error_code(refusal.flaw), .message = flaw_sentence(refusal.flaw), .records = {}};
   if (refusal.record_index >= 0) problem.records.push_back(refusal);
   return problem;
 }
 
-BatchValidationError needs_job() { return {.sentence = {}, .records = {}, .too_large_for_the_loop = true}; }
+BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_large_for_the_loop = true}; }
 
 }  // namespace
 
@@ -40,7 +39,7 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
     return breach.flaw == BatchFlaw::timestamp_out_of_range;
   });
   const BatchFlaw flaw = decisive != breaches.end() ? decisive->flaw : breaches.front().flaw;
-  return {.code = error_code(flaw), .sentence = flaw_sentence(flaw), .records = std::move(breaches)};
+  return {.code = error_code(flaw), .message = flaw_sentence(flaw), .records = std::move(breaches)};
 }
 
 Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where) {

@@ -30,7 +30,7 @@ struct BatchToValidate {
 // Why a batch is refused, as the response reports it.
 struct BatchValidationError {
   ErrorCode code = ErrorCode::none;
-  std::string_view sentence;
+  std::string_view message;
   std::vector<BatchRefusal> records;    // the records at fault; empty where the batch as a whole is
   bool too_large_for_the_loop = false;  // not refused: a job has to validate the batch
 };

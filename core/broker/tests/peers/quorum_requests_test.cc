@@ -18,7 +18,7 @@ class Requests : public testing::Test {
  protected:
   void begin(size_t nodes, size_t voters) {
     cluster = std::make_unique<QuorumCluster>(1, nodes, voters);
-    ASSERT_TRUE(cluster->run_until_led());
+    ASSERT_TRUE(cluster->run_until_leader());
     cluster->run(Duration::from_ms(50));
     make();
   }
@@ -39,7 +39,7 @@ class Requests : public testing::Test {
     const Instant sent_at = cluster->now;
     while (cluster->now < sent_at + Duration::from_s(40)) {
       requests->tick(cluster->now);
-      if (requests->turn()) (*cluster)[leader].is_awake = true;
+      if (requests->turn()) (*cluster)[leader].needs_turn = true;
       for (const ControllerReply& reply : requests->take_responses()) {
         EXPECT_EQ(reply.id, id);
         response = reply.response;
@@ -51,7 +51,7 @@ class Requests : public testing::Test {
         }
         return result;
       }
-      (*cluster)[leader].is_awake = true;
+      (*cluster)[leader].needs_turn = true;
       cluster->run(Duration::from_ms(1));
     }
     ADD_FAILURE() << "no response";
@@ -139,7 +139,7 @@ TEST_F(Requests, to_remove_the_leader_go_to_the_next_one) {
   begin(3, 3);
   const Voter old = voter(leader);
   EXPECT_EQ(remove(old), ErrorCode::not_controller);
-  ASSERT_TRUE(cluster->run_until_led());
+  ASSERT_TRUE(cluster->run_until_leader());
   make();
   EXPECT_EQ(remove(old), ErrorCode::none);
   EXPECT_EQ(voters().count(), 2U);
