@@ -17,7 +17,8 @@ struct Vote {
   friend bool operator==(const Vote&, const Vote&) = default;
 };
 
-// Raft's currentTerm and votedFor. Every change passes through this class.
+// Raft's currentTerm and votedFor. Every change passes through this class, which asserts that the epoch never goes back
+// and that the node votes once in an epoch.
 class ElectionState {
  public:
   // The epoch in which the node takes part; -1 until it has voted or followed since its start.
@@ -31,17 +32,32 @@ class ElectionState {
   [[nodiscard]] LeaderEpoch latest_epoch() const { return std::max(vote_.epoch, reported_epoch_); }
 
   // Takes the vote that the start has found on disk.
-  void restore(const Vote& vote) { vote_ = vote; }
+  void restore(const Vote& vote) {
+    OTTLA_ASSERT(epoch_ == kNoLeaderEpoch, epoch_);
+    vote_ = vote;
+  }
 
   void on_epoch_reported(LeaderEpoch epoch) { reported_epoch_ = std::max(reported_epoch_, epoch); }
 
+  // Called before the write of quorum-state, and again after it.
+  void assert_may_record(const Vote& next) const {
+    OTTLA_ASSERT(next.epoch >= vote_.epoch, next.epoch, vote_.epoch);
+    const bool has_voted = next.epoch == vote_.epoch && vote_.candidate.id != kNoBroker;
+    OTTLA_ASSERT(!has_voted || next.candidate == vote_.candidate, next.epoch, next.candidate.id, vote_.candidate.id);
+  }
+
   void record(const Vote& next, bool is_durable) {
+    assert_may_record(next);
     vote_ = next;
     is_vote_durable_ = is_durable;
   }
 
   // The node takes part in an epoch only when that epoch is on its disk.
-  void enter(LeaderEpoch epoch) { epoch_ = epoch; }
+  void enter(LeaderEpoch epoch) {
+    OTTLA_ASSERT(is_vote_durable_ && epoch == vote_.epoch, epoch, vote_.epoch);
+    OTTLA_ASSERT(epoch_ == kNoLeaderEpoch || epoch >= epoch_, epoch, epoch_);
+    epoch_ = epoch;
+  }
 
  private:
   LeaderEpoch epoch_ = kNoLeaderEpoch;

@@ -42,7 +42,10 @@ LogPosition MetadataLog::position() const {
   return {.epoch = only_snapshot ? found->epoch : epoch, .end = end()};
 }
 
-void MetadataLog::advance_high_watermark(Offset offset) { high_watermark_ = offset; }
+void MetadataLog::advance_high_watermark(Offset offset) {
+  OTTLA_ASSERT(offset >= high_watermark_, offset, high_watermark_);
+  high_watermark_ = offset;
+}
 
 bool MetadataLog::are_intact(BytesView batches) {
   while (!batches.empty()) {
@@ -67,7 +70,11 @@ bool MetadataLog::apply_voter_changes(BytesView batches) {
   return true;
 }
 
-void MetadataLog::truncate_to(Offset offset) { is_truncating_ = log_->truncate_to(offset).ok(); }
+void MetadataLog::truncate_to(Offset offset) {
+  OTTLA_ASSERT(offset >= high_watermark_, offset, high_watermark_);
+  OTTLA_ASSERT(ready() != nullptr && !is_truncating_);
+  is_truncating_ = log_->truncate_to(offset).ok();
+}
 
 // The snapshot is on the disk before the log below it is dropped. If the node stops in between, the next start sees
 // that the log ends below the snapshot.
@@ -83,6 +90,7 @@ bool MetadataLog::install(SnapshotStore& stored) {
 }
 
 void MetadataLog::finish_truncation() {
+  OTTLA_ASSERT(ready() != nullptr && is_truncating_);
   is_truncating_ = false;
   history_.truncate(end());
 }

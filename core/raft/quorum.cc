@@ -60,6 +60,7 @@ template <class R, class... Arguments>
 R& Quorum::transition_to(Arguments&&... arguments) {
   if (const auto* follower = as<raft::Follower>()) last_leader_.high_watermark = follower->leader_high_watermark();
   if (as<raft::Leader>() != nullptr) {
+    OTTLA_ASSERT((std::is_same_v<R, Unattached>));
     context_.sink.info("does not lead the metadata quorum any more", {{"epoch", epoch().value()}});
     last_leader_.id = kNoBroker;
   }
@@ -104,6 +105,7 @@ void Quorum::start_round(raft::VoteRound& round) {
 }
 
 void Quorum::become_leader() {
+  OTTLA_ASSERT(as<raft::Candidate>() != nullptr && !pending_vote_.has_value());
   context_.election_timer.reset_backoff();
   transition_to<raft::Leader>(context_, leader_counters_, granting_voters_, bootstrap_).begin_epoch();
 }
@@ -132,6 +134,9 @@ void Quorum::become_follower(BrokerId new_leader, LeaderEpoch new_epoch) {
 }
 
 void Quorum::save_vote(const PendingVote& pending) {
+  OTTLA_ASSERT(!pending_vote_.has_value() && !context_.blocking_job.has_value());
+  OTTLA_ASSERT(as<raft::Leader>() == nullptr);
+  context_.election.assert_may_record(pending.vote);
   pending_vote_ = pending;
   // The only voter has won with its own vote.
   const bool is_leader_known = pending.then == PendingVote::Then::become_follower ||
@@ -146,6 +151,7 @@ void Quorum::save_vote(const PendingVote& pending) {
 }
 
 void Quorum::on_vote_saved(const std::optional<IoError>& error) {
+  OTTLA_ASSERT(pending_vote_.has_value());
   const PendingVote saved = *std::exchange(pending_vote_, std::nullopt);
   context_.election.record(saved.vote, !error.has_value());
   if (error.has_value()) {
@@ -158,6 +164,7 @@ void Quorum::on_vote_saved(const std::optional<IoError>& error) {
     case PendingVote::Then::become_candidate: return become_candidate();
     case PendingVote::Then::become_follower: return become_follower(saved.peer, epoch());
     case PendingVote::Then::grant_vote:
+      OTTLA_ASSERT(as<Unattached>() != nullptr);
       return context_.send(saved.peer,
                            VoteResponse{.epoch = epoch(), .pre_vote = false, .granted = true, .latest_epoch = epoch()});
   }
@@ -257,6 +264,7 @@ void Quorum::advance() {
 }
 
 void Quorum::on_started() {
+  OTTLA_ASSERT(as<Unattached>() != nullptr && epoch() == kNoLeaderEpoch, epoch());
   context_.election_timer.expire_soon(context_.now);
   bootstrap_.start();
   if (!voters().empty()) find_leader();  // also shows a node in an election that this one is up
@@ -301,6 +309,7 @@ void Quorum::find_leader() {
 void Quorum::update_high_watermark() {
   raft::MetadataLog& own = context_.log;
   if (own.ready() == nullptr || context_.phase != raft::Phase::running) return;
+  OTTLA_ASSERT(own.durable_end() <= own.end(), own.durable_end(), own.end());
   auto* as_leader = as<raft::Leader>();
   const auto* as_follower = as<raft::Follower>();
   Offset next;
@@ -385,6 +394,8 @@ void Quorum::on_message(BrokerId from, const VoteRequest& request) {
 
 void Quorum::send_vote_response(BrokerId to, LeaderEpoch vote_epoch, bool pre_vote, bool granted) {
   const raft::ElectionState& election = context_.election;
+  const bool is_saved = election.is_vote_durable() && election.vote().epoch == vote_epoch;
+  OTTLA_ASSERT(!granted || pre_vote || is_saved, vote_epoch, election.vote().epoch);
   context_.send(
       to, VoteResponse{
               .epoch = vote_epoch, .pre_vote = pre_vote, .granted = granted, .latest_epoch = election.latest_epoch()});
@@ -480,6 +491,7 @@ void Quorum::on_message(BrokerId from, const SnapshotChunk& chunk) {
 }
 
 void Quorum::on_snapshot_stored(SnapshotStore& job) {
+  OTTLA_ASSERT(as<raft::Follower>() != nullptr || as<Unattached>() != nullptr);
   if (job.error().has_value() || job.is_damaged()) {
     context_.sink.warn("cannot install a snapshot of the metadata",
                        {{"snapshot", snapshot_file_name(job.id())},
@@ -545,6 +557,7 @@ std::optional<LeaderEpoch> Quorum::leading() const {
 
 LogResult<ReplicatedLog::Appended> Quorum::append(LeaderEpoch expected_epoch, Bytes batch) {
   if (leading() != expected_epoch) return Failure(LogError::epoch_too_old);
+  OTTLA_ASSERT(log() != nullptr && as<raft::Leader>() != nullptr);
   if (as<raft::Leader>()->is_resigning()) return Failure(LogError::not_ready);
   const auto view = BatchView::only(batch);
   if (!view.ok()) return Failure(LogError::batch_malformed);
@@ -634,12 +647,14 @@ bool Quorum::notify_observer() {
   // While the log is truncated or rewritten, it cannot be read, and the observer would take it for broken. The observer
   // gets the rest afterwards.
   if (context_.log.ready() == nullptr) return has_notified;
+  OTTLA_ASSERT(notified_.committed_end <= committed_end(), notified_.committed_end, committed_end());
   if (observer_ != nullptr && readable_end() > notified_.committed_end) {
     notified_.committed_end = readable_end();
     notify([&](Observer& observer) { observer.committed(notified_.committed_end); });
   }
   if (leading().has_value() && !notified_.leadership.has_value() && observer_ != nullptr) {
     const Offset start = as<raft::Leader>()->leader_change_end();
+    OTTLA_ASSERT(start <= committed_end(), start, committed_end());
     notified_.leadership = epoch();
     notify([&](Observer& observer) { observer.leadership_gained(epoch(), start); });
   }

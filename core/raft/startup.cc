@@ -19,6 +19,7 @@ Startup::Startup(Context& context) : context_(context) {
 }
 
 void Startup::advance() {
+  OTTLA_ASSERT(!context_.blocking_job.has_value());
   if (context_.phase == Phase::opening_log) open_log();
   if (context_.phase == Phase::reading_files) read_files();
   if (context_.phase == Phase::reading_voters) scan_voters();

@@ -4,9 +4,15 @@
 
 namespace ottla::raft {
 
-Prospective::Prospective(Context& context) : VoteRound(context, true) {}
+Prospective::Prospective(Context& context) : VoteRound(context, true) {
+  OTTLA_ASSERT(!context.log.empty() && !context.log.is_truncating());
+  OTTLA_ASSERT(is_voter(context.voters(), context.self));
+}
 
-Candidate::Candidate(Context& context) : VoteRound(context, false) {}
+Candidate::Candidate(Context& context) : VoteRound(context, false) {
+  const Vote own{.epoch = context.epoch(), .candidate = context.self};
+  OTTLA_ASSERT(context.election.is_vote_durable() && context.election.vote() == own, context.epoch());
+}
 
 void VoteRound::send_requests() {
   context_.election_timer.back_off(context_.now);

@@ -14,7 +14,10 @@ constexpr Duration kChunkTimeout = Duration::from_s(1);  // the chunk may come f
 }  // namespace
 
 Follower::Follower(Context& context, BrokerId leader)
-    : context_(context), leader_(leader), epoch_(context.epoch()), last_contact_(context.now) {}
+    : context_(context), leader_(leader), epoch_(context.epoch()), last_contact_(context.now) {
+  const ElectionState& election = context.election;
+  OTTLA_ASSERT(election.is_vote_durable() && election.vote().epoch == epoch_, election.vote().epoch, epoch_);
+}
 
 bool Follower::has_live_leader() const { return context_.now < last_contact_ + context_.options.election_timeout; }
 
@@ -36,6 +39,7 @@ void Follower::request_stream() {
 }
 
 void Follower::on_stream_response(const StreamResponse& response) {
+  OTTLA_ASSERT(response.epoch == epoch_, response.epoch, epoch_);
   const Log* log = context_.log.ready();
   if (log == nullptr || context_.log.is_truncating()) return;
   const LogPosition position = context_.log.position();
@@ -70,6 +74,7 @@ void Follower::truncate_to(Offset end) {
 // --- Replication
 
 void Follower::on_append_entries(const AppendEntriesRequest& request) {
+  OTTLA_ASSERT(request.epoch == epoch_ && epoch_ == context_.epoch(), request.epoch, epoch_, context_.epoch());
   on_leader_contact();
   leadership_check_ = std::max(leadership_check_, request.leadership_check);
   Log* log = context_.log.ready();
@@ -96,6 +101,7 @@ void Follower::on_append_entries(const AppendEntriesRequest& request) {
 }
 
 void Follower::poll() {
+  OTTLA_ASSERT(epoch_ == context_.epoch(), epoch_, context_.epoch());
   if (context_.log.ready() == nullptr || context_.log.is_truncating()) return;
   if (stream_ == 0) {
     if (!awaits_response()) request_stream();
@@ -103,6 +109,7 @@ void Follower::poll() {
   }
   const Offset end = context_.log.end();
   const Offset synced = context_.log.durable_end();
+  OTTLA_ASSERT(synced <= end, synced, end);
   if (!owes_response_ && end == reported_log_end_ && synced == reported_synced_end_) return;
   owes_response_ = false;
   reported_log_end_ = end;
@@ -130,6 +137,7 @@ void Follower::request_chunk(const SnapshotId& snapshot) {
 // After the last chunk a job checks the snapshot and stores it. Quorum installs it, because this role may have ended by
 // then.
 void Follower::on_snapshot_chunk(const SnapshotChunk& chunk) {
+  OTTLA_ASSERT(chunk.epoch == epoch_, chunk.epoch, epoch_);
   if (!download_.has_value() || chunk.snapshot != download_->id) return;
   const auto position = static_cast<int64_t>(download_->bytes.size());
   const bool fits = chunk.size <= static_cast<int64_t>(limits::kSnapshotSizeMax) && !chunk.bytes.empty() &&
@@ -139,6 +147,7 @@ void Follower::on_snapshot_chunk(const SnapshotChunk& chunk) {
   download_->bytes.append(chunk.bytes);
   if (static_cast<int64_t>(download_->bytes.size()) < chunk.size) return request_chunk(chunk.snapshot);
 
+  OTTLA_ASSERT(!context_.blocking_job.has_value());
   context_.blocking_job = context_.jobs.start(
       std::make_unique<SnapshotStore>(context_.directory.disk, context_.log.partition().text(), download_->id,
                                       download_->bytes.freeze(), context_.log.snapshots().kept()));

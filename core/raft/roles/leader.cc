@@ -21,10 +21,14 @@ constexpr Duration kTimeoutNowInterval = Duration::from_ms(100);
 
 Leader::Leader(Context& context, Counters& counters, const VoterSet& granted, const Bootstrap& bootstrap)
     : context_(context), counters_(counters), bootstrap_(bootstrap), epoch_(context.epoch()), granted_(granted) {
+  const Vote& vote = context.election.vote();
+  OTTLA_ASSERT(vote.candidate == context.self && vote.epoch >= epoch_, vote.candidate.id, vote.epoch, epoch_);
+  OTTLA_ASSERT(voters().count() <= 1 || has_majority(voters(), granted), voters().count(), granted.count());
   ++counters_.leadership_check;  // followers do not acknowledge the checks of an earlier epoch
 }
 
 void Leader::begin_epoch() {
+  OTTLA_ASSERT(!has_begun() && replicas_.empty());
   Log* log = context_.log.ready();
   if (log == nullptr) return;
   const bool bootstraps = context_.log.empty();
@@ -39,6 +43,7 @@ void Leader::begin_epoch() {
   }
   epoch_start_ = appended->first_offset;
   leader_change_end_ = appended->last_offset + 1;
+  OTTLA_ASSERT(has_begun() && leader_change_end_ == log->log_end(), leader_change_end_, log->log_end());
   if (bootstraps) {
     context_.log.history().add({.start = epoch_start_, .end = leader_change_end_, .members = {.voters = start.voters}});
   }
@@ -49,6 +54,7 @@ void Leader::begin_epoch() {
 }
 
 LogResult<AppendedBatch> Leader::append_control_batch(Log& log, Bytes batch) {
+  OTTLA_ASSERT(epoch_ == context_.epoch(), epoch_, context_.epoch());
   return log.append_as_leader({.batch = std::move(batch),
                                .epoch = epoch_,
                                .origin = BatchOrigin::coordinator,
@@ -70,6 +76,7 @@ Leadership Leader::leadership() const {
 }
 
 Offset Leader::next_high_watermark() const {
+  OTTLA_ASSERT(has_begun());
   const Leadership own = leadership();
   std::array<SyncedNode, limits::kQuorumVotersMax + 1> nodes{{{.node = own.self, .end = own.synced_end}}};
   size_t count = 1;
@@ -77,11 +84,15 @@ Offset Leader::next_high_watermark() const {
     if (voters().has(replica.node)) nodes[count++] = {.node = replica.node, .end = replica.synced_end};
   }
   const Offset next = majority_high_watermark(own, voters(), std::span(nodes).first(count));
+  // Counting replicas commits only records of the leader's own epoch, and only with voters that are on its disk.
+  OTTLA_ASSERT(next == own.high_watermark || next > epoch_start_, next, own.high_watermark, epoch_start_);
+  OTTLA_ASSERT(next == own.high_watermark || own.voters_end <= own.synced_end, own.voters_end, own.synced_end);
   return next;
 }
 
 void Leader::on_high_watermark() {
   const bool is_committed = has_begun() && context_.log.high_watermark() >= leader_change_end_;
+  OTTLA_ASSERT(is_committed || !is_established_, context_.log.high_watermark(), leader_change_end_);
   if (!is_committed || std::exchange(is_established_, true)) return;
   context_.sink.info("leads the metadata quorum", {{"epoch", epoch_.value()}, {"log_end", context_.log.end().value()}});
 }
@@ -141,8 +152,10 @@ void Leader::on_peer_exited(BrokerId peer) {
 // --- Replication
 
 void Leader::poll() {
+  OTTLA_ASSERT(epoch_ == context_.epoch(), epoch_, context_.epoch());
   counters_.is_check_unsent = false;
   if (replicas_.empty()) return;
+  OTTLA_ASSERT(has_begun());
   const bool is_heartbeat_due = context_.now >= heartbeat_at_;
   if (is_heartbeat_due) {
     heartbeat_at_ = context_.now + context_.options.election_timeout / kHeartbeatsPerTimeout;
@@ -165,6 +178,8 @@ void Leader::poll() {
 
 void Leader::replicate(ReplicaState& replica, bool is_heartbeat_due) {
   const Offset high_watermark = context_.log.high_watermark();
+  OTTLA_ASSERT(replica.sent_high_watermark <= high_watermark, replica.sent_high_watermark, high_watermark);
+  OTTLA_ASSERT(replica.sent_check <= counters_.leadership_check, replica.sent_check, counters_.leadership_check);
   const auto send = [&](Bytes batches, Offset next) {
     const Offset start = batches.empty() ? next : replica.sent_end;
     replica.sent_end = next;
@@ -206,6 +221,7 @@ Leader::ReplicaState& Leader::replica_of(const Voter& node) {
 }
 
 void Leader::on_stream_request(BrokerId from, const StreamRequest& request) {
+  OTTLA_ASSERT(request.epoch == epoch_, request.epoch, epoch_);
   const Log* log = context_.log.ready();
   if (request.node.id != from || log == nullptr || !has_begun()) return;
 
@@ -236,6 +252,7 @@ void Leader::on_stream_request(BrokerId from, const StreamRequest& request) {
 }
 
 void Leader::on_append_entries_response(BrokerId from, const AppendEntriesResponse& response) {
+  OTTLA_ASSERT(response.epoch == epoch_, response.epoch, epoch_);
   for (ReplicaState& replica : replicas_) {
     if (replica.node.id != from || replica.stream != response.stream || response.stream == 0) continue;
     record_contact(replica);
@@ -316,6 +333,11 @@ void Leader::promote_observers() {
 }
 
 bool Leader::append_members(QuorumMembers next) {
+  // One change at a time, after a commit in this epoch, and never without the leader.
+  const Offset last_change_end = context_.log.history().latest().end;
+  OTTLA_ASSERT(context_.log.high_watermark() >= last_change_end, context_.log.high_watermark(), last_change_end);
+  OTTLA_ASSERT(is_established_);
+  OTTLA_ASSERT(is_voter(next.voters, context_.self));
   for (const Voter& voter : next.voters) {
     next.removed.remove(voter.id);
     next.replaced.remove(voter.id);
