@@ -6,9 +6,10 @@ namespace ottla::sim {
 namespace {
 
 // Fragments of log lines, and the counter that each increments.
-constexpr std::pair<std::string_view, const char*> kCounted[] = {{"cuts off records", "truncations"},
-                                                                 {"gets a snapshot", "snapshots sent"},
-                                                                 {"changes the voters", "changes of voters"}};
+constexpr std::pair<std::string_view, const char*> kCounted[] = {
+    {"truncates records that the leader of the metadata", "truncations"},
+    {"fetches a snapshot", "snapshots sent"},
+    {"changes the voters", "changes of voters"}};
 
 // Such as "orders-2 has leader 1 in epoch 4, replicas 1 2 3, ISR 1 2, adding 3".
 std::string text(const std::string& topic, size_t index, const PartitionImage& partition) {
