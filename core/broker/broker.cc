@@ -156,7 +156,8 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                              .listeners = &options.listeners},
                                                      now);
   route = std::make_unique<ControllerRoute>(
-      ControllerRoute::Options{.self = self, .alone = !options.voters.has_value(), .controller = quorum_requests.get()},
+      ControllerRoute::Options{
+          .self = self, .single_node = !options.voters.has_value(), .controller = quorum_requests.get()},
       now);
   if (options.voters.has_value()) transaction_route = std::make_unique<TransactionRoute>(*this);
   alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
@@ -231,9 +232,9 @@ ShutdownKind Broker::Parts::last_shutdown() const {
 }
 
 void Broker::Parts::make_replicas() {
-  std::vector<ReplicaManager::Directory> places;
+  std::vector<ReplicaManager::Directory> log_dirs;
   for (const OpenDirectory& directory : directories->directories) {
-    places.push_back({.logs = directory.logs.get(), .id = directory.id});
+    log_dirs.push_back({.logs = directory.logs.get(), .id = directory.id});
   }
   replicas = std::make_unique<ReplicaManager>(
       ReplicaManager::Options{.self = self,
@@ -242,7 +243,7 @@ void Broker::Parts::make_replicas() {
                               .ephemeral = options.ephemeral,
                               .replication_window_size = options.replication_window_size,
                               .fetch_from_follower = fetch_from_follower},
-      std::move(places), *jobs, *options.entropy, *options.sink, now);
+      std::move(log_dirs), *jobs, *options.entropy, *options.sink, now);
 }
 
 Broker::Broker(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
@@ -499,9 +500,9 @@ void Broker::stop(Duration drain, Stop what) {
   p.stage = Parts::Stage::controlled_shutdown;
   p.drain = drain;
   p.drain_until = p.now + drain;
-  p.stops_alone = what == Stop::one_node;
-  p.stops_alone ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
-  if (!p.stops_alone || p.is_last()) p.connections.set_running(false);
+  p.others_keep_running = what == Stop::one_node;
+  p.others_keep_running ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
+  if (!p.others_keep_running || p.is_last()) p.connections.set_running(false);
   p.woken = true;
 }
 
@@ -533,7 +534,7 @@ void Broker::Parts::continue_shutdown() {
 bool Broker::Parts::has_resigned() {
   constexpr Duration kResignMax = Duration::from_ms(300);
   if (!resigned_end.has_value()) {
-    const bool has_successors = stops_alone && quorum->voters().count() > 1 && !quorum->has_lost_majority();
+    const bool has_successors = others_keep_running && quorum->voters().count() > 1 && !quorum->has_lost_majority();
     const bool leads = has_successors && quorum->leader() == self;
     resigned_end = leads ? quorum->log_end() : Offset(-1);
     drain_until = leads ? now + kResignMax : now;

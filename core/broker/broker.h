@@ -75,7 +75,8 @@ struct BrokerOptions {
   // tell that a user is unknown. Empty: a random one.
   std::string sasl_secret;
   bool has_secure_links = false;  // the host authenticates peers as nodes of this cluster
-  // Of the metadata that one message carries to another node. Tests make it small, so that a node may have only a part.
+  // Bytes of metadata that one message carries to another node. Tests make it small, so that a node may have only a
+  // part.
   size_t metadata_push_max = 256 * limits::kKiB;
   // Bytes of records in flight to a follower. Tests make it small, so that partitions have to wait for their turns.
   size_t replication_window_size = 4 * limits::kMiB;

@@ -73,7 +73,7 @@ struct Broker::Parts final : RequestSink, Services {
   std::unique_ptr<Registration> registration;
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
-  bool stops_alone = false;            // the other nodes go on
+  bool others_keep_running = false;    // the other nodes go on
   std::optional<Offset> resigned_end;  // of the metadata log, when this node gave up being the controller
   Duration drain;                      // how long a stop may wait: for the controller, and then for clients
   Instant drain_until = Instant::never();

@@ -14,9 +14,9 @@ namespace ottla {
 struct Services;
 
 // Whether a request may be in flight together with others of its connection. Pipelined requests are begun and answered
-// in their order, so a producer's batches are appended as they were sent. A request that must be alone begins when all
+// in their order, so a producer's batches are appended as they were sent. An exclusive request begins when all
 // earlier ones are answered, and holds up all later ones.
-enum class ApiOrder : uint8_t { pipelined, alone };
+enum class ApiOrder : uint8_t { pipelined, exclusive };
 
 struct ServedApi {
   int16_t key;

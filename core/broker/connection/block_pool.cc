@@ -18,7 +18,7 @@ struct BlockPool::Block : BytesBlock {
   }
 };
 
-struct BlockPool::Shelf {
+struct BlockPool::FreeList {
   // Any thread pushes here. The loop takes the whole list at once and never pops a single block, so a block that is
   // pushed again in between can do no harm.
   std::atomic<Block*> returned{nullptr};
@@ -28,35 +28,35 @@ struct BlockPool::Shelf {
 };
 
 struct BlockPool::Shared {
-  std::array<Shelf, kSizes.size()> shelves;
+  std::array<FreeList, kSizes.size()> free_lists;
   std::atomic<size_t> kept{0};
   std::atomic<bool> open{true};
 
   ~Shared() {
-    for (Shelf& shelf : shelves) {
-      take_returned(shelf);
-      while (shelf.free != nullptr) drop_free(shelf);
+    for (FreeList& list : free_lists) {
+      take_returned(list);
+      while (list.free != nullptr) drop_free(list);
     }
   }
-  void take_returned(Shelf& shelf) {
-    Block* block = shelf.returned.exchange(nullptr, std::memory_order_acquire);
+  void take_returned(FreeList& list) {
+    Block* block = list.returned.exchange(nullptr, std::memory_order_acquire);
     while (block != nullptr) {
       Block* next = block->next;
-      block->next = shelf.free;
-      shelf.free = block;
-      ++shelf.free_count;
+      block->next = list.free;
+      list.free = block;
+      ++list.free_count;
       block = next;
     }
   }
-  Block* pop_free(Shelf& shelf) {
-    Block* block = shelf.free;
-    shelf.free = block->next;
-    --shelf.free_count;
-    shelf.least_free = std::min(shelf.least_free, shelf.free_count);
+  Block* pop_free(FreeList& list) {
+    Block* block = list.free;
+    list.free = block->next;
+    --list.free_count;
+    list.least_free = std::min(list.least_free, list.free_count);
     kept.fetch_sub(kSizes[block->size_class], std::memory_order_relaxed);
     return block;
   }
-  void drop_free(Shelf& shelf) { Block::destroy(pop_free(shelf)); }
+  void drop_free(FreeList& list) { Block::destroy(pop_free(list)); }
 
   static void release(BytesBlock* released) {
     auto* block = static_cast<Block*>(released);
@@ -68,7 +68,7 @@ struct BlockPool::Shared {
       Block::destroy(block);
       return;
     }
-    std::atomic<Block*>& head = pool->shelves[block->size_class].returned;
+    std::atomic<Block*>& head = pool->free_lists[block->size_class].returned;
     block->next = head.load(std::memory_order_relaxed);
     while (!head.compare_exchange_weak(block->next, block, std::memory_order_release, std::memory_order_relaxed)) {
     }
@@ -82,11 +82,11 @@ BytesBlock* BlockPool::take(size_t size) {
   const auto at = std::lower_bound(kSizes.begin(), kSizes.end(), size);
   if (at == kSizes.end()) return BytesBlock::allocate(size);
   const auto size_class = static_cast<size_t>(at - kSizes.begin());
-  Shelf& shelf = shared_->shelves[size_class];
-  if (shelf.free == nullptr) shared_->take_returned(shelf);
+  FreeList& list = shared_->free_lists[size_class];
+  if (list.free == nullptr) shared_->take_returned(list);
   Block* block = nullptr;
-  if (shelf.free != nullptr) {
-    block = shared_->pop_free(shelf);
+  if (list.free != nullptr) {
+    block = shared_->pop_free(list);
     block->references.store(1, std::memory_order_relaxed);
   } else {
     void* memory = ::operator new(sizeof(Block) + *at);
@@ -101,10 +101,10 @@ BytesBlock* BlockPool::take(size_t size) {
 }
 
 void BlockPool::trim() {
-  for (Shelf& shelf : shared_->shelves) {
-    shared_->take_returned(shelf);
-    for (size_t i = std::min(shelf.least_free, shelf.free_count); i > 0; --i) shared_->drop_free(shelf);
-    shelf.least_free = shelf.free_count;
+  for (FreeList& list : shared_->free_lists) {
+    shared_->take_returned(list);
+    for (size_t i = std::min(list.least_free, list.free_count); i > 0; --i) shared_->drop_free(list);
+    list.least_free = list.free_count;
   }
 }
 

@@ -36,7 +36,7 @@ class BlockPool {
 
  private:
   struct Block;
-  struct Shelf;
+  struct FreeList;
   struct Shared;
   std::shared_ptr<Shared> shared_;
 };

@@ -120,7 +120,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   Authentication authentication_ = Authentication::not_required;
   Reading reading_ = Reading::active;
   Header header_ = Header::first_unchecked;
-  ApiOrder order_in_flight_ = ApiOrder::pipelined;  // `alone`: the request in flight lets no other begin
+  ApiOrder order_in_flight_ = ApiOrder::pipelined;  // `exclusive`: the request in flight lets no other begin
   int16_t last_api_key_ = -1;
   bool blocked_ = false;     // a whole frame waits for the requests in flight
   bool processing_ = false;  // process() is on the stack

@@ -83,7 +83,7 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
   Replica* replica = options_.replicas->find(topic, index);
   if (replica == nullptr) return nullptr;
   CoordinatorRuntime::Options runtime{.name = replica->partition().text(),
-                                      .factory = options_.factory,
+                                      .maker = options_.factory,
                                       .log = &replica->replicated(),
                                       .sink = options_.sink,
                                       .batch_size_max = limits::kMaxMessageBytesDefault,

@@ -7,7 +7,7 @@
 namespace ottla {
 namespace {
 
-// The backoff after NOT_CONTROLLER. It may just have been elected.
+// The backoff after NOT_CONTROLLER. The node may just have been elected.
 constexpr Duration kRetryDelay = Duration::from_ms(20);
 // A broker's own requests are safe to retry, so it need not wait long for a response that may be lost.
 constexpr Duration kInternalTimeout = Duration::from_s(2);
@@ -31,7 +31,7 @@ ControllerResponse refusal(ErrorCode error, std::string_view why) {
 }  // namespace
 
 BrokerId ControllerRoute::controller() const {
-  const BrokerId leader = options_.alone ? options_.self : options_.controller->leader();
+  const BrokerId leader = options_.single_node ? options_.self : options_.controller->leader();
   return leader == options_.self && !options_.controller->leads() ? kNoBroker : leader;
 }
 
@@ -59,7 +59,7 @@ Instant ControllerRoute::next_deadline() const {
 }
 
 ControllerRequestId ControllerRoute::send(ControllerRequest request) {
-  if (options_.alone) return options_.controller->send(std::move(request));
+  if (options_.single_node) return options_.controller->send(std::move(request));
   const uint64_t correlation_id = ++last_correlation_id_;
   if (pending_.size() >= limits::kControllerRequestsMax) {
     replies_.push_back({ControllerRequestId(correlation_id),
@@ -143,7 +143,7 @@ void ControllerRoute::take_final(uint64_t correlation_id, ControllerResponse res
 
 std::span<const ControllerReply> ControllerRoute::take_responses() {
   const std::span<const ControllerReply> decided = options_.controller->take_responses();
-  if (options_.alone) return decided;
+  if (options_.single_node) return decided;
   for (const ControllerReply& reply : decided) {
     const auto found = senders_.find(reply.id);
     if (found == senders_.end()) continue;  // the link to the sender has closed

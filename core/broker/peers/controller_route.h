@@ -38,7 +38,7 @@ class ControllerRoute final : public ControllerChannel {
  public:
   struct Options {
     BrokerId self = kNoBroker;
-    bool alone = true;                      // no other node can ever be the controller
+    bool single_node = true;                // no other node can ever be the controller
     LocalController* controller = nullptr;  // outlives the route
   };
   ControllerRoute(const Options& options, Instant now) : options_(options), now_(now) {}

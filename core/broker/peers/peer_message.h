@@ -6,8 +6,8 @@
 // retry by themselves. Requests about a transaction are split if it has many partitions, so that votes need not wait
 // behind them.
 //
-// The host carries messages over a link between two processes: in order, or not at all. When a link ends, everything on
-// its way is lost, and nothing of it may arrive after the next link has opened.
+// The host carries messages over a link between two processes: in order, or not at all. When a link ends, everything in
+// flight is lost, and nothing of it may arrive after the next link has opened.
 #pragma once
 
 #include <cstdint>

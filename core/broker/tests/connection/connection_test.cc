@@ -55,7 +55,7 @@ TEST(Connection, sends_responses_in_the_order_of_requests) {
   EXPECT_THAT(host.responses(id), ElementsAre(1, 2, 3));
 }
 
-TEST(Connection, begins_a_request_alone_if_its_api_demands_it) {
+TEST(Connection, begins_nothing_beside_an_exclusive_request) {
   ConnectionHost host;
   const ConnectionId id = host.open();
   host.send(id, bytes_of(heartbeat_frame(1) + list_groups_frame(2) + heartbeat_frame(3)));

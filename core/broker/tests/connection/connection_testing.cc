@@ -11,9 +11,9 @@ namespace ottla {
 
 const ServedApi* StubSink::find(int16_t key) const {
   static constexpr ServedApi kPipelinedApi{kPipelined, ApiOrder::pipelined, nullptr};
-  static constexpr ServedApi kAloneApi{kAlone, ApiOrder::alone, nullptr};
+  static constexpr ServedApi kExclusiveApi{kExclusive, ApiOrder::exclusive, nullptr};
   if (key == kPipelined) return &kPipelinedApi;
-  return key == kAlone ? &kAloneApi : nullptr;
+  return key == kExclusive ? &kExclusiveApi : nullptr;
 }
 
 void StubSink::begin(const ServedApi&, RequestContextPtr context) {

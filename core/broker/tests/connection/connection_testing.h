@@ -21,11 +21,11 @@ class NullSink final : public LogSink {
   [[nodiscard]] bool wants(LogLevel) const override { return false; }
 };
 
-// Serves only Heartbeat, which is pipelined, and ListGroups, which must be alone. Their content does not matter.
+// Serves only Heartbeat, which is pipelined, and ListGroups, which is exclusive. Their content does not matter.
 class StubSink final : public RequestSink {
  public:
   static constexpr int16_t kPipelined = 12;
-  static constexpr int16_t kAlone = 16;
+  static constexpr int16_t kExclusive = 16;
 
   [[nodiscard]] const ServedApi* find(int16_t key) const override;
   void begin(const ServedApi& api, RequestContextPtr context) override;

@@ -104,10 +104,10 @@ TEST_F(Sessions, complete_a_waiting_fetch_before_they_end) {
     host.send(other, waiting.request, 12);
     host.settle();
     ASSERT_FALSE(host.has_response(other));
-    FetchMany anew("t", {{0, 0}});
-    anew.request.session_id = id;
-    anew.request.session_epoch = epoch;
-    EXPECT_EQ(fetch(anew.request).error_code, 0);
+    FetchMany fresh("t", {{0, 0}});
+    fresh.request.session_id = id;
+    fresh.request.session_epoch = epoch;
+    EXPECT_EQ(fetch(fresh.request).error_code, 0);
     ASSERT_TRUE(host.has_response(other)) << epoch;
     EXPECT_EQ(host.receive<FetchResponse>(other).error_code, 0) << epoch;
   }

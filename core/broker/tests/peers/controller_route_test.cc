@@ -74,7 +74,7 @@ class Route : public testing::Test {
 
   Instant now;
   ScriptedLocal local;
-  ControllerRoute route{{.self = kSelf, .alone = false, .controller = &local}, now};
+  ControllerRoute route{{.self = kSelf, .single_node = false, .controller = &local}, now};
 };
 
 TEST_F(Route, waits_until_there_is_a_leader) {
@@ -213,11 +213,11 @@ TEST_F(Route, returns_responses_to_the_sender) {
 }
 
 TEST_F(Route, of_a_single_node_cluster_is_local) {
-  ControllerRoute alone({.self = kSelf, .alone = true, .controller = &local}, now);
-  EXPECT_EQ(alone.send(heartbeat(1)), ControllerRequestId(1));
+  ControllerRoute single_node({.self = kSelf, .single_node = true, .controller = &local}, now);
+  EXPECT_EQ(single_node.send(heartbeat(1)), ControllerRequestId(1));
   EXPECT_EQ(local.requests.size(), 1U);
   local.replies.push_back({ControllerRequestId(1), response(ErrorCode::not_controller)});
-  ASSERT_EQ(alone.take_responses().size(), 1U) << "there is no other node to try";
+  ASSERT_EQ(single_node.take_responses().size(), 1U) << "there is no other node to try";
 }
 
 }  // namespace
