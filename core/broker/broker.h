@@ -77,7 +77,7 @@ struct BrokerOptions {
   bool has_secure_links = false;  // the host authenticates peers as nodes of this cluster
   // Bytes of metadata that one message carries to another node. Tests make it small, so that a node may have only a
   // part.
-  size_t metadata_push_max = 256 * limits::kKiB;
+  size_t metadata_append_size_max = 256 * limits::kKiB;
   // Bytes of records in flight to a follower. Tests make it small, so that partitions have to wait for their turns.
   size_t replication_window_size = 4 * limits::kMiB;
 };

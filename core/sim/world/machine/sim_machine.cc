@@ -54,7 +54,7 @@ bool SimMachine::start() {
   options.sink = &log_;
   options.entropy = &entropy_;
   options.voters = options_.voters;
-  options.metadata_push_max = options_.metadata_push_max;
+  options.metadata_append_size_max = options_.metadata_append_size_max;
   options.replication_window_size = options_.replication_window_size;
   options.boot_id = "boot " + std::to_string(boots_);
   has_power_ = true;

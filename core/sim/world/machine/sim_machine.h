@@ -58,7 +58,7 @@ class SimMachine {
     uint16_t port = 9092;
     BrokerId node{1};
     std::optional<std::vector<BrokerId>> voters{};  // as in BrokerOptions
-    size_t metadata_push_max = BrokerOptions().metadata_push_max;
+    size_t metadata_append_size_max = BrokerOptions().metadata_append_size_max;
     size_t replication_window_size = BrokerOptions().replication_window_size;
     Duration clock_ahead{};  // by how much its monotonic clock differs from the world's
     // The time between an event and the broker's next turn.

@@ -50,7 +50,7 @@ WorldOptions with(WorldOptions world, const RunOptions& run_options, uint64_t se
   for (const auto& [name, value] : run_options.settings) world.machine.settings[name] = value;
   if (run_options.machine_count <= 1) return world;
   world.machine_count = run_options.machine_count;
-  if (seed % 2 == 0) world.machine.metadata_push_max = 1;
+  if (seed % 2 == 0) world.machine.metadata_append_size_max = 1;
   if (seed % 3 == 0) world.machine.replication_window_size = size_t{100} << (seed % 7);
   const std::string replication_factor = std::to_string(run_options.replication_factor);
   world.machine.settings["default.replication.factor"] = replication_factor;
