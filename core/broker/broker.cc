@@ -138,7 +138,7 @@ void Broker::Parts::open(OpenDirectories opened) {
                     .snapshot_after = node.get(settings::kMetadataLogMaxRecordBytesBetweenSnapshots),
                     .snapshot_interval = milliseconds(node, settings::kMetadataLogMaxSnapshotIntervalMs),
                     .may_vote = has_role(node, "controller"),
-                    .push_size_max = options.metadata_append_size_max},
+                    .append_size_max = options.metadata_append_size_max},
       *first.logs, *jobs, *options.sink, now, wall);
   incarnation = options.incarnation.has_value() ? *options.incarnation : Uuid::random(*options.entropy);
   controller = std::make_unique<ControllerRuntime>(ControllerRuntime::Options{.incarnation = incarnation,

@@ -83,7 +83,7 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
   Replica* replica = options_.replicas->find(topic, index);
   if (replica == nullptr) return nullptr;
   CoordinatorRuntime::Options runtime{.name = replica->partition().text(),
-                                      .maker = options_.factory,
+                                      .factory = options_.factory,
                                       .log = &replica->replicated(),
                                       .sink = options_.sink,
                                       .batch_size_max = limits::kMaxMessageBytesDefault,
