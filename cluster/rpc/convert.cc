@@ -10,12 +10,14 @@
 namespace ottla {
 namespace {
 
-void write(const QuorumMessage& said, peer::Message::Builder to) { write(said, to.initQuorum()); }
-void write(const ControllerRequest& asked, peer::Message::Builder to) { write(asked, to.initControllerRequest()); }
-void write(const ControllerResponse& answer, peer::Message::Builder to) { write(answer, to.initControllerResponse()); }
-void write(const TransactionCheck& asked, peer::Message::Builder to) { write(asked, to.initTransactionCheck()); }
-void write(const WriteMarkersRequest& asked, peer::Message::Builder to) { write(asked, to.initMarkersWanted()); }
-void write(const TransactionCheckResult& answer, peer::Message::Builder to) { write(answer, to.initTransactionVerdict()); }
+void write(const QuorumMessage& value, peer::Message::Builder to) { write(value, to.initQuorum()); }
+void write(const ControllerRequest& value, peer::Message::Builder to) { write(value, to.initControllerRequest()); }
+void write(const ControllerResponse& value, peer::Message::Builder to) { write(value, to.initControllerResponse()); }
+void write(const TransactionCheck& value, peer::Message::Builder to) { write(value, to.initTransactionCheck()); }
+void write(const WriteMarkersRequest& value, peer::Message::Builder to) { write(value, to.initWriteMarkersRequest()); }
+void write(const TransactionCheckResult& value, peer::Message::Builder to) {
+  write(value, to.initTransactionCheckResult());
+}
 
 template <class T>
 bool take(std::optional<T> read, PeerMessage& message) {
@@ -30,9 +32,10 @@ bool read_kind(peer::Message::Reader from, const MessageMemory& memory, PeerMess
     case peer::Message::CONTROLLER_REQUEST: return take(read_request(from.getControllerRequest()), message);
     case peer::Message::CONTROLLER_RESPONSE: return take(read_response(from.getControllerResponse()), message);
     case peer::Message::TRANSACTION_CHECK: return take(read_check(from.getTransactionCheck()), message);
-    case peer::Message::MARKERS_WANTED: return take(read_markers(from.getMarkersWanted()), message);
-    case peer::Message::TRANSACTION_VERDICT: return take(read_verdict(from.getTransactionVerdict()), message);
-    case peer::Message::COPY: return take(read_copy(from.getCopy(), memory), message);
+    case peer::Message::WRITE_MARKERS_REQUEST: return take(read_markers(from.getWriteMarkersRequest()), message);
+    case peer::Message::TRANSACTION_CHECK_RESULT:
+      return take(read_check_result(from.getTransactionCheckResult()), message);
+    case peer::Message::REPLICATION: return take(read_replication(from.getReplication(), memory), message);
   }
   return false;
 }
@@ -40,11 +43,12 @@ bool read_kind(peer::Message::Reader from, const MessageMemory& memory, PeerMess
 }  // namespace
 
 void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* lent) {
-  const auto& [question, timeout, quorum_epoch, what] = message;
-  to.setQuestion(question);
+  const auto& [correlation_id, timeout, quorum_epoch, what] = message;
+  to.setCorrelationId(correlation_id);
   to.setTimeoutNs(timeout.ns());
   to.setQuorumEpoch(quorum_epoch.value());
-  if (const auto* copy = std::get_if<ReplicationMessage>(&what)) return write(*copy, to.initCopy(), lent);
+  if (const auto* replication = std::get_if<ReplicationMessage>(&what))
+    return write(*replication, to.initReplication(), lent);
   std::visit(
       [&](const auto& kind) {
         if constexpr (!std::is_same_v<decltype(kind), const ReplicationMessage&>) write(kind, to);
@@ -69,7 +73,7 @@ std::optional<PeerMessage> read(peer::Message::Reader from, const MessageMemory&
   std::optional<PeerMessage> result;
   const auto failure = kj::runCatchingExceptions([&] {
     PeerMessage message;
-    message.question = from.getQuestion();
+    message.correlation_id = from.getCorrelationId();
     message.timeout = Duration::from_ns(from.getTimeoutNs());
     message.quorum_epoch = LeaderEpoch(from.getQuorumEpoch());
     if (read_kind(from, memory, message)) result = std::move(message);

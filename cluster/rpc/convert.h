@@ -1,9 +1,9 @@
-// Translates what nodes say to each other between core's structs and peer.capnp. Only the files named convert know
+// Translates peer messages between core's structs and peer.capnp. Only the files named convert know
 // both.
 //
 // The structs are taken apart member by member, so a new member does not compile until it is translated, and the test
 // fills every field of peer.capnp and expects it back. To add a kind of message, add it to a union in peer.capnp, and a
-// write() and a case of the read() to the part of convert that has its like.
+// write() and a case of the read() to the convert file for its subject.
 #pragma once
 
 #include <cluster/rpc/peer.capnp.h>
@@ -21,8 +21,8 @@ namespace ottla {
 // live until the message is sent.
 void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* lent = nullptr);
 void write(const PeerNode& node, peer::Node::Builder to);
-void write(const CertificateRequest& errand, peer::CertificateRequest::Builder to);
-void write(const CertificateResponse& answer, peer::CertificateResponse::Builder to);
+void write(const CertificateRequest& value, peer::CertificateRequest::Builder to);
+void write(const CertificateResponse& value, peer::CertificateResponse::Builder to);
 
 // Nothing if the bytes are malformed, a list is longer than core allows, or the kind of message is unknown. The result
 // keeps nothing of the reader's memory but the batches that `memory` keeps.

@@ -5,8 +5,8 @@
 
 namespace ottla {
 
-void write(const CertificateRequest& errand, peer::CertificateRequest::Builder to) {
-  const auto& [what, secret, id, incarnation, address, node_key, server_key, names] = errand;
+void write(const CertificateRequest& value, peer::CertificateRequest::Builder to) {
+  const auto& [what, secret, id, incarnation, address, node_key, server_key, names] = value;
   to.setWhat(static_cast<peer::CertificateRequest::What>(what));
   to.setSecret(secret);
   write(PeerNode{.cluster = {}, .id = id, .incarnation = incarnation, .features = {}, .address = address},
@@ -21,27 +21,27 @@ CertificateRequest read(peer::CertificateRequest::Reader from) {
   const auto node = read(from.getNode());
   KJ_REQUIRE(node.has_value() && from.getWhat() <= peer::CertificateRequest::What::FETCH_AUTHORITIES);
   KJ_REQUIRE(from.getNames().size() <= limits::kCertificateNamesMax);
-  CertificateRequest errand{.what = static_cast<CertificateRequest::What>(from.getWhat()),
-                .secret = from.getSecret().cStr(),
-                .id = node->id,
-                .incarnation = node->incarnation,
-                .address = node->address,
-                .node_key = from.getNodeKey().cStr(),
-                .server_key = from.getServerKey().cStr()};
-  for (const auto name : from.getNames()) errand.names.emplace_back(name.cStr());
-  return errand;
+  CertificateRequest value{.what = static_cast<CertificateRequest::What>(from.getWhat()),
+                           .secret = from.getSecret().cStr(),
+                           .id = node->id,
+                           .incarnation = node->incarnation,
+                           .address = node->address,
+                           .node_key = from.getNodeKey().cStr(),
+                           .server_key = from.getServerKey().cStr()};
+  for (const auto name : from.getNames()) value.names.emplace_back(name.cStr());
+  return value;
 }
 
-void write(const CertificateResponse& answer, peer::CertificateResponse::Builder to) {
+void write(const CertificateResponse& value, peer::CertificateResponse::Builder to) {
   const auto& [refusal, controller, node_certificate, server_certificate, nodes_authority, clients_authority,
-               sasl_secret] = answer;
+               sasl_secret] = value;
   to.setRefusal(refusal);
   to.setController(controller);
   to.setNodeCertificate(node_certificate);
   to.setServerCertificate(server_certificate);
   to.setNodesAuthority(nodes_authority);
   to.setClientsAuthority(clients_authority);
-  to.setLoginSecret(sasl_secret);
+  to.setSaslSecret(sasl_secret);
 }
 
 CertificateResponse read(peer::CertificateResponse::Reader from) {
@@ -51,7 +51,7 @@ CertificateResponse read(peer::CertificateResponse::Reader from) {
           .server_certificate = from.getServerCertificate().cStr(),
           .nodes_authority = from.getNodesAuthority().cStr(),
           .clients_authority = from.getClientsAuthority().cStr(),
-          .sasl_secret = from.getLoginSecret().cStr()};
+          .sasl_secret = from.getSaslSecret().cStr()};
 }
 
 }  // namespace ottla

@@ -1,26 +1,26 @@
-// Requests to the controller, and its answers (core/controller/channel.h).
+// Requests to the controller, and its responses (core/controller/channel.h).
 #include "cluster/rpc/convert_parts.h"
 
 namespace ottla {
 namespace {
 
-void write(const ForwardedRequest& asked, peer::ControllerRequest::Builder request) {
-  const auto& [api_key, api_version, body, is_internal, principal, client_id, client_host, timeout_ms] = asked;
+void write(const ForwardedRequest& value, peer::ControllerRequest::Builder request) {
+  const auto& [api_key, api_version, body, is_internal, principal, client_id, client_host, timeout_ms] = value;
   const auto& [type, name] = principal;
   auto to = request.initForwarded();
   to.setApiKey(api_key);
   to.setApiVersion(api_version);
   to.setBody(data_of(body));
-  to.setOfNode(is_internal);
+  to.setIsInternal(is_internal);
   to.setPrincipalType(text_of(type));
   to.setPrincipalName(text_of(name));
   to.setClientId(text_of(client_id));
   to.setClientHost(text_of(client_host));
   to.setTimeoutMs(timeout_ms);
 }
-void write(const RegisterBroker& asked, peer::ControllerRequest::Builder request) {
+void write(const RegisterBroker& value, peer::ControllerRequest::Builder request) {
   const auto& [id, incarnation, rack, listeners, directories, features, last_shutdown, is_invited] =
-      asked;  // no link carries the last
+      value;  // no link carries the last
   auto to = request.initRegisterBroker();
   to.setId(id.value());
   write(incarnation, to.initIncarnation());
@@ -28,26 +28,26 @@ void write(const RegisterBroker& asked, peer::ControllerRequest::Builder request
   write_list(listeners, to.initListeners(count_of(listeners)));
   write_list(directories, to.initDirectories(count_of(directories)));
   write_list(features, to.initFeatures(count_of(features)));
-  to.setLastLife(static_cast<peer::LastLife>(last_shutdown));
+  to.setLastShutdown(static_cast<peer::ShutdownKind>(last_shutdown));
 }
-void write(const BrokerHeartbeat& asked, peer::ControllerRequest::Builder request) {
-  const auto& [id, epoch, metadata_end, wants_fence, wants_shutdown, remains] = asked;
+void write(const BrokerHeartbeat& value, peer::ControllerRequest::Builder request) {
+  const auto& [id, epoch, metadata_end, wants_fence, wants_shutdown, log_infos] = value;
   auto to = request.initHeartbeat();
   to.setId(id.value());
   to.setEpoch(epoch);
   to.setMetadataEnd(metadata_end.value());
   to.setWantsFence(wants_fence);
   to.setWantsShutdown(wants_shutdown);
-  write_list(remains, to.initRemains(count_of(remains)));
+  write_list(log_infos, to.initLogInfos(count_of(log_infos)));
 }
-void write(const AllocateProducerIds& asked, peer::ControllerRequest::Builder request) {
-  const auto& [id, epoch] = asked;
+void write(const AllocateProducerIds& value, peer::ControllerRequest::Builder request) {
+  const auto& [id, epoch] = value;
   auto to = request.initAllocateProducerIds();
   to.setId(id.value());
   to.setEpoch(epoch);
 }
-void write(const AlterPartition& asked, peer::ControllerRequest::Builder request) {
-  const auto& [id, epoch, partitions] = asked;
+void write(const AlterPartition& value, peer::ControllerRequest::Builder request) {
+  const auto& [id, epoch, partitions] = value;
   auto to = request.initAlterPartition();
   to.setId(id.value());
   to.setEpoch(epoch);
@@ -55,45 +55,45 @@ void write(const AlterPartition& asked, peer::ControllerRequest::Builder request
 }
 
 void write(std::monostate, peer::ControllerResponse::Builder response) { response.setNothing(); }
-void write(const BrokerRegistered& answer, peer::ControllerResponse::Builder response) {
-  const auto& [id, epoch] = answer;
+void write(const BrokerRegistered& value, peer::ControllerResponse::Builder response) {
+  const auto& [id, epoch] = value;
   auto to = response.initRegistered();
   to.setId(id.value());
   to.setEpoch(epoch);
 }
-void write(const HeartbeatResult& answer, peer::ControllerResponse::Builder response) {
-  const auto& [caught_up, fenced, may_shut_down] = answer;
+void write(const HeartbeatResult& value, peer::ControllerResponse::Builder response) {
+  const auto& [caught_up, fenced, may_shut_down] = value;
   auto to = response.initHeartbeat();
   to.setCaughtUp(caught_up);
   to.setFenced(fenced);
   to.setMayShutDown(may_shut_down);
 }
-void write(const AlterPartitionResult& answer, peer::ControllerResponse::Builder response) {
-  const auto& [errors] = answer;
-  auto partitions = response.initInSyncSets().initPartitions(count_of(errors));
+void write(const AlterPartitionResult& value, peer::ControllerResponse::Builder response) {
+  const auto& [errors] = value;
+  auto partitions = response.initAlterPartition().initPartitions(count_of(errors));
   for (uint32_t i = 0; i < partitions.size(); ++i) partitions[i].setError(static_cast<int16_t>(errors[i]));
 }
-void write(const ProducerIdBlock& answer, peer::ControllerResponse::Builder response) {
-  const auto& [first, count] = answer;
+void write(const ProducerIdBlock& value, peer::ControllerResponse::Builder response) {
+  const auto& [first, count] = value;
   auto to = response.initProducerIds();
   to.setFirst(first.value());
   to.setCount(count);
 }
 
-// What a later release may say is taken for the worst that this one knows of a broker that still has its disk.
-ShutdownKind read_life(peer::LastLife life) {
-  static_assert(static_cast<int>(ShutdownKind::killed) == static_cast<int>(peer::LastLife::KILLED));
-  static_assert(static_cast<int>(ShutdownKind::disk_lost) == static_cast<int>(peer::LastLife::DISK_LOST));
-  return life <= peer::LastLife::DISK_LOST ? static_cast<ShutdownKind>(life) : ShutdownKind::power_lost;
+// A kind of a later release counts as the worst known kind for a broker that still has its disk.
+ShutdownKind read_shutdown_kind(peer::ShutdownKind kind) {
+  static_assert(static_cast<int>(ShutdownKind::killed) == static_cast<int>(peer::ShutdownKind::KILLED));
+  static_assert(static_cast<int>(ShutdownKind::disk_lost) == static_cast<int>(peer::ShutdownKind::DISK_LOST));
+  return kind <= peer::ShutdownKind::DISK_LOST ? static_cast<ShutdownKind>(kind) : ShutdownKind::power_lost;
 }
 
 }  // namespace
 
-void write(const ControllerRequest& asked, peer::ControllerRequest::Builder to) {
-  std::visit([&](const auto& what) { write(what, to); }, asked.what);
+void write(const ControllerRequest& value, peer::ControllerRequest::Builder to) {
+  std::visit([&](const auto& what) { write(what, to); }, value.what);
 }
-void write(const ControllerResponse& answer, peer::ControllerResponse::Builder to) {
-  const auto& [error, text, body, what, applied_end] = answer;
+void write(const ControllerResponse& value, peer::ControllerResponse::Builder to) {
+  const auto& [error, text, body, what, applied_end] = value;
   to.setError(static_cast<int16_t>(error));
   to.setMessage(text_of(text));
   to.setBody(data_of(body));
@@ -109,7 +109,7 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
           .api_key = from.getApiKey(),
           .api_version = from.getApiVersion(),
           .body = read_data(from.getBody()),
-          .is_internal = from.getOfNode(),
+          .is_internal = from.getIsInternal(),
           .principal = {.type = read_text(from.getPrincipalType()), .name = read_text(from.getPrincipalName())},
           .client_id = read_text(from.getClientId()),
           .client_host = read_text(from.getClientHost()),
@@ -124,7 +124,7 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
                          .listeners = read_list(from.getListeners(), limits::kSettingListMax, read_listener),
                          .directories = read_list(from.getDirectories(), limits::kSettingListMax, read_uuid),
                          .features = read_list(from.getFeatures(), limits::kSettingListMax, read_feature),
-                         .last_shutdown = read_life(from.getLastLife())}};
+                         .last_shutdown = read_shutdown_kind(from.getLastShutdown())}};
     }
     case peer::ControllerRequest::HEARTBEAT: {
       const auto from = request.getHeartbeat();
@@ -134,7 +134,7 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
                           .metadata_end = Offset(from.getMetadataEnd()),
                           .wants_fence = from.getWantsFence(),
                           .wants_shutdown = from.getWantsShutdown(),
-                          .remains = read_list(from.getRemains(), limits::kPartitionsMax, read_remains)}};
+                          .log_infos = read_list(from.getLogInfos(), limits::kPartitionsMax, read_log_info)}};
     }
     case peer::ControllerRequest::ALLOCATE_PRODUCER_IDS: {
       const auto from = request.getAllocateProducerIds();
@@ -145,7 +145,7 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
       return ControllerRequest{
           AlterPartition{.id = BrokerId(from.getId()),
                          .epoch = from.getEpoch(),
-                         .partitions = read_list(from.getPartitions(), limits::kPartitionsMax, read_in_sync_set)}};
+                         .partitions = read_list(from.getPartitions(), limits::kPartitionsMax, read_isr_change)}};
     }
   }
   return std::nullopt;
@@ -166,8 +166,8 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
     case peer::ControllerResponse::HEARTBEAT: {
       const auto heartbeat = from.getHeartbeat();
       response.what = HeartbeatResult{.caught_up = heartbeat.getCaughtUp(),
-                                     .fenced = heartbeat.getFenced(),
-                                     .may_shut_down = heartbeat.getMayShutDown()};
+                                      .fenced = heartbeat.getFenced(),
+                                      .may_shut_down = heartbeat.getMayShutDown()};
       return response;
     }
     case peer::ControllerResponse::PRODUCER_IDS: {
@@ -175,10 +175,10 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
       response.what = ProducerIdBlock{.first = ProducerId(ids.getFirst()), .count = ids.getCount()};
       return response;
     }
-    case peer::ControllerResponse::IN_SYNC_SETS: {
+    case peer::ControllerResponse::ALTER_PARTITION: {
       const auto read_error = [](peer::AlterIsrResult::Reader one) { return error_from_wire(one.getError()); };
       response.what = AlterPartitionResult{
-          .errors = read_list(from.getInSyncSets().getPartitions(), limits::kPartitionsMax, read_error)};
+          .errors = read_list(from.getAlterPartition().getPartitions(), limits::kPartitionsMax, read_error)};
       return response;
     }
   }

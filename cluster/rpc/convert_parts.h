@@ -15,13 +15,13 @@ namespace ottla {
 
 // --- The parts
 
-void write(const QuorumMessage& said, peer::QuorumMessage::Builder to);
-void write(const ControllerRequest& asked, peer::ControllerRequest::Builder to);
-void write(const ControllerResponse& answer, peer::ControllerResponse::Builder to);
-void write(const TransactionCheck& asked, peer::TransactionCheck::Builder to);
-void write(const WriteMarkersRequest& asked, peer::WriteMarkersRequest::Builder to);
-void write(const TransactionCheckResult& answer, peer::TransactionCheckResult::Builder to);
-void write(const ReplicationMessage& said, peer::ReplicationMessage::Builder to, std::vector<Bytes>* lent);
+void write(const QuorumMessage& value, peer::QuorumMessage::Builder to);
+void write(const ControllerRequest& value, peer::ControllerRequest::Builder to);
+void write(const ControllerResponse& value, peer::ControllerResponse::Builder to);
+void write(const TransactionCheck& value, peer::TransactionCheck::Builder to);
+void write(const WriteMarkersRequest& value, peer::WriteMarkersRequest::Builder to);
+void write(const TransactionCheckResult& value, peer::TransactionCheckResult::Builder to);
+void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to, std::vector<Bytes>* lent);
 
 // Nothing if the kind of message is unknown. They throw what Cap'n Proto throws.
 std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message);
@@ -29,8 +29,9 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
 std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader from);
 std::optional<TransactionCheck> read_check(peer::TransactionCheck::Reader from);
 std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reader from);
-std::optional<TransactionCheckResult> read_verdict(peer::TransactionCheckResult::Reader from);
-std::optional<ReplicationMessage> read_copy(peer::ReplicationMessage::Reader message, const MessageMemory& memory);
+std::optional<TransactionCheckResult> read_check_result(peer::TransactionCheckResult::Reader from);
+std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message,
+                                                   const MessageMemory& memory);
 
 // --- Values
 
@@ -143,47 +144,47 @@ inline void write_ids(const std::vector<BrokerId>& ids, capnp::List<int32_t>::Bu
   for (uint32_t i = 0; i < to.size(); ++i) to.set(i, ids[i].value());
 }
 
-// Ends the reading of a message that no honest node sends.
-[[noreturn]] inline void refuse_list() {
+// Ends the reading of a message that no correct node sends.
+[[noreturn]] inline void reject_long_list() {
   kj::throwFatalException(KJ_EXCEPTION(FAILED, "a list of a peer's message is too long"));
 }
 
 template <class List, class Read>
 auto read_list(const List& from, size_t count_max, Read read_one) {
   std::vector<decltype(read_one(from[0]))> values;
-  if (from.size() > count_max) refuse_list();
+  if (from.size() > count_max) reject_long_list();
   values.reserve(from.size());
   for (const auto& one : from) values.push_back(read_one(one));
   return values;
 }
 inline BrokerId read_id(int32_t id) { return BrokerId(id); }
 
-inline void write(const AlterPartition::Partition& partition, peer::InSyncSet::Builder to) {
-  const auto& [topic, index, leader_epoch, partition_epoch, in_sync, on_disk] = partition;
+inline void write(const AlterPartition::Partition& partition, peer::IsrChange::Builder to) {
+  const auto& [topic, index, leader_epoch, partition_epoch, isr, on_disk] = partition;
   write(topic, to.initTopic());
   to.setPartition(index.value());
   to.setLeaderEpoch(leader_epoch.value());
   to.setPartitionEpoch(partition_epoch);
-  write_list(in_sync, to.initInSync(count_of(in_sync)));
+  write_list(isr, to.initIsr(count_of(isr)));
   to.setOnDisk(on_disk);
 }
-inline AlterPartition::Partition read_in_sync_set(peer::InSyncSet::Reader from) {
+inline AlterPartition::Partition read_isr_change(peer::IsrChange::Reader from) {
   return {.topic = read_uuid(from.getTopic()),
           .index = PartitionIndex(from.getPartition()),
           .leader_epoch = LeaderEpoch(from.getLeaderEpoch()),
           .partition_epoch = from.getPartitionEpoch(),
-          .in_sync = read_list(from.getInSync(), limits::kReplicasMax, read_replica),
+          .isr = read_list(from.getIsr(), limits::kReplicasMax, read_replica),
           .on_disk = from.getOnDisk()};
 }
 
-inline void write(const ReplicaLogInfo& copy, peer::ReplicaLogInfo::Builder to) {
-  const auto& [topic, index, leader_epoch, last_epoch, log_end] = copy;
+inline void write(const ReplicaLogInfo& replica, peer::ReplicaLogInfo::Builder to) {
+  const auto& [topic, index, leader_epoch, last_epoch, log_end] = replica;
   write(topic, to.initTopic());
   to.setPartition(index.value());
   to.setLeaderEpoch(leader_epoch.value());
   write(LogPosition{.epoch = last_epoch, .end = log_end}, to.initLog());
 }
-inline ReplicaLogInfo read_remains(peer::ReplicaLogInfo::Reader from) {
+inline ReplicaLogInfo read_log_info(peer::ReplicaLogInfo::Reader from) {
   const LogPosition log = read_position(from.getLog());
   return {.topic = read_uuid(from.getTopic()),
           .index = PartitionIndex(from.getPartition()),

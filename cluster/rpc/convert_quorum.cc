@@ -1,157 +1,156 @@
-// What the members of the metadata quorum say to each other (core/raft/messages.h).
+// The messages of the metadata quorum (core/raft/messages.h).
 #include "cluster/rpc/convert_parts.h"
 
 namespace ottla {
 namespace {
 
-void write(const BootstrapRequest& said, peer::QuorumMessage::Builder message) {
-  const auto& [round, voters] = said;
-  auto to = message.initFoundingQuestion();
+void write(const BootstrapRequest& value, peer::QuorumMessage::Builder message) {
+  const auto& [round, voters] = value;
+  auto to = message.initBootstrapRequest();
   to.setRound(round);
   write_ids(voters, to.initVoters(count_of(voters)));
 }
-void write(const BootstrapResponse& said, peer::QuorumMessage::Builder message) {
-  const auto& [round, node, is_empty, voters_match] = said;
-  auto to = message.initFoundingAnswer();
+void write(const BootstrapResponse& value, peer::QuorumMessage::Builder message) {
+  const auto& [round, node, is_empty, voters_match] = value;
+  auto to = message.initBootstrapResponse();
   to.setRound(round);
   write(node, to.initNode());
   to.setIsEmpty(is_empty);
-  to.setAgrees(voters_match);
+  to.setVotersMatch(voters_match);
 }
-void write(const TimeoutNow& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch] = said;
-  message.initTakeOver().setEpoch(epoch.value());
+void write(const TimeoutNow& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch] = value;
+  message.initTimeoutNow().setEpoch(epoch.value());
 }
-void write(const VoteRequest& said, peer::QuorumMessage::Builder message) {
-  const auto& [question, pre_vote] = said;
-  const auto& [cluster, asked, candidate, epoch, log] = question;
+void write(const VoteRequest& value, peer::QuorumMessage::Builder message) {
+  const auto& [candidacy, pre_vote] = value;
+  const auto& [cluster, voter, candidate, epoch, log] = candidacy;
   auto to = message.initVoteRequest();
   write(cluster, to.initCluster());
-  write(asked, to.initAsked());
+  write(voter, to.initVoter());
   write(candidate, to.initCandidate());
   to.setEpoch(epoch.value());
   write(log, to.initLog());
-  to.setOnTrial(pre_vote);
+  to.setPreVote(pre_vote);
 }
-void write(const VoteResponse& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, pre_vote, granted, latest] = said;
+void write(const VoteResponse& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch, pre_vote, granted, latest_epoch] = value;
   auto to = message.initVoteResponse();
   to.setEpoch(epoch.value());
-  to.setOnTrial(pre_vote);
+  to.setPreVote(pre_vote);
   to.setGranted(granted);
-  to.setLatest(latest.value());
+  to.setLatestEpoch(latest_epoch.value());
 }
-void write(const FindLeaderRequest&, peer::QuorumMessage::Builder message) { message.setLeaderQuestion(); }
-void write(const LeaderHint& said, peer::QuorumMessage::Builder message) {
-  const auto& [leader] = said;
-  message.initKnownLeader().setLeader(leader.value());
+void write(const FindLeaderRequest&, peer::QuorumMessage::Builder message) { message.setFindLeaderRequest(); }
+void write(const LeaderHint& value, peer::QuorumMessage::Builder message) {
+  const auto& [leader] = value;
+  message.initLeaderHint().setLeader(leader.value());
 }
-void write(const BeginQuorumEpoch& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch] = said;
-  message.initLeaderAnnouncement().setEpoch(epoch.value());
+void write(const BeginQuorumEpoch& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch] = value;
+  message.initBeginQuorumEpoch().setEpoch(epoch.value());
 }
-void write(const EpochFenced& said, peer::QuorumMessage::Builder message) {
-  const auto& [latest] = said;
-  message.initEpochOutdated().setLatest(latest.value());
+void write(const EpochFenced& value, peer::QuorumMessage::Builder message) {
+  const auto& [latest_epoch] = value;
+  message.initEpochFenced().setLatestEpoch(latest_epoch.value());
 }
-void write(const StreamRequest& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, node, may_vote, log] = said;
+void write(const StreamRequest& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch, node, may_vote, log] = value;
   auto to = message.initStreamRequest();
   to.setEpoch(epoch.value());
   write(node, to.initNode());
   to.setMayVote(may_vote);
   write(log, to.initLog());
 }
-void write(const StreamResponse& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, stream, asked, matches, here, snapshot] = said;
+void write(const StreamResponse& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch, stream, requested, matches, epoch_end, snapshot] = value;
   auto to = message.initStreamResponse();
   to.setEpoch(epoch.value());
   to.setStream(stream);
-  write(asked, to.initAsked());
-  to.setContinues(matches);
-  write(here, to.initHere());
+  write(requested, to.initRequested());
+  to.setMatches(matches);
+  write(epoch_end, to.initEpochEnd());
   if (snapshot.has_value()) write(*snapshot, to.initSnapshot());
 }
-void write(const SnapshotRequest& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, snapshot, position] = said;
+void write(const SnapshotRequest& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch, snapshot, position] = value;
   auto to = message.initSnapshotRequest();
   to.setEpoch(epoch.value());
   write(snapshot, to.initSnapshot());
   to.setPosition(position);
 }
-void write(const SnapshotChunk& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, snapshot, position, size, bytes] = said;
-  auto to = message.initSnapshotPiece();
+void write(const SnapshotChunk& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch, snapshot, position, size, bytes] = value;
+  auto to = message.initSnapshotChunk();
   to.setEpoch(epoch.value());
   write(snapshot, to.initSnapshot());
   to.setPosition(position);
   to.setSize(size);
   to.setBytes(data_of(bytes));
 }
-void write(const AppendEntriesRequest& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, stream, start, batches, committed_end, question] = said;
-  auto to = message.initPush();
+void write(const AppendEntriesRequest& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch, stream, start, batches, high_watermark, leadership_check] = value;
+  auto to = message.initAppendEntriesRequest();
   to.setEpoch(epoch.value());
   to.setStream(stream);
   to.setStart(start.value());
   to.setBatches(data_of(batches));
-  to.setCommittedEnd(committed_end.value());
-  to.setQuestion(question);
+  to.setHighWatermark(high_watermark.value());
+  to.setLeadershipCheck(leadership_check);
 }
-void write(const AppendEntriesResponse& said, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, stream, log_end, synced_end, answered] = said;
-  auto to = message.initProgress();
+void write(const AppendEntriesResponse& value, peer::QuorumMessage::Builder message) {
+  const auto& [epoch, stream, log_end, synced_end, leadership_check] = value;
+  auto to = message.initAppendEntriesResponse();
   to.setEpoch(epoch.value());
   to.setStream(stream);
   to.setLogEnd(log_end.value());
   to.setSyncedEnd(synced_end.value());
-  to.setAnswered(answered);
+  to.setLeadershipCheck(leadership_check);
 }
 
 }  // namespace
 
-void write(const QuorumMessage& said, peer::QuorumMessage::Builder to) {
-  std::visit([&](const auto& what) { write(what, to); }, said);
+void write(const QuorumMessage& value, peer::QuorumMessage::Builder to) {
+  std::visit([&](const auto& what) { write(what, to); }, value);
 }
 
 std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
   switch (message.which()) {
-    case peer::QuorumMessage::FOUNDING_QUESTION: {
-      const auto from = message.getFoundingQuestion();
+    case peer::QuorumMessage::BOOTSTRAP_REQUEST: {
+      const auto from = message.getBootstrapRequest();
       return BootstrapRequest{.round = from.getRound(),
                               .voters = read_list(from.getVoters(), limits::kSettingListMax, read_id)};
     }
-    case peer::QuorumMessage::FOUNDING_ANSWER: {
-      const auto from = message.getFoundingAnswer();
+    case peer::QuorumMessage::BOOTSTRAP_RESPONSE: {
+      const auto from = message.getBootstrapResponse();
       return BootstrapResponse{.round = from.getRound(),
-                            .node = read_voter(from.getNode()),
-                            .is_empty = from.getIsEmpty(),
-                            .voters_match = from.getAgrees()};
+                               .node = read_voter(from.getNode()),
+                               .is_empty = from.getIsEmpty(),
+                               .voters_match = from.getVotersMatch()};
     }
-    case peer::QuorumMessage::TAKE_OVER: return TimeoutNow{.epoch = LeaderEpoch(message.getTakeOver().getEpoch())};
+    case peer::QuorumMessage::TIMEOUT_NOW: return TimeoutNow{.epoch = LeaderEpoch(message.getTimeoutNow().getEpoch())};
     case peer::QuorumMessage::VOTE_REQUEST: {
       const auto from = message.getVoteRequest();
-      return VoteRequest{.question = {.cluster = read_uuid(from.getCluster()),
-                                      .asked = read_voter(from.getAsked()),
-                                      .candidate = read_voter(from.getCandidate()),
-                                      .epoch = LeaderEpoch(from.getEpoch()),
-                                      .log = read_position(from.getLog())},
-                         .pre_vote = from.getOnTrial()};
+      return VoteRequest{.candidacy = {.cluster = read_uuid(from.getCluster()),
+                                       .voter = read_voter(from.getVoter()),
+                                       .candidate = read_voter(from.getCandidate()),
+                                       .epoch = LeaderEpoch(from.getEpoch()),
+                                       .log = read_position(from.getLog())},
+                         .pre_vote = from.getPreVote()};
     }
     case peer::QuorumMessage::VOTE_RESPONSE: {
       const auto from = message.getVoteResponse();
       return VoteResponse{.epoch = LeaderEpoch(from.getEpoch()),
-                          .pre_vote = from.getOnTrial(),
+                          .pre_vote = from.getPreVote(),
                           .granted = from.getGranted(),
-                          .latest = LeaderEpoch(from.getLatest())};
+                          .latest_epoch = LeaderEpoch(from.getLatestEpoch())};
     }
-    case peer::QuorumMessage::LEADER_QUESTION: return FindLeaderRequest{};
-    case peer::QuorumMessage::KNOWN_LEADER:
-      return LeaderHint{.leader = BrokerId(message.getKnownLeader().getLeader())};
-    case peer::QuorumMessage::LEADER_ANNOUNCEMENT:
-      return BeginQuorumEpoch{.epoch = LeaderEpoch(message.getLeaderAnnouncement().getEpoch())};
-    case peer::QuorumMessage::EPOCH_OUTDATED:
-      return EpochFenced{.latest = LeaderEpoch(message.getEpochOutdated().getLatest())};
+    case peer::QuorumMessage::FIND_LEADER_REQUEST: return FindLeaderRequest{};
+    case peer::QuorumMessage::LEADER_HINT: return LeaderHint{.leader = BrokerId(message.getLeaderHint().getLeader())};
+    case peer::QuorumMessage::BEGIN_QUORUM_EPOCH:
+      return BeginQuorumEpoch{.epoch = LeaderEpoch(message.getBeginQuorumEpoch().getEpoch())};
+    case peer::QuorumMessage::EPOCH_FENCED:
+      return EpochFenced{.latest_epoch = LeaderEpoch(message.getEpochFenced().getLatestEpoch())};
     case peer::QuorumMessage::STREAM_REQUEST: {
       const auto from = message.getStreamRequest();
       return StreamRequest{.epoch = LeaderEpoch(from.getEpoch()),
@@ -164,9 +163,9 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
       return StreamResponse{
           .epoch = LeaderEpoch(from.getEpoch()),
           .stream = from.getStream(),
-          .asked = read_position(from.getAsked()),
-          .matches = from.getContinues(),
-          .here = read_epoch_end(from.getHere()),
+          .requested = read_position(from.getRequested()),
+          .matches = from.getMatches(),
+          .epoch_end = read_epoch_end(from.getEpochEnd()),
           .snapshot = from.hasSnapshot() ? std::optional(read_snapshot(from.getSnapshot())) : std::nullopt};
     }
     case peer::QuorumMessage::SNAPSHOT_REQUEST: {
@@ -175,30 +174,30 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
                              .snapshot = read_snapshot(from.getSnapshot()),
                              .position = from.getPosition()};
     }
-    case peer::QuorumMessage::SNAPSHOT_PIECE: {
-      const auto from = message.getSnapshotPiece();
+    case peer::QuorumMessage::SNAPSHOT_CHUNK: {
+      const auto from = message.getSnapshotChunk();
       return SnapshotChunk{.epoch = LeaderEpoch(from.getEpoch()),
                            .snapshot = read_snapshot(from.getSnapshot()),
                            .position = from.getPosition(),
                            .size = from.getSize(),
                            .bytes = read_data(from.getBytes())};
     }
-    case peer::QuorumMessage::PUSH: {
-      const auto from = message.getPush();
+    case peer::QuorumMessage::APPEND_ENTRIES_REQUEST: {
+      const auto from = message.getAppendEntriesRequest();
       return AppendEntriesRequest{.epoch = LeaderEpoch(from.getEpoch()),
-                  .stream = from.getStream(),
-                  .start = Offset(from.getStart()),
-                  .batches = read_data(from.getBatches()),
-                  .committed_end = Offset(from.getCommittedEnd()),
-                  .question = from.getQuestion()};
+                                  .stream = from.getStream(),
+                                  .start = Offset(from.getStart()),
+                                  .batches = read_data(from.getBatches()),
+                                  .high_watermark = Offset(from.getHighWatermark()),
+                                  .leadership_check = from.getLeadershipCheck()};
     }
-    case peer::QuorumMessage::PROGRESS: {
-      const auto from = message.getProgress();
+    case peer::QuorumMessage::APPEND_ENTRIES_RESPONSE: {
+      const auto from = message.getAppendEntriesResponse();
       return AppendEntriesResponse{.epoch = LeaderEpoch(from.getEpoch()),
-                      .stream = from.getStream(),
-                      .log_end = Offset(from.getLogEnd()),
-                      .synced_end = Offset(from.getSyncedEnd()),
-                      .answered = from.getAnswered()};
+                                   .stream = from.getStream(),
+                                   .log_end = Offset(from.getLogEnd()),
+                                   .synced_end = Offset(from.getSyncedEnd()),
+                                   .leadership_check = from.getLeadershipCheck()};
     }
   }
   return std::nullopt;

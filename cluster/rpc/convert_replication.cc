@@ -1,12 +1,13 @@
-// What replicas of a partition say to each other (core/replica/replication_messages.h).
+// The messages between the replicas of a partition (core/replica/replication_messages.h).
 #include "cluster/rpc/convert_parts.h"
 
 namespace ottla {
 namespace {
 
 using Verdict = ReplicationResponse::Verdict;
-static_assert(static_cast<int>(Verdict::goes_on) == static_cast<int>(peer::CopyVerdict::GOES_ON));
-static_assert(static_cast<int>(Verdict::later_start) == static_cast<int>(peer::CopyVerdict::LATER_START));
+static_assert(static_cast<int>(Verdict::accepted) == static_cast<int>(peer::ReplicationVerdict::ACCEPTED));
+static_assert(static_cast<int>(Verdict::offset_out_of_range) ==
+              static_cast<int>(peer::ReplicationVerdict::OFFSET_OUT_OF_RANGE));
 
 void write(const ReplicationStream& stream, peer::ReplicationStream::Builder to) {
   const auto& [topic, index, number] = stream;
@@ -20,8 +21,8 @@ ReplicationStream read_stream(peer::ReplicationStream::Reader from) {
           .number = StreamNumber(from.getNumber())};
 }
 
-void write(const ReplicationRequest& said, peer::ReplicationMessage::Builder message) {
-  const auto& [broker_epoch, partitions] = said;
+void write(const ReplicationRequest& value, peer::ReplicationMessage::Builder message) {
+  const auto& [broker_epoch, partitions] = value;
   auto to = message.initRequest();
   to.setBrokerEpoch(broker_epoch);
   auto list = to.initPartitions(count_of(partitions));
@@ -35,7 +36,7 @@ void write(const ReplicationRequest& said, peer::ReplicationMessage::Builder mes
     list[i].setLastEpoch(last_epoch.value());
   }
 }
-ReplicationRequest::Partition read_requested(peer::CopyRequested::Reader from) {
+ReplicationRequest::Partition read_request_partition(peer::ReplicationRequestPartition::Reader from) {
   return {.stream = read_stream(from.getStream()),
           .leader_epoch = LeaderEpoch(from.getLeaderEpoch()),
           .partition_epoch = from.getPartitionEpoch(),
@@ -44,23 +45,23 @@ ReplicationRequest::Partition read_requested(peer::CopyRequested::Reader from) {
           .last_epoch = LeaderEpoch(from.getLastEpoch())};
 }
 
-void write(const ReplicationResponse& said, peer::ReplicationMessage::Builder message) {
-  const auto& [partitions] = said;
-  auto list = message.initAnswer().initPartitions(count_of(partitions));
+void write(const ReplicationResponse& value, peer::ReplicationMessage::Builder message) {
+  const auto& [partitions] = value;
+  auto list = message.initResponse().initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
-    const auto& [stream, verdict, there, log_start] = partitions[i];
+    const auto& [stream, verdict, epoch_end, log_start] = partitions[i];
     write(stream, list[i].initStream());
-    list[i].setVerdict(static_cast<peer::CopyVerdict>(verdict));
-    ottla::write(there, list[i].initThere());
+    list[i].setVerdict(static_cast<peer::ReplicationVerdict>(verdict));
+    ottla::write(epoch_end, list[i].initEpochEnd());
     list[i].setLogStart(log_start.value());
   }
 }
-// A verdict of a later release makes the follower ask again.
-ReplicationResponse::Partition read_answered(peer::CopyAnswered::Reader from) {
-  const bool is_known = from.getVerdict() <= peer::CopyVerdict::LATER_START;
+// A verdict of a later release makes the follower retry.
+ReplicationResponse::Partition read_response_partition(peer::ReplicationResponsePartition::Reader from) {
+  const bool is_known = from.getVerdict() <= peer::ReplicationVerdict::OFFSET_OUT_OF_RANGE;
   return {.stream = read_stream(from.getStream()),
-          .verdict = is_known ? static_cast<Verdict>(from.getVerdict()) : Verdict::not_yet,
-          .there = read_epoch_end(from.getThere()),
+          .verdict = is_known ? static_cast<Verdict>(from.getVerdict()) : Verdict::not_ready,
+          .epoch_end = read_epoch_end(from.getEpochEnd()),
           .log_start = Offset(from.getLogStart())};
 }
 
@@ -70,13 +71,13 @@ bool can_be_lent(const Bytes& batches) {
          reinterpret_cast<uintptr_t>(batches.data()) % alignof(capnp::word) == 0;
 }
 
-void write(const ReplicationBatches& said, peer::ReplicationMessage::Builder message, std::vector<Bytes>* lent) {
-  const auto& [account, partitions] = said;
+void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message, std::vector<Bytes>* lent) {
+  const auto& [window, partitions] = value;
   auto to = message.initBatches();
-  to.setCatchingUp(account == ReplicationWindow::catching_up);
+  to.setCatchingUp(window == ReplicationWindow::catching_up);
   auto list = to.initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
-    const auto& [stream, start, batches, high_watermark, log_start, question] = partitions[i];
+    const auto& [stream, start, batches, high_watermark, log_start, leadership_check] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setStart(start.value());
     if (lent != nullptr && can_be_lent(batches)) {
@@ -87,70 +88,74 @@ void write(const ReplicationBatches& said, peer::ReplicationMessage::Builder mes
     }
     list[i].setHighWatermark(high_watermark.value());
     list[i].setLogStart(log_start.value());
-    list[i].setQuestion(question);
+    list[i].setLeadershipCheck(leadership_check);
   }
 }
-ReplicationBatches::Partition read_copied(peer::CopiedPartition::Reader from, const MessageMemory& memory) {
+ReplicationBatches::Partition read_batches_partition(peer::ReplicationBatchesPartition::Reader from,
+                                                     const MessageMemory& memory) {
   return {.stream = read_stream(from.getStream()),
           .start = Offset(from.getStart()),
           .batches = memory.keep({from.getBatches().begin(), from.getBatches().size()}),
           .high_watermark = Offset(from.getHighWatermark()),
           .log_start = Offset(from.getLogStart()),
-          .question = from.getQuestion()};
+          .leadership_check = from.getLeadershipCheck()};
 }
 
-void write(const ReplicationProgress& said, peer::ReplicationMessage::Builder message) {
-  const auto& [partitions, taken] = said;
+void write(const ReplicationProgress& value, peer::ReplicationMessage::Builder message) {
+  const auto& [partitions, received] = value;
   auto to = message.initProgress();
   auto list = to.initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
-    const auto& [stream, ends, question] = partitions[i];
+    const auto& [stream, ends, leadership_check] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setLogEnd(ends.log_end.value());
     list[i].setSyncedEnd(ends.synced_end.value());
-    list[i].setQuestion(question);
+    list[i].setLeadershipCheck(leadership_check);
   }
-  to.setTakenInSync(taken[static_cast<size_t>(ReplicationWindow::in_sync)]);
-  to.setTakenCatchingUp(taken[static_cast<size_t>(ReplicationWindow::catching_up)]);
+  to.setReceivedInSync(received[static_cast<size_t>(ReplicationWindow::in_sync)]);
+  to.setReceivedCatchingUp(received[static_cast<size_t>(ReplicationWindow::catching_up)]);
 }
-ReplicationProgress::Partition read_ends(peer::CopyEnds::Reader from) {
+ReplicationProgress::Partition read_progress_partition(peer::ReplicationProgressPartition::Reader from) {
   return {.stream = read_stream(from.getStream()),
           .ends = {.log_end = Offset(from.getLogEnd()), .synced_end = Offset(from.getSyncedEnd())},
-          .question = from.getQuestion()};
+          .leadership_check = from.getLeadershipCheck()};
 }
 
 }  // namespace
 
-void write(const ReplicationMessage& said, peer::ReplicationMessage::Builder to, std::vector<Bytes>* lent) {
-  if (const auto* batches = std::get_if<ReplicationBatches>(&said)) return write(*batches, to, lent);
+void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to, std::vector<Bytes>* lent) {
+  if (const auto* batches = std::get_if<ReplicationBatches>(&value)) return write(*batches, to, lent);
   std::visit(
       [&](const auto& what) {
         if constexpr (!std::is_same_v<decltype(what), const ReplicationBatches&>) write(what, to);
       },
-      said);
+      value);
 }
 
-std::optional<ReplicationMessage> read_copy(peer::ReplicationMessage::Reader message, const MessageMemory& memory) {
+std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message,
+                                                   const MessageMemory& memory) {
   const auto read_all = [](auto list, auto read_one) { return read_list(list, limits::kPartitionsMax, read_one); };
   switch (message.which()) {
     case peer::ReplicationMessage::REQUEST: {
       const auto from = message.getRequest();
       return ReplicationRequest{.broker_epoch = from.getBrokerEpoch(),
-                         .partitions = read_all(from.getPartitions(), read_requested)};
+                                .partitions = read_all(from.getPartitions(), read_request_partition)};
     }
-    case peer::ReplicationMessage::ANSWER:
-      return ReplicationResponse{.partitions = read_all(message.getAnswer().getPartitions(), read_answered)};
+    case peer::ReplicationMessage::RESPONSE:
+      return ReplicationResponse{.partitions =
+                                     read_all(message.getResponse().getPartitions(), read_response_partition)};
     case peer::ReplicationMessage::BATCHES: {
       const auto from = message.getBatches();
-      return ReplicationBatches{.account = from.getCatchingUp() ? ReplicationWindow::catching_up : ReplicationWindow::in_sync,
-                           .partitions = read_all(from.getPartitions(), [&](peer::CopiedPartition::Reader one) {
-                             return read_copied(one, memory);
-                           })};
+      return ReplicationBatches{
+          .window = from.getCatchingUp() ? ReplicationWindow::catching_up : ReplicationWindow::in_sync,
+          .partitions = read_all(from.getPartitions(), [&](peer::ReplicationBatchesPartition::Reader one) {
+            return read_batches_partition(one, memory);
+          })};
     }
     case peer::ReplicationMessage::PROGRESS: {
       const auto from = message.getProgress();
-      return ReplicationProgress{.partitions = read_all(from.getPartitions(), read_ends),
-                          .taken = {from.getTakenInSync(), from.getTakenCatchingUp()}};
+      return ReplicationProgress{.partitions = read_all(from.getPartitions(), read_progress_partition),
+                                 .received = {from.getReceivedInSync(), from.getReceivedCatchingUp()}};
     }
   }
   return std::nullopt;

@@ -1,10 +1,10 @@
-// What coordinators of transactions ask other nodes (core/broker/peers/transaction_route.h).
+// The requests between transaction coordinators and partition leaders (core/broker/peers/transaction_route.h).
 #include "cluster/rpc/convert_parts.h"
 
 namespace ottla {
 
-void write(const TransactionCheck& asked, peer::TransactionCheck::Builder to) {
-  const auto& [id, producer, adds, partitions] = asked;
+void write(const TransactionCheck& value, peer::TransactionCheck::Builder to) {
+  const auto& [id, producer, adds, partitions] = value;
   to.setId(text_of(id));
   to.setProducerId(producer.producer.value());
   to.setProducerEpoch(producer.epoch.value());
@@ -18,8 +18,8 @@ std::optional<TransactionCheck> read_check(peer::TransactionCheck::Reader from) 
                           .partitions = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_partition)};
 }
 
-void write(const WriteMarkersRequest& asked, peer::WriteMarkersRequest::Builder to) {
-  const auto& [markers, leader_epochs] = asked;
+void write(const WriteMarkersRequest& value, peer::WriteMarkersRequest::Builder to) {
+  const auto& [markers, leader_epochs] = value;
   const auto& [producer, commit, coordinator_epoch, transaction_version, partitions] = markers;
   to.setProducerId(producer.producer.value());
   to.setProducerEpoch(producer.epoch.value());
@@ -33,8 +33,8 @@ void write(const WriteMarkersRequest& asked, peer::WriteMarkersRequest::Builder 
   }
 }
 std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reader from) {
-  const auto read_led = [](peer::LedPartition::Reader led) { return read_partition(led.getPartition()); };
-  const auto read_epoch = [](peer::LedPartition::Reader led) { return LeaderEpoch(led.getLeaderEpoch()); };
+  const auto read_led = [](peer::PartitionAndEpoch::Reader led) { return read_partition(led.getPartition()); };
+  const auto read_epoch = [](peer::PartitionAndEpoch::Reader led) { return LeaderEpoch(led.getLeaderEpoch()); };
   return WriteMarkersRequest{
       .markers = {.producer = {ProducerId(from.getProducerId()), ProducerEpoch(from.getProducerEpoch())},
                   .commit = from.getCommit(),
@@ -44,16 +44,16 @@ std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reade
       .leader_epochs = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_epoch)};
 }
 
-void write(const TransactionCheckResult& answer, peer::TransactionCheckResult::Builder to) {
-  const auto& [errors, coordinator_epoch] = answer;
+void write(const TransactionCheckResult& value, peer::TransactionCheckResult::Builder to) {
+  const auto& [errors, coordinator_epoch] = value;
   auto partitions = to.initPartitions(count_of(errors));
   for (uint32_t i = 0; i < partitions.size(); ++i) partitions[i].setError(static_cast<int16_t>(errors[i]));
   to.setCoordinatorEpoch(coordinator_epoch.value());
 }
-std::optional<TransactionCheckResult> read_verdict(peer::TransactionCheckResult::Reader from) {
-  const auto read_error = [](peer::PartitionVerdict::Reader one) { return error_from_wire(one.getError()); };
+std::optional<TransactionCheckResult> read_check_result(peer::TransactionCheckResult::Reader from) {
+  const auto read_error = [](peer::PartitionResult::Reader one) { return error_from_wire(one.getError()); };
   return TransactionCheckResult{.errors = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_error),
-                            .coordinator_epoch = LeaderEpoch(from.getCoordinatorEpoch())};
+                                .coordinator_epoch = LeaderEpoch(from.getCoordinatorEpoch())};
 }
 
 }  // namespace ottla

@@ -7,7 +7,7 @@
 # Two nodes have one link at a time. A link is a pair of TCP connections, both opened by the same node:
 #
 #   control   messages of up to 64 KiB: votes, heartbeats, small requests
-#   data      larger messages: batches of the metadata log, pieces of snapshots, large requests
+#   data      larger messages: batches of the metadata log, chunks of snapshots, large requests
 #
 # Every port on which a node serves Kafka's clients or its controller also takes these connections. The node that opens
 # one first sends eight bytes:
@@ -16,14 +16,14 @@
 #
 # Read as a request of Kafka's protocol they begin with a negative size, so no client sends them. Cap'n Proto RPC
 # follows at once, in both directions, with messages in the standard stream framing. The node that opened the connection
-# is the "client" of Cap'n Proto's two-party network. The other one offers a Door as its bootstrap capability.
+# is the "client" of Cap'n Proto's two-party network. The other one offers a PeerService as its bootstrap capability.
 #
 # Opening a link
 # --------------
-#   1. The caller opens the control connection and calls Door.open(). It says who it is and whom it wants to reach.
-#   2. The callee refuses, with a sentence for people, or accepts and gives the link a number.
-#   3. The caller opens the data connection and calls Door.openData() with that number.
-#   4. The link is open for the callee when it answers that call, and for the caller when it has the answer.
+#   1. The caller opens the control connection and calls PeerService.open() with its own Node and the callee's id.
+#   2. The callee refuses, with an error message, or accepts and gives the link a number.
+#   3. The caller opens the data connection and calls PeerService.openData() with that number.
+#   4. The link is open for the callee when it responds, and for the caller when it has the response.
 #
 # A node that opens a link has given up its older one to the same node. The callee drops everything of the older link
 # that it has not served yet, and serves the new one only then. When either connection of a link ends, the link has
@@ -33,7 +33,7 @@
 # the other's call, and the other one drops its own when it is called.
 #
 # If another process with the caller's id still has a link, the callee refuses too: two nodes may have been given one
-# id. In both cases `again` is set, because the reason may be gone in a moment.
+# id. In both cases `retriable` is set, because the reason may be gone in a moment.
 #
 # Secure clusters
 # ---------------
@@ -42,23 +42,26 @@
 #
 #   CN=node ID since EPOCH of CLUSTER
 #
-# EPOCH is that of the registration by which the node was admitted; 0 for the founder. The metadata keep it. A node refuses
-# a certificate if it has read the metadata log beyond EPOCH, and finds no node that was admitted with this ID and EPOCH.
-# What a node says of itself in Door.open() and in the answer must be what its certificate says.
+# EPOCH is that of the registration by which the node was admitted; 0 for the first node. The metadata keep it. A node
+# refuses a certificate if it has read the metadata log beyond EPOCH, and finds no node that was admitted with this ID
+# and EPOCH.
+# The Node in PeerService.open() and in its response must match the sender's certificate.
 #
-# A caller without such a certificate can do one thing: Door.errand() with `join`. Nobody can call Door.enroll().
+# A caller without such a certificate can do one thing: PeerService.requestCertificate() with `join`. Nobody can call
+# PeerService.enroll().
 #
 # Versions
 # --------
-# A node says which versions of this protocol it speaks, and both then speak the highest that they have in common.
+# A node reports which versions of this protocol it speaks, and both then speak the highest that they have in common.
 # Version 1 is the one that is described here. A later version may add fields, kinds of messages and methods. A node
 # sends none that the version in use does not have. `features` names abilities that do not depend on the version. Both
 # nodes use a feature only if both have it. Unknown ones are ignored. There are none yet.
 #
 # Order
 # -----
-# The messages of one direction of a link are numbered 1, 2, 3, ... over both connections, and the receiver takes them up
-# in that order. A message is lost only if the link ends, and then all later ones are lost, too. Nothing is sent again.
+# The messages of one direction of a link are numbered 1, 2, 3, ... over both connections, and the receiver delivers
+# them in that order. A message is lost only if the link ends, and then all later ones are lost, too. Nothing is sent
+# again.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("ottla::peer");
@@ -70,40 +73,40 @@ struct Uuid {
 }
 
 struct Node {
-  cluster @0 :Text;       # cluster.id; empty while the node belongs to no cluster
-  id @1 :Int32;           # node.id
-  incarnation @2 :Uuid;   # chosen at random by each process
+  cluster @0 :Text;      # cluster.id; empty while the node belongs to no cluster
+  id @1 :Int32;          # node.id
+  incarnation @2 :Uuid;  # chosen at random by each process
   firstVersion @3 :UInt16;
   lastVersion @4 :UInt16;
   features @5 :List(Text);
-  address @6 :Text;       # "host:port" at which the node takes calls; empty: none that others can use
+  address @6 :Text;  # "host:port" at which the node accepts connections; empty: none that others can use
 }
 
-interface Door {
-  introduce @0 () -> (node :Node, others :List(Neighbour), leader :Int32);
-  # Asks who is there, to which nodes it has links, and which node leads the metadata quorum, as far as it knows. This
+interface PeerService @0x81b2759590b5ee6a {
+  describe @0 () -> (node :Node, others :List(Neighbour), leader :Int32);
+  # Returns the node, to which nodes it has links, and which node leads the metadata quorum, as far as it knows. This
   # opens no link. A node that belongs to no cluster yet finds its cluster in this way.
 
-  open @1 (caller :Node, called :Int32, ear :Ear) -> (answer :Answer);
-  # `called` is the node that the caller wants to reach. Another one refuses.
+  open @1 (caller :Node, callee :Int32, receiver :MessageReceiver) -> (response :OpenResponse);
+  # `callee` is the node that the caller wants to reach. Another one refuses.
 
-  openData @2 (link :UInt64, ear :Ear) -> (ear :Ear);
-  # Fails if there is no such link. Each connection has its own ears, one at either end.
+  openData @2 (link :UInt64, receiver :MessageReceiver) -> (receiver :MessageReceiver);
+  # Fails if there is no such link. Each connection has its own receivers, one at either end.
 
-  enroll @3 (question :Message) -> (answer :Message);
+  enroll @3 (request :Message) -> (response :Message);
   # For a new node without an id, which can open no link. It asks the controller to register it under the id -1, and the
-  # answer has the id that it gets. If the node that was asked is not the controller, it says so, and the new one asks
+  # response has the id that it gets. If the callee is not the controller, it returns an error, and the new node tries
   # another.
 
-  errand @4 (errand :CertificateRequest) -> (answer :CertificateResponse);
+  requestCertificate @4 (request :CertificateRequest) -> (response :CertificateResponse);
   # Only in a secure cluster.
 }
 
-struct CertificateRequest {
+struct CertificateRequest @0x9e8aadf42b5ef6e3 {
   enum What {
-    invite @0;            # the controller notes an invitation; answers with its own nodeCertificate
-    join @1;              # the controller strikes it off, registers the caller, and answers with everything
-    renew @2;             # a voter answers with a serverCertificate
+    invite @0;            # the controller records an invitation; responds with its own nodeCertificate
+    join @1;              # the controller uses it up, registers the caller, and responds with everything
+    renew @2;             # a voter responds with a serverCertificate
     fetchAuthorities @3;  # a voter gives another voter both authorities with their private keys
   }
   what @0 :What;
@@ -114,14 +117,14 @@ struct CertificateRequest {
   names @5 :List(Text);  # join, renew: by which clients call the node
 }
 
-struct CertificateResponse {
-  refusal @0 :Text;     # a sentence for people; empty: it is done
-  controller @1 :Text;  # invite, also if it is refused: where the controller is, "host:port"
+struct CertificateResponse @0x99ee836989381be3 {
+  refusal @0 :Text;          # an error message; empty: it is done
+  controller @1 :Text;       # invite, also if it is refused: where the controller is, "host:port"
   nodeCertificate @2 :Text;  # this and the next three are PEM
   serverCertificate @3 :Text;
   nodesAuthority @4 :Text;
   clientsAuthority @5 :Text;
-  loginSecret @6 :Text;  # from which all nodes invent the same salts for unknown users
+  saslSecret @6 :Text;  # from which all nodes invent the same salts for unknown users
 }
 
 struct Neighbour {
@@ -129,48 +132,48 @@ struct Neighbour {
   address @1 :Text;  # "host:port"
 }
 
-struct Answer {
-  node @0 :Node;  # who was called
+struct OpenResponse @0xe66e70c7d9705ea7 {
+  node @0 :Node;  # the callee
   union {
-    refused @1 :Refusal;
+    refused @1 :Rejection;
     accepted :group {
       link @2 :UInt64;
-      ear @3 :Ear;
+      receiver @3 :MessageReceiver;
     }
   }
 }
 
-struct Refusal {
-  why @0 :Text;   # a sentence for people, which names both nodes
-  again @1 :Bool; # the same call may succeed in a moment
-  noMember @2 :Bool;  # the caller's certificate does not count, so it should stop
+struct Rejection @0x9cc687c9161f6a92 {
+  why @0 :Text;        # an error message, which names both nodes
+  retriable @1 :Bool;  # the same call may succeed in a moment
+  notMember @2 :Bool;  # the caller's certificate does not count, so it should stop
 }
 
-interface Ear {
-  hear @0 (number :UInt64, message :Message) -> ();
-  # Answered when the message has arrived, not when it was served. The sender uses that to limit what is on its way.
+interface MessageReceiver @0xe24b02f3d99fcfef {
+  deliver @0 (number :UInt64, message :Message) -> ();
+  # Returns when the message has arrived, not when it was served. The sender uses that to limit what is in flight.
 }
 
 struct Message {
-  question @0 :UInt64;   # the sender's number for a question; an answer repeats it. 0: neither of them
-  timeoutNs @1 :Int64;   # of a question: how long the sender waits, in nanoseconds
+  correlationId @0 :UInt64;  # chosen by the sender of a request; the response repeats it. 0: neither of them
+  timeoutNs @1 :Int64;       # of a request: how long the sender waits, in nanoseconds
   quorumEpoch @9 :Int32 = -1;
-  # Of a controllerRequest: the leadership that it is meant for; -1: any. In another one the answer is NOT_CONTROLLER.
-  # The answer repeats it.
+  # Of a controllerRequest: the leadership that it is meant for; -1: any. In another one the error is NOT_CONTROLLER.
+  # The response repeats it.
   union {
-    quorum @2 :QuorumMessage;               # needs no answer: who hears nothing says it again
-    controllerRequest @3 :ControllerRequest;    # a question
-    controllerResponse @4 :ControllerResponse;  # its answer
-    transactionCheck @5 :TransactionCheck;      # a question
-    markersWanted @6 :WriteMarkersRequest;            # a question
-    transactionVerdict @7 :TransactionCheckResult;  # the answer to either of the two
-    copy @8 :ReplicationMessage;                       # needs no answer, as above
+    quorum @2 :QuorumMessage;                           # one-way: the quorum has its own retries
+    controllerRequest @3 :ControllerRequest;            # a request
+    controllerResponse @4 :ControllerResponse;          # its response
+    transactionCheck @5 :TransactionCheck;              # a request
+    writeMarkersRequest @6 :WriteMarkersRequest;        # a request
+    transactionCheckResult @7 :TransactionCheckResult;  # the response to either of the two
+    replication @8 :ReplicationMessage;                 # one-way, as above
   }
 }
 
 # --- The metadata quorum. core/raft/messages.h says who sends what when.
 #
-# An offset is a place in the metadata log, and an epoch is one leadership. Epoch -1 stands for none, and so does node -1.
+# An offset is a place in the metadata log, and an epoch is one leadership. Epoch -1 and node -1 stand for none.
 
 struct Voter {
   id @0 :Int32;
@@ -190,42 +193,42 @@ struct SnapshotId {
 
 struct QuorumMessage {
   union {
-    foundingQuestion :group {
+    bootstrapRequest :group {
       round @0 :UInt64;
-      voters @1 :List(Int32);  # as the sender's settings name them
+      voters @1 :List(Int32);  # as configured at the sender
     }
-    foundingAnswer :group {
+    bootstrapResponse :group {
       round @2 :UInt64;
       node @3 :Voter;
       isEmpty @4 :Bool;
-      agrees @5 :Bool;  # its settings name the same voters
+      votersMatch @5 :Bool;  # it has the same configured voters
     }
-    takeOver :group {
+    timeoutNow :group {
       epoch @6 :Int32;
     }
     voteRequest :group {
       cluster @7 :Uuid;
-      asked @8 :Voter;
+      voter @8 :Voter;
       candidate @9 :Voter;
       epoch @10 :Int32;
       log @11 :LogPosition;  # of the candidate
-      onTrial @12 :Bool;     # would the node vote so? Nobody votes yet
+      preVote @12 :Bool;     # the voter only reports whether it would grant the vote
     }
     voteResponse :group {
-      epoch @13 :Int32;  # of the question
-      onTrial @14 :Bool;
+      epoch @13 :Int32;  # of the request
+      preVote @14 :Bool;
       granted @15 :Bool;
-      latest @16 :Int32;  # the highest epoch that the voter knows
+      latestEpoch @16 :Int32;  # the highest epoch that the voter knows
     }
-    leaderQuestion @17 :Void;
-    knownLeader :group {
+    findLeaderRequest @17 :Void;
+    leaderHint :group {
       leader @18 :Int32;
     }
-    leaderAnnouncement :group {
+    beginQuorumEpoch :group {
       epoch @19 :Int32;
     }
-    epochOutdated :group {
-      latest @20 :Int32;
+    epochFenced :group {
+      latestEpoch @20 :Int32;
     }
     streamRequest :group {
       epoch @21 :Int32;
@@ -236,37 +239,37 @@ struct QuorumMessage {
     streamResponse :group {
       epoch @25 :Int32;
       stream @26 :UInt64;
-      asked @27 :LogPosition;  # as in the request
-      continues @28 :Bool;
-      here @29 :LogPosition;     # where the follower's last epoch ends in the leader's log
-      snapshot @30 :SnapshotId;  # null: the follower needs none
+      requested @27 :LogPosition;  # as in the request
+      matches @28 :Bool;
+      epochEnd @29 :LogPosition;  # where the follower's last epoch ends in the leader's log
+      snapshot @30 :SnapshotId;   # null: the follower needs none
     }
     snapshotRequest :group {
       epoch @31 :Int32;
       snapshot @32 :SnapshotId;
       position @33 :Int64;  # in its file
     }
-    snapshotPiece :group {
+    snapshotChunk :group {
       epoch @34 :Int32;
       snapshot @35 :SnapshotId;
       position @36 :Int64;
       size @37 :Int64;  # of the whole file
       bytes @38 :Data;
     }
-    push :group {
+    appendEntriesRequest :group {
       epoch @39 :Int32;
       stream @40 :UInt64;
       start @41 :Int64;
       batches @42 :Data;  # whole record batches, in Kafka's format
-      committedEnd @43 :Int64;
-      question @48 :UInt64;  # the newest by which the leader asks whether it still leads
+      highWatermark @43 :Int64;
+      leadershipCheck @48 :UInt64;  # the newest by which the leader checks that it still leads
     }
-    progress :group {
+    appendEntriesResponse :group {
       epoch @44 :Int32;
       stream @45 :UInt64;
       logEnd @46 :Int64;
       syncedEnd @47 :Int64;
-      answered @49 :UInt64;  # the newest question that the follower has heard in this epoch
+      leadershipCheck @49 :UInt64;  # the newest that the follower has received in this epoch
     }
   }
 }
@@ -291,29 +294,29 @@ struct Replica {
   epoch @1 :Int64;  # of its broker's registration, as the leader knows it
 }
 
-enum LastLife {
-  # How a broker's last life has ended.
+enum ShutdownKind @0xeed4304050cbf78e {
+  # How a broker's previous process has ended.
   killed @0;     # or it has stopped. The system has all that the process wrote
   powerLost @1;  # only what was synced is certain
   diskLost @2;
 }
 
-struct AlterIsrResult {
+struct AlterIsrResult @0xe76d42a7df772a39 {
   error @0 :Int16;  # Kafka's number
 }
 
-struct InSyncSet {
-  # The one that the leader of a partition asks for.
+struct IsrChange @0xe3ecbdb2c98beacd {
+  # The ISR that the leader of a partition requests.
   topic @0 :Uuid;
   partition @1 :Int32;
   leaderEpoch @2 :Int32;
   partitionEpoch @3 :Int32;
-  inSync @4 :List(Replica);
+  isr @4 :List(Replica);
   onDisk @5 :Bool;  # all of them have what was acknowledged on their disks
 }
 
-struct ReplicaLogInfo {
-  # A copy on the sender's disk of a partition that nobody may lead any more.
+struct ReplicaLogInfo @0xeca4b207199b660e {
+  # A replica on the sender's disk of a partition that nobody may lead any more.
   topic @0 :Uuid;
   partition @1 :Int32;
   leaderEpoch @2 :Int32;  # of the partition
@@ -323,7 +326,7 @@ struct ReplicaLogInfo {
 struct ControllerRequest {
   union {
     forwarded :group {
-      # A client's request, unchanged. The controller answers it in the client's version.
+      # A client's request, unchanged. The controller responds in the client's version.
       apiKey @0 :Int16;
       apiVersion @1 :Int16;
       body @2 :Data;
@@ -331,17 +334,17 @@ struct ControllerRequest {
       principalName @4 :Text;
       clientId @5 :Text;
       clientHost @25 :Text;
-      ofNode @26 :Bool;  # a node asks for itself, so access rules do not judge it
+      isInternal @26 :Bool;  # the node's own request, to which no ACL applies
       timeoutMs @6 :Int64;
     }
     registerBroker :group {
-      id @7 :Int32;  # -1: the node has none yet (Door.enroll)
+      id @7 :Int32;  # -1: the node has none yet (PeerService.enroll)
       incarnation @8 :Uuid;
       rack @9 :Text;  # null: none
       listeners @10 :List(Listener);
       directories @11 :List(Uuid);
       features @12 :List(FeatureRange);
-      lastLife @23 :LastLife;
+      lastShutdown @23 :ShutdownKind;
     }
     heartbeat :group {
       id @13 :Int32;
@@ -349,7 +352,7 @@ struct ControllerRequest {
       metadataEnd @15 :Int64;
       wantsFence @16 :Bool;
       wantsShutdown @17 :Bool;
-      remains @24 :List(ReplicaLogInfo);
+      logInfos @24 :List(ReplicaLogInfo);
     }
     allocateProducerIds :group {
       id @18 :Int32;
@@ -358,7 +361,7 @@ struct ControllerRequest {
     alterPartition :group {
       id @20 :Int32;
       epoch @21 :Int64;
-      partitions @22 :List(InSyncSet);
+      partitions @22 :List(IsrChange);
     }
   }
 }
@@ -383,22 +386,22 @@ struct ControllerResponse {
       first @9 :Int64;
       count @10 :Int32;
     }
-    inSyncSets :group {
+    alterPartition :group {
       partitions @12 :List(AlterIsrResult);  # in the order of the request
     }
   }
 }
 
-# --- Copies of partitions. core/replica/replication_messages.h says who sends what when.
+# --- Replication of partitions. core/replica/replication_messages.h says who sends what when.
 
-struct ReplicationStream {
+struct ReplicationStream @0xb503c77e52c65957 {
   topic @0 :Uuid;
   partition @1 :Int32;
   number @2 :UInt64;  # chosen by the follower for each request; what has another number than the latest is dropped
 }
 
-struct CopyRequested {
-  # A follower wants to be sent a partition.
+struct ReplicationRequestPartition @0xe3a3687c27d9cbf8 {
+  # A follower requests a stream for a partition.
   stream @0 :ReplicationStream;
   leaderEpoch @1 :Int32;
   logStart @2 :Int64;
@@ -407,60 +410,60 @@ struct CopyRequested {
   partitionEpoch @5 :Int32;
 }
 
-enum CopyVerdict {
-  goesOn @0;
-  diverges @1;
-  beginsAnew @2;
-  notYet @3;
-  laterStart @4;
+enum ReplicationVerdict @0x8c61b18266677c67 {
+  accepted @0;
+  diverged @1;
+  needsFullTruncation @2;
+  notReady @3;
+  offsetOutOfRange @4;
 }
 
-struct CopyAnswered {
+struct ReplicationResponsePartition @0xa3f1aac8526d6595 {
   stream @0 :ReplicationStream;
-  verdict @1 :CopyVerdict;
-  there @2 :LogPosition;  # where the follower's last epoch ends in the leader's log
+  verdict @1 :ReplicationVerdict;
+  epochEnd @2 :LogPosition;  # where the follower's last epoch ends in the leader's log
   logStart @3 :Int64;
 }
 
-struct CopiedPartition {
+struct ReplicationBatchesPartition @0x9ad730a363d580ac {
   stream @0 :ReplicationStream;
   start @1 :Int64;  # the follower's log end when this arrives
   batches @2 :Data;
   highWatermark @3 :Int64;
   logStart @4 :Int64;
-  question @5 :UInt64;  # whether the follower still follows in this epoch; 0: none
+  leadershipCheck @5 :UInt64;  # the follower echoes it while it follows in this epoch; 0: none
 }
 
-struct CopyEnds {
+struct ReplicationProgressPartition @0xd92aaf6dc01d6400 {
   # Up to where a follower has the log.
   stream @0 :ReplicationStream;
   logEnd @1 :Int64;
   syncedEnd @2 :Int64;
-  question @3 :UInt64;  # the latest that came
+  leadershipCheck @3 :UInt64;  # the latest that came
 }
 
-struct ReplicationMessage {
+struct ReplicationMessage @0xcaa209ed801bf966 {
   union {
     request :group {
       brokerEpoch @0 :Int64;  # the follower's registration
-      partitions @1 :List(CopyRequested);
+      partitions @1 :List(ReplicationRequestPartition);
     }
-    answer :group {
-      partitions @2 :List(CopyAnswered);
+    response :group {
+      partitions @2 :List(ReplicationResponsePartition);
     }
     batches :group {
-      catchingUp @3 :Bool;  # the account of the window
-      partitions @4 :List(CopiedPartition);
+      catchingUp @3 :Bool;  # which window the batches count against
+      partitions @4 :List(ReplicationBatchesPartition);
     }
     progress :group {
-      partitions @5 :List(CopyEnds);
-      takenInSync @6 :UInt64;  # bytes in each account since the link was opened
-      takenCatchingUp @7 :UInt64;
+      partitions @5 :List(ReplicationProgressPartition);
+      receivedInSync @6 :UInt64;  # bytes in each window since the link was opened
+      receivedCatchingUp @7 :UInt64;
     }
   }
 }
 
-# --- Transactions. core/broker/peers/transaction_route.h says when a question ends.
+# --- Transactions. core/broker/peers/transaction_route.h says when a request ends.
 
 struct TopicPartition {
   topic @0 :Text;
@@ -476,26 +479,26 @@ struct TransactionCheck {
   partitions @4 :List(TopicPartition);
 }
 
-struct WriteMarkersRequest {
+struct WriteMarkersRequest @0xa373dccbd6602727 {
   # The coordinator has the leader of these partitions write down how the transaction ended.
   producerId @0 :Int64;
   producerEpoch @1 :Int16;
   commit @2 :Bool;
   coordinatorEpoch @3 :Int32;
   transactionVersion @4 :Int16;
-  partitions @5 :List(LedPartition);
+  partitions @5 :List(PartitionAndEpoch);
 }
 
-struct LedPartition {
+struct PartitionAndEpoch @0xc00b63a937c7c1bc {
   partition @0 :TopicPartition;
   leaderEpoch @1 :Int32;  # a leader in another epoch refuses
 }
 
-struct TransactionCheckResult {
-  partitions @0 :List(PartitionVerdict);  # in the order of the question
-  coordinatorEpoch @1 :Int32;             # of the coordinator that answers a check
+struct TransactionCheckResult @0x93288c9530559b9b {
+  partitions @0 :List(PartitionResult);  # in the order of the request
+  coordinatorEpoch @1 :Int32;            # of the coordinator that responds to a check
 }
 
-struct PartitionVerdict {
+struct PartitionResult @0x81e41e5a9d7bc4c6 {
   error @0 :Int16;  # Kafka's number
 }

@@ -1,5 +1,6 @@
-// What the links of a secure cluster need: TLS in which both ends show a node's certificate, and somebody who says
-// which certificates count. peer.capnp has the protocol, and cluster/node/security/node_authenticator.h the guard of a running node.
+// What the links of a secure cluster need: TLS in which both ends show a node's certificate, and an authenticator that
+// decides which certificates are valid. peer.capnp has the protocol, and cluster/node/security/node_authenticator.h the
+// authenticator of a running node.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@
 
 namespace ottla {
 
-// What the certificate of a node says.
+// The subject of a node's certificate.
 struct NodeIdentity {
   std::string cluster;
   BrokerId id = kNoBroker;
@@ -22,7 +23,7 @@ struct NodeIdentity {
   friend bool operator==(const NodeIdentity&, const NodeIdentity&) = default;
 };
 
-// Something about certificates that is asked of a node, without a link. Keys are public ones, in PEM.
+// A request about certificates, which needs no link. Keys are public ones, in PEM.
 struct CertificateRequest {
   enum class What : uint8_t { invite, join, renew, fetch_authorities };
   What what = What::invite;
@@ -54,15 +55,19 @@ class PeerAuthenticator {
   // The node that a trusted certificate names, if it belongs to the cluster now.
   [[nodiscard]] virtual std::optional<NodeIdentity> find_member(const std::string& subject) const = 0;
 
-  // Only a guard whose node takes calls needs the rest.
-  // A member says that this node is none.
+  // Only an authenticator whose node accepts connections needs the rest.
+  // A member reports that this node is no member any more.
   virtual void on_membership_revoked(const std::string& /*why*/) {}
-  virtual CertificateResponse serve(const NodeIdentity& /*asker*/, const CertificateRequest&) { return {.refusal = "nobody serves here"}; }
-  // A stranger joins in two steps. This strikes its invitation off, and returns how the controller is to register it.
+  virtual CertificateResponse serve(const NodeIdentity& /*asker*/, const CertificateRequest&) {
+    return {.refusal = "nobody serves here"};
+  }
+  // A new node joins in two steps. This uses up its invitation, and returns how the controller is to register it.
   virtual Result<RegisterBroker, std::string> redeem(const CertificateRequest&) {
     return Failure(std::string("nobody serves here"));
   }
-  virtual CertificateResponse admit(const CertificateRequest&, const ControllerResponse&) { return {.refusal = "nobody serves here"}; }
+  virtual CertificateResponse admit(const CertificateRequest&, const ControllerResponse&) {
+    return {.refusal = "nobody serves here"};
+  }
 
  protected:
   ~PeerAuthenticator() = default;

@@ -18,27 +18,25 @@ PeerConnection& connection_at(const Place& place) {
   return **place;
 }
 
-class Door final : public peer::Door::Server {
+class Service final : public peer::PeerService::Server {
  public:
-  Door(Place place, PeerConnection::Owner& owner) : place_(std::move(place)), owner_(owner) {}
+  Service(Place place, PeerConnection::Owner& owner) : place_(std::move(place)), owner_(owner) {}
 
-  kj::Promise<void> introduce(IntroduceContext context) override {
-    owner_.introduce(connection_at(place_), context.getResults());
+  kj::Promise<void> describe(DescribeContext context) override {
+    owner_.on_describe(connection_at(place_), context.getResults());
     return kj::READY_NOW;
   }
   kj::Promise<void> open(OpenContext context) override {
-    owner_.called(connection_at(place_), context);
+    owner_.on_open(connection_at(place_), context);
     return kj::READY_NOW;
   }
   kj::Promise<void> openData(OpenDataContext context) override {
-    owner_.called_for_data(connection_at(place_), context);
+    owner_.on_open_data(connection_at(place_), context);
     return kj::READY_NOW;
   }
-  kj::Promise<void> enroll(EnrollContext context) override {
-    return owner_.called_for_id(connection_at(place_), context);
-  }
-  kj::Promise<void> errand(ErrandContext context) override {
-    return owner_.called_for_errand(connection_at(place_), context);
+  kj::Promise<void> enroll(EnrollContext context) override { return owner_.on_enroll(connection_at(place_), context); }
+  kj::Promise<void> requestCertificate(RequestCertificateContext context) override {
+    return owner_.on_certificate_request(connection_at(place_), context);
   }
 
  private:
@@ -46,13 +44,13 @@ class Door final : public peer::Door::Server {
   PeerConnection::Owner& owner_;
 };
 
-class Ear final : public peer::Ear::Server {
+class Receiver final : public peer::MessageReceiver::Server {
  public:
-  Ear(Place place, PeerConnection::Owner& owner) : place_(std::move(place)), owner_(owner) {}
+  Receiver(Place place, PeerConnection::Owner& owner) : place_(std::move(place)), owner_(owner) {}
 
-  kj::Promise<void> hear(HearContext context) override {
-    const auto said = context.getParams();
-    owner_.heard(connection_at(place_), said.getNumber(), said.getMessage());
+  kj::Promise<void> deliver(DeliverContext context) override {
+    const auto params = context.getParams();
+    owner_.on_message(connection_at(place_), params.getNumber(), params.getMessage());
     return kj::READY_NOW;
   }
 
@@ -72,9 +70,10 @@ capnp::rpc::twoparty::Side side_of(PeerStream::Side side) {
   return side == PeerStream::Side::caller ? capnp::rpc::twoparty::Side::CLIENT : capnp::rpc::twoparty::Side::SERVER;
 }
 
-kj::Maybe<capnp::Capability::Client> door_for(PeerStream::Side side, const Place& place, PeerConnection::Owner& owner) {
+kj::Maybe<capnp::Capability::Client> service_for(PeerStream::Side side, const Place& place,
+                                                 PeerConnection::Owner& owner) {
   if (side == PeerStream::Side::caller) return nullptr;
-  return capnp::Capability::Client(peer::Door::Client(kj::heap<Door>(place, owner)));
+  return capnp::Capability::Client(peer::PeerService::Client(kj::heap<Service>(place, owner)));
 }
 
 }  // namespace
@@ -85,40 +84,41 @@ PeerConnection::PeerConnection(uint64_t number, Owner& owner, FileDescriptor soc
       owner_(owner),
       stream_(std::move(socket), port, side, std::move(tls)),
       network_(stream_, side_of(side), large_messages()),
-      rpc_(network_, door_for(side, place_, owner)),
+      rpc_(network_, service_for(side, place_, owner)),
       tasks_(*this) {
-  add(network_.onDisconnect().then([this] { owner_.ended(*this); }));
+  add(network_.onDisconnect().then([this] { owner_.on_closed(*this); }));
 }
 
-peer::Door::Client PeerConnection::door() {
+peer::PeerService::Client PeerConnection::service() {
   capnp::MallocMessageBuilder message;
   auto vat = message.initRoot<capnp::rpc::twoparty::VatId>();
   vat.setSide(capnp::rpc::twoparty::Side::SERVER);
-  return rpc_.bootstrap(vat).castAs<peer::Door>();
+  return rpc_.bootstrap(vat).castAs<peer::PeerService>();
 }
 
-peer::Ear::Client PeerConnection::own_ear() { return kj::heap<Ear>(place_, owner_); }
+peer::MessageReceiver::Client PeerConnection::own_receiver() { return kj::heap<Receiver>(place_, owner_); }
 
-void PeerConnection::trust(peer::Ear::Client ear, size_t message_size_max) {
-  ear_ = kj::mv(ear);
+void PeerConnection::trust(peer::MessageReceiver::Client receiver, size_t message_size_max) {
+  receiver_ = kj::mv(receiver);
   stream_.allow(message_size_max);
 }
 
-PeerConnection::Saying PeerConnection::begin_to_say(uint64_t number) {
+PeerConnection::Delivery PeerConnection::begin_delivery(uint64_t number) {
   constexpr capnp::MessageSize kUsual{.wordCount = 64, .capCount = 0};
-  peer::Ear::Client* const ear = ear_.map([](peer::Ear::Client& it) { return &it; }).orDefault(nullptr);
-  KJ_ASSERT(ear != nullptr);
-  auto saying = ear->hearRequest(kUsual);
-  saying.setNumber(number);
-  return saying;
+  peer::MessageReceiver::Client* const receiver =
+      receiver_.map([](peer::MessageReceiver::Client& it) { return &it; }).orDefault(nullptr);
+  KJ_ASSERT(receiver != nullptr);
+  auto delivery = receiver->deliverRequest(kUsual);
+  delivery.setNumber(number);
+  return delivery;
 }
 
-void PeerConnection::say(Saying&& saying, size_t size, std::vector<Bytes> lent) {
+void PeerConnection::send(Delivery&& delivery, size_t size, std::vector<Bytes> lent) {
   stream_.lend(std::move(lent));
-  unanswered_size_ += size;
-  add(saying.send().then([this, size, said = monotonic_now()](auto&&) {
-    unanswered_size_ -= size;
-    owner_.arrived(monotonic_now() - said);
+  in_flight_size_ += size;
+  add(delivery.send().then([this, size, sent_at = monotonic_now()](auto&&) {
+    in_flight_size_ -= size;
+    owner_.on_ack(monotonic_now() - sent_at);
   }));
 }
 

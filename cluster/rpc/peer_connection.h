@@ -21,22 +21,23 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   // What happens on a connection. None of these may destroy one.
   class Owner {
    public:
-    using OpenContext = capnp::CallContext<peer::Door::OpenParams, peer::Door::OpenResults>;
-    using OpenDataContext = capnp::CallContext<peer::Door::OpenDataParams, peer::Door::OpenDataResults>;
+    using OpenContext = capnp::CallContext<peer::PeerService::OpenParams, peer::PeerService::OpenResults>;
+    using OpenDataContext = capnp::CallContext<peer::PeerService::OpenDataParams, peer::PeerService::OpenDataResults>;
 
-    using EnrollContext = capnp::CallContext<peer::Door::EnrollParams, peer::Door::EnrollResults>;
-    using ErrandContext = capnp::CallContext<peer::Door::ErrandParams, peer::Door::ErrandResults>;
+    using EnrollContext = capnp::CallContext<peer::PeerService::EnrollParams, peer::PeerService::EnrollResults>;
+    using RequestCertificateContext =
+        capnp::CallContext<peer::PeerService::RequestCertificateParams, peer::PeerService::RequestCertificateResults>;
 
-    virtual void introduce(PeerConnection& connection, peer::Door::IntroduceResults::Builder self) = 0;
-    virtual void called(PeerConnection& control, OpenContext context) = 0;
-    virtual void called_for_data(PeerConnection& data, OpenDataContext context) = 0;
-    virtual kj::Promise<void> called_for_id(PeerConnection& connection, EnrollContext context) = 0;
-    virtual kj::Promise<void> called_for_errand(PeerConnection& connection, ErrandContext context) = 0;
-    // Fails if no node may say this here.
-    virtual void heard(PeerConnection& connection, uint64_t number, peer::Message::Reader said) = 0;
-    // The other node has what was said, and this one has heard so after `took`.
-    virtual void arrived(Duration took) = 0;
-    virtual void ended(PeerConnection& connection) = 0;
+    virtual void on_describe(PeerConnection& connection, peer::PeerService::DescribeResults::Builder self) = 0;
+    virtual void on_open(PeerConnection& control, OpenContext context) = 0;
+    virtual void on_open_data(PeerConnection& data, OpenDataContext context) = 0;
+    virtual kj::Promise<void> on_enroll(PeerConnection& connection, EnrollContext context) = 0;
+    virtual kj::Promise<void> on_certificate_request(PeerConnection& connection, RequestCertificateContext context) = 0;
+    // Fails if the connection belongs to no link.
+    virtual void on_message(PeerConnection& connection, uint64_t number, peer::Message::Reader received) = 0;
+    // The other node has acknowledged a message, after `took`.
+    virtual void on_ack(Duration took) = 0;
+    virtual void on_closed(PeerConnection& connection) = 0;
 
    protected:
     ~Owner() = default;
@@ -47,30 +48,30 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   ~PeerConnection() { *place_ = nullptr; }
 
   [[nodiscard]] uint64_t number() const { return number_; }
-  [[nodiscard]] bool has_called() { return network_.getSide() == capnp::rpc::twoparty::Side::CLIENT; }
+  [[nodiscard]] bool is_outbound() { return network_.getSide() == capnp::rpc::twoparty::Side::CLIENT; }
   PeerStream& stream() { return stream_; }
-  // The other node's, if this one has called.
-  peer::Door::Client door();
-  // What the other node calls to say something.
-  peer::Ear::Client own_ear();
+  // The other node's, on an outbound connection.
+  peer::PeerService::Client service();
+  // What the other node calls to deliver a message.
+  peer::MessageReceiver::Client own_receiver();
   // The node at the other end is known, and may send messages of that size.
-  void trust(peer::Ear::Client ear, size_t message_size_max);
-  using Saying = capnp::Request<peer::Ear::HearParams, peer::Ear::HearResults>;
+  void trust(peer::MessageReceiver::Client receiver, size_t message_size_max);
+  using Delivery = capnp::Request<peer::MessageReceiver::DeliverParams, peer::MessageReceiver::DeliverResults>;
   // A message to be filled in, for a node that is known. It may be dropped instead of sent.
-  Saying begin_to_say(uint64_t number);
-  // `size` is that of the message, for unanswered_size(). The message refers to the bytes in `lent`.
-  void say(Saying&& saying, size_t size, std::vector<Bytes> lent);
-  // Of what was said and has not arrived yet, as far as one knows.
-  [[nodiscard]] size_t unanswered_size() const { return unanswered_size_; }
+  Delivery begin_delivery(uint64_t number);
+  // `size` is that of the message, for in_flight_size(). The message refers to the bytes in `lent`.
+  void send(Delivery&& delivery, size_t size, std::vector<Bytes> lent);
+  // Of the messages that were sent and not acknowledged yet.
+  [[nodiscard]] size_t in_flight_size() const { return in_flight_size_; }
   void add(kj::Promise<void> task) { tasks_.add(kj::mv(task)); }
 
   // State that the owner keeps here.
-  BrokerId peer = kNoBroker;     // at the other end, once it is known
-  std::optional<NodeIdentity> pass;  // in a secure cluster: the member that the other end has proved to be
-  bool is_closed = false;        // nothing that comes from it counts any more
+  BrokerId peer = kNoBroker;             // at the other end, once it is known
+  std::optional<NodeIdentity> identity;  // in a secure cluster: the member that the other end has proved to be
+  bool is_closed = false;                // nothing that comes from it counts any more
 
  private:
-  void taskFailed(kj::Exception&&) override {}  // the end of the connection is told by ended()
+  void taskFailed(kj::Exception&&) override {}  // the end of the connection is reported by on_closed()
 
   const uint64_t number_;
   Owner& owner_;
@@ -79,8 +80,8 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   PeerStream stream_;
   capnp::TwoPartyVatNetwork network_;
   capnp::RpcSystem<capnp::rpc::twoparty::VatId> rpc_;
-  kj::Maybe<peer::Ear::Client> ear_;  // of the other node
-  size_t unanswered_size_ = 0;
+  kj::Maybe<peer::MessageReceiver::Client> receiver_;  // of the other node
+  size_t in_flight_size_ = 0;
   kj::TaskSet tasks_;  // go first: they use everything above
 };
 

@@ -1,10 +1,11 @@
 #include "cluster/rpc/peer_links.h"
 
-#include <kj/debug.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+
+#include <capnp/message.h>
+#include <kj/debug.h>
 
 #include "cluster/rpc/convert.h"
 #include "core/model/limits.h"
@@ -46,22 +47,22 @@ std::string describe(const PeerNode& node) {
 // A name on the network has at most 253 characters.
 bool PeerLinks::is_address(std::string_view text) { return text.size() < 300 && read_endpoint(text).has_value(); }
 
-// Whether the other node has missed its deadline. If this process was asleep then, the other one gets a moment
-// more: its answer may have arrived, or it may have been asleep on the same machine.
-bool PeerLinks::is_over(Instant& deadline, Instant now) {
+// Whether the other node has missed its deadline. If this process was paused then, the other one gets a moment more:
+// its response may have arrived, or it may have been paused on the same machine.
+bool PeerLinks::has_timed_out(Instant& deadline, Instant now) {
   if (now < deadline) return false;
   if (now < deadline + kLatenessMax) return true;
   deadline = now + kLatenessMax;
   return false;
 }
 
-std::unique_ptr<Links> Links::make(Loop& loop, JobThreads& threads, LogSink& sink, Duration patience) {
-  return std::make_unique<PeerLinks>(loop, threads, sink, patience);
+std::unique_ptr<Links> Links::make(Loop& loop, JobThreads& threads, LogSink& sink, Duration timeout) {
+  return std::make_unique<PeerLinks>(loop, threads, sink, timeout);
 }
 
-PeerLinks::PeerLinks(Loop& loop, JobThreads& threads, LogSink& sink, Duration patience)
+PeerLinks::PeerLinks(Loop& loop, JobThreads& threads, LogSink& sink, Duration timeout)
     : loop_(loop),
-      patience_(patience),
+      timeout_(timeout),
       sink_(sink),
       submitter_(threads, [&loop] { loop.wake(); }),
       prng_(static_cast<uint64_t>(monotonic_now().ns())) {
@@ -88,21 +89,21 @@ void PeerLinks::turn(Instant now) {
   closed_.clear();
   submitter_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
-    const std::deque<GoOn> waiting = std::move(lookups_.front().waiting);
+    const std::deque<OnResolved> waiting = std::move(lookups_.front().waiting);
     lookups_.pop_front();
     if (!lookups_.empty()) begin_lookup();
-    for (const GoOn& go_on : waiting) go_on(finished<NameLookup>(*result).found());
+    for (const OnResolved& on_resolved : waiting) on_resolved(finished<NameLookup>(*result).found());
   }
   finished_.clear();
-  for (auto at = strangers_.begin(); at != strangers_.end();) {
-    const auto& [number, stranger] = *at++;
-    if (stranger.deadline <= now) leave(*connections_.at(number), "does not answer");
+  for (auto at = unlinked_.begin(); at != unlinked_.end();) {
+    const auto& [number, unlinked] = *at++;
+    if (unlinked.deadline <= now) close_unlinked(*connections_.at(number), "does not answer");
   }
   for (auto& [id, peer] : peers_) {
-    if (peer.next != nullptr && is_over(peer.next->opens_until, now)) next_failed(peer, false, true);
-    if (peer.wants_link && peer.next == nullptr && peer.call_at <= now) call(peer, now);
+    if (peer.next != nullptr && has_timed_out(peer.next->opens_until, now)) next_failed(peer, false, true);
+    if (peer.wants_link && peer.next == nullptr && peer.connect_at <= now) start_connect(peer, now);
   }
-  if (guard_ != nullptr) continue_handshake();
+  if (authenticator_ != nullptr) continue_handshakes();
   for (const auto& [number, connection] : connections_) connection->stream().flush(now);
 }
 
@@ -116,18 +117,18 @@ bool PeerLinks::wants_turn() const {
 Instant PeerLinks::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [number, connection] : connections_) next = std::min(next, connection->stream().next_deadline());
-  for (const auto& [number, stranger] : strangers_) next = std::min(next, stranger.deadline);
+  for (const auto& [number, unlinked] : unlinked_) next = std::min(next, unlinked.deadline);
   for (const auto& [id, peer] : peers_) {
     if (peer.next != nullptr) {
       next = std::min(next, peer.next->opens_until);
     } else if (peer.wants_link) {
-      next = std::min(next, peer.call_at);
+      next = std::min(next, peer.connect_at);
     }
   }
   return next;
 }
 
-// --- Calling
+// --- Outbound links
 
 void PeerLinks::want_link(Peer& peer, Instant now) {
   if (peer.wants_link) return;
@@ -141,38 +142,39 @@ void PeerLinks::want_link(Peer& peer, Instant now) {
   }
   peer.wants_link = true;
   peer.tried_both = peer.is_refused = false;
-  peer.call_at = std::max(peer.call_at, now);
-  peer.gives_up = peer.call_at + patience_;
+  peer.connect_at = std::max(peer.connect_at, now);
+  peer.give_up_at = peer.connect_at + timeout_;
 }
 
-void PeerLinks::call(Peer& peer, Instant now) {
+void PeerLinks::start_connect(Peer& peer, Instant now) {
   peer.next = std::make_unique<Link>();
-  peer.next->called_here = true;
+  peer.next->is_outbound = true;
   peer.next->number = ++last_number_;
   peer.next->began = now;
-  peer.next->opens_until = peer.gives_up;
+  peer.next->opens_until = peer.give_up_at;
   peer.refusal.clear();
-  with_address(peer.called_at(), [this, &peer, number = last_number_](const Result<SocketAddress, NetError>& found) {
-    if (peer.next == nullptr || peer.next->number != number) return;
-    if (found.ok()) return connect(peer, *found);
-    complain(peer, "cannot call a node", found.error().text);
-    call_failed(peer, false, false);
-  });
+  with_address(peer.current_address(),
+               [this, &peer, number = last_number_](const Result<SocketAddress, NetError>& found) {
+                 if (peer.next == nullptr || peer.next->number != number) return;
+                 if (found.ok()) return connect(peer, *found);
+                 warn_once(peer, "cannot call a node", found.error().text);
+                 on_connect_failed(peer, false, false);
+               });
 }
 
-void PeerLinks::with_address(const std::string& text, GoOn go_on) {
+void PeerLinks::with_address(const std::string& text, OnResolved on_resolved) {
   const auto endpoint = read_endpoint(text);
   OTTLA_ASSERT(endpoint.has_value(), text);
   const std::string host(endpoint->host);
-  if (is_loopback(host) || is_ip_address(host)) return go_on(look_up(host, endpoint->port));
+  if (is_loopback(host) || is_ip_address(host)) return on_resolved(look_up(host, endpoint->port));
   const auto same =
       std::find_if(lookups_.begin(), lookups_.end(), [&](const Lookup& lookup) { return lookup.address == text; });
   if (same != lookups_.end()) {
-    // Calls are repeated while a name server is slow, and the oldest ones have given up.
+    // Attempts are repeated while a name server is slow, and the oldest ones have given up.
     if (same->waiting.size() == limits::kUnauthenticatedPeersMax) same->waiting.pop_front();
-    return same->waiting.push_back(std::move(go_on));
+    return same->waiting.push_back(std::move(on_resolved));
   }
-  lookups_.push_back({text, {std::move(go_on)}});
+  lookups_.push_back({text, {std::move(on_resolved)}});
   if (lookups_.size() == 1) begin_lookup();
 }
 
@@ -182,70 +184,71 @@ void PeerLinks::begin_lookup() {
 }
 
 void PeerLinks::connect(Peer& peer, const SocketAddress& address) {
-  auto socket = connect_to(address, kSilenceMax);
-  if (!socket.ok()) return call_failed(peer, socket.error() == ECONNREFUSED, true);
+  auto socket = connect_to(address, kKeepaliveTimeout);
+  if (!socket.ok()) return on_connect_failed(peer, socket.error() == ECONNREFUSED, true);
   peer.next->address = address;
   PeerConnection& control = open_connection(std::move(*socket), PeerStream::Side::caller);
   peer.next->control = &control;
   control.peer = peer.id;
-  auto request = control.door().openRequest();
+  auto request = control.service().openRequest();
   write(self_, request.initCaller());
-  request.setCalled(peer.id.value());
-  request.setEar(control.own_ear());
-  control.add(request.send().then([this, &control](auto&& said) { answered(control, said.getAnswer()); },
-                                  [this, &control](kj::Exception&&) { ended(control); }));
+  request.setCallee(peer.id.value());
+  request.setReceiver(control.own_receiver());
+  control.add(
+      request.send().then([this, &control](auto&& received) { on_open_response(control, received.getResponse()); },
+                          [this, &control](kj::Exception&&) { on_closed(control); }));
 }
 
-void PeerLinks::answered(PeerConnection& control, peer::Answer::Reader answer) {
+void PeerLinks::on_open_response(PeerConnection& control, peer::OpenResponse::Reader response) {
   if (control.is_closed) return;
   Peer& peer = peers_.at(control.peer);
-  const auto node = read(answer.getNode());
-  std::string why = node.has_value() ? refusal_of(*node, peer.id) : "its answer is malformed";
-  if (why.empty()) why = doubt_about(control, *node);
-  bool again = false;
-  if (answer.isRefused()) {
-    why = answer.getRefused().getWhy().cStr();
-    again = answer.getRefused().getAgain();
-    if (guard_ != nullptr && answer.getRefused().getNoMember()) guard_->on_membership_revoked(why);
+  const auto node = read(response.getNode());
+  std::string why = node.has_value() ? compatibility_error(*node, peer.id) : "its response is malformed";
+  if (why.empty()) why = identity_error(control, *node);
+  bool retriable = false;
+  if (response.isRefused()) {
+    why = response.getRefused().getWhy().cStr();
+    retriable = response.getRefused().getRetriable();
+    if (authenticator_ != nullptr && response.getRefused().getNotMember()) authenticator_->on_membership_revoked(why);
   }
   if (!why.empty()) {
     peer.refusal = std::move(why);
-    return call_failed(peer, false, again);
+    return on_connect_failed(peer, false, retriable);
   }
-  const auto accepted = answer.getAccepted();
-  control.trust(accepted.getEar(), limits::kPeerControlSizeMax);
+  const auto accepted = response.getAccepted();
+  control.trust(accepted.getReceiver(), limits::kPeerControlSizeMax);
   peer.next->incarnation = node->incarnation;
-  auto socket = connect_to(peer.next->address, kSilenceMax);
-  if (!socket.ok()) return call_failed(peer, false, true);
+  auto socket = connect_to(peer.next->address, kKeepaliveTimeout);
+  if (!socket.ok()) return on_connect_failed(peer, false, true);
   PeerConnection& data = open_connection(std::move(*socket), PeerStream::Side::caller);
   peer.next->data = &data;
   data.peer = peer.id;
-  data.stream().allow(limits::kPeerMessageSizeMax);  // the other node may say what has waited before it answers
-  auto request = data.door().openDataRequest();
+  data.stream().allow(limits::kPeerMessageSizeMax);  // the other node may send queued messages before it responds
+  auto request = data.service().openDataRequest();
   request.setLink(accepted.getLink());
-  request.setEar(data.own_ear());
+  request.setReceiver(data.own_receiver());
   data.add(request.send().then(
-      [this, &data](auto&& said) {
+      [this, &data](auto&& received) {
         if (data.is_closed) return;
-        if (data.pass != peers_.at(data.peer).next->control->pass) return ended(data);
-        data.trust(said.getEar(), limits::kPeerMessageSizeMax);
+        if (data.identity != peers_.at(data.peer).next->control->identity) return on_closed(data);
+        data.trust(received.getReceiver(), limits::kPeerMessageSizeMax);
         link_opened(peers_.at(data.peer));
       },
-      [this, &data](kj::Exception&&) { ended(data); }));
+      [this, &data](kj::Exception&&) { on_closed(data); }));
 }
 
-void PeerLinks::call_failed(Peer& peer, bool is_refused, bool may_succeed) {
+void PeerLinks::on_connect_failed(Peer& peer, bool is_refused, bool may_succeed) {
   ++counts_.connects_failed;
   close(std::move(peer.next));
   const Instant now = monotonic_now();
-  peer.pause = std::min(peer.pause * 2, kPauseMax);
-  peer.call_at = now + Duration::from_ns(prng_.between(peer.pause.ns() / 2, peer.pause.ns()));
-  if (!is_refused && may_succeed && peer.call_at < peer.gives_up) return;
-  if (!peer.refusal.empty()) complain(peer, "has no link to a node", peer.refusal);
+  peer.backoff = std::min(peer.backoff * 2, kBackoffMax);
+  peer.connect_at = now + Duration::from_ns(prng_.between(peer.backoff.ns() / 2, peer.backoff.ns()));
+  if (!is_refused && may_succeed && peer.connect_at < peer.give_up_at) return;
+  if (!peer.refusal.empty()) warn_once(peer, "has no link to a node", peer.refusal);
   peer.is_refused |= is_refused;
-  if (!peer.said_address.empty() && peer.said_address != peer.address) {  // it may have moved
-    peer.is_elsewhere = !peer.is_elsewhere;
-    if (!std::exchange(peer.tried_both, true) && peer.call_at < peer.gives_up) return;
+  if (!peer.advertised_address.empty() && peer.advertised_address != peer.address) {  // it may have moved
+    peer.uses_advertised = !peer.uses_advertised;
+    if (!std::exchange(peer.tried_both, true) && peer.connect_at < peer.give_up_at) return;
   }
   give_up(peer, peer.is_refused ? PeerLoss::process : PeerLoss::link);
 }
@@ -253,38 +256,38 @@ void PeerLinks::call_failed(Peer& peer, bool is_refused, bool may_succeed) {
 void PeerLinks::give_up(Peer& peer, PeerLoss loss) {
   peer.wants_link = false;
   peer.waiting.clear();
-  news_.push_back({peer.id, loss});
+  events_.push_back({peer.id, loss});
 }
 
-void PeerLinks::complain(Peer& peer, std::string_view what, std::string_view why) {
-  if (peer.complaint == why) return;
-  peer.complaint = why;
-  sink_.warn(what, {{"node", peer.id.value()}, {"address", peer.called_at()}, {"why", why}});
+void PeerLinks::warn_once(Peer& peer, std::string_view what, std::string_view why) {
+  if (peer.last_warning == why) return;
+  peer.last_warning = why;
+  sink_.warn(what, {{"node", peer.id.value()}, {"address", peer.current_address()}, {"why", why}});
 }
 
-// --- Being called
+// --- Inbound links
 
-// Strangers must not keep nodes out. So the address with the most of them loses its oldest one, which has had the most
-// time to say who it is.
-void PeerLinks::drop_a_stranger() {
+// Unauthenticated connections must not keep nodes out. So the address with the most of them loses its oldest one, which
+// has had the most time to identify itself.
+void PeerLinks::evict_unlinked() {
   std::map<std::string_view, size_t> counts;
-  for (const auto& [number, stranger] : strangers_) counts[stranger.from] += stranger.from.empty() ? 0 : 1;
+  for (const auto& [number, unlinked] : unlinked_) counts[unlinked.from] += unlinked.from.empty() ? 0 : 1;
   const auto victim =
-      std::ranges::max_element(strangers_, {}, [&](const auto& each) { return counts[each.second.from]; });
-  ended(*connections_.at(victim->first));
+      std::ranges::max_element(unlinked_, {}, [&](const auto& each) { return counts[each.second.from]; });
+  on_closed(*connections_.at(victim->first));
 }
 
 void PeerLinks::take(AcceptedSocket connection) {
-  if (strangers_.size() >= limits::kUnauthenticatedPeersMax) drop_a_stranger();
-  set_keepalive_timeout(connection.socket, kSilenceMax);
+  if (unlinked_.size() >= limits::kUnauthenticatedPeersMax) evict_unlinked();
+  set_keepalive_timeout(connection.socket, kKeepaliveTimeout);
   const PeerConnection& opened = open_connection(std::move(connection.socket), PeerStream::Side::callee);
-  strangers_.emplace(
-      opened.number(),
-      Stranger{.deadline = monotonic_now() + kStrangerPatience, .failed = nullptr, .from = connection.address.text});
+  unlinked_.emplace(opened.number(), UnlinkedConnection{.deadline = monotonic_now() + kUnlinkedTimeout,
+                                                        .failed = nullptr,
+                                                        .from = connection.address.text});
 }
 
 // Why this node has no link to the other one; empty if it can have one.
-std::string PeerLinks::refusal_of(const PeerNode& other, BrokerId wanted) const {
+std::string PeerLinks::compatibility_error(const PeerNode& other, BrokerId wanted) const {
   if (other.id != wanted) {
     return describe(other) + " was reached where node " + std::to_string(wanted.value()) + " was expected";
   }
@@ -300,28 +303,29 @@ std::string PeerLinks::refusal_of(const PeerNode& other, BrokerId wanted) const 
   return {};
 }
 
-void PeerLinks::called(PeerConnection& control, OpenContext context) {
+void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
   const auto params = context.getParams();
   const auto caller = read(params.getCaller());
-  peer::Ear::Client ear = params.getEar();  // fails if it is malformed, so it comes before any change
+  peer::MessageReceiver::Client receiver =
+      params.getReceiver();  // fails if it is malformed, so it comes before any change
   KJ_REQUIRE(caller.has_value() && caller->id > kNoBroker && control.peer == kNoBroker && !control.is_closed);
-  auto answer = context.getResults().initAnswer();
-  const auto refuse = [&](const std::string& why, bool again) {
-    auto refused = answer.initRefused();
+  auto response = context.getResults().initResponse();
+  const auto refuse = [&](const std::string& why, bool retriable) {
+    auto refused = response.initRefused();
     refused.setWhy(why);
-    refused.setAgain(again);
-    refused.setNoMember(guard_ != nullptr && !control.pass);
+    refused.setRetriable(retriable);
+    refused.setNotMember(authenticator_ != nullptr && !control.identity);
     ++counts_.connects_rejected;
   };
-  if (const std::string why = doubt_about(control, *caller); !why.empty()) return refuse(why, false);
-  write(self_, answer.initNode());
+  if (const std::string why = identity_error(control, *caller); !why.empty()) return refuse(why, false);
+  write(self_, response.initNode());
   if (listener_ == nullptr) return refuse(describe(self_) + " is still starting", true);
-  if (BrokerId(params.getCalled()) != self_.id) {
+  if (BrokerId(params.getCallee()) != self_.id) {
     return refuse(describe(*caller) + " reached " + describe(self_) + " where node " +
-                      std::to_string(params.getCalled()) + " was expected",
+                      std::to_string(params.getCallee()) + " was expected",
                   false);
   }
-  if (const std::string why = refusal_of(*caller, caller->id); !why.empty()) {
+  if (const std::string why = compatibility_error(*caller, caller->id); !why.empty()) {
     if (caller->cluster != self_.cluster) listener_->on_foreign_node(*caller);
     return refuse(why, false);
   }
@@ -332,11 +336,12 @@ void PeerLinks::called(PeerConnection& control, OpenContext context) {
   peer.id = caller->id;
   const Instant now = monotonic_now();
   if (peer.link != nullptr && peer.link->incarnation != caller->incarnation) {
-    return refuse("node " + std::to_string(caller->id.value()) + " at " + peer.called_at() + " is connected to " +
+    return refuse("node " + std::to_string(caller->id.value()) + " at " + peer.current_address() + " is connected to " +
                       describe(self_) + ", so " + describe(*caller) + " cannot be: each needs its own node.id",
                   true);
   }
-  if (peer.next != nullptr && peer.next->called_here && self_.id < caller->id && now < peer.next->began + kOwnCallMax) {
+  if (peer.next != nullptr && peer.next->is_outbound && self_.id < caller->id &&
+      now < peer.next->began + kOwnConnectPriority) {
     return refuse(describe(self_) + " is calling " + describe(*caller), true);
   }
   if (peer.next != nullptr) close(std::move(peer.next));
@@ -344,35 +349,36 @@ void PeerLinks::called(PeerConnection& control, OpenContext context) {
   peer.wants_link = false;
   if (is_address(caller->address)) {
     if (peer.address.empty()) peer.address = caller->address;
-    peer.said_address = caller->address;
+    peer.advertised_address = caller->address;
   }
   peer.next = std::make_unique<Link>();
   peer.next->number = ++last_number_;
   peer.next->incarnation = caller->incarnation;
   peer.next->control = &control;
-  peer.next->opens_until = now + patience_;
+  peer.next->opens_until = now + timeout_;
   control.peer = peer.id;
-  strangers_.erase(control.number());
-  control.trust(kj::mv(ear), limits::kPeerControlSizeMax);
-  auto accepted = answer.initAccepted();
+  unlinked_.erase(control.number());
+  control.trust(kj::mv(receiver), limits::kPeerControlSizeMax);
+  auto accepted = response.initAccepted();
   accepted.setLink(peer.next->number);
-  accepted.setEar(control.own_ear());
+  accepted.setReceiver(control.own_receiver());
 }
 
-void PeerLinks::called_for_data(PeerConnection& data, OpenDataContext context) {
+void PeerLinks::on_open_data(PeerConnection& data, OpenDataContext context) {
   const uint64_t number = context.getParams().getLink();
-  peer::Ear::Client ear = context.getParams().getEar();  // fails if it is malformed, so it comes before any change
+  peer::MessageReceiver::Client receiver =
+      context.getParams().getReceiver();  // fails if it is malformed, so it comes before any change
   const auto at = std::find_if(peers_.begin(), peers_.end(), [&](const auto& each) {
     const auto& next = each.second.next;
-    return next != nullptr && !next->called_here && next->number == number && next->control->pass == data.pass;
+    return next != nullptr && !next->is_outbound && next->number == number && next->control->identity == data.identity;
   });
   KJ_REQUIRE(at != peers_.end() && data.peer == kNoBroker && !data.is_closed, "there is no such link");
   Peer& peer = at->second;
   peer.next->data = &data;
   data.peer = peer.id;
-  strangers_.erase(data.number());
-  data.trust(kj::mv(ear), limits::kPeerMessageSizeMax);
-  context.getResults().setEar(data.own_ear());
+  unlinked_.erase(data.number());
+  data.trust(kj::mv(receiver), limits::kPeerMessageSizeMax);
+  context.getResults().setReceiver(data.own_receiver());
   link_opened(peer);
 }
 
@@ -382,7 +388,7 @@ PeerConnection& PeerLinks::open_connection(FileDescriptor socket, PeerStream::Si
   const uint64_t number = ++last_number_;
   PeerConnection::Owner& owner = *this;
   const auto role = side == PeerStream::Side::caller ? TlsSession::Side::client : TlsSession::Side::server;
-  auto tls = guard_ == nullptr ? nullptr : guard_->begin_tls(socket.number(), role);
+  auto tls = authenticator_ == nullptr ? nullptr : authenticator_->begin_tls(socket.number(), role);
   auto connection =
       std::make_unique<PeerConnection>(number, owner, std::move(socket), loop_.port(), side, std::move(tls));
   return *connections_.emplace(number, std::move(connection)).first->second;
@@ -400,15 +406,16 @@ void PeerLinks::close(std::unique_ptr<Link> link) {
   close(link->data);
 }
 
-void PeerLinks::ended(PeerConnection& connection) {
+void PeerLinks::on_closed(PeerConnection& connection) {
   if (connection.is_closed) return;
   if (connection.peer == kNoBroker) {
-    const std::string why = connection.stream().trouble();
-    const bool is_rebuffed = why.empty() || connection.stream().error() == ECONNRESET;
-    return leave(connection,
-                 is_rebuffed
-                     ? "does not speak the protocol between nodes, or is secure and wants an invitation (ottla invite)"
-                     : why);
+    const std::string why = connection.stream().failure();
+    const bool was_turned_down = why.empty() || connection.stream().error() == ECONNRESET;
+    return close_unlinked(
+        connection,
+        was_turned_down
+            ? "does not speak the protocol between nodes, or is secure and wants an invitation (ottla invite)"
+            : why);
   }
   Peer& peer = peers_.at(connection.peer);
   if (peer.link != nullptr && peer.link->has(connection)) return link_ended(peer);
@@ -416,9 +423,9 @@ void PeerLinks::ended(PeerConnection& connection) {
   next_failed(peer, connection.stream().error() == ECONNREFUSED, true);
 }
 
-// The link that was to open does not.
+// The link that was being opened has failed.
 void PeerLinks::next_failed(Peer& peer, bool is_refused, bool may_succeed) {
-  if (peer.next->called_here) return call_failed(peer, is_refused, may_succeed);
+  if (peer.next->is_outbound) return on_connect_failed(peer, is_refused, may_succeed);
   close(std::move(peer.next));
   want_link(peer, monotonic_now());
 }
@@ -428,30 +435,354 @@ void PeerLinks::link_opened(Peer& peer) {
   peer.link = std::move(peer.next);
   ++counts_.opened;
   peer.wants_link = false;
-  peer.pause = kPauseMin;
-  peer.call_at = Instant();
-  peer.complaint.clear();
-  news_.push_back({peer.id, peer.link->incarnation});
-  take_up(peer);
-  for (const PeerMessage& message : std::exchange(peer.waiting, {})) say(peer, message);
+  peer.backoff = kBackoffMin;
+  peer.connect_at = Instant();
+  peer.last_warning.clear();
+  events_.push_back({peer.id, peer.link->incarnation});
+  deliver_in_order(peer);
+  for (const PeerMessage& message : std::exchange(peer.waiting, {})) send_over_link(peer, message);
 }
 
-// Whether the other process lives is known when a new link opens, or is refused.
+// Whether the other process is running is known when a new link opens, or is refused.
 void PeerLinks::link_ended(Peer& peer) {
   close(std::move(peer.link));
-  news_.push_back({peer.id, PeerLoss::link});
+  events_.push_back({peer.id, PeerLoss::link});
   if (peer.address.empty()) return;
-  peer.call_at = Instant();
+  peer.connect_at = Instant();
   want_link(peer, monotonic_now());
 }
 
-// The other node has begun a new link. What it said on the old one and was not served yet does not count any more.
+// The other node has begun a new link. Its undelivered messages of the old one are dropped.
 void PeerLinks::drop_older(Peer& peer) {
   close(std::move(peer.link));
-  std::erase_if(news_, [&](const PeerEvent& news) {
-    return news.peer == peer.id && std::holds_alternative<PeerMessage>(news.what);
+  std::erase_if(events_, [&](const PeerEvent& events) {
+    return events.peer == peer.id && std::holds_alternative<PeerMessage>(events.what);
   });
-  news_.push_back({peer.id, PeerLoss::link});
+  events_.push_back({peer.id, PeerLoss::link});
+}
+
+// --- Messages. Each has a number, so that the receiver keeps the order over both connections.
+
+void PeerLinks::send(std::vector<PeerEnvelope>& messages) {
+  const Instant now = monotonic_now();
+  for (PeerEnvelope& envelope : messages) {
+    if (envelope.to == kNoBroker) {
+      respond_to_new_node(std::move(envelope.message));
+      continue;
+    }
+    Peer& peer = peers_[envelope.to];
+    peer.id = envelope.to;
+    if (peer.link != nullptr) {
+      send_over_link(peer, envelope.message);
+    } else if (!has_undelivered_loss(peer.id)) {
+      peer.waiting.push_back(std::move(envelope.message));
+      want_link(peer, now);
+    }
+  }
+  messages.clear();
+}
+
+// Whether the broker has yet to be notified that a link has ended. Then it will take all that it sent before for lost,
+// so none of that may go by the next link.
+bool PeerLinks::has_undelivered_loss(BrokerId peer) const {
+  return std::any_of(events_.begin(), events_.end(), [&](const PeerEvent& events) {
+    return events.peer == peer && std::holds_alternative<PeerLoss>(events.what);
+  });
+}
+
+void PeerLinks::send_over_link(Peer& peer, const PeerMessage& message) {
+  if (peer.link == nullptr) return;  // it has just ended
+  Link& link = *peer.link;
+  if (link.control->in_flight_size() + link.data->in_flight_size() > limits::kPeerInFlightSizeMax) {
+    sink_.warn("a node takes no messages, so its link is closed", {{"node", peer.id.value()}});
+    return link_ended(peer);
+  }
+  const auto try_send = [&](PeerConnection& connection, size_t size_max, LinkCounts::Traffic& count) {
+    PeerConnection::Delivery delivery = connection.begin_delivery(link.last_sent + 1);
+    std::vector<Bytes> lent;
+    write(message, delivery.initMessage(), &lent);
+    const size_t size = delivery.asReader().getMessage().totalSize().wordCount * sizeof(capnp::word);
+    if (size > size_max) return size;
+    ++link.last_sent;
+    count.add(size);
+    connection.send(kj::mv(delivery), size, std::move(lent));
+    return size_t{0};
+  };
+  if (try_send(*link.control, limits::kPeerControlSizeMax, counts_.control_sent) == 0) return;
+  if (const size_t size = try_send(*link.data, limits::kPeerMessageSizeMax, counts_.data_sent); size != 0) {
+    sink_.warn("a message to another node is too large, and is not sent", {{"node", peer.id.value()}, {"size", size}});
+  }
+}
+
+void PeerLinks::on_ack(Duration took) {
+  ++counts_.acks;
+  counts_.ack_time = counts_.ack_time + took;
+}
+
+LinkCounts PeerLinks::counts() const {
+  LinkCounts counts = counts_;
+  counts.open = static_cast<size_t>(
+      std::count_if(peers_.begin(), peers_.end(), [](const auto& each) { return each.second.link != nullptr; }));
+  return counts;
+}
+
+void PeerLinks::on_message(PeerConnection& connection, uint64_t number, peer::Message::Reader received) {
+  KJ_REQUIRE(connection.peer != kNoBroker && !connection.is_closed);
+  Peer& peer = peers_.at(connection.peer);
+  // This node may have connected, and not know yet that the link is open.
+  const bool is_open = peer.link != nullptr && peer.link->has(connection);
+  Link& link = is_open ? *peer.link : *peer.next;
+  auto message = read(received, connection.stream().memory());
+  const size_t size = received.totalSize().wordCount * sizeof(capnp::word);
+  // The message that the others wait for is always accepted.
+  const bool exceeds_window =
+      number != link.last_delivered + 1 &&
+      (link.out_of_order.size() >= limits::kPeerEarlyMax || link.out_of_order_size > limits::kPeerInFlightSizeMax);
+  if (!message.has_value() || number <= link.last_delivered || exceeds_window ||
+      !link.out_of_order.emplace(number, OutOfOrder{std::move(*message), size}).second) {
+    sink_.warn("a node breaks the protocol between nodes, so its link is closed", {{"node", peer.id.value()}});
+    return on_closed(connection);
+  }
+  link.out_of_order_size += size;
+  (&connection == link.data ? counts_.data_received : counts_.control_received).add(size);
+  if (is_open) deliver_in_order(peer);
+}
+
+void PeerLinks::deliver_in_order(Peer& peer) {
+  Link& link = *peer.link;
+  while (!link.out_of_order.empty() && link.out_of_order.begin()->first == link.last_delivered + 1) {
+    OutOfOrder& next = link.out_of_order.begin()->second;
+    link.out_of_order_size -= next.size;
+    events_.push_back({peer.id, std::move(next.message)});
+    link.out_of_order.erase(link.out_of_order.begin());
+    ++link.last_delivered;
+  }
+}
+
+void PeerLinks::deliver_events() { dispatch_events(events_, listener_); }
+
+// --- Requests without a link
+
+// Connects to a node of which only the address is known. `send_request` closes the connection when it has its response.
+// If it gets none, `failed` is called with the reason.
+void PeerLinks::connect_unlinked(const std::string& address, std::function<void(PeerConnection&)> send_request,
+                                 std::function<void(std::string)> failed, Duration timeout) {
+  with_address(address, [this, timeout, send_request = std::move(send_request),
+                         failed = std::move(failed)](const auto& found) {
+    if (!found.ok()) return failed(found.error().text);
+    // The other half is for inbound connections.
+    const auto outbound_count =
+        std::ranges::count_if(unlinked_, [](const auto& each) { return each.second.failed != nullptr; });
+    if (static_cast<size_t>(outbound_count) >= limits::kUnauthenticatedPeersMax / 2)
+      return failed("too many others are asked");
+    auto socket = connect_to(*found, kKeepaliveTimeout);
+    if (!socket.ok()) return failed(std::strerror(socket.error()));
+    PeerConnection& connection = open_connection(std::move(*socket), PeerStream::Side::caller);
+    unlinked_.emplace(connection.number(), UnlinkedConnection{.deadline = monotonic_now() + timeout, .failed = failed});
+    send_request(connection);
+  });
+}
+
+void PeerLinks::close_unlinked(PeerConnection& connection, const std::string& why) {
+  const auto at = unlinked_.find(connection.number());
+  const auto failed = at == unlinked_.end() ? nullptr : std::move(at->second.failed);
+  unlinked_.erase(connection.number());
+  close(&connection);
+  if (failed != nullptr) failed(why);
+}
+
+void PeerLinks::describe_node(const std::string& address, Callback<NodeDescription> callback) {
+  const auto on_response = [this, callback](PeerConnection& connection,
+                                            peer::PeerService::DescribeResults::Reader received) {
+    if (connection.is_closed) return;
+    const auto node = read(received.getNode());
+    const auto others = received.getOthers();
+    if (!node.has_value() || others.size() > kNeighboursMax)
+      return close_unlinked(connection, "sends a malformed response");
+    NodeDescription description{.node = *node, .others = {}, .leader = BrokerId(received.getLeader())};
+    for (const auto other : others) {
+      std::string at = other.getAddress().cStr();
+      if (is_address(at)) description.others.emplace(BrokerId(other.getId()), std::move(at));
+    }
+    unlinked_.at(connection.number()).failed = nullptr;
+    on_closed(connection);
+    callback(std::move(description));
+  };
+  connect_unlinked(
+      address,
+      [this, on_response](PeerConnection& connection) {
+        connection.add(connection.service().describeRequest().send().then(
+            [&connection, on_response](auto&& received) { on_response(connection, received); },
+            [this, &connection](kj::Exception&&) { on_closed(connection); }));
+      },
+      [callback](std::string why) { callback(Failure(std::move(why))); }, timeout_);
+}
+
+void PeerLinks::enroll(const std::string& address, RegisterBroker broker, Callback<ControllerResponse> callback) {
+  const auto on_response = [this, callback](PeerConnection& connection,
+                                            peer::PeerService::EnrollResults::Reader received) {
+    if (connection.is_closed) return;
+    const auto message = read(received.getResponse());
+    const auto* response = message.has_value() ? std::get_if<ControllerResponse>(&message->what) : nullptr;
+    if (response == nullptr) return close_unlinked(connection, "sends a malformed response");
+    unlinked_.at(connection.number()).failed = nullptr;
+    on_closed(connection);
+    callback(*response);
+  };
+  const PeerMessage message{.timeout = timeout_, .what = ControllerRequest{std::move(broker)}};
+  connect_unlinked(
+      address,
+      [this, on_response, message](PeerConnection& connection) {
+        auto request = connection.service().enrollRequest();
+        write(message, request.initRequest());
+        connection.add(
+            request.send().then([&connection, on_response](auto&& received) { on_response(connection, received); },
+                                [this, &connection](kj::Exception&&) { on_closed(connection); }));
+      },
+      [callback](std::string why) { callback(Failure(std::move(why))); }, timeout_);
+}
+
+// --- Responses without a link
+
+void PeerLinks::on_describe(PeerConnection& connection, peer::PeerService::DescribeResults::Builder self) {
+  KJ_REQUIRE(authenticator_ == nullptr || connection.identity.has_value(), "only for nodes of this cluster");
+  write(self_, self.initNode());
+  std::vector<const Peer*> linked;
+  for (const auto& [id, peer] : peers_) {
+    const bool is_listed = peer.link != nullptr && !peer.current_address().empty() && linked.size() < kNeighboursMax;
+    if (is_listed) linked.push_back(&peer);
+  }
+  self.setLeader((listener_ == nullptr ? kNoBroker : listener_->quorum_leader()).value());
+  auto others = self.initOthers(static_cast<unsigned>(linked.size()));
+  for (unsigned i = 0; i < others.size(); ++i) {
+    others[i].setId(linked[i]->id.value());
+    others[i].setAddress(linked[i]->current_address());
+  }
+}
+
+kj::Promise<void> PeerLinks::on_enroll(PeerConnection& connection, EnrollContext context) {
+  KJ_REQUIRE(authenticator_ == nullptr, "a secure cluster takes nodes by invitation");
+  auto message = read(context.getParams().getRequest());
+  const auto* request = message.has_value() ? std::get_if<ControllerRequest>(&message->what) : nullptr;
+  const auto* broker = request == nullptr ? nullptr : std::get_if<RegisterBroker>(&request->what);
+  KJ_REQUIRE(broker != nullptr && broker->id == kNoBroker && connection.peer == kNoBroker);
+  return register_new_node(std::move(*message)).then([context](const PeerMessage& received) mutable {
+    write(received, context.getResults().initResponse());
+  });
+}
+
+// The broker receives the request as one of node -1, and its response goes to that node.
+kj::Promise<PeerMessage> PeerLinks::register_new_node(PeerMessage message) {
+  KJ_REQUIRE(listener_ != nullptr && enrollments_.size() < limits::kUnauthenticatedPeersMax, "ask again");
+  auto pending = kj::newPromiseAndFulfiller<PeerMessage>();
+  message.correlation_id = ++last_number_;
+  enrollments_.emplace(last_number_, kj::mv(pending.fulfiller));
+  events_.push_back({kNoBroker, std::move(message)});
+  return kj::mv(pending.promise);
+}
+
+void PeerLinks::respond_to_new_node(PeerMessage response) {
+  const auto at = enrollments_.find(response.correlation_id);
+  if (at == enrollments_.end()) return;
+  response.correlation_id = 0;
+  at->second->fulfill(std::move(response));
+  enrollments_.erase(at);
+}
+
+// --- Authentication in a secure cluster
+
+// Anybody can connect to this node, so inbound handshakes get only a part of a turn. Outbound ones always continue.
+void PeerLinks::continue_handshakes() {
+  std::optional<Instant> until;
+  for (const auto& [number, connection] : connections_) {
+    PeerStream& stream = connection->stream();
+    if (connection->is_closed || !stream.wants_handshake()) continue;
+    if (!until) until = monotonic_now() + kHandshakeTimePerTurn;
+    if (!connection->is_outbound() && monotonic_now() >= *until) continue;
+    const PeerStream::Handshake outcome = stream.advance_handshake();
+    if (outcome == PeerStream::Handshake::failed) reject(*connection, stream.failure());
+    if (outcome != PeerStream::Handshake::done) continue;
+    const std::string subject = stream.tls()->peer_name();
+    connection->identity = authenticator_->find_member(subject);
+    if (connection->identity && unlinked_.contains(number)) unlinked_.at(number).from.clear();
+    if (connection->identity.has_value() || !connection->is_outbound()) {
+      stream.start_messages();
+    } else {
+      reject(*connection, "its certificate is not that of the node that is wanted: " + subject);
+    }
+  }
+}
+
+void PeerLinks::reject(PeerConnection& connection, const std::string& why) {
+  if (connection.peer == kNoBroker) return close_unlinked(connection, why);
+  if (connection.stream().error() == 0) peers_.at(connection.peer).refusal = why;
+  on_closed(connection);
+}
+
+std::string PeerLinks::identity_error(const PeerConnection& connection, const PeerNode& claimed) const {
+  if (authenticator_ == nullptr) return "";
+  const std::string node = "node " + std::to_string(claimed.id.value());
+  if (!connection.identity)
+    return node +
+           " was removed from the secure cluster, or never was in it; it needs an invitation and an empty data "
+           "directory";
+  const bool fits = connection.identity->id == claimed.id && connection.identity->cluster == claimed.cluster;
+  return fits ? ""
+              : node + " has the certificate of node " + std::to_string(connection.identity->id.value()) +
+                    " of cluster " + connection.identity->cluster;
+}
+
+void PeerLinks::drop_former_members() {
+  for (const auto& [number, connection] : connections_) {
+    if (!connection->identity || authenticator_->find_member(connection->stream().tls()->peer_name())) continue;
+    std::erase_if(events_, [peer = connection->peer](const PeerEvent& events) {
+      return peer != kNoBroker && events.peer == peer && std::holds_alternative<PeerMessage>(events.what);
+    });
+    connection->identity.reset();
+    on_closed(*connection);
+  }
+}
+
+// --- Certificate requests
+
+void PeerLinks::send_certificate_request(const std::string& address, const CertificateRequest& certificate_request,
+                                         Callback<CertificateResponse> callback) {
+  OTTLA_ASSERT(authenticator_ != nullptr);
+  const auto on_response = [this, callback](PeerConnection& connection, const CertificateResponse& response) {
+    if (connection.is_closed) return;
+    unlinked_.at(connection.number()).failed = nullptr;
+    on_closed(connection);
+    callback(response);
+  };
+  const auto send_request = [this, on_response, certificate_request](PeerConnection& connection) {
+    auto request = connection.service().requestCertificateRequest();
+    write(certificate_request, request.initRequest());
+    connection.add(request.send().then(
+        [&connection, on_response](auto&& received) { on_response(connection, read(received.getResponse())); },
+        [this, &connection](kj::Exception&&) { on_closed(connection); }));
+  };
+  if (!is_address(address)) return callback(Failure("\"" + address + "\" is no address"));
+  connect_unlinked(
+      address, send_request, [callback](std::string why) { callback(Failure(std::move(why))); }, kUnlinkedTimeout);
+}
+
+kj::Promise<void> PeerLinks::on_certificate_request(PeerConnection& connection, RequestCertificateContext context) {
+  KJ_REQUIRE(authenticator_ != nullptr && !connection.is_closed);
+  const CertificateRequest certificate_request = read(context.getParams().getRequest());
+  auto respond = [context](const CertificateResponse& received) mutable {
+    write(received, context.getResults().initResponse());
+    return kj::Promise<void>(kj::READY_NOW);
+  };
+  if (certificate_request.what != CertificateRequest::What::join) {
+    return respond(connection.identity ? authenticator_->serve(*connection.identity, certificate_request)
+                                       : CertificateResponse{.refusal = "only a node of the cluster may ask this"});
+  }
+  auto broker = authenticator_->redeem(certificate_request);
+  if (!broker.ok()) return respond({.refusal = broker.error()});
+  return register_new_node({.what = ControllerRequest{std::move(*broker)}})
+      .then([this, certificate_request, respond](const PeerMessage& received) mutable {
+        return respond(authenticator_->admit(certificate_request, std::get<ControllerResponse>(received.what)));
+      });
 }
 
 }  // namespace ottla

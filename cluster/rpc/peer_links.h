@@ -1,6 +1,4 @@
-// The links, as links.h promises and peer.capnp describes them. peer_links.cc has one node's part in opening and ending
-// them, peer_messages.cc what goes over them, and peer_strangers.cc what nodes say to each other without a link.
-// peer_guarded.cc has what a secure cluster adds.
+// The links over TCP. links.h has the contract, and peer.capnp the protocol.
 #pragma once
 
 #include <deque>
@@ -20,150 +18,152 @@ namespace ottla {
 
 class PeerLinks final : public Links, private LoopMember, private PeerConnection::Owner {
  public:
-  PeerLinks(Loop& loop, JobThreads& threads, LogSink& sink, Duration patience);
+  PeerLinks(Loop& loop, JobThreads& threads, LogSink& sink, Duration timeout);
   ~PeerLinks() override;
 
   // --- Links
   void add(BrokerId node, std::string address) override;
   void set_self(PeerNode self) override { self_ = std::move(self); }
   void start(PeerNode self, PeerListener& listener) override;
-  void ask(const std::string& address, Answered<NodeDescription> answered) override;
-  void enroll(const std::string& address, RegisterBroker broker, Answered<ControllerResponse> answered) override;
+  void describe_node(const std::string& address, Callback<NodeDescription> callback) override;
+  void enroll(const std::string& address, RegisterBroker broker, Callback<ControllerResponse> callback) override;
 
   [[nodiscard]] LinkCounts counts() const override;
-  void set_authenticator(PeerAuthenticator& guard) override { guard_ = &guard; }
+  void set_authenticator(PeerAuthenticator& authenticator) override { authenticator_ = &authenticator; }
   void drop_former_members() override;
-  void send_certificate_request(const std::string& address, const CertificateRequest& errand, Answered<CertificateResponse> answered) override;
+  void send_certificate_request(const std::string& address, const CertificateRequest& certificate_request,
+                                Callback<CertificateResponse> callback) override;
 
   // --- PeerTransport
   void take(AcceptedSocket connection) override;
-  [[nodiscard]] bool authenticates_peers() const override { return guard_ != nullptr; }
-  [[nodiscard]] bool has_events() const override { return !news_.empty(); }
+  [[nodiscard]] bool authenticates_peers() const override { return authenticator_ != nullptr; }
+  [[nodiscard]] bool has_events() const override { return !events_.empty(); }
   void deliver_events() override;
   void send(std::vector<PeerEnvelope>& messages) override;
 
  private:
-  static constexpr Duration kOwnCallMax = Duration::from_ms(200);     // how long this node's call keeps out the other's
-  static constexpr Duration kStrangerPatience = Duration::from_s(5);  // until a caller has said who it is
-  static constexpr Duration kSilenceMax = Duration::from_s(3);        // of a machine, before its connections break
-  static constexpr Duration kHandshakesEachTurn = Duration::from_ms(2);  // of strangers
+  static constexpr Duration kOwnConnectPriority = Duration::from_ms(200);  // how long its own attempt blocks the peer's
+  static constexpr Duration kUnlinkedTimeout = Duration::from_s(5);        // until a caller has identified itself
+  static constexpr Duration kKeepaliveTimeout =
+      Duration::from_s(3);  // then an unresponsive machine's connections break
+  static constexpr Duration kHandshakeTimePerTurn = Duration::from_ms(2);  // of inbound connections
   static constexpr Duration kLatenessMax = Duration::from_ms(200);
-  static constexpr Duration kPauseMin = Duration::from_ms(10);  // before a node is called again
-  static constexpr Duration kPauseMax = Duration::from_ms(500);
-  static constexpr size_t kNeighboursMax = 100;  // in an introduction
+  static constexpr Duration kBackoffMin = Duration::from_ms(10);  // between attempts to connect
+  static constexpr Duration kBackoffMax = Duration::from_ms(500);
+  static constexpr size_t kNeighboursMax = 100;  // in a NodeDescription
 
-  struct Early {
+  struct OutOfOrder {
     PeerMessage message;
     size_t size;
   };
   struct Link {
     uint64_t number = 0;  // by which the callee knows it
-    bool called_here = false;
-    Instant began;  // when this node called, and where; unset if the other one called
+    bool is_outbound = false;
+    Instant began;  // when and where this node connected; unset for an inbound link
     SocketAddress address;
     Incarnation incarnation;
     PeerConnection* control = nullptr;
     PeerConnection* data = nullptr;
     Instant opens_until = Instant::never();
-    uint64_t said = 0;                // the number of the last message
-    uint64_t heard = 0;               // and of the last one that was taken up
-    std::map<uint64_t, Early> early;  // those that have overtaken others, by number
-    size_t early_size = 0;            // of them all
+    uint64_t last_sent = 0;                       // the number of the last message
+    uint64_t last_delivered = 0;                  // and of the last one that was delivered
+    std::map<uint64_t, OutOfOrder> out_of_order;  // those that have overtaken others, by number
+    size_t out_of_order_size = 0;                 // of them all
 
     [[nodiscard]] bool has(const PeerConnection& one) const { return &one == control || &one == data; }
   };
   struct Peer {
     BrokerId id = kNoBroker;
     std::string address;
-    std::string said_address;          // which the node gave when it called; others may be unable to look it up
-    bool is_elsewhere = false;         // it is called at that one next
+    std::string advertised_address;    // which the node sent when it connected; others may be unable to look it up
+    bool uses_advertised = false;      // the next attempt uses that one
     std::unique_ptr<Link> link;        // open
     std::unique_ptr<Link> next;        // being opened, by either node
     std::vector<PeerMessage> waiting;  // until a link is open
-    bool wants_link = false;           // it is called, or will be at `call_at`
-    Instant gives_up;                  // if no link is open by then
-    Instant call_at;
-    bool tried_both = false;     // addresses, since a link was wanted
-    bool is_refused = false;     // by the machine at one of them
-    Duration pause = kPauseMin;  // before it is called again
-    std::string refusal;         // why the node refused the last call, if it did
-    std::string complaint;       // the last that was logged
+    bool wants_link = false;           // an attempt is under way, or starts at `connect_at`
+    Instant give_up_at;                // if no link is open by then
+    Instant connect_at;
+    bool tried_both = false;         // addresses, since a link was wanted
+    bool is_refused = false;         // by the machine at one of them
+    Duration backoff = kBackoffMin;  // before the next attempt
+    std::string refusal;             // why the node refused the last attempt, if it did
+    std::string last_warning;        // the last that was logged
 
-    [[nodiscard]] const std::string& called_at() const { return is_elsewhere ? said_address : address; }
+    [[nodiscard]] const std::string& current_address() const { return uses_advertised ? advertised_address : address; }
   };
   // A connection without a link.
-  struct Stranger {
+  struct UnlinkedConnection {
     Instant deadline;
-    std::function<void(std::string)> failed;  // if this node asks something there, and has no answer yet
-    std::string from{};                       // the address of one that has called and has proved nothing yet
+    std::function<void(std::string)> failed;  // set while a request of this node awaits its response
+    std::string from{};                       // the address of an inbound connection that is not authenticated yet
   };
-  using GoOn = std::function<void(const Result<SocketAddress, NetError>&)>;
+  using OnResolved = std::function<void(const Result<SocketAddress, NetError>&)>;
   struct Lookup {
     std::string address;
-    std::deque<GoOn> waiting;
+    std::deque<OnResolved> waiting;
   };
 
-  // Whether a node can be called at what it gave as its address.
+  // Whether the address that a node has sent is well-formed.
   static bool is_address(std::string_view text);
-  static bool is_over(Instant& deadline, Instant now);
+  static bool has_timed_out(Instant& deadline, Instant now);
 
   // --- LoopMember
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override;
   [[nodiscard]] Instant next_deadline() const override;
 
-  // --- Calling
-  void with_address(const std::string& text, GoOn go_on);
+  // --- Outbound links
+  void with_address(const std::string& text, OnResolved on_resolved);
   void begin_lookup();
   void want_link(Peer& peer, Instant now);
-  void call(Peer& peer, Instant now);
+  void start_connect(Peer& peer, Instant now);
   void connect(Peer& peer, const SocketAddress& address);
-  void answered(PeerConnection& control, peer::Answer::Reader answer);
-  void call_failed(Peer& peer, bool is_refused, bool may_succeed);
+  void on_open_response(PeerConnection& control, peer::OpenResponse::Reader response);
+  void on_connect_failed(Peer& peer, bool is_refused, bool may_succeed);
   void give_up(Peer& peer, PeerLoss loss);
-  void complain(Peer& peer, std::string_view what, std::string_view why);
+  void warn_once(Peer& peer, std::string_view what, std::string_view why);
 
-  // --- Strangers (peer_strangers.cc)
-  void visit(const std::string& address, std::function<void(PeerConnection&)> ask,
-             std::function<void(std::string)> failed, Duration patience);
-  void leave(PeerConnection& connection, const std::string& why);
-  void introduce(PeerConnection& connection, peer::Door::IntroduceResults::Builder self) override;
-  kj::Promise<void> called_for_id(PeerConnection& connection, EnrollContext context) override;
-  kj::Promise<PeerMessage> register_newcomer(PeerMessage question);
-  void answer_newcomer(PeerMessage answer);
+  // --- Requests without a link
+  void connect_unlinked(const std::string& address, std::function<void(PeerConnection&)> send_request,
+                        std::function<void(std::string)> failed, Duration timeout);
+  void close_unlinked(PeerConnection& connection, const std::string& why);
+  void on_describe(PeerConnection& connection, peer::PeerService::DescribeResults::Builder self) override;
+  kj::Promise<void> on_enroll(PeerConnection& connection, EnrollContext context) override;
+  kj::Promise<PeerMessage> register_new_node(PeerMessage message);
+  void respond_to_new_node(PeerMessage response);
 
-  // --- In a secure cluster (peer_guarded.cc)
-  void continue_handshake();
-  void turn_away(PeerConnection& connection, const std::string& why);
+  // --- Authentication in a secure cluster
+  void continue_handshakes();
+  void reject(PeerConnection& connection, const std::string& why);
   // Why the other end cannot be this node; empty if it is, or if the cluster is not secure.
-  [[nodiscard]] std::string doubt_about(const PeerConnection& connection, const PeerNode& claimed) const;
-  kj::Promise<void> called_for_errand(PeerConnection& connection, ErrandContext context) override;
+  [[nodiscard]] std::string identity_error(const PeerConnection& connection, const PeerNode& claimed) const;
+  kj::Promise<void> on_certificate_request(PeerConnection& connection, RequestCertificateContext context) override;
 
-  // --- Being called
-  void drop_a_stranger();
-  void called(PeerConnection& control, OpenContext context) override;
-  void called_for_data(PeerConnection& data, OpenDataContext context) override;
-  [[nodiscard]] std::string refusal_of(const PeerNode& other, BrokerId wanted) const;
+  // --- Inbound links
+  void evict_unlinked();
+  void on_open(PeerConnection& control, OpenContext context) override;
+  void on_open_data(PeerConnection& data, OpenDataContext context) override;
+  [[nodiscard]] std::string compatibility_error(const PeerNode& other, BrokerId wanted) const;
 
   // --- Connections
   PeerConnection& open_connection(FileDescriptor socket, PeerStream::Side side);
   void close(PeerConnection* connection);
   void close(std::unique_ptr<Link> link);
-  void ended(PeerConnection& connection) override;
+  void on_closed(PeerConnection& connection) override;
   void next_failed(Peer& peer, bool is_refused, bool may_succeed);
   void link_opened(Peer& peer);
   void link_ended(Peer& peer);
   void drop_older(Peer& peer);
 
-  // --- Messages (peer_messages.cc)
-  [[nodiscard]] bool has_untold_loss(BrokerId peer) const;
-  void say(Peer& peer, const PeerMessage& message);
-  void heard(PeerConnection& connection, uint64_t number, peer::Message::Reader said) override;
-  void arrived(Duration took) override;
-  void take_up(Peer& peer);
+  // --- Messages
+  [[nodiscard]] bool has_undelivered_loss(BrokerId peer) const;
+  void send_over_link(Peer& peer, const PeerMessage& message);
+  void on_message(PeerConnection& connection, uint64_t number, peer::Message::Reader received) override;
+  void on_ack(Duration took) override;
+  void deliver_in_order(Peer& peer);
 
   Loop& loop_;
-  const Duration patience_;
+  const Duration timeout_;
   LogSink& sink_;
   JobThreads::Submitter submitter_;  // looks up names
   JobThreads::Submitter::Finished finished_;
@@ -171,15 +171,16 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   std::deque<Lookup> lookups_;
   PeerNode self_;
   PeerListener* listener_ = nullptr;
-  PeerAuthenticator* guard_ = nullptr;  // null: the cluster is not secure
-  Prng prng_;                   // for pauses
+  PeerAuthenticator* authenticator_ = nullptr;  // null: the cluster is not secure
+  Prng prng_;                                   // for the backoff
   std::map<BrokerId, Peer> peers_;
   std::map<uint64_t, std::unique_ptr<PeerConnection>> connections_;
-  std::vector<uint64_t> closed_;            // to be destroyed in the next turn, when no call of theirs runs
-  std::map<uint64_t, Stranger> strangers_;  // by the number of the connection
-  std::map<uint64_t, kj::Own<kj::PromiseFulfiller<PeerMessage>>> newcomers_;  // wait for an id, by question
+  std::vector<uint64_t> closed_;                     // to be destroyed in the next turn, when no call of theirs runs
+  std::map<uint64_t, UnlinkedConnection> unlinked_;  // by the number of the connection
+  std::map<uint64_t, kj::Own<kj::PromiseFulfiller<PeerMessage>>>
+      enrollments_;  // new nodes that wait for an id, by correlation id
   uint64_t last_number_ = 0;
-  std::deque<PeerEvent> news_;
+  std::deque<PeerEvent> events_;
   LinkCounts counts_;
 };
 

@@ -27,7 +27,7 @@ void append_number(BytesBuffer& to, size_t number) {
 // The numbers before the segments: how many follow the first one, the size of each, and none to fill a word.
 constexpr size_t table_size(size_t segment_count) { return (segment_count / 2 + 1) * sizeof(capnp::word); }
 
-// An empty answer, or the word that an answer has come.
+// An empty Return, or a Finish.
 bool is_receipt(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   constexpr size_t kWordsMax = 16;
   if (segments.size() != 1 || segments[0].size() > kWordsMax) return false;
@@ -38,13 +38,13 @@ bool is_receipt(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
          message.getReturn().getResults().getContent().targetSize().wordCount == 0;
 }
 
-// A stranger gets no more of the RPC protocol than it needs to call the door. With promises that resolve to themselves,
-// for instance, it could make the library keep memory for ever.
-bool is_for_strangers(capnp::rpc::Message::Reader message) {
+// An unauthenticated client gets no more of the RPC protocol than it needs to call PeerService. With promises that
+// resolve to themselves, for instance, it could make the library keep memory for ever.
+bool is_allowed_unauthenticated(capnp::rpc::Message::Reader message) {
   if (!message.isCall()) return message.isBootstrap() || message.isFinish() || message.isRelease();
-  const auto ears = message.getCall().getParams().getCapTable();
+  const auto receivers = message.getCall().getParams().getCapTable();
   return message.getCall().getSendResultsTo().isCaller() &&
-         (ears.size() == 0 || (ears.size() == 1 && ears[0].isSenderHosted()));
+         (receivers.size() == 0 || (receivers.size() == 1 && receivers[0].isSenderHosted()));
 }
 
 }  // namespace
@@ -52,13 +52,13 @@ bool is_for_strangers(capnp::rpc::Message::Reader message) {
 PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls)
     : StreamSocket(std::move(socket), port),
       next_tls_(std::move(tls)),
-      is_held_(next_tls_ != nullptr),
-      is_stranger_(side == Side::callee),
+      awaits_handshake_(next_tls_ != nullptr),
+      is_unauthenticated_(side == Side::callee),
       greeting_left_(side == Side::callee ? kPeerGreeting.size() : 0),
       message_size_max_(limits::kUnauthenticatedPeerSizeMax),
       received_max_(limits::kUnauthenticatedPeerSizeMax) {
   if (side == Side::caller) written_.append({kPeerGreeting.data(), kPeerGreeting.size()});
-  if (is_held_ && !written_.empty()) output().push({{}, written_.freeze(), {}});
+  if (awaits_handshake_ && !written_.empty()) output().push({{}, written_.freeze(), {}});
 }
 
 // --- TLS
@@ -74,8 +74,8 @@ PeerStream::Handshake PeerStream::greet() {
   return state == OutputQueue::State::empty ? Handshake::done : Handshake::waits;
 }
 
-PeerStream::Handshake PeerStream::go_on_with_handshake() {
-  is_stirred_ = false;
+PeerStream::Handshake PeerStream::advance_handshake() {
+  has_socket_event_ = false;
   if (next_tls_ != nullptr) {
     if (const Handshake greeted = greet(); greeted != Handshake::done) return greeted;
     encrypt(std::move(next_tls_));
@@ -83,13 +83,13 @@ PeerStream::Handshake PeerStream::go_on_with_handshake() {
   return continue_handshake();
 }
 
-void PeerStream::begin_talking() {
-  is_held_ = false;
+void PeerStream::start_messages() {
+  awaits_handshake_ = false;
   became_ready();
 }
 
-std::string PeerStream::trouble() const {
-  if (tls() != nullptr && !tls()->trouble().empty()) return "TLS: " + tls()->trouble();
+std::string PeerStream::failure() const {
+  if (tls() != nullptr && !tls()->error().empty()) return "TLS: " + tls()->error();
   return error() == 0 ? "" : std::strerror(error());
 }
 
@@ -97,13 +97,13 @@ void PeerStream::allow(size_t message_size_max) {
   // Cap'n Proto adds an envelope to each message. This leaves room for it.
   message_size_max_ = message_size_max + limits::kUnauthenticatedPeerSizeMax;
   received_max_ = SIZE_MAX;
-  is_stranger_ = false;
+  is_unauthenticated_ = false;
 }
 
 // --- Writing
 
 void PeerStream::flush(Instant now) {
-  if (is_held_) return;
+  if (awaits_handshake_) return;
   if (!written_.empty() && !has_urgent_ && receipts_wait_until_ == Instant::never()) {
     receipts_wait_until_ = now + kReceiptsWait;
   }
@@ -112,7 +112,7 @@ void PeerStream::flush(Instant now) {
     has_urgent_ = false;
     receipts_wait_until_ = Instant::never();
   }
-  if (can_send()) is_broken_ = send(kSendMax).state == OutputQueue::State::broken;  // the reader will tell
+  if (can_send()) is_broken_ = send(kSendMax).state == OutputQueue::State::broken;  // the reader will report it
 }
 
 kj::Promise<void> PeerStream::writeMessage(kj::ArrayPtr<const int>,
@@ -155,36 +155,37 @@ kj::Promise<void> PeerStream::writeMessages(
 kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> PeerStream::tryReadMessage(kj::ArrayPtr<kj::AutoCloseFd>,
                                                                               capnp::ReaderOptions options,
                                                                               kj::ArrayPtr<capnp::word>) {
-  return read_on(options);
+  return read_next(options);
 }
 
-kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> PeerStream::read_on(capnp::ReaderOptions options) {
+kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> PeerStream::read_next(capnp::ReaderOptions options) {
   while (true) {
     KJ_IF_MAYBE (message, take_message(options)) {
       return kj::Maybe<capnp::MessageReaderAndFds>(capnp::MessageReaderAndFds{kj::mv(*message), nullptr});
     }
-    if (is_held_ || !readable()) {
+    if (awaits_handshake_ || !readable()) {
       auto more = kj::newPromiseAndFulfiller<void>();
       reader_ = kj::mv(more.fulfiller);
-      return more.promise.then([this, options] { return read_on(options); });
+      return more.promise.then([this, options] { return read_next(options); });
     }
-    make_room();
+    compact_input();
     const size_t size = input_.size();
-    const size_t room = room_for_next();
-    const Read got = read({input_.extend(room), room});
+    const size_t space = next_read_size();
+    const Read got = read({input_.extend(space), space});
     input_.resize(size + got.size);
     if (got.ended) {
       if (unread().empty() && error() == 0) return kj::Maybe<capnp::MessageReaderAndFds>(nullptr);
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection broke", error()));
     }
-    if (got.size > received_max_) kj::throwFatalException(KJ_EXCEPTION(FAILED, "a stranger sends too much"));
+    if (got.size > received_max_)
+      kj::throwFatalException(KJ_EXCEPTION(FAILED, "an unauthenticated client sends too much"));
     if (received_max_ != SIZE_MAX) received_max_ -= got.size;
   }
 }
 
 void PeerStream::became_ready() {
-  is_stirred_ = true;
-  if (is_held_ || !readable()) return;
+  has_socket_event_ = true;
+  if (awaits_handshake_ || !readable()) return;
   KJ_IF_MAYBE (reader, reader_) {
     (*reader)->fulfill();
     reader_ = nullptr;
@@ -199,9 +200,9 @@ void PeerStream::take(size_t size) {
   if (input_.capacity() > kKeptMax) input_ = BytesBuffer();
 }
 
-// A message of a known node gets a buffer that it fills exactly, if it is large. For strangers the buffer grows with
-// what has come, never with the size that a header claims.
-size_t PeerStream::room_for_next() {
+// A message of a known node gets a buffer that it fills exactly, if it is large. For unauthenticated clients the buffer
+// grows with what has come, never with the size that a header claims.
+size_t PeerStream::next_read_size() {
   const size_t size = input_.size();
   const size_t next = received_max_ == SIZE_MAX ? next_size() : 0;
   if (next <= kReadMin) return std::max(kReadMin, size);
@@ -210,7 +211,7 @@ size_t PeerStream::room_for_next() {
 }
 
 // What was used up goes before the buffer grows.
-void PeerStream::make_room() {
+void PeerStream::compact_input() {
   if (taken_ == 0) return;
   const BytesView rest = unread();
   std::memmove(input_.data(), rest.data(), rest.size());
@@ -247,7 +248,8 @@ kj::Maybe<kj::Own<capnp::MessageReader>> PeerStream::take_message(capnp::ReaderO
   // A reader counts what it follows, so that a small message cannot name the same bytes again and again.
   options.traversalLimitInWords = 4 * size / sizeof(capnp::word) + kSegmentsMax;
   kj::Own<capnp::MessageReader> reader = kj::heap<KeptMessage>(std::move(message), memory_, options);
-  KJ_REQUIRE(!is_stranger_ || is_for_strangers(reader->getRoot<capnp::rpc::Message>()), "not for strangers");
+  KJ_REQUIRE(!is_unauthenticated_ || is_allowed_unauthenticated(reader->getRoot<capnp::rpc::Message>()),
+             "not allowed before authentication");
   return reader;
 }
 

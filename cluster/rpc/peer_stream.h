@@ -1,13 +1,13 @@
 // A connection to another node, as a stream of Cap'n Proto's messages. What is written between two turns of the loop is
 // sent with one system call, and one call reads all that has arrived.
 //
-// RPC makes three messages of each call: the call, an answer, and a word that the answer has come. Nobody waits for the
-// last two when the answer is empty. Such receipts go with the next message that somebody waits for, or after a moment.
+// RPC makes three messages of each call: Call, Return and Finish. Nobody waits for the last two when the result is
+// empty. Such receipts go with the next message that somebody waits for, or after a moment.
 //
 // Large batches are sent from where they lie, and read into a buffer of the message's own. So they are not copied,
 // unless they begin in the middle of a word.
 //
-// KJ has streams of its own, but they need an event loop that KJ sets up itself. And its reader of messages believes
+// KJ has streams of its own, but they need an event loop that KJ sets up itself. And its reader of messages trusts
 // what a header claims about sizes.
 #pragma once
 
@@ -34,20 +34,20 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   // Nobody is known yet, so little is taken until allow(). With `tls`, all that follows the greeting is encrypted.
   PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls);
 
-  // A handshake is costly, so the owner says when it goes on. No message is read or sent before the owner has seen who
-  // is at the other end, and has called begin_talking().
-  [[nodiscard]] bool wants_handshake() const { return is_held_ && is_stirred_; }
-  Handshake go_on_with_handshake();
-  void begin_talking();
+  // A handshake is costly, so the owner decides when it continues. No message is read or sent before the owner has seen
+  // who is at the other end, and has called start_messages().
+  [[nodiscard]] bool wants_handshake() const { return awaits_handshake_ && has_socket_event_; }
+  Handshake advance_handshake();
+  void start_messages();
   // Why the connection has ended, for people; empty if the other side has only closed it.
-  [[nodiscard]] std::string trouble() const;
+  [[nodiscard]] std::string failure() const;
 
   // Takes messages of up to `message_size_max` bytes from now on, however many come.
   void allow(size_t message_size_max);
   // Sends what was written, as far as the system takes it.
   void flush(Instant now);
   [[nodiscard]] bool wants_flush() const {
-    return !is_broken_ && !is_held_ &&
+    return !is_broken_ && !awaits_handshake_ &&
            (has_urgent_ || can_send() || (!written_.empty() && receipts_wait_until_ == Instant::never()));
   }
   [[nodiscard]] Instant next_deadline() const { return receipts_wait_until_; }
@@ -72,22 +72,22 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   static constexpr uint32_t kSegmentsMax = 512;  // Cap'n Proto's own number in later versions
   static constexpr Duration kReceiptsWait = Duration::from_ms(5);
 
-  kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> read_on(capnp::ReaderOptions options);
+  kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> read_next(capnp::ReaderOptions options);
   kj::Maybe<kj::Own<capnp::MessageReader>> take_message(capnp::ReaderOptions options);
   [[nodiscard]] size_t next_size() const;
-  size_t room_for_next();
+  size_t next_read_size();
   bool send_lent(kj::ArrayPtr<const kj::byte> segment);
   [[nodiscard]] BytesView unread() const { return input_.view().from(taken_); }
   void take(size_t size);
   Handshake greet();
-  void make_room();
+  void compact_input();
   void became_ready() override;
 
   std::unique_ptr<TlsSession> next_tls_;  // until the greeting is through
-  bool is_held_;
-  bool is_stranger_;        // has called, and is not known yet
-  bool is_stirred_ = true;  // the socket has news for the handshake
-  size_t greeting_left_;    // bytes of the caller's greeting that are still to come
+  bool awaits_handshake_;
+  bool is_unauthenticated_;       // inbound, and not identified yet
+  bool has_socket_event_ = true;  // the handshake may make progress
+  size_t greeting_left_;          // bytes of the caller's greeting that are still to come
   size_t message_size_max_;
   size_t received_max_;  // in all, as long as the caller is unknown
   BytesBuffer input_;

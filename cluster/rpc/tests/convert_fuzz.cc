@@ -1,4 +1,4 @@
-// Reads any bytes as a message of a peer, and as the node that introduces itself. What is accepted must come back the
+// Reads any bytes as a message of a peer, and as the description of a node. What is accepted must come back the
 // same when it is sent on.
 #include <capnp/message.h>
 #include <capnp/serialize.h>

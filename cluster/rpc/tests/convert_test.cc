@@ -137,7 +137,7 @@ PeerMessage there_and_back(const PeerMessage& message) {
   return back.value_or(PeerMessage());
 }
 
-TEST(Convert, tells_nothing_from_empty) {
+TEST(Convert, distinguishes_null_from_empty) {
   const auto rack_after = [](const std::optional<std::string>& rack) {
     RegisterBroker broker;
     broker.rack = rack;
@@ -159,13 +159,13 @@ TEST(Convert, tells_nothing_from_empty) {
 TEST(Convert, refuses_lists_that_no_node_sends) {
   capnp::MallocMessageBuilder builder;
   auto message = builder.initRoot<peer::Message>();
-  message.initQuorum().initFoundingQuestion().initVoters(limits::kSettingListMax);
+  message.initQuorum().initBootstrapRequest().initVoters(limits::kSettingListMax);
   EXPECT_TRUE(read(message.asReader()).has_value());
-  message.initQuorum().initFoundingQuestion().initVoters(limits::kSettingListMax + 1);
+  message.initQuorum().initBootstrapRequest().initVoters(limits::kSettingListMax + 1);
   EXPECT_FALSE(read(message.asReader()).has_value());
 }
 
-// Flips each bit of a message, and cuts it at each word. Whatever it means then, it is read or refused.
+// Flips each bit of a message, and truncates it at each word. Whatever it means then, it is read or refused.
 TEST(Convert, survives_damaged_messages) {
   Prng prng(3);
   for (uint64_t seed = 1; seed <= 50; ++seed) {

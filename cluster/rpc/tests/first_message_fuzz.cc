@@ -1,5 +1,5 @@
 // Any bytes that follow the greeting of a connection between nodes: Cap'n Proto's framing, its RPC, and what a caller
-// may say before it is known. The connection must end when its caller has left.
+// may send before it is known. The connection must end when its caller has left.
 #include <capnp/message.h>
 #include <kj/debug.h>
 #include <sys/socket.h>
@@ -20,17 +20,18 @@ using namespace ottla;
 
 namespace {
 
-// Answers as a node does, but calls nobody back.
+// Responds as a node does, but calls nobody back.
 class Callee final : public PeerConnection::Owner, private LoopMember {
  public:
   explicit Callee(Loop& loop) : loop_(loop) { loop_.join(*this); }
   ~Callee() noexcept override { loop_.leave(*this); }
 
-  // Serves a caller that says this, a piece in each turn, and then leaves. What it says may depend on earlier answers.
-  void serve(FileDescriptor socket, const FileDescriptor& caller, BytesView said) {
+  // Serves a caller that sends `input`, a piece in each turn, and then leaves. What it sends may depend on earlier
+  // responses.
+  void serve(FileDescriptor socket, const FileDescriptor& caller, BytesView input) {
     has_ended_ = false;
     caller_ = caller.number();
-    rest_ = said;
+    rest_ = input;
     connection_ =
         std::make_unique<PeerConnection>(1, *this, std::move(socket), loop_.port(), PeerStream::Side::callee, nullptr);
     loop_.run_until([this] { return has_ended_; });
@@ -38,39 +39,40 @@ class Callee final : public PeerConnection::Owner, private LoopMember {
   }
 
  private:
-  void introduce(PeerConnection&, peer::Door::IntroduceResults::Builder self) override {
+  void on_describe(PeerConnection&, peer::PeerService::DescribeResults::Builder self) override {
     write(PeerNode{.cluster = "one", .id = BrokerId(1)}, self.initNode());
   }
-  void called(PeerConnection& control, OpenContext context) override {
+  void on_open(PeerConnection& control, OpenContext context) override {
     const auto params = context.getParams();
     const auto caller = read(params.getCaller());
-    peer::Ear::Client ear = params.getEar();
+    peer::MessageReceiver::Client receiver = params.getReceiver();
     KJ_REQUIRE(caller.has_value());
-    write(*caller, context.getResults().initAnswer().initNode());
-    control.trust(kj::mv(ear), limits::kPeerControlSizeMax);
-    context.getResults().getAnswer().initAccepted().setEar(control.own_ear());
+    write(*caller, context.getResults().initResponse().initNode());
+    control.trust(kj::mv(receiver), limits::kPeerControlSizeMax);
+    context.getResults().getResponse().initAccepted().setReceiver(control.own_receiver());
   }
-  void called_for_data(PeerConnection& data, OpenDataContext context) override {
-    data.trust(context.getParams().getEar(), limits::kPeerControlSizeMax);
-    context.getResults().setEar(data.own_ear());
+  void on_open_data(PeerConnection& data, OpenDataContext context) override {
+    data.trust(context.getParams().getReceiver(), limits::kPeerControlSizeMax);
+    context.getResults().setReceiver(data.own_receiver());
   }
-  kj::Promise<void> called_for_id(PeerConnection&, EnrollContext context) override {
-    KJ_REQUIRE(read(context.getParams().getQuestion()).has_value());
+  kj::Promise<void> on_enroll(PeerConnection&, EnrollContext context) override {
+    KJ_REQUIRE(read(context.getParams().getRequest()).has_value());
     return kj::READY_NOW;
   }
-  kj::Promise<void> called_for_errand(PeerConnection&, ErrandContext context) override {
-    write(CertificateResponse{.refusal = read(context.getParams().getErrand()).secret}, context.getResults().initAnswer());
+  kj::Promise<void> on_certificate_request(PeerConnection&, RequestCertificateContext context) override {
+    write(CertificateResponse{.refusal = read(context.getParams().getRequest()).secret},
+          context.getResults().initResponse());
     return kj::READY_NOW;
   }
-  void heard(PeerConnection& connection, uint64_t number, peer::Message::Reader said) override {
-    const auto message = read(said);
+  void on_message(PeerConnection& connection, uint64_t number, peer::Message::Reader input) override {
+    const auto message = read(input);
     KJ_REQUIRE(message.has_value());
-    auto saying = connection.begin_to_say(number);
-    saying.setMessage(said);
-    connection.say(kj::mv(saying), 0, {});
+    auto delivery = connection.begin_delivery(number);
+    delivery.setMessage(input);
+    connection.send(kj::mv(delivery), 0, {});
   }
-  void arrived(Duration) override {}
-  void ended(PeerConnection&) override { has_ended_ = true; }
+  void on_ack(Duration) override {}
+  void on_closed(PeerConnection&) override { has_ended_ = true; }
 
   void turn(Instant now) override {
     if (caller_ >= 0) {
@@ -105,8 +107,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) abort();
   const FileDescriptor caller(ends[0]);
-  FileDescriptor called(ends[1]);
+  FileDescriptor on_open(ends[1]);
   if (::send(caller.number(), kPeerGreeting.data(), kPeerGreeting.size(), 0) < 0) abort();
-  callee.serve(std::move(called), caller, {data, std::min(size, limits::kUnauthenticatedPeerSizeMax)});
+  callee.serve(std::move(on_open), caller, {data, std::min(size, limits::kUnauthenticatedPeerSizeMax)});
   return 0;
 }

@@ -21,15 +21,15 @@ class LinksTest : public testing::Test {
                                    const std::function<void(PeerNode&)>& change = nullptr) {
     return std::make_unique<LinkedNode>(loop_.loop, loop_.threads, id, process, port, change);
   }
-  std::unique_ptr<LinkedNode> impatient_node(int32_t id, uint8_t process = 1) {
-    return std::make_unique<LinkedNode>(loop_.loop, loop_.threads, id, process, 0, nullptr, Links::kPatience);
+  std::unique_ptr<LinkedNode> node_with_short_timeout(int32_t id, uint8_t process = 1) {
+    return std::make_unique<LinkedNode>(loop_.loop, loop_.threads, id, process, 0, nullptr, Links::kConnectTimeout);
   }
   void expect(const std::function<bool()>& done) { EXPECT_TRUE(loop_.run_until(done)); }
   void expect_line(const LinkedNode& node, std::string_view line) {
-    EXPECT_TRUE(loop_.run_until([&] { return node.diary.count(line) != 0; })) << "never: " << line;
+    EXPECT_TRUE(loop_.run_until([&] { return node.recorder.count(line) != 0; })) << "never: " << line;
   }
 
-  PatientLoop loop_;
+  TestLoop loop_;
 };
 
 // Whether the other side has closed the connection. Drops what it has sent.
@@ -49,39 +49,40 @@ std::vector<uint64_t> numbers_to(uint64_t last) {
 TEST_F(LinksTest, carry_messages_of_all_sizes_in_order) {
   const auto one = node(1);
   const auto two = node(2);
-  one->know(*two);  // the other one learns the address when it is called
+  one->add_peer(*two);  // the other one learns the address when it is called
   constexpr size_t kSizes[] = {0, 100, limits::kPeerControlSizeMax, 3'000'000, 7, limits::kPeerControlSizeMax + 1};
   constexpr uint64_t kCount = 60;
-  for (uint64_t number = 1; number <= kCount; ++number) one->say(2, number, kSizes[number % std::size(kSizes)]);
-  expect([&] { return two->diary.questions.size() == kCount; });
+  for (uint64_t number = 1; number <= kCount; ++number) one->send(2, number, kSizes[number % std::size(kSizes)]);
+  expect([&] { return two->recorder.numbers.size() == kCount; });
   for (uint64_t number = 1; number <= kCount; ++number) {
-    one->say(2, kCount + number, kSizes[number % std::size(kSizes)]);
-    two->say(1, number, kSizes[(number + 1) % std::size(kSizes)]);
+    one->send(2, kCount + number, kSizes[number % std::size(kSizes)]);
+    two->send(1, number, kSizes[(number + 1) % std::size(kSizes)]);
   }
-  expect([&] { return two->diary.questions.size() == 2 * kCount && one->diary.questions.size() == kCount; });
-  EXPECT_EQ(one->diary.questions, numbers_to(kCount));
-  EXPECT_EQ(two->diary.questions, numbers_to(2 * kCount));
-  EXPECT_EQ(one->diary.lines, std::vector<std::string>{"opened 2 process 1"});
-  EXPECT_EQ(two->diary.lines, std::vector<std::string>{"opened 1 process 1"});
+  expect([&] { return two->recorder.numbers.size() == 2 * kCount && one->recorder.numbers.size() == kCount; });
+  EXPECT_EQ(one->recorder.numbers, numbers_to(kCount));
+  EXPECT_EQ(two->recorder.numbers, numbers_to(2 * kCount));
+  EXPECT_EQ(one->recorder.lines, std::vector<std::string>{"opened 2 process 1"});
+  EXPECT_EQ(two->recorder.lines, std::vector<std::string>{"opened 1 process 1"});
 }
 
 // The library would keep such a promise for ever.
-TEST_F(LinksTest, take_no_promise_from_a_stranger) {
+TEST_F(LinksTest, take_no_promise_from_an_unauthenticated_client) {
   const auto one = node(1);
   capnp::MallocMessageBuilder message;
   message.initRoot<capnp::rpc::Message>().initResolve().initCap().setSenderPromise(0);  // resolves to itself
   const auto words = capnp::messageToFlatArray(message);
-  TestClient stranger(one->port());
-  stranger.send(std::string(kPeerGreeting.begin(), kPeerGreeting.end()) +
+  TestClient outsider(one->port());
+  outsider.send(std::string(kPeerGreeting.begin(), kPeerGreeting.end()) +
                 std::string(words.asChars().begin(), words.asChars().end()));
-  EXPECT_TRUE(loop_.run_until([&] { return has_ended(stranger); }, Duration::from_s(3)));  // strangers have five
+  EXPECT_TRUE(
+      loop_.run_until([&] { return has_ended(outsider); }, Duration::from_s(3)));  // the timeout is five seconds
 }
 
 // Large batches are sent from where they lie, if they begin at a word, and are slices of the message at the other end.
 TEST_F(LinksTest, carry_batches_unchanged) {
   const auto one = node(1);
   const auto two = node(2);
-  one->know(*two);
+  one->add_peer(*two);
   BytesBuffer buffer;
   buffer.resize(1'000'000);
   for (size_t i = 0; i < buffer.size(); ++i) buffer.data()[i] = static_cast<uint8_t>(i * 31 + i / 251);
@@ -93,24 +94,24 @@ TEST_F(LinksTest, carry_batches_unchanged) {
     for (const size_t begin : {size_t{0}, size_t{3}, size_t{8}}) {
       const std::vector<Bytes> together = {bytes.slice(begin, size), bytes.slice(100, 10),
                                            bytes.slice(begin + 16, size)};
-      one->copy(2, ++number, together);
+      one->send_batches(2, ++number, together);
       sent.insert(sent.end(), together.begin(), together.end());
     }
   }
-  expect([&] { return two->diary.questions.size() == number; });
-  ASSERT_EQ(two->diary.batches.size(), sent.size());
+  expect([&] { return two->recorder.numbers.size() == number; });
+  ASSERT_EQ(two->recorder.batches.size(), sent.size());
   for (size_t i = 0; i < sent.size(); ++i) {
-    EXPECT_TRUE(two->diary.batches[i].view() == sent[i].view()) << i << ": " << sent[i].size() << " bytes";
+    EXPECT_TRUE(two->recorder.batches[i].view() == sent[i].view()) << i << ": " << sent[i].size() << " bytes";
   }
 }
 
 TEST_F(LinksTest, count_what_they_carry) {
   const auto one = node(1);
   const auto two = node(2);
-  one->know(*two);
-  for (uint64_t number = 1; number <= 3; ++number) one->say(2, number, 1000);
-  one->say(2, 4, 100'000);
-  expect([&] { return one->counts().arrivals == 4; });
+  one->add_peer(*two);
+  for (uint64_t number = 1; number <= 3; ++number) one->send(2, number, 1000);
+  one->send(2, 4, 100'000);
+  expect([&] { return one->counts().acks == 4; });
   const LinkCounts sent = one->counts();
   const LinkCounts received = two->counts();
   EXPECT_EQ(sent.open, 1U);
@@ -123,54 +124,54 @@ TEST_F(LinksTest, count_what_they_carry) {
   EXPECT_GT(sent.ack_time, Duration());
   EXPECT_EQ(sent.connects_failed, 0U);
 
-  const auto stranger = node(3, 1, 0, [](PeerNode& self) { self.cluster = "another"; });
-  stranger->know(*two);
-  stranger->say(2, 1);
-  expect([&] { return two->counts().connects_rejected != 0 && stranger->counts().connects_failed != 0; });
+  const auto outsider = node(3, 1, 0, [](PeerNode& self) { self.cluster = "another"; });
+  outsider->add_peer(*two);
+  outsider->send(2, 1);
+  expect([&] { return two->counts().connects_rejected != 0 && outsider->counts().connects_failed != 0; });
 }
 
 TEST_F(LinksTest, reach_a_node_that_only_the_metadata_know) {
   const auto one = node(1);
   const auto two = node(2);
-  one->diary.registered = two->address();
-  one->say(2, 1);
-  expect([&] { return !two->diary.questions.empty(); });
+  one->recorder.registered = two->address();
+  one->send(2, 1);
+  expect([&] { return !two->recorder.numbers.empty(); });
 }
 
 TEST_F(LinksTest, become_one_when_both_nodes_call) {
   for (int round = 0; round < 30; ++round) {
     const auto one = node(1);
     const auto two = node(2);
-    one->know(*two);
-    two->know(*one);
+    one->add_peer(*two);
+    two->add_peer(*one);
     for (uint64_t number = 1; number <= 20; ++number) {
-      one->say(2, number);
-      two->say(1, number);
+      one->send(2, number);
+      two->send(1, number);
     }
-    expect([&] { return one->diary.questions.size() == 20 && two->diary.questions.size() == 20; });
-    EXPECT_EQ(one->diary.questions, numbers_to(20));
-    EXPECT_EQ(two->diary.questions, numbers_to(20));
-    EXPECT_EQ(one->diary.lines, std::vector<std::string>{"opened 2 process 1"});
-    EXPECT_EQ(two->diary.lines, std::vector<std::string>{"opened 1 process 1"});
+    expect([&] { return one->recorder.numbers.size() == 20 && two->recorder.numbers.size() == 20; });
+    EXPECT_EQ(one->recorder.numbers, numbers_to(20));
+    EXPECT_EQ(two->recorder.numbers, numbers_to(20));
+    EXPECT_EQ(one->recorder.lines, std::vector<std::string>{"opened 2 process 1"});
+    EXPECT_EQ(two->recorder.lines, std::vector<std::string>{"opened 1 process 1"});
   }
 }
 
-TEST_F(LinksTest, tell_a_process_that_ended_from_a_connection_that_did) {
+TEST_F(LinksTest, distinguish_a_process_exit_from_a_lost_connection) {
   const auto one = node(1);
   auto two = node(2);
-  one->know(*two);
-  one->say(2, 1);
+  one->add_peer(*two);
+  one->send(2, 1);
   expect_line(*one, "opened 2 process 1");
   const uint16_t port = two->port();
   two.reset();
   expect_line(*one, "lost the process of 2");
-  EXPECT_EQ(one->diary.lines,
+  EXPECT_EQ(one->recorder.lines,
             (std::vector<std::string>{"opened 2 process 1", "lost the link to 2", "lost the process of 2"}));
   // It comes back as another process at the same address.
   two = node(2, 7, port);
   expect([&] {
-    if (one->diary.count("opened 2 process 7") == 0) one->say(2, 2);
-    return two->diary.questions.size() >= 1;
+    if (one->recorder.count("opened 2 process 7") == 0) one->send(2, 2);
+    return two->recorder.numbers.size() >= 1;
   });
   expect_line(*one, "opened 2 process 7");
 }
@@ -179,48 +180,48 @@ TEST_F(LinksTest, follow_a_node_that_has_moved) {
   const auto one = node(1);
   const auto moved = node(2, 7);
   auto before = node(2, 1, 0, [&](PeerNode& self) { self.address = moved->address(); });
-  one->know(*before);
-  before->know(*one);
-  before->say(1, 1);
+  one->add_peer(*before);
+  before->add_peer(*one);
+  before->send(1, 1);
   expect_line(*one, "opened 2 process 1");
   before.reset();
   expect_line(*one, "opened 2 process 7");
-  EXPECT_EQ(one->diary.lines,
+  EXPECT_EQ(one->recorder.lines,
             (std::vector<std::string>{"opened 2 process 1", "lost the link to 2", "opened 2 process 7"}));
 }
 
-TEST_F(LinksTest, give_up_a_node_that_does_not_answer) {
-  const auto one = impatient_node(1);
-  const auto silent = listen_at("127.0.0.1", 0, {});
-  one->know(2, local_port(*silent));
+TEST_F(LinksTest, give_up_a_node_that_does_not_respond) {
+  const auto one = node_with_short_timeout(1);
+  const auto unresponsive = listen_at("127.0.0.1", 0, {});
+  one->add_peer(2, local_port(*unresponsive));
   const Instant begun = monotonic_now();
-  one->say(2, 1);
+  one->send(2, 1);
   expect_line(*one, "lost the link to 2");
   EXPECT_GE(monotonic_now() - begun, Duration::from_ms(900));
-  EXPECT_EQ(one->diary.lines.size(), 1u);
-  one->say(3, 1);  // of which it knows no address
+  EXPECT_EQ(one->recorder.lines.size(), 1u);
+  one->send(3, 1);  // of which it knows no address
   expect_line(*one, "lost the link to 3");
 }
 
 TEST_F(LinksTest, take_a_second_process_with_the_same_id_only_when_the_first_is_gone) {
   const auto one = node(1);
   auto first = node(2, 1);
-  first->know(*one);
-  first->say(1, 1);
+  first->add_peer(*one);
+  first->send(1, 1);
   expect_line(*one, "opened 2 process 1");
-  const auto second = impatient_node(2, 2);
-  second->know(*one);
-  second->say(1, 2);
+  const auto second = node_with_short_timeout(2, 2);
+  second->add_peer(*one);
+  second->send(1, 2);
   expect_line(*second, "lost the link to 1");
-  first->say(1, 3);
-  expect([&] { return one->diary.questions.size() == 2; });
-  EXPECT_EQ(one->diary.questions, (std::vector<uint64_t>{1, 3}));
+  first->send(1, 3);
+  expect([&] { return one->recorder.numbers.size() == 2; });
+  EXPECT_EQ(one->recorder.numbers, (std::vector<uint64_t>{1, 3}));
   first.reset();
   expect([&] {
-    if (second->diary.count("opened 1 process 1") == 0) second->say(1, 4);
-    return one->diary.questions.back() == 4;
+    if (second->recorder.count("opened 1 process 1") == 0) second->send(1, 4);
+    return one->recorder.numbers.back() == 4;
   });
-  EXPECT_EQ(one->diary.lines.back(), "opened 2 process 2");
+  EXPECT_EQ(one->recorder.lines.back(), "opened 2 process 2");
 }
 
 TEST_F(LinksTest, refuse_nodes_that_do_not_fit_with_a_sentence_that_names_both) {
@@ -238,37 +239,37 @@ TEST_F(LinksTest, refuse_nodes_that_do_not_fit_with_a_sentence_that_names_both) 
   };
   for (const Case& each : cases) {
     const auto two = node(2, 1, 0, each.change);
-    two->know(*one);
-    two->say(1, 1);
+    two->add_peer(*one);
+    two->send(1, 1);
     expect_line(*two, "lost the link to 1");
-    ASSERT_EQ(two->sink.said.size(), 1u);
-    EXPECT_TRUE(two->sink.said[0].find(each.why) != std::string::npos) << two->sink.said[0];
-    two->say(1, 2);  // it does not complain each time
-    expect([&] { return two->diary.count("lost the link to 1") == 2; });
-    EXPECT_EQ(two->sink.said.size(), 1u);
+    ASSERT_EQ(two->sink.lines.size(), 1u);
+    EXPECT_TRUE(two->sink.lines[0].find(each.why) != std::string::npos) << two->sink.lines[0];
+    two->send(1, 2);  // it does not warn each time
+    expect([&] { return two->recorder.count("lost the link to 1") == 2; });
+    EXPECT_EQ(two->sink.lines.size(), 1u);
   }
   const auto two = node(2);
-  two->know(3, one->port());
-  two->say(3, 1);
+  two->add_peer(3, one->port());
+  two->send(3, 1);
   expect_line(*two, "lost the link to 3");
-  EXPECT_TRUE(two->sink.said.at(0).find("reached " + here + " where node 3 was expected") != std::string::npos)
-      << two->sink.said[0];
-  EXPECT_TRUE(one->diary.lines.empty());
-  EXPECT_FALSE(one->diary.claims.empty());
-  EXPECT_THAT(one->diary.claims, testing::Each("other"));
+  EXPECT_TRUE(two->sink.lines.at(0).find("reached " + here + " where node 3 was expected") != std::string::npos)
+      << two->sink.lines[0];
+  EXPECT_TRUE(one->recorder.lines.empty());
+  EXPECT_FALSE(one->recorder.claims.empty());
+  EXPECT_THAT(one->recorder.claims, testing::Each("other"));
 }
 
 TEST_F(LinksTest, open_when_large_messages_wait_at_both_nodes) {
   for (int round = 0; round < 10; ++round) {
     const auto one = node(1);
     const auto two = node(2);
-    one->know(*two);
-    two->know(*one);
-    one->say(2, 1, 200'000);
-    two->say(1, 1, 200'000);
-    expect([&] { return !one->diary.questions.empty() && !two->diary.questions.empty(); });
-    EXPECT_EQ(one->diary.lines, std::vector<std::string>{"opened 2 process 1"});
-    EXPECT_EQ(two->diary.lines, std::vector<std::string>{"opened 1 process 1"});
+    one->add_peer(*two);
+    two->add_peer(*one);
+    one->send(2, 1, 200'000);
+    two->send(1, 1, 200'000);
+    expect([&] { return !one->recorder.numbers.empty() && !two->recorder.numbers.empty(); });
+    EXPECT_EQ(one->recorder.lines, std::vector<std::string>{"opened 2 process 1"});
+    EXPECT_EQ(two->recorder.lines, std::vector<std::string>{"opened 1 process 1"});
   }
 }
 
@@ -276,76 +277,77 @@ TEST_F(LinksTest, take_no_caller_without_an_id) {
   const auto one = node(1);
   const auto nobody = std::make_unique<LinkedNode>(
       loop_.loop, loop_.threads, 2, uint8_t{1}, uint16_t{0}, [](PeerNode& self) { self.id = kNoBroker; },
-      Links::kPatience);
-  nobody->know(*one);
-  nobody->say(1, 1);
+      Links::kConnectTimeout);
+  nobody->add_peer(*one);
+  nobody->send(1, 1);
   expect_line(*nobody, "lost the link to 1");
-  EXPECT_TRUE(one->diary.lines.empty());
+  EXPECT_TRUE(one->recorder.lines.empty());
 }
 
 TEST_F(LinksTest, never_call_a_node_at_an_address_that_is_none) {
   const auto one = node(1);
   auto two = node(2, 1, 0, [](PeerNode& self) { self.address = "nowhere"; });
-  two->know(*one);
-  two->say(1, 1);
+  two->add_peer(*one);
+  two->send(1, 1);
   expect_line(*one, "opened 2 process 1");
   two.reset();
   expect_line(*one, "lost the link to 2");
-  one->say(2, 1);
-  expect([&] { return one->diary.count("lost the link to 2") == 2; });
+  one->send(2, 1);
+  expect([&] { return one->recorder.count("lost the link to 2") == 2; });
 }
 
-// --- Strangers
+// --- Requests without a link
 
-TEST_F(LinksTest, tell_a_stranger_who_they_are_and_whom_they_know) {
+TEST_F(LinksTest, describe_their_node_and_its_peers) {
   const auto one = node(1);
   const auto two = node(2);
-  one->know(*two);
-  one->say(2, 1);
+  one->add_peer(*two);
+  one->send(2, 1);
   expect_line(*one, "opened 2 process 1");
-  std::optional<Result<NodeDescription, std::string>> answer;
-  const auto stranger = node(9);
-  stranger->links().ask(one->address(), [&](const auto& said) { answer = said; });
-  expect([&] { return answer.has_value(); });
-  ASSERT_TRUE(answer->ok()) << answer->error();
-  EXPECT_EQ((*answer)->node.id, BrokerId(1));
-  EXPECT_EQ((*answer)->others, (std::map<BrokerId, std::string>{{BrokerId(2), two->address()}}));
-  EXPECT_EQ((*answer)->leader, BrokerId(7));
+  std::optional<Result<NodeDescription, std::string>> response;
+  const auto outsider = node(9);
+  outsider->links().describe_node(one->address(), [&](const auto& result) { response = result; });
+  expect([&] { return response.has_value(); });
+  ASSERT_TRUE(response->ok()) << response->error();
+  EXPECT_EQ((*response)->node.id, BrokerId(1));
+  EXPECT_EQ((*response)->others, (std::map<BrokerId, std::string>{{BrokerId(2), two->address()}}));
+  EXPECT_EQ((*response)->leader, BrokerId(7));
 }
 
-TEST_F(LinksTest, say_why_nobody_answers) {
-  const auto one = impatient_node(1);
+TEST_F(LinksTest, report_why_nobody_responds) {
+  const auto one = node_with_short_timeout(1);
   const auto why = [&](const std::string& address) {
     std::string text;
-    one->links().ask(address, [&](const auto& said) { text = said.ok() ? "an answer" : said.error(); });
+    one->links().describe_node(address,
+                               [&](const auto& result) { text = result.ok() ? "a response" : result.error(); });
     expect([&] { return !text.empty(); });
     return text;
   };
   auto socket = listen_at("127.0.0.1", 0, {});
   ASSERT_TRUE(socket.ok());
-  const std::string silent = "127.0.0.1:" + std::to_string(local_port(*socket));
-  EXPECT_EQ(why(silent), "does not answer");
+  const std::string unresponsive = "127.0.0.1:" + std::to_string(local_port(*socket));
+  EXPECT_EQ(why(unresponsive), "does not answer");
   socket = Failure(NetError());  // the port is closed
-  EXPECT_EQ(why(silent), "Connection refused");
+  EXPECT_EQ(why(unresponsive), "Connection refused");
 }
 
-TEST_F(LinksTest, pass_the_question_for_an_id_on_to_the_broker) {
+TEST_F(LinksTest, pass_the_request_for_an_id_on_to_the_broker) {
   const auto one = node(1);
-  const auto stranger = node(9);
-  one->diary.answer_newcomers_by(&one->links());
-  std::optional<Result<ControllerResponse, std::string>> answer;
-  const auto ask = [&](BrokerId id) {
-    answer.reset();
+  const auto outsider = node(9);
+  one->recorder.respond_to_enrollments_via(&one->links());
+  std::optional<Result<ControllerResponse, std::string>> response;
+  const auto enroll = [&](BrokerId id) {
+    response.reset();
     RegisterBroker broker;
     broker.id = id;
-    stranger->links().enroll(one->address(), broker, [&](const auto& said) { answer = said; });
-    expect([&] { return answer.has_value(); });
+    outsider->links().enroll(one->address(), broker, [&](const auto& result) { response = result; });
+    expect([&] { return response.has_value(); });
   };
-  ask(kNoBroker);
-  ASSERT_TRUE(answer->ok()) << answer->error();
-  EXPECT_EQ(std::get<BrokerRegistered>((*answer)->what).id, BrokerId(5));
-  ask(BrokerId(3));  // who has an id opens a link
-  EXPECT_FALSE(answer->ok());
+  enroll(kNoBroker);
+  ASSERT_TRUE(response->ok()) << response->error();
+  EXPECT_EQ(std::get<BrokerRegistered>((*response)->what).id, BrokerId(5));
+  enroll(BrokerId(3));  // a node with an id opens a link
+  EXPECT_FALSE(response->ok());
 }
 
 TEST_F(LinksTest, leave_the_port_to_other_protocols) {
@@ -371,7 +373,7 @@ class HostileLinks : public LinksTest {
   HostileLinks() {
     one_ = node(1);
     friend_ = node(2);
-    friend_->know(*one_);
+    friend_->add_peer(*one_);
   }
   // Sends the bytes on a connection of their own. Whatever they mean, the other nodes are served.
   void offer(const std::string& bytes, bool and_close) {
@@ -383,9 +385,9 @@ class HostileLinks : public LinksTest {
     clients_.clear();
   }
   void settle() {
-    friend_->say(1, ++last_);
-    expect([&] { return !one_->diary.questions.empty() && one_->diary.questions.back() == last_; });
-    EXPECT_THAT(friend_->diary.lines, testing::ElementsAre("opened 1 process 1"));
+    friend_->send(1, ++last_);
+    expect([&] { return !one_->recorder.numbers.empty() && one_->recorder.numbers.back() == last_; });
+    EXPECT_THAT(friend_->recorder.lines, testing::ElementsAre("opened 1 process 1"));
   }
 
   std::unique_ptr<LinkedNode> one_;
@@ -402,8 +404,8 @@ std::string words(std::initializer_list<uint32_t> numbers) {
   return bytes;
 }
 
-TEST_F(HostileLinks, survive_frames_that_lie) {
-  const std::string lies[] = {
+TEST_F(HostileLinks, survive_malformed_frames) {
+  const std::string frames[] = {
       words({0, 0xffffffff}),  // a segment of 32 GiB
       words({0xffffffff, 1}),  // four billion segments
       words({511, 0xffffffff}) + std::string(4096, '\xff'),
@@ -413,15 +415,15 @@ TEST_F(HostileLinks, survive_frames_that_lie) {
       std::string(1 << 20, '\0'),
       std::string(1 << 20, 'x'),
   };
-  for (const std::string& lie : lies) {
+  for (const std::string& frame : frames) {
     TestClient liar(one_->port());
-    (void)liar.try_send(kGreeting + lie.substr(0, 200'000));
+    (void)liar.try_send(kGreeting + frame.substr(0, 200'000));
     EXPECT_TRUE(loop_.run_until([&] { return has_ended(liar); }));
     settle();
   }
 }
 
-TEST_F(HostileLinks, leave_room_for_nodes_beside_silent_strangers) {
+TEST_F(HostileLinks, accept_nodes_beside_idle_unauthenticated_connections) {
   for (size_t i = 0; i <= limits::kUnauthenticatedPeersMax; ++i) {
     clients_.push_back(std::make_unique<TestClient>(one_->port()));
     clients_.back()->send(kGreeting);
@@ -433,11 +435,11 @@ TEST_F(HostileLinks, leave_room_for_nodes_beside_silent_strangers) {
 }
 
 // The first bytes of a real call, cut at every byte and with every bit flipped.
-TEST_F(HostileLinks, survive_calls_that_are_cut_or_damaged) {
+TEST_F(HostileLinks, survive_calls_that_are_truncated_or_damaged) {
   const auto listening = listen_at("127.0.0.1", 0, {});
   auto caller = node(1024, 9);
-  caller->know(1, local_port(*listening));
-  caller->say(1, 1);
+  caller->add_peer(1, local_port(*listening));
+  caller->send(1, 1);
   std::string call;
   std::optional<AcceptedSocket> accepted;
   ASSERT_TRUE(loop_.run_until([&] {

@@ -11,38 +11,39 @@ void ReasonSink::write(LogLevel, std::string_view message, std::span<const LogFi
   for (const LogField& field : fields) {
     if (field.name == "why") line += ": " + std::string(field.text);
   }
-  said.push_back(line);
+  lines.push_back(line);
 }
 
-void PeerDiary::peer_opened(BrokerId peer, const Incarnation& incarnation) {
+void PeerRecorder::peer_opened(BrokerId peer, const Incarnation& incarnation) {
   lines.push_back("opened " + std::to_string(peer.value()) + " process " + std::to_string(incarnation.bytes[0]));
 }
 
-void PeerDiary::peer_closed(BrokerId peer, PeerLoss loss) {
+void PeerRecorder::peer_closed(BrokerId peer, PeerLoss loss) {
   lines.push_back((loss == PeerLoss::link ? "lost the link to " : "lost the process of ") +
                   std::to_string(peer.value()));
 }
 
-void PeerDiary::peer_message(BrokerId from, PeerMessage message) {
-  questions.push_back(message.question);
-  if (const auto* copy = std::get_if<ReplicationMessage>(&message.what)) {
-    for (const auto& partition : std::get<ReplicationBatches>(*copy).partitions) batches.push_back(partition.batches);
+void PeerRecorder::peer_message(BrokerId from, PeerMessage message) {
+  numbers.push_back(message.correlation_id);
+  if (const auto* send_batches = std::get_if<ReplicationMessage>(&message.what)) {
+    for (const auto& partition : std::get<ReplicationBatches>(*send_batches).partitions)
+      batches.push_back(partition.batches);
   }
   if (from != kNoBroker) return;
   ControllerResponse response;
   response.what = BrokerRegistered{.id = BrokerId(5), .epoch = 1};
-  std::vector<PeerEnvelope> answers;
-  answers.push_back({.to = from, .message = {.question = message.question, .what = std::move(response)}});
-  answers_by_->send(answers);
+  std::vector<PeerEnvelope> responses;
+  responses.push_back({.to = from, .message = {.correlation_id = message.correlation_id, .what = std::move(response)}});
+  responder_->send(responses);
 }
 
-size_t PeerDiary::count(std::string_view text) const {
+size_t PeerRecorder::count(std::string_view text) const {
   return static_cast<size_t>(std::count(lines.begin(), lines.end(), text));
 }
 
 LinkedNode::LinkedNode(Loop& loop, JobThreads& threads, int32_t id, uint8_t process, uint16_t port,
-                       const std::function<void(PeerNode&)>& change, Duration patience)
-    : id_(id), links_(Links::make(loop, threads, sink, patience)) {
+                       const std::function<void(PeerNode&)>& change, Duration timeout)
+    : id_(id), links_(Links::make(loop, threads, sink, timeout)) {
   auto socket = listen_at("127.0.0.1", port, {});
   EXPECT_TRUE(socket.ok());
   port_ = local_port(*socket);
@@ -52,7 +53,7 @@ LinkedNode::LinkedNode(Loop& loop, JobThreads& threads, int32_t id, uint8_t proc
   PeerNode self{
       .cluster = "one", .id = BrokerId(id), .incarnation = Uuid{{process}}, .features = {}, .address = address()};
   if (change) change(self);
-  links_->start(self, diary);
+  links_->start(self, recorder);
 }
 
 // As a process ends: its ports close first.
@@ -61,28 +62,30 @@ LinkedNode::~LinkedNode() {
   links_.reset();
 }
 
-void LinkedNode::say(int32_t to, uint64_t number, size_t size) {
-  AppendEntriesRequest push;
+void LinkedNode::send(int32_t to, uint64_t number, size_t size) {
+  AppendEntriesRequest request;
   const std::string filling(size, 'x');
-  push.batches = Bytes::copy_of(BytesView::of(filling));
+  request.batches = Bytes::copy_of(BytesView::of(filling));
   std::vector<PeerEnvelope> messages;
-  messages.push_back({.to = BrokerId(to), .message = {.question = number, .what = QuorumMessage(std::move(push))}});
+  messages.push_back(
+      {.to = BrokerId(to), .message = {.correlation_id = number, .what = QuorumMessage(std::move(request))}});
   links_->send(messages);
 }
 
-void LinkedNode::copy(int32_t to, uint64_t number, const std::vector<Bytes>& batches) {
-  ReplicationBatches copied;
+void LinkedNode::send_batches(int32_t to, uint64_t number, const std::vector<Bytes>& batches) {
+  ReplicationBatches message;
   for (const Bytes& one : batches) {
     ReplicationBatches::Partition partition;
     partition.batches = one;
-    copied.partitions.push_back(std::move(partition));
+    message.partitions.push_back(std::move(partition));
   }
   std::vector<PeerEnvelope> messages;
-  messages.push_back({.to = BrokerId(to), .message = {.question = number, .what = ReplicationMessage(std::move(copied))}});
+  messages.push_back(
+      {.to = BrokerId(to), .message = {.correlation_id = number, .what = ReplicationMessage(std::move(message))}});
   links_->send(messages);
 }
 
-bool PatientLoop::run_until(const std::function<bool()>& done, Duration limit) {
+bool TestLoop::run_until(const std::function<bool()>& done, Duration limit) {
   const Instant end = monotonic_now() + limit;
   bool is_done = false;
   loop.run_until([&] {

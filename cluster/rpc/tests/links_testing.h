@@ -1,5 +1,5 @@
 // Nodes without brokers, for tests of their links. They run on one loop in the test's thread, and their sockets are
-// real. An echo answers whoever speaks another protocol at their port.
+// real. An echo handler serves any other protocol at their port.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -21,52 +21,52 @@ class ReasonSink final : public LogSink {
  public:
   void write(LogLevel, std::string_view message, std::span<const LogField> fields) override;
   [[nodiscard]] bool wants(LogLevel) const override { return true; }
-  std::vector<std::string> said;
+  std::vector<std::string> lines;
 };
 
-// Writes down what a node hears, each thing as a short text.
-class PeerDiary final : public PeerListener {
+// Records the events of a node's links, each as a short text.
+class PeerRecorder final : public PeerListener {
  public:
   void peer_opened(BrokerId peer, const Incarnation& incarnation) override;
   void peer_closed(BrokerId peer, PeerLoss loss) override;
   void peer_message(BrokerId from, PeerMessage message) override;
   [[nodiscard]] std::string registered_address(BrokerId) const override { return registered; }
   [[nodiscard]] BrokerId quorum_leader() const override { return BrokerId(7); }
-  void on_foreign_node(const PeerNode& stranger) override { claims.push_back(stranger.cluster); }
+  void on_foreign_node(const PeerNode& outsider) override { claims.push_back(outsider.cluster); }
 
-  // Answers questions for an id with 5.
-  void answer_newcomers_by(Links* links) { answers_by_ = links; }
+  // Responds to requests for an id with 5.
+  void respond_to_enrollments_via(Links* links) { responder_ = links; }
 
   [[nodiscard]] size_t count(std::string_view text) const;
   std::vector<std::string> lines;
-  std::vector<uint64_t> questions;  // the numbers of the messages, in the order in which they came
+  std::vector<uint64_t> numbers;    // the numbers of the messages, in the order in which they came
   std::vector<Bytes> batches;       // of partitions, in the same order
   std::vector<std::string> claims;  // the clusters of nodes that take this one for theirs
   std::string registered;           // the address of every node that is not known otherwise
 
  private:
-  Links* answers_by_ = nullptr;
+  Links* responder_ = nullptr;
 };
 
 class LinkedNode {
  public:
-  // The node takes calls as soon as `listens` is true. `process` makes its incarnation.
+  // The node accepts connections at once. `process` makes its incarnation.
   LinkedNode(Loop& loop, JobThreads& threads, int32_t id, uint8_t process = 1, uint16_t port = 0,
-             const std::function<void(PeerNode&)>& change = nullptr, Duration patience = Duration::from_s(10));
+             const std::function<void(PeerNode&)>& change = nullptr, Duration timeout = Duration::from_s(10));
   ~LinkedNode();
 
-  void know(const LinkedNode& other) { links_->add(BrokerId(other.id_), other.address()); }
-  void know(int32_t id, uint16_t port) { links_->add(BrokerId(id), "127.0.0.1:" + std::to_string(port)); }
+  void add_peer(const LinkedNode& other) { links_->add(BrokerId(other.id_), other.address()); }
+  void add_peer(int32_t id, uint16_t port) { links_->add(BrokerId(id), "127.0.0.1:" + std::to_string(port)); }
   // A message of about that size, which is recognised by its number.
-  void say(int32_t to, uint64_t number, size_t size = 0);
+  void send(int32_t to, uint64_t number, size_t size = 0);
   // Batches of partitions, in one message.
-  void copy(int32_t to, uint64_t number, const std::vector<Bytes>& batches);
+  void send_batches(int32_t to, uint64_t number, const std::vector<Bytes>& batches);
   [[nodiscard]] Links& links() { return *links_; }
   [[nodiscard]] LinkCounts counts() const { return links_->counts(); }
   [[nodiscard]] uint16_t port() const { return port_; }
   [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
-  PeerDiary diary;
+  PeerRecorder recorder;
   ReasonSink sink;
 
  private:
@@ -78,10 +78,10 @@ class LinkedNode {
 };
 
 // A loop that a test runs until something holds.
-class PatientLoop final : private LoopMember {
+class TestLoop final : private LoopMember {
  public:
-  PatientLoop() { loop.join(*this); }
-  ~PatientLoop() noexcept override { loop.leave(*this); }
+  TestLoop() { loop.join(*this); }
+  ~TestLoop() noexcept override { loop.leave(*this); }
   // Returns false when that takes too long.
   bool run_until(const std::function<bool()>& done, Duration limit = Duration::from_s(20));
   void run_for(Duration duration) {

@@ -10,12 +10,13 @@
 namespace ottla {
 namespace {
 
-// Here a certificate's name is only the node's id. The guard with the id 0 shows none when it calls.
-class SimpleGuard final : public PeerAuthenticator {
+// Here a certificate's name is only the node's id. The authenticator with the id 0 shows none when it calls.
+class SimpleAuthenticator final : public PeerAuthenticator {
  public:
-  SimpleGuard(const std::string& authority, int32_t id) {
+  SimpleAuthenticator(const std::string& authority, int32_t id) {
     const KeyPair keys = make_key_pair().value();
-    const std::string own = issue_node_certificate(authority, keys.public_key, std::to_string(id)).value() + keys.private_key;
+    const std::string own =
+        issue_node_certificate(authority, keys.public_key, std::to_string(id)).value() + keys.private_key;
     server_ = TlsServer::make({.certificates = own, .key = own, .trusted = authority}).value();
     client_ = TlsClient::make({.trusted = authority, .checks_name = false, .own = id == 0 ? "" : own}).value();
   }
@@ -26,7 +27,9 @@ class SimpleGuard final : public PeerAuthenticator {
     if (!members.contains(subject)) return std::nullopt;
     return NodeIdentity{"one", BrokerId(std::stoi(subject.substr(3)))};
   }
-  CertificateResponse serve(const NodeIdentity&, const CertificateRequest&) override { return {.nodes_authority = "the key"}; }
+  CertificateResponse serve(const NodeIdentity&, const CertificateRequest&) override {
+    return {.nodes_authority = "the key"};
+  }
 
   std::set<std::string> members{"CN=1", "CN=2", "CN=3"};
 
@@ -35,62 +38,63 @@ class SimpleGuard final : public PeerAuthenticator {
   std::shared_ptr<TlsClient> client_;
 };
 
-class GuardedLinks : public testing::Test {
+class SecureLinks : public testing::Test {
  protected:
-  struct Guarded : LinkedNode {
-    Guarded(GuardedLinks& test, int32_t id, int32_t certified_id)
-        : LinkedNode(test.loop_.loop, test.loop_.threads, id), guard(test.authority_, certified_id) {
-      links().set_authenticator(guard);
+  struct SecureNode : LinkedNode {
+    SecureNode(SecureLinks& test, int32_t id, int32_t certified_id)
+        : LinkedNode(test.loop_.loop, test.loop_.threads, id), authenticator(test.authority_, certified_id) {
+      links().set_authenticator(authenticator);
     }
-    SimpleGuard guard;
+    SimpleAuthenticator authenticator;
   };
-  void expect_refusal(Guarded& caller, Guarded& callee, int32_t id, const std::string& why) {
-    caller.know(callee);
-    caller.say(id, 99);
-    ASSERT_TRUE(loop_.run_until([&] { return !caller.sink.said.empty(); }));
-    EXPECT_THAT(caller.sink.said.front(), testing::HasSubstr(why));
-    EXPECT_THAT(callee.diary.questions, testing::Not(testing::Contains(99)));
+  void expect_rejection(SecureNode& caller, SecureNode& callee, int32_t id, const std::string& why) {
+    caller.add_peer(callee);
+    caller.send(id, 99);
+    ASSERT_TRUE(loop_.run_until([&] { return !caller.sink.lines.empty(); }));
+    EXPECT_THAT(caller.sink.lines.front(), testing::HasSubstr(why));
+    EXPECT_THAT(callee.recorder.numbers, testing::Not(testing::Contains(99)));
   }
 
-  PatientLoop loop_;
+  TestLoop loop_;
   const std::string authority_ = make_authority("nodes").value();
-  Guarded one_{*this, 1, 1};
+  SecureNode one_{*this, 1, 1};
 };
 
-TEST_F(GuardedLinks, carry_messages_until_a_node_is_no_member_any_more) {
-  Guarded two(*this, 2, 2);
-  two.know(one_);
-  for (uint64_t number = 1; number <= 4; ++number) two.say(1, number, number % 2 * 9'000'000);
-  ASSERT_TRUE(loop_.run_until([&] { return one_.diary.questions.size() == 4; }));
-  EXPECT_THAT(one_.diary.questions, testing::ElementsAre(1, 2, 3, 4));
-  one_.guard.members.erase("CN=2");
+TEST_F(SecureLinks, carry_messages_until_a_node_is_no_member_any_more) {
+  SecureNode two(*this, 2, 2);
+  two.add_peer(one_);
+  for (uint64_t number = 1; number <= 4; ++number) two.send(1, number, number % 2 * 9'000'000);
+  ASSERT_TRUE(loop_.run_until([&] { return one_.recorder.numbers.size() == 4; }));
+  EXPECT_THAT(one_.recorder.numbers, testing::ElementsAre(1, 2, 3, 4));
+  one_.authenticator.members.erase("CN=2");
   one_.links().drop_former_members();
   EXPECT_EQ(one_.counts().open, 0U);
-  expect_refusal(two, one_, 1, "node 2 was removed");
+  expect_rejection(two, one_, 1, "node 2 was removed");
 }
 
-TEST_F(GuardedLinks, believe_the_certificate_and_not_what_a_node_says) {
-  Guarded liar(*this, 2, 3);
-  expect_refusal(liar, one_, 1, "node 2 has the certificate of node 3");
-  expect_refusal(one_, liar, 2, "node 2 has the certificate of node 3");
+TEST_F(SecureLinks, trust_the_certificate_and_not_what_a_node_claims) {
+  SecureNode liar(*this, 2, 3);
+  expect_rejection(liar, one_, 1, "node 2 has the certificate of node 3");
+  expect_rejection(one_, liar, 2, "node 2 has the certificate of node 3");
 }
 
-TEST_F(GuardedLinks, tell_a_stranger_nothing) {
-  one_.diary.answer_newcomers_by(&one_.links());
-  Guarded stranger(*this, 2, 0);
-  expect_refusal(stranger, one_, 1, "it needs an invitation");
-  int answer_count = 0;
-  const auto expect_none = [&](const auto& answer) {
-    ++answer_count;
-    EXPECT_FALSE(answer.ok());
+TEST_F(SecureLinks, disclose_nothing_to_a_foreign_node) {
+  one_.recorder.respond_to_enrollments_via(&one_.links());
+  SecureNode outsider(*this, 2, 0);
+  expect_rejection(outsider, one_, 1, "it needs an invitation");
+  int response_count = 0;
+  const auto expect_none = [&](const auto& response) {
+    ++response_count;
+    EXPECT_FALSE(response.ok());
   };
-  stranger.links().ask(one_.address(), expect_none);
-  stranger.links().enroll(one_.address(), {}, expect_none);
-  stranger.links().send_certificate_request(one_.address(), {.what = CertificateRequest::What::fetch_authorities}, [&](const auto& answer) {
-    ++answer_count;
-    EXPECT_EQ(answer.value().refusal, "only a node of the cluster may ask this");
-  });
-  EXPECT_TRUE(loop_.run_until([&] { return answer_count == 3; }));
+  outsider.links().describe_node(one_.address(), expect_none);
+  outsider.links().enroll(one_.address(), {}, expect_none);
+  outsider.links().send_certificate_request(
+      one_.address(), {.what = CertificateRequest::What::fetch_authorities}, [&](const auto& response) {
+        ++response_count;
+        EXPECT_EQ(response.value().refusal, "only a node of the cluster may ask this");
+      });
+  EXPECT_TRUE(loop_.run_until([&] { return response_count == 3; }));
 }
 
 }  // namespace
