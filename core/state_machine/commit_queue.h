@@ -29,16 +29,16 @@ class CommitQueue {
   [[nodiscard]] Instant next_deadline() const { return waiting_.empty() ? Instant::never() : earliest_; }
 
   // Everything below `end` is committed. `done` may lead to the client's next request, which may join the queue: so the
-  // queue is looked at anew each time.
+  // queue is checked again each time.
   template <class Done>
   void release(Offset end, Done&& done) {
     release(
         end, [](const Request&) { return true; }, done);
   }
   // The same, up to the first request that must wait for something else.
-  template <class May, class Done>
-  void release(Offset end, const May& may, Done&& done) {
-    while (!waiting_.empty() && waiting_.front().until <= end && may(waiting_.front().request)) {
+  template <class IsReady, class Done>
+  void release(Offset end, const IsReady& is_ready, Done&& done) {
+    while (!waiting_.empty() && waiting_.front().until <= end && is_ready(waiting_.front().request)) {
       Request request = std::move(waiting_.front().request);
       waiting_.pop_front();
       done(std::move(request));
@@ -73,13 +73,13 @@ class CommitQueue {
   };
 
   // The requests leave the queue before `call` gets them, because `call` may use the queue.
-  template <class Goes, class Call>
-  void take(const Goes& goes, Call& call) {
+  template <class IsTaken, class Call>
+  void take(const IsTaken& is_taken, Call& call) {
     std::vector<Request> taken;
     std::deque<Waiting> kept;
     earliest_ = Instant::never();
     for (Waiting& one : waiting_) {
-      if (goes(one)) {
+      if (is_taken(one)) {
         taken.push_back(std::move(one.request));
       } else {
         earliest_ = std::min(earliest_, one.deadline);

@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/record/control_records.h"
+#include "core/record/record_iterator.h"
+
 namespace ottla {
 namespace {
 
-// The answer to a coordinator's clients when its log refuses a batch. It makes them look for the coordinator again, or
+// The error for a coordinator's clients when its log refuses a batch. It makes them look for the coordinator again, or
 // try again later. The log's own error would make them give up.
-ErrorCode refusal_of(LogError error) {
+ErrorCode client_error_of(LogError error) {
   return error == LogError::epoch_too_old ? ErrorCode::not_coordinator : ErrorCode::coordinator_not_available;
 }
 
@@ -39,28 +42,134 @@ void CoordinatorRuntime::stop(ErrorCode why) {
 void CoordinatorRuntime::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  settle();
+  roll_back_lost();
   if (state_ == State::loading) load_step();
   if (state_ != State::serving) return;
   waiting_.expire(now_, refuse_with(ErrorCode::coordinator_not_available));
-  tenant_->tick(now, wall);
+  shard_->tick(now, wall);
 }
 
 Instant CoordinatorRuntime::next_deadline() const {
   if (state_ == State::loading) return may_read_ ? now_ : Instant::never();
   if (state_ != State::serving) return Instant::never();
-  return std::min(waiting_.next_deadline(), tenant_->next_deadline());
+  return std::min(waiting_.next_deadline(), shard_->next_deadline());
 }
 
 ErrorCode CoordinatorRuntime::check() {
-  settle();
+  roll_back_lost();
   switch (state_) {
     case State::idle:
     case State::failed: return ErrorCode::not_coordinator;
     case State::loading: return ErrorCode::coordinator_load_in_progress;
     case State::serving: return ErrorCode::none;
   }
-  OTTLA_UNREACHABLE("a state without an answer");
+  OTTLA_UNREACHABLE("a state without an error code");
+}
+
+// --- Loading
+
+// Everything that the log holds now has to be committed and read before the shard serves. A new leader keeps all of
+// it, so a decision that took less into account could contradict a record that is about to be committed.
+void CoordinatorRuntime::begin_load() {
+  failure_.clear();
+  state_ = State::loading;
+  load_end_ = log_->log_end();
+  position_ = log_->log_start();
+  committed_end_ = log_->committed_end();
+  may_read_ = true;
+  unknown_count_ = 0;
+  timeline_ = std::make_unique<Timeline>();
+  shard_ = options_.factory->make(*timeline_, *this);
+}
+
+// Reads once a turn, so that a long log does not hold up everything else on this thread.
+void CoordinatorRuntime::load_step() {
+  if (!std::exchange(may_read_, false)) return;
+  load_end_ = log_->log_end();
+  const Offset end = std::min(committed_end_, load_end_);
+  timeline_->commit(end);
+  if (position_ < end) {
+    const auto records = log_->read(position_, options_.load_step);
+    if (!records.ok()) return fail(std::string(text(records.error().code())));
+    if (!*records) return;  // readable() is called when they are here
+    may_read_ = true;
+    if ((*records)->batches.empty()) {
+      position_ = end;  // compaction has removed the rest
+    } else if (!replay_batches((*records)->batches)) {
+      return;
+    }
+  }
+  if (position_ < load_end_) return;
+  timeline_->commit(load_end_);
+  written_end_ = position_;
+  state_ = State::serving;
+  options_.sink->debug("loaded a coordinator",
+                       {{"log", options_.name}, {"end", position_.value()}, {"unknown", unknown_count_}});
+  shard_->loaded(now_, wall_);
+}
+
+bool CoordinatorRuntime::replay_batches(BytesView batches) {
+  while (!batches.empty()) {
+    const auto batch = BatchView::first_of(batches);
+    if (!batch.ok()) {
+      fail("a batch at offset " + std::to_string(position_.value()) + " is damaged");
+      return false;
+    }
+    if (batch->next_offset() > load_end_ || batch->last_offset() < position_) {
+      fail("a batch at offset " + std::to_string(position_.value()) + " is out of place");
+      return false;
+    }
+    if (!(batch->attributes().control() ? replay_control(*batch) : replay_batch(*batch))) {
+      fail("the batch at offset " + std::to_string(batch->base_offset().value()) + " cannot be read");
+      return false;
+    }
+    position_ = batch->next_offset();
+    batches = batches.from(batch->size());
+  }
+  return true;
+}
+
+bool CoordinatorRuntime::replay_batch(const BatchView& batch) {
+  RecordIterator records(batch, scratch_);
+  RecordView record;
+  for (;;) {
+    const auto more = records.next(record);
+    if (!more.ok()) return false;
+    if (!*more) return true;
+    if (record.offset() < position_ || !record.has_key()) continue;  // every record that a shard writes has a key
+    ProducerIdAndEpoch transaction;
+    if (batch.attributes().transactional()) transaction = {batch.producer_id(), batch.producer_epoch()};
+    replay({.offset = record.offset(),
+            .timestamp = record.timestamp(),
+            .key = *record.key(),
+            .value = record.value(),
+            .transaction = transaction});
+  }
+}
+
+bool CoordinatorRuntime::replay_control(const BatchView& batch) {
+  RecordIterator records(batch, scratch_);
+  RecordView record;
+  for (;;) {
+    const auto more = records.next(record);
+    if (!more.ok()) return false;
+    if (!*more) return true;
+    if (record.offset() < position_ || !record.has_key()) continue;
+    const auto type = read_control_key(*record.key());
+    if (!type.ok()) return false;
+    if (*type != ControlRecordType::abort && *type != ControlRecordType::commit) continue;
+    timeline_->advance(record.offset());
+    shard_->transaction_ended({batch.producer_id(), batch.producer_epoch()}, *type == ControlRecordType::commit);
+  }
+}
+
+void CoordinatorRuntime::replay(const ReplayedRecord& record) {
+  timeline_->advance(record.offset);
+  if (shard_->replay(record)) return;
+  if (unknown_count_++ == 0) {
+    options_.sink->warn("ignores records of an unknown kind",
+                        {{"log", options_.name}, {"offset", record.offset.value()}});
+  }
 }
 
 // --- Writing
@@ -89,7 +198,7 @@ ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const Pro
 }
 
 void CoordinatorRuntime::begin_batch(const ProducerIdAndEpoch& transaction) {
-  look_for_others();
+  check_for_foreign_writes();
   if (lost_) return;
   batch_base_ = written_end_;
   batch_transaction_ = transaction;
@@ -104,7 +213,7 @@ void CoordinatorRuntime::begin_batch(const ProducerIdAndEpoch& transaction) {
   gathering_ = true;
 }
 
-void CoordinatorRuntime::look_for_others() {
+void CoordinatorRuntime::check_for_foreign_writes() {
   if (log_->log_end() != written_end_) lost_ = {written_end_, ErrorCode::coordinator_load_in_progress};
 }
 
@@ -113,7 +222,7 @@ void CoordinatorRuntime::append_batch() {
   builder_.finish();
   const auto appended = log_->append(epoch_, batch_.freeze());
   if (!appended.ok()) {
-    lost_ = {batch_base_, refusal_of(appended.error())};
+    lost_ = {batch_base_, client_error_of(appended.error())};
   } else if (appended->first_offset != batch_base_) {
     lost_ = {batch_base_, ErrorCode::coordinator_load_in_progress};
   }
@@ -122,7 +231,7 @@ void CoordinatorRuntime::append_batch() {
 ErrorCode CoordinatorRuntime::end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply) {
   OTTLA_ASSERT(state_ == State::serving);
   append_batch();
-  if (!lost_) look_for_others();
+  if (!lost_) check_for_foreign_writes();
   if (lost_) return lost_->why;
   end.timestamp = wall_;
   end.offset = written_end_;
@@ -131,26 +240,26 @@ ErrorCode CoordinatorRuntime::end_transaction(TransactionEnd end, int16_t transa
   append_transaction_end(end, builder_, batch_);
   const auto appended = log_->append_marker(epoch_, batch_.freeze(), transaction_version);
   if (!appended.ok()) {
-    const bool from_the_past =
+    const bool is_fenced =
         appended.error() == LogError::producer_fenced || appended.error() == LogError::coordinator_fenced;
-    return from_the_past ? error_code(appended.error()) : refusal_of(appended.error());
+    return is_fenced ? error_code(appended.error()) : client_error_of(appended.error());
   }
   OTTLA_ASSERT(appended->first_offset == written_end_, appended->first_offset, written_end_);
   timeline_->advance(written_end_);
   ++written_end_;
-  tenant_->transaction_ended({end.producer_id, end.producer_epoch}, end.type == ControlRecordType::commit);
-  answer(std::move(reply));
+  shard_->transaction_ended({end.producer_id, end.producer_epoch}, end.type == ControlRecordType::commit);
+  respond(std::move(reply));
   return ErrorCode::none;
 }
 
 bool CoordinatorRuntime::flush() {
   const bool moved = gathering_ || lost_.has_value();
   append_batch();
-  settle();
+  roll_back_lost();
   return moved;
 }
 
-void CoordinatorRuntime::settle() {
+void CoordinatorRuntime::roll_back_lost() {
   if (!lost_) return;
   const Lost lost = *std::exchange(lost_, std::nullopt);
   options_.sink->warn("rolls back a batch that the log refused",
@@ -163,10 +272,10 @@ void CoordinatorRuntime::settle() {
   timeline_->roll_back(lost.from);
   written_end_ = lost.from;
   waiting_.refuse_above(lost.from, refuse_with(lost.why));
-  tenant_->rolled_back(lost.why);
+  shard_->rolled_back(lost.why);
 }
 
-void CoordinatorRuntime::answer(ReplyPtr reply) {
+void CoordinatorRuntime::respond(ReplyPtr reply) {
   const Offset until = written_end_;
   if (until <= committed_end_) return reply->send();
   waiting_.push(until, now_ + options_.commit_timeout, std::move(reply));
@@ -180,7 +289,7 @@ void CoordinatorRuntime::committed(Offset end) {
     may_read_ = true;
     return load_step();
   }
-  settle();
+  roll_back_lost();
   if (state_ != State::serving) return;
   timeline_->commit(committed_end_);
   waiting_.release(committed_end_, [](const ReplyPtr& reply) { reply->send(); });
@@ -194,10 +303,12 @@ void CoordinatorRuntime::leadership_gained(LeaderEpoch epoch, Offset) {
 
 void CoordinatorRuntime::leadership_lost(LeaderEpoch) { unload(ErrorCode::not_coordinator); }
 
-// A leader's log is never truncated, and a follower has no tenant that could care.
+// A leader's log is never truncated, and a follower has no shard that could care.
 void CoordinatorRuntime::truncated(Offset) {}
 
-void CoordinatorRuntime::snapshot_needed(Offset) { fail("the log begins with a snapshot, which coordinators cannot read"); }
+void CoordinatorRuntime::snapshot_needed(Offset) {
+  fail("the log begins with a snapshot, which coordinators cannot read");
+}
 
 void CoordinatorRuntime::readable(Offset) {
   if (state_ != State::loading) return;
@@ -207,22 +318,22 @@ void CoordinatorRuntime::readable(Offset) {
 
 void CoordinatorRuntime::failed(LogError error) { fail(std::string(text(error.code()))); }
 
-// --- The end
+// --- Unloading
 
 void CoordinatorRuntime::unload(ErrorCode why) {
   state_ = State::idle;
   lost_.reset();
   if (std::exchange(gathering_, false)) builder_.abandon();
   waiting_.refuse_all(refuse_with(why));
-  if (tenant_ != nullptr) tenant_->unloaded(why);
-  tenant_.reset();
+  if (shard_ != nullptr) shard_->unloaded(why);
+  shard_.reset();
   timeline_.reset();
 }
 
 void CoordinatorRuntime::fail(std::string why) {
   options_.sink->error("a coordinator's log cannot be followed", {{"log", options_.name}, {"why", why}});
   unload(ErrorCode::not_coordinator);
-  trouble_ = std::move(why);
+  failure_ = std::move(why);
   state_ = State::failed;
 }
 

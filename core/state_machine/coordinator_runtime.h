@@ -1,17 +1,17 @@
-// Runs a tenant over the replicated log of one partition. While this node leads the partition, the runtime holds the
-// tenant and its hard state, which it has read from the log. Otherwise it holds nothing.
+// Runs a shard over the replicated log of one partition. While this node leads the partition, the runtime holds the
+// shard and its hard state, which it has read from the log. Otherwise it holds nothing.
 //
-//   idle      another node leads; requests are answered not_coordinator
-//   loading   the log is being read, a step a turn; requests are answered coordinator_load_in_progress
-//   serving   the tenant answers
-//   failed    the log cannot be read or makes no sense; requests are answered not_coordinator, and trouble() says why
+//   idle      another node leads; requests get not_coordinator
+//   loading   the log is being read, a step a turn; requests get coordinator_load_in_progress
+//   serving   the shard serves requests
+//   failed    the log cannot be read or makes no sense; requests get not_coordinator, and failure() says why
 //
 // Writing: records are replayed at once and gathered into a batch, which flush() appends once a turn. So all operations
 // of a turn share a batch and a sync. When the append fails, the batch is rolled back: its replies are refused, and the
-// tenant makes its soft state anew. The tenant could not bear that in the middle of an operation. So if a full batch is
-// refused there, further writes of that operation are refused too, and the batch is rolled back afterwards.
+// shard rebuilds its soft state. That is not safe in the middle of an operation. So if a full batch is refused there,
+// further writes of that operation are refused too, and the batch is rolled back afterwards.
 //
-// Only this runtime writes to the log while we lead. An administrator's tool may do so nevertheless. Then the tenant is
+// Only this runtime writes to the log while we lead. An administrator's tool may do so nevertheless. Then the shard is
 // loaded again, because its state is no longer what the log says.
 //
 // Turn: tick(); requests; flush(); then the owner runs the log's turn, which notifies this object.
@@ -35,8 +35,8 @@ namespace ottla {
 class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journal {
  public:
   struct Options {
-    std::string name;              // for log lines: "__consumer_offsets-7"
-    CoordinatorShardFactory* maker = nullptr;  // these three outlive the runtime
+    std::string name;                            // for log lines: "__consumer_offsets-7"
+    CoordinatorShardFactory* factory = nullptr;  // these three outlive the runtime
     ReplicatedLog* log = nullptr;
     LogSink* sink = nullptr;
     size_t batch_size_max = 0;  // max.message.bytes of the topic
@@ -56,10 +56,10 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journa
   [[nodiscard]] Instant next_deadline() const;
   // Appends what was written. True: there was something to append.
   bool flush();
-  // Appends a transaction's marker and tells the tenant that the transaction has ended. The reply goes out when the
-  // marker is committed. The marker is appended at once, because only the log can tell whether it comes too late
+  // Appends a transaction's marker and notifies the shard that the transaction has ended. The reply goes out when the
+  // marker is committed. The marker is appended at once, because only the log knows whether it comes too late
   // (transaction_coordinator_fenced, invalid_producer_epoch). After an error nothing has happened. To be called while
-  // serving, and never from within the tenant.
+  // serving, and never from within the shard.
   ErrorCode end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply);
   // The log has gone, or will go before the next call. Refuses everything that waits, and never touches the log again.
   void abandon();
@@ -67,15 +67,15 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journa
   void stop(ErrorCode why);
 
   [[nodiscard]] State state() const { return state_; }
-  // To be called before each operation. An error is the answer to the request: the operation cannot begin.
+  // To be called before each operation. An error is the response to the request: the operation cannot begin.
   [[nodiscard]] ErrorCode check();
   // While serving.
-  [[nodiscard]] CoordinatorShard& tenant() {
+  [[nodiscard]] CoordinatorShard& shard() {
     OTTLA_ASSERT(state_ == State::serving);
-    return *tenant_;
+    return *shard_;
   }
   [[nodiscard]] Journal& journal() { return *this; }
-  [[nodiscard]] const std::string& trouble() const { return trouble_; }
+  [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
 
  private:
@@ -90,10 +90,10 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journa
 
   // --- Journal
   ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction) override;
-  void answer(ReplyPtr reply) override;
+  void respond(ReplyPtr reply) override;
   [[nodiscard]] LeaderEpoch epoch() const override { return epoch_; }
 
-  // runtime_load.cc
+  // --- Loading
   void begin_load();
   void load_step();
   bool replay_batches(BytesView batches);
@@ -104,8 +104,8 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journa
   void unload(ErrorCode why);
   void begin_batch(const ProducerIdAndEpoch& transaction);
   void append_batch();
-  void look_for_others();
-  void settle();
+  void check_for_foreign_writes();
+  void roll_back_lost();
   void fail(std::string why);
 
   const Options options_;
@@ -114,7 +114,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journa
   Timestamp wall_;
 
   State state_ = State::idle;
-  std::string trouble_;
+  std::string failure_;
   LeaderEpoch epoch_ = kNoLeaderEpoch;  // of our leadership, unless idle
   Offset load_end_{0};                  // where the log ended when we became its leader
   Offset position_{0};                  // how far the load has come
@@ -122,9 +122,9 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journa
   size_t unknown_count_ = 0;
 
   std::unique_ptr<Timeline> timeline_;
-  std::unique_ptr<CoordinatorShard> tenant_;
+  std::unique_ptr<CoordinatorShard> shard_;
 
-  Offset written_end_{0};  // behind everything that was written, appended or not
+  Offset written_end_{0};  // after everything that was written, appended or not
   Offset committed_end_{0};
   CommitQueue<ReplyPtr> waiting_;
 

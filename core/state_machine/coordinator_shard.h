@@ -1,17 +1,17 @@
-// A tenant is a replicated state machine that lives in the runtime (controller_runtime.h): the coordinator of groups, the
-// coordinator of transactions. It decides by its hard state, but never changes that directly. It writes records, and
-// only their replay changes hard state, both now and after every load. So a coordinator knows exactly what its log
-// says, after every prefix.
+// A CoordinatorShard is the replicated state machine of one partition of __consumer_offsets or __transaction_state. It
+// runs in the runtime (coordinator_runtime.h). It decides by its hard state, but never changes that directly. It writes
+// records, and only their replay changes hard state, both now and after every load. So a coordinator knows exactly what
+// its log says, after every prefix.
 //
 //   hard state   lies in TimelineMaps; only replay() and transaction_ended() change it
 //   soft state   sessions and waiting requests; loaded() and rolled_back() make it from the hard state
-//   timers       there are none: a tenant says when it wants its next tick
+//   timers       there are none: a shard reports when it needs its next tick
 //
 // An operation reads the newest hard state, writes what it has decided (Journal::write), and gives its reply to the
 // journal. The reply goes out when everything that was written so far is committed, because the operation may have
-// looked at all of it. An operation that reads only committed state may answer at once.
+// looked at all of it. An operation that reads only committed state may respond at once.
 //
-// A tenant is made for one leadership and ends with it.
+// A shard is made for one leadership and ends with it.
 #pragma once
 
 #include <memory>
@@ -26,8 +26,8 @@
 
 namespace ottla {
 
-// The way back to a client. It is used once: send() gives the answer that was prepared, refuse() an error in its place.
-// A reply may also be destroyed unused, when its client has gone.
+// The way back to a client. It is used once: send() sends the response that was prepared, refuse() an error in its
+// place. A reply may also be destroyed unused, when its client has gone.
 class Reply {
  public:
   virtual ~Reply() = default;
@@ -89,15 +89,15 @@ class Journal {
   // rolled_back() is called. message_too_large: they are more than one batch can hold, and nothing has happened.
   virtual ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction = {}) = 0;
   // Sends the reply when everything written so far is committed. Refuses it when that is lost or takes too long.
-  virtual void answer(ReplyPtr reply) = 0;
+  virtual void respond(ReplyPtr reply) = 0;
   // The epoch in which this node leads the partition.
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
 };
 
 // The error for the client when Journal::write refused its operation. message_too_large would speak of a batch that the
-// client sent, but this batch is ours; `too_large` is what the operation says instead.
+// client sent, but this batch is ours; `too_large` is what the operation returns instead.
 [[nodiscard]] constexpr ErrorCode client_error_of_write(ErrorCode error,
-                                                   ErrorCode too_large = ErrorCode::unknown_server_error) {
+                                                        ErrorCode too_large = ErrorCode::unknown_server_error) {
   return error == ErrorCode::message_too_large ? too_large : error;
 }
 
@@ -124,10 +124,10 @@ class CoordinatorShard {
   // --- Soft state
   // The hard state is complete. Operations may follow.
   virtual void loaded(Instant now, Timestamp wall) = 0;
-  // Records that could not be appended are gone from the hard state again. The tenant refuses the requests that wait in
-  // its soft state and makes that anew, because it may rest on those records.
+  // Records that could not be appended are gone from the hard state again. The shard refuses the requests that wait in
+  // its soft state and rebuilds that state, because it may rest on those records.
   virtual void rolled_back(ErrorCode why) = 0;
-  // The tenant ends, and refuses the requests that wait in its soft state.
+  // The shard ends, and refuses the requests that wait in its soft state.
   virtual void unloaded(ErrorCode why) = 0;
 
   virtual void tick(Instant now, Timestamp wall) = 0;
@@ -137,7 +137,7 @@ class CoordinatorShard {
 class CoordinatorShardFactory {
  public:
   virtual ~CoordinatorShardFactory() = default;
-  // Both outlive the tenant.
+  // Both outlive the shard.
   virtual std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) = 0;
 };
 

@@ -10,7 +10,7 @@ namespace ottla::coordinator_testing {
 void CoordinatorFixture::start(std::string name) {
   runtime = std::make_unique<CoordinatorRuntime>(
       CoordinatorRuntime::Options{
-          .name = std::move(name), .maker = this, .log = &log, .sink = &sink, .batch_size_max = 1'000'000},
+          .name = std::move(name), .factory = this, .log = &log, .sink = &sink, .batch_size_max = 1'000'000},
       now, wall);
   lead();
 }
@@ -23,9 +23,9 @@ void CoordinatorFixture::lead() {
   OTTLA_ASSERT(runtime->check() == ErrorCode::none);
 }
 
-CoordinatorShard& CoordinatorFixture::tenant() {
+CoordinatorShard& CoordinatorFixture::shard() {
   OTTLA_ASSERT(runtime->check() == ErrorCode::none);
-  return runtime->tenant();
+  return runtime->shard();
 }
 
 void CoordinatorFixture::commit() {
@@ -51,7 +51,7 @@ void CoordinatorFixture::fail_over() {
 }
 
 void CoordinatorFixture::compare_every_prefix(const std::function<void(const BatchView& batch)>& replay,
-                                         const std::function<void(const std::string& live)>& compare) {
+                                              const std::function<void(const std::string& live)>& compare) {
   commit();
   const auto whole = log.read(Offset(0), SIZE_MAX);
   BytesView rest = (*whole)->batches;

@@ -1,6 +1,6 @@
-// A tenant over a log in memory, with a clock of its own. The fixtures for the coordinators' tests derive from it. Each
-// says how to make its tenant (CoordinatorShardFactory) and how to print its hard state, and calls start() at the end of its
-// constructor.
+// A shard over a log in memory, with a clock of its own. The fixtures for the coordinators' tests derive from it. Each
+// says how to make its shard (CoordinatorShardFactory) and how to print its hard state, and calls start() at the end of
+// its constructor.
 #pragma once
 
 #include <functional>
@@ -21,7 +21,7 @@ class CoordinatorFixture : protected CoordinatorShardFactory {
   CoordinatorFixture(const CoordinatorFixture&) = delete;
   CoordinatorFixture& operator=(const CoordinatorFixture&) = delete;
 
-  // Appends and commits everything that was written. Answers that waited for that go out.
+  // Appends and commits everything that was written. Responses that waited for that go out.
   void commit();
   // Lets time pass in small steps, and commits what was written after each.
   void pass(Duration time);
@@ -39,7 +39,7 @@ class CoordinatorFixture : protected CoordinatorShardFactory {
   ~CoordinatorFixture() override = default;
 
   void start(std::string name);
-  CoordinatorShard& tenant();
+  CoordinatorShard& shard();
   [[nodiscard]] virtual std::string dump() = 0;
   // Called after each step of pass().
   virtual void settle() { commit(); }

@@ -13,28 +13,29 @@ auto text_of(std::string text) {
 
 }  // namespace
 
-void Counters::set(const std::vector<std::pair<std::string, int>>& values, Told& told, const ProducerIdAndEpoch& of) {
+void Counters::set(const std::vector<std::pair<std::string, int>>& values, Outcome& outcome,
+                   const ProducerIdAndEpoch& of) {
   CoordinatorRecords records;
   for (const auto& [name, value] : values) records.add(text_of("=" + name), text_of(std::to_string(value)));
-  auto reply = std::make_unique<ToldReply>(told);
+  auto reply = std::make_unique<OutcomeReply>(outcome);
   if (const ErrorCode error = journal_.write(records, of); error != ErrorCode::none) return reply->refuse(error);
-  journal_.answer(std::move(reply));
+  journal_.respond(std::move(reply));
   for (const auto& [name, value] : values) {
-    for (ReplyPtr& one : waiting_[name]) journal_.answer(std::move(one));
+    for (ReplyPtr& one : waiting_[name]) journal_.respond(std::move(one));
     waiting_.erase(name);
   }
 }
 
-void Counters::remove(const std::string& name, Told& told) {
+void Counters::remove(const std::string& name, Outcome& outcome) {
   CoordinatorRecords records;
   records.add_tombstone(text_of("=" + name));
-  auto reply = std::make_unique<ToldReply>(told);
+  auto reply = std::make_unique<OutcomeReply>(outcome);
   if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) return reply->refuse(error);
-  journal_.answer(std::move(reply));
+  journal_.respond(std::move(reply));
 }
 
-void Counters::wait(const std::string& name, Told& told) {
-  waiting_[name].push_back(std::make_unique<ToldReply>(told));
+void Counters::wait(const std::string& name, Outcome& outcome) {
+  waiting_[name].push_back(std::make_unique<OutcomeReply>(outcome));
 }
 
 std::map<std::string, int> Counters::newest() const {

@@ -1,4 +1,4 @@
-// The smallest tenant: named counters. A record sets a counter, a tombstone removes it. A record in a transaction takes
+// The smallest shard: named counters. A record sets a counter, a tombstone removes it. A record in a transaction takes
 // effect when the transaction is committed.
 #pragma once
 
@@ -10,24 +10,24 @@
 
 namespace ottla::coordinator_testing {
 
-// What became of one request.
-struct Told {
+// The outcome of one request.
+struct Outcome {
   int sent = 0;
   int refused = 0;
   ErrorCode error = ErrorCode::none;
 };
 
-class ToldReply final : public Reply {
+class OutcomeReply final : public Reply {
  public:
-  explicit ToldReply(Told& told) : told_(told) {}
-  void send() override { ++told_.sent; }
+  explicit OutcomeReply(Outcome& outcome) : outcome_(outcome) {}
+  void send() override { ++outcome_.sent; }
   void refuse(ErrorCode error) override {
-    ++told_.refused;
-    told_.error = error;
+    ++outcome_.refused;
+    outcome_.error = error;
   }
 
  private:
-  Told& told_;
+  Outcome& outcome_;
 };
 
 class Counters final : public CoordinatorShard {
@@ -35,11 +35,11 @@ class Counters final : public CoordinatorShard {
   Counters(Timeline& timeline, Journal& journal) : values_(timeline), journal_(journal) {}
 
   // Writes all of them, or none.
-  void set(const std::vector<std::pair<std::string, int>>& values, Told& told, const ProducerIdAndEpoch& of = {});
-  void remove(const std::string& name, Told& told);
-  // Is answered when the counter is set next.
-  void wait(const std::string& name, Told& told);
-  void ask(Told& told) { journal_.answer(std::make_unique<ToldReply>(told)); }
+  void set(const std::vector<std::pair<std::string, int>>& values, Outcome& outcome, const ProducerIdAndEpoch& of = {});
+  void remove(const std::string& name, Outcome& outcome);
+  // Gets its response when the counter is set next.
+  void wait(const std::string& name, Outcome& outcome);
+  void read(Outcome& outcome) { journal_.respond(std::make_unique<OutcomeReply>(outcome)); }
 
   [[nodiscard]] std::map<std::string, int> newest() const;
   [[nodiscard]] std::map<std::string, int> committed() const;
@@ -66,7 +66,7 @@ class Counters final : public CoordinatorShard {
   int rolled_back_count_ = 0;
 };
 
-class CountersMaker final : public CoordinatorShardFactory {
+class CountersFactory final : public CoordinatorShardFactory {
  public:
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override {
     ++made;

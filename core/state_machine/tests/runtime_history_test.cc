@@ -11,17 +11,17 @@ namespace {
 
 using controller_testing::MemoryLog;
 using coordinator_testing::Counters;
-using coordinator_testing::CountersMaker;
+using coordinator_testing::CountersFactory;
+using coordinator_testing::Outcome;
 using coordinator_testing::RuntimeFixture;
-using coordinator_testing::Told;
 using Plain = std::map<std::string, int>;
 
 // The writes of a random history, how many of them are committed, and what must become of each request.
 struct History {
   explicit History(uint64_t seed) : prng(seed), fixture(seed % 3 == 0 ? 1 : 1000) {}
 
-  struct Question {
-    Told told;
+  struct Request {
+    Outcome outcome;
     size_t writes;  // their number when the request was made
   };
   Prng prng;
@@ -29,7 +29,7 @@ struct History {
   std::vector<std::pair<std::string, int>> writes;  // a negative value removes
   size_t appended = 0;                              // how many of the writes
   size_t committed = 0;
-  std::deque<Question> questions;
+  std::deque<Request> requests;
   LeaderEpoch epoch{0};
 
   [[nodiscard]] Plain state(size_t count) const {
@@ -50,7 +50,7 @@ struct History {
     for (int turn = 0; turn < 1000 && fixture.runtime.check() != ErrorCode::none; ++turn) fixture.tick();
     ASSERT_EQ(fixture.runtime.check(), ErrorCode::none);
   }
-  void cut_to(size_t count) {
+  void truncate_to(size_t count) {
     writes.resize(count);
     appended = std::min(appended, count);
   }
@@ -59,21 +59,21 @@ struct History {
     switch (prng.below(12)) {
       default: {
         const std::string name(1 + prng.below(2) * 150, static_cast<char>('a' + prng.below(5)));
-        Question& question = questions.emplace_back();
+        Request& request = requests.emplace_back();
         if (prng.chance(1, 4)) {
-          counters.remove(name, question.told);
-          if (question.told.refused == 0) writes.emplace_back(name, -1);
+          counters.remove(name, request.outcome);
+          if (request.outcome.refused == 0) writes.emplace_back(name, -1);
         } else {
-          counters.set({{name, number}}, question.told);
-          if (question.told.refused == 0) writes.emplace_back(name, number);
+          counters.set({{name, number}}, request.outcome);
+          if (request.outcome.refused == 0) writes.emplace_back(name, number);
         }
-        question.writes = writes.size();
+        request.writes = writes.size();
         break;
       }
       case 7: {
-        Question& question = questions.emplace_back();
-        counters.ask(question.told);
-        question.writes = writes.size();
+        Request& request = requests.emplace_back();
+        counters.read(request.outcome);
+        request.writes = writes.size();
         break;
       }
       case 8:
@@ -90,19 +90,19 @@ struct History {
         const bool had = !writes.empty() && prng.chance(1, 2);
         if (!had) break;
         fixture.log.lose();
-        cut_to(committed);
+        truncate_to(committed);
         lead();
         break;
       }
       case 11: {
         fixture.runtime.flush();
         appended = writes.size();
-        Question& question = questions.emplace_back();
+        Request& request = requests.emplace_back();
         fixture.log.fail_next_append(LogError::no_space);
-        counters.set({{"lost", number}}, question.told);
-        question.writes = SIZE_MAX;  // never committed
+        counters.set({{"lost", number}}, request.outcome);
+        request.writes = SIZE_MAX;  // never committed
         fixture.runtime.flush();
-        EXPECT_EQ(question.told.error, ErrorCode::coordinator_not_available);
+        EXPECT_EQ(request.outcome.error, ErrorCode::coordinator_not_available);
         break;
       }
     }
@@ -110,10 +110,10 @@ struct History {
   void check() {
     EXPECT_EQ(fixture.counters().newest(), state(writes.size()));
     EXPECT_EQ(fixture.counters().committed(), state(committed));
-    for (const Question& question : questions) {
-      EXPECT_LE(question.told.sent + question.told.refused, 1);
-      if (question.told.sent == 1) {
-        EXPECT_LE(question.writes, committed);
+    for (const Request& request : requests) {
+      EXPECT_LE(request.outcome.sent + request.outcome.refused, 1);
+      if (request.outcome.sent == 1) {
+        EXPECT_LE(request.writes, committed);
       }
     }
   }
@@ -131,7 +131,7 @@ TEST(CoordinatorRuntime, random_histories_agree_with_their_logs_at_every_step_an
     }
     history.fixture.runtime.flush();
     history.fixture.log.commit();
-    for (const auto& question : history.questions) EXPECT_EQ(question.told.sent + question.told.refused, 1);
+    for (const auto& request : history.requests) EXPECT_EQ(request.outcome.sent + request.outcome.refused, 1);
 
     // Loads every prefix that ends with a batch into another runtime.
     const auto whole = history.fixture.log.read(Offset(0), SIZE_MAX);
@@ -147,16 +147,16 @@ TEST(CoordinatorRuntime, random_histories_agree_with_their_logs_at_every_step_an
       }
       rest = rest.from(batch->size());
       prefix.commit();
-      CountersMaker maker;
+      CountersFactory factory;
       MemoryLog copy = prefix;
       CoordinatorRuntime runtime(
-          {.name = "copy", .maker = &maker, .log = &copy, .sink = &history.fixture.sink, .batch_size_max = 1000},
+          {.name = "copy", .factory = &factory, .log = &copy, .sink = &history.fixture.sink, .batch_size_max = 1000},
           Instant(), Timestamp::from_ms(1));
       copy.lead(LeaderEpoch(2));
       copy.commit();
       for (int turn = 0; turn < 10; ++turn) runtime.tick(Instant(), Timestamp::from_ms(1));
       ASSERT_EQ(runtime.check(), ErrorCode::none);
-      ASSERT_EQ(static_cast<Counters&>(runtime.tenant()).committed(), history.state(records));
+      ASSERT_EQ(static_cast<Counters&>(runtime.shard()).committed(), history.state(records));
     }
     EXPECT_EQ(records, history.writes.size());
   }

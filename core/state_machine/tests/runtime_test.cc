@@ -8,39 +8,39 @@
 namespace ottla {
 namespace {
 
+using coordinator_testing::Outcome;
+using coordinator_testing::OutcomeReply;
 using coordinator_testing::RuntimeFixture;
-using coordinator_testing::Told;
-using coordinator_testing::ToldReply;
 using State = CoordinatorRuntime::State;
 using Plain = std::map<std::string, int>;
 
 constexpr LeaderEpoch kFirst{1};
 
-TEST(CoordinatorRuntime, an_answer_goes_out_when_its_records_are_committed) {
+TEST(CoordinatorRuntime, a_response_is_sent_when_its_records_are_committed) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told told;
-  fixture.set("a", 1, told);
+  Outcome outcome;
+  fixture.set("a", 1, outcome);
   EXPECT_EQ(fixture.counters().newest(), (Plain{{"a", 1}})) << "replayed at once";
   EXPECT_EQ(fixture.counters().committed(), Plain());
   EXPECT_TRUE(fixture.runtime.flush());
   EXPECT_FALSE(fixture.runtime.flush());
-  EXPECT_EQ(told.sent, 0);
+  EXPECT_EQ(outcome.sent, 0);
   fixture.log.commit();
-  EXPECT_EQ(told.sent, 1);
+  EXPECT_EQ(outcome.sent, 1);
   EXPECT_EQ(fixture.counters().committed(), (Plain{{"a", 1}}));
 }
 
 TEST(CoordinatorRuntime, an_operation_that_only_reads_waits_for_the_records_that_it_saw) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told nothing_to_see;
-  fixture.counters().ask(nothing_to_see);
+  Outcome nothing_to_see;
+  fixture.counters().read(nothing_to_see);
   EXPECT_EQ(nothing_to_see.sent, 1) << "everything is committed already";
-  Told told;
-  fixture.set("a", 1, told);
-  Told looked;
-  fixture.counters().ask(looked);
+  Outcome outcome;
+  fixture.set("a", 1, outcome);
+  Outcome looked;
+  fixture.counters().read(looked);
   fixture.runtime.flush();
   EXPECT_EQ(looked.sent, 0);
   fixture.log.commit();
@@ -51,23 +51,23 @@ TEST(CoordinatorRuntime, operations_of_a_turn_share_a_batch_until_it_is_full) {
   RuntimeFixture fixture;
   fixture.lead();
   const size_t before = fixture.log.batch_count();
-  Told told;
-  for (int i = 0; i < 10; ++i) fixture.set("name", i, told);
+  Outcome outcome;
+  for (int i = 0; i < 10; ++i) fixture.set("name", i, outcome);
   fixture.runtime.flush();
   EXPECT_EQ(fixture.log.batch_count(), before + 1);
-  for (int i = 0; i < 10; ++i) fixture.set(std::string(300, 'n'), i, told);
+  for (int i = 0; i < 10; ++i) fixture.set(std::string(300, 'n'), i, outcome);
   fixture.runtime.flush();
   EXPECT_EQ(fixture.log.batch_count(), before + 1 + 5) << "two records of that size fit a batch";
   fixture.log.commit();
-  EXPECT_EQ(told.sent, 20);
+  EXPECT_EQ(outcome.sent, 20);
 }
 
 TEST(CoordinatorRuntime, records_too_large_for_a_batch_are_refused_and_change_nothing) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told told;
-  fixture.set(std::string(1000, 'n'), 1, told);
-  EXPECT_EQ(told.error, ErrorCode::message_too_large);
+  Outcome outcome;
+  fixture.set(std::string(1000, 'n'), 1, outcome);
+  EXPECT_EQ(outcome.error, ErrorCode::message_too_large);
   EXPECT_EQ(fixture.counters().newest(), Plain());
   EXPECT_FALSE(fixture.runtime.flush());
 }
@@ -75,11 +75,11 @@ TEST(CoordinatorRuntime, records_too_large_for_a_batch_are_refused_and_change_no
 TEST(CoordinatorRuntime, a_batch_that_the_log_refuses_is_rolled_back) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told kept;
+  Outcome kept;
   fixture.set("a", 1, kept);
   fixture.runtime.flush();  // appended, not committed
-  Told lost;
-  Told waiting;
+  Outcome lost;
+  Outcome waiting;
   fixture.counters().wait("b", waiting);
   fixture.set("a", 2, lost);
   fixture.log.fail_next_append(LogError::no_space);
@@ -90,7 +90,7 @@ TEST(CoordinatorRuntime, a_batch_that_the_log_refuses_is_rolled_back) {
   EXPECT_EQ(fixture.counters().rolled_back_count(), 1);
   fixture.log.commit();
   EXPECT_EQ(kept.sent, 1);
-  Told after;
+  Outcome after;
   fixture.set("a", 3, after);
   fixture.runtime.flush();
   fixture.log.commit();
@@ -101,21 +101,21 @@ TEST(CoordinatorRuntime, a_batch_that_the_log_refuses_is_rolled_back) {
 TEST(CoordinatorRuntime, a_full_batch_that_is_refused_in_the_middle_of_an_operation_refuses_the_rest) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told told[5];
+  Outcome outcome[5];
   fixture.log.fail_next_append(LogError::no_space);
-  for (Told& one : told) fixture.counters().set({{std::string(300, 'n'), 1}}, one);
+  for (Outcome& one : outcome) fixture.counters().set({{std::string(300, 'n'), 1}}, one);
   fixture.runtime.flush();
-  for (Told& one : told) EXPECT_EQ(one.refused + one.sent, 1);
-  for (Told& one : told) EXPECT_EQ(one.error, ErrorCode::coordinator_not_available);
+  for (Outcome& one : outcome) EXPECT_EQ(one.refused + one.sent, 1);
+  for (Outcome& one : outcome) EXPECT_EQ(one.error, ErrorCode::coordinator_not_available);
   EXPECT_EQ(fixture.counters().newest(), Plain());
 }
 
 TEST(CoordinatorRuntime, lost_leadership_refuses_every_request_and_drops_the_state) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told appended;
-  Told gathered;
-  Told waiting;
+  Outcome appended;
+  Outcome gathered;
+  Outcome waiting;
   fixture.set("a", 1, appended);
   fixture.runtime.flush();
   fixture.set("b", 1, gathered);
@@ -123,9 +123,9 @@ TEST(CoordinatorRuntime, lost_leadership_refuses_every_request_and_drops_the_sta
   fixture.log.lose();
   EXPECT_EQ(fixture.runtime.state(), State::idle);
   EXPECT_EQ(fixture.runtime.check(), ErrorCode::not_coordinator);
-  for (const Told* told : {&appended, &gathered, &waiting}) {
-    EXPECT_EQ(told->refused, 1);
-    EXPECT_EQ(told->error, ErrorCode::not_coordinator);
+  for (const Outcome* outcome : {&appended, &gathered, &waiting}) {
+    EXPECT_EQ(outcome->refused, 1);
+    EXPECT_EQ(outcome->error, ErrorCode::not_coordinator);
   }
   fixture.lead(LeaderEpoch(2));
   EXPECT_EQ(fixture.counters().newest(), Plain()) << "neither was committed";
@@ -134,11 +134,11 @@ TEST(CoordinatorRuntime, lost_leadership_refuses_every_request_and_drops_the_sta
 TEST(CoordinatorRuntime, a_refused_append_may_show_that_leadership_is_lost) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told told;
-  fixture.set("a", 1, told);
+  Outcome outcome;
+  fixture.set("a", 1, outcome);
   fixture.log.fail_next_append(LogError::epoch_too_old);
   fixture.runtime.flush();
-  EXPECT_EQ(told.error, ErrorCode::not_coordinator);
+  EXPECT_EQ(outcome.error, ErrorCode::not_coordinator);
   EXPECT_EQ(fixture.runtime.state(), State::idle);
   fixture.log.lose();
 }
@@ -161,9 +161,9 @@ TEST(CoordinatorRuntime, serves_once_the_whole_log_is_committed_and_read) {
 TEST(CoordinatorRuntime, a_long_log_is_read_a_step_a_turn) {
   RuntimeFixture fixture(1);  // reads one batch a step
   fixture.lead();
-  Told told;
+  Outcome outcome;
   for (int i = 0; i < 20; ++i) {
-    fixture.set("a" + std::to_string(i % 3), i, told);
+    fixture.set("a" + std::to_string(i % 3), i, outcome);
     fixture.runtime.flush();
   }
   fixture.log.commit();
@@ -179,22 +179,22 @@ TEST(CoordinatorRuntime, a_long_log_is_read_a_step_a_turn) {
   }
   EXPECT_GE(turns, 18);
   EXPECT_EQ(fixture.counters().committed(), before);
-  EXPECT_EQ(fixture.maker.made, 2);
+  EXPECT_EQ(fixture.factory.made, 2);
 }
 
 TEST(CoordinatorRuntime, a_reply_is_refused_when_its_commit_takes_too_long) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told told;
-  fixture.set("a", 1, told);
+  Outcome outcome;
+  fixture.set("a", 1, outcome);
   fixture.runtime.flush();
   EXPECT_EQ(fixture.runtime.next_deadline(), Instant() + Duration::from_s(5));
   fixture.tick(Instant() + Duration::from_ms(4999));
-  EXPECT_EQ(told.refused, 0);
+  EXPECT_EQ(outcome.refused, 0);
   fixture.tick(Instant() + Duration::from_s(5));
-  EXPECT_EQ(told.error, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(outcome.error, ErrorCode::coordinator_not_available);
   fixture.log.commit();
-  EXPECT_EQ(told.sent, 0);
+  EXPECT_EQ(outcome.sent, 0);
   EXPECT_EQ(fixture.counters().committed(), (Plain{{"a", 1}}));
 }
 
@@ -203,13 +203,13 @@ TEST(CoordinatorRuntime, records_of_another_writer_are_read_before_the_next_oper
   fixture.lead();
   RuntimeFixture tool;  // an administrator's tool, which makes a batch of its own
   tool.lead();
-  Told told;
-  tool.set("a", 7, told);
+  Outcome outcome;
+  tool.set("a", 7, outcome);
   tool.runtime.flush();
   tool.log.commit();
   const auto foreign = tool.log.read(Offset(1), 1000);
   ASSERT_TRUE(fixture.log.append(kFirst, (*foreign)->batches).ok());
-  Told ours;
+  Outcome ours;
   fixture.counters().set({{"b", 1}}, ours);
   EXPECT_EQ(ours.error, ErrorCode::coordinator_load_in_progress);
   fixture.runtime.flush();
@@ -223,8 +223,8 @@ TEST(CoordinatorRuntime, records_of_a_transaction_get_their_own_batch_and_take_e
   RuntimeFixture fixture;
   fixture.lead();
   const ProducerIdAndEpoch transaction{ProducerId(5), ProducerEpoch(2)};
-  Told plain;
-  Told of_transaction;
+  Outcome plain;
+  Outcome of_transaction;
   fixture.set("a", 1, plain);
   fixture.counters().set({{"b", 1}}, of_transaction, transaction);
   fixture.runtime.flush();
@@ -262,22 +262,22 @@ TEST(CoordinatorRuntime, a_marker_has_the_same_effect_when_it_is_written_and_whe
   fixture.lead();
   const ProducerIdAndEpoch first{ProducerId(5), ProducerEpoch(2)};
   const ProducerIdAndEpoch second{ProducerId(6), ProducerEpoch(0)};
-  Told told;
-  fixture.counters().set({{"a", 1}}, told, first);
-  fixture.counters().set({{"b", 1}}, told, second);
-  fixture.set("c", 1, told);  // gathered and not appended yet; the markers have to follow it
+  Outcome outcome;
+  fixture.counters().set({{"a", 1}}, outcome, first);
+  fixture.counters().set({{"b", 1}}, outcome, second);
+  fixture.set("c", 1, outcome);  // gathered and not appended yet; the markers have to follow it
   for (const auto& [transaction, commit] : {std::pair(first, true), std::pair(second, false)}) {
-    ReplyPtr reply = std::make_unique<ToldReply>(told);
+    ReplyPtr reply = std::make_unique<OutcomeReply>(outcome);
     EXPECT_EQ(fixture.runtime.end_transaction(end_of(transaction, commit), 0, reply), ErrorCode::none);
   }
-  fixture.set("d", 1, told);
+  fixture.set("d", 1, outcome);
   fixture.runtime.flush();
-  EXPECT_EQ(told.sent, 0);
+  EXPECT_EQ(outcome.sent, 0);
   const Plain ended{{"a", 1}, {"c", 1}, {"d", 1}};
   EXPECT_EQ(fixture.counters().newest(), ended);
   EXPECT_EQ(fixture.counters().committed(), Plain());
   fixture.log.commit();
-  EXPECT_EQ(told.sent, 6);
+  EXPECT_EQ(outcome.sent, 6);
   EXPECT_EQ(fixture.counters().committed(), ended);
   fixture.log.lose();
   fixture.lead(LeaderEpoch(2));
@@ -288,37 +288,37 @@ TEST(CoordinatorRuntime, a_marker_that_the_log_refuses_changes_nothing) {
   RuntimeFixture fixture;
   fixture.lead();
   const ProducerIdAndEpoch transaction{ProducerId(5), ProducerEpoch(2)};
-  Told told;
-  fixture.counters().set({{"a", 1}}, told, transaction);
+  Outcome outcome;
+  fixture.counters().set({{"a", 1}}, outcome, transaction);
   fixture.runtime.flush();
   const std::pair<LogError, ErrorCode> refusals[] = {
       {LogError::producer_fenced, ErrorCode::invalid_producer_epoch},
       {LogError::coordinator_fenced, ErrorCode::transaction_coordinator_fenced},
       {LogError::no_space, ErrorCode::coordinator_not_available},
       {LogError::epoch_too_old, ErrorCode::not_coordinator}};
-  for (const auto& [why, told_as] : refusals) {
+  for (const auto& [why, expected] : refusals) {
     fixture.log.fail_next_append(why);
-    Told marker;
-    ReplyPtr reply = std::make_unique<ToldReply>(marker);
-    EXPECT_EQ(fixture.runtime.end_transaction(end_of(transaction, true), 0, reply), told_as);
-    EXPECT_NE(reply, nullptr) << "the caller still has to answer";
+    Outcome marker;
+    ReplyPtr reply = std::make_unique<OutcomeReply>(marker);
+    EXPECT_EQ(fixture.runtime.end_transaction(end_of(transaction, true), 0, reply), expected);
+    EXPECT_NE(reply, nullptr) << "the caller still has to respond";
     EXPECT_EQ(fixture.counters().newest(), Plain());
   }
-  fixture.set("b", 1, told);
+  fixture.set("b", 1, outcome);
   fixture.runtime.flush();
   fixture.log.commit();
-  EXPECT_EQ(told.sent, 2);
+  EXPECT_EQ(outcome.sent, 2);
   EXPECT_EQ(fixture.counters().committed(), (Plain{{"b", 1}}));
 }
 
 TEST(CoordinatorRuntime, a_marker_behind_lost_records_is_refused) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told lost;
+  Outcome lost;
   fixture.set("a", 1, lost);
   fixture.log.fail_next_append(LogError::no_space);
-  Told marker;
-  ReplyPtr reply = std::make_unique<ToldReply>(marker);
+  Outcome marker;
+  ReplyPtr reply = std::make_unique<OutcomeReply>(marker);
   EXPECT_EQ(fixture.runtime.end_transaction(end_of({ProducerId(5), ProducerEpoch(0)}, true), 0, reply),
             ErrorCode::coordinator_not_available);
   fixture.runtime.flush();
@@ -326,10 +326,10 @@ TEST(CoordinatorRuntime, a_marker_behind_lost_records_is_refused) {
   EXPECT_EQ(fixture.counters().rolled_back_count(), 1);
 }
 
-TEST(CoordinatorRuntime, abandoning_the_log_ends_the_tenant) {
+TEST(CoordinatorRuntime, abandoning_the_log_unloads_the_shard) {
   RuntimeFixture fixture;
   fixture.lead();
-  Told waiting;
+  Outcome waiting;
   fixture.counters().wait("a", waiting);
   fixture.runtime.abandon();
   EXPECT_EQ(waiting.error, ErrorCode::not_coordinator);
