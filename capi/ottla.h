@@ -6,7 +6,7 @@
  *   error = ottla_cluster_bootstrap_servers(cluster, &servers);   "127.0.0.1:40123": any Kafka client connects
  *   ottla_cluster_destroy(cluster);                               the port is free and the files are gone
  *
- * This is the only door to the library: ottla.hpp, the Python package and all other languages are built on it. Every
+ * This is the library's only API: ottla.hpp, the Python package and all other languages are built on it. Every
  * function follows the conventions below.
  *
  * 1. NAMES. A function is called ottla_<noun>_<verb>, and the noun is a handle. Units and kinds come last: _ms, _count
@@ -20,12 +20,12 @@
  *
  * 3. ERRORS. A function that may fail returns an ottla_error*. NULL means success; any other value belongs to the
  *    caller, who must destroy it. Results come through pointers, which are the last parameters; after a failure they
- *    hold NULL or 0. To decide how to react, ask the predicates (retriable, fatal, abortable) and never compare texts.
+ *    hold NULL or 0. To decide how to react, use the predicates (retriable, fatal, abortable) and never compare texts.
  *    Codes from -1 up are Kafka's, lower ones are Ottla's. New codes may appear, so treat an unknown one by its
  *    predicates.
  *
  * 4. STRINGS are UTF-8 and end in '\0'. The library copies the strings that it is given. A string that it returns
- *    belongs to the handle that was asked, and lives until that handle is destroyed. Bytes (keys, values, headers) are
+ *    belongs to the handle that returned it, and lives until that handle is destroyed. Bytes (keys, values, headers) are
  *    passed as data and size and may contain any byte. Data of NULL means null, which differs from empty.
  *
  * 5. NUMBERS have fixed widths. Times are int64_t milliseconds since 1970. Time limits are int64_t milliseconds: 0 does
@@ -39,8 +39,7 @@
  *    take no limit: they wait only for this machine's disk and for the log callback.
  *
  * 7. COMPLETIONS. An operation that takes longer than a look-up does not call back. The caller starts it with a queue
- *    (ottla_queue) and a uint64_t tag, and its result arrives in that queue as exactly one event with that tag. The
- *    caller takes events whenever it likes, all at once, waiting or not. The queue has a descriptor that is readable as
+ *    (ottla_queue) and a uint64_t tag, and its result arrives in that queue as exactly one event with that tag. The caller polls the queue whenever it likes, and gets all events at once. The queue has a file descriptor that is readable as
  *    long as events are in it, for use with poll, epoll or asyncio; the caller never reads from it and never closes it.
  *    A queue has a bound, and an operation that would exceed it fails at once with OTTLA_ERROR_QUEUE_FULL.
  *
@@ -51,8 +50,8 @@
  * 9. ARROW. The structures of Arrow's C interfaces (ArrowSchema, ArrowArray, ArrowArrayStream) are the only ones with
  *    public members. Each has the release callback that Arrow defines.
  *
- * 10. VERSIONS. Every function says since which version it exists. Within one soname (libottla.so.0) functions are
- *    added but never changed or removed. A program runs with any library that is at least as new as the one it was
+ * 10. VERSIONS. Every function states since which version it exists. Functions, types and constants are added but never
+ *     changed or removed. A program runs with any library that is at least as new as the one it was
  *    built with. Symbols carry their version, so the loader refuses an older library when the program starts.
  *
  * 11. THE PROCESS belongs to the caller. The library installs no signal handler and changes no signal's disposition. It
@@ -66,7 +65,7 @@
  *    taken until the child ends or executes another program.
  *
  * 13. ABORTS. The library prints a line to standard error and ends the process in four cases: one of its own invariants
- *    is broken (a cluster that went on could lose acknowledged records); it cannot get memory; it notices a handle that
+ *    is broken (a cluster that continued could lose acknowledged records); it cannot get memory; it notices a handle that
  *    was destroyed or never was one; a cluster's log callback destroys that cluster. Passing NULL for a handle or a
  *    string does not abort but returns OTTLA_ERROR_INVALID_ARGUMENT. Functions that read an error take NULL as "no
  *    error".
@@ -141,7 +140,7 @@ struct ArrowArrayStream {
 
 /* ---- Version ----------------------------------------------------------------------------------------------------- */
 
-/* The version of this header. The library may be newer: ask ottla_version(). */
+/* The version of this header. The library may be newer: see ottla_version(). */
 #define OTTLA_VERSION_MAJOR  0
 #define OTTLA_VERSION_MINOR  1
 #define OTTLA_VERSION_PATCH  0
@@ -190,7 +189,7 @@ OTTLA_API int32_t ottla_code_at(size_t index) OTTLA_NOEXCEPT;
 /* The name in Kafka's spelling: "OFFSET_OUT_OF_RANGE". (since 0.1) */
 OTTLA_API const char* ottla_code_name(int32_t code) OTTLA_NOEXCEPT;
 
-/* The meaning in one sentence. (since 0.1) */
+/* The description, in one sentence. (since 0.1) */
 OTTLA_API const char* ottla_code_description(int32_t code) OTTLA_NOEXCEPT;
 
 /* See ottla_error_is_retriable. (since 0.1) */
@@ -237,7 +236,7 @@ typedef void (*ottla_log_callback)(void* context, int32_t level, const char* lin
 
 /* Sets the log callback; without one, or with NULL, nothing is logged. The setting ottla.log.level (default: info) is
  * the lowest level that a cluster logs. Once its close has returned, the cluster does not call the callback again. A
- * client warns of what no call would tell; it calls until the client and all that was opened on it are destroyed.
+ * client logs warnings that no call can return, until it and all handles that were opened on it are destroyed.
  * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set_log(ottla_options* options, ottla_log_callback callback,
                                                              void* context) OTTLA_NOEXCEPT;
@@ -258,7 +257,7 @@ typedef struct ottla_cluster ottla_cluster;
  * those of a node, with the defaults of embedded clusters (core/model/SETTINGS.md).
  *
  * Several nodes share the threads of the cluster. The first one listens as the setting listeners says, and each other
- * at the next port, or at a free one if the setting has port 0. Each keeps its data in a folder of its own: node-1,
+ * at the next port, or at a free one if the setting has port 0. Each keeps its data in a subdirectory: node-1,
  * node-2 and so on. A directory that is kept opens again with as many nodes as before, or with more.
  *
  * Fails with UNKNOWN_SETTING, BAD_SETTING or UNSUPPORTED_SETTING; with NO_SUCH_FILE, DIRECTORY_IN_USE, DISK_FULL or
@@ -281,28 +280,28 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_data_directory(const ottla_
  * INVALID_STATE if the node does not run. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
-/* Starts a node that was killed, with its data and at its port. Returns when it serves clients, or at once while most nodes
- * are missing or a link is cut. (since 0.1) */
+/* Restarts a node that was killed, with its data and at its port. Returns when it serves clients, or at once if most
+ * nodes are down or a link is cut. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_start_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
-/* Stops one node for a while, as the signal SIGSTOP stops a process: it keeps its ports and its connections, and does
- * nothing. It can be killed, too. Closing the cluster resumes it. Fails with INVALID_STATE if the node does not run or
- * is paused already. (since 0.1) */
+/* Pauses one node, as SIGSTOP pauses a process: it keeps its ports and its connections, and does nothing. It can be
+ * killed, too. Closing the cluster resumes it. Fails with INVALID_STATE if the node does not run or is paused already.
+ * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_pause_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
-/* Lets a paused node go on. (since 0.1) */
+/* Resumes a paused node. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_resume_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
-#define OTTLA_NODE_RUNNING   1
-#define OTTLA_NODE_PAUSED 2
-#define OTTLA_NODE_KILLED 3
+#define OTTLA_NODE_RUNNING 1
+#define OTTLA_NODE_PAUSED  2
+#define OTTLA_NODE_KILLED  3
 
-/* What was done to one node: one of OTTLA_NODE_... (since 0.1) */
+/* The state of one node: one of OTTLA_NODE_... (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number,
                                                                 int32_t* state) OTTLA_NOEXCEPT;
 
-/* Cuts the link between two nodes: nothing that one says reaches the other. Clients reach both all the same. Fails with
- * INVALID_STATE if the link is cut already. (since 0.1) */
+/* Cuts the link between two nodes, as a network partition does: no message passes between them. Clients still reach
+ * both. Fails with INVALID_STATE if the link is cut already. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_cut_link(ottla_cluster* cluster, int32_t one,
                                                               int32_t other) OTTLA_NOEXCEPT;
 
@@ -310,14 +309,14 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_cut_link(ottla_cluster* clu
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_heal_link(ottla_cluster* cluster, int32_t one,
                                                                int32_t other) OTTLA_NOEXCEPT;
 
-/* Waits until all copies of all partitions are in sync. The error TIMED_OUT names a partition that lacks a copy, and says
- * why. (since 0.1) */
+/* Waits until all replicas of all partitions are in sync. The error TIMED_OUT names an under-replicated partition and
+ * the reason. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_wait(ottla_cluster* cluster, int64_t wait_ms) OTTLA_NOEXCEPT;
 
-/* Stops the cluster. One that keeps its data first answers the requests it has begun, and syncs its files; one in a
+/* Stops the cluster. One that keeps its data first completes the requests in progress, and syncs its files; one in a
  * temporary directory removes them. When the call returns, all connections are closed and the ports are free. Closing a
  * closed cluster succeeds. The call fails if the cluster had stopped earlier because of an error, or if a file could
- * not be written or removed; the cluster is closed all the same. (since 0.1) */
+ * not be written or removed; the cluster is closed anyway. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_close(ottla_cluster* cluster) OTTLA_NOEXCEPT;
 
 /* Closes the cluster if it is open, and frees it. (since 0.1) */
@@ -325,24 +324,25 @@ OTTLA_API void ottla_cluster_destroy(ottla_cluster* cluster) OTTLA_NOEXCEPT;
 
 /* ---- Results ----------------------------------------------------------------------------------------------------- */
 
-/* A queue of results (convention 7). */
+/* A completion queue (convention 7). */
 typedef struct ottla_queue ottla_queue;
 
-/* Makes a queue for at most `limit` operations that are under way or whose results were not taken yet. (since 0.1) */
+/* Creates a queue for at most `limit` operations that are in flight or whose results were not polled yet.
+ * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) OTTLA_NOEXCEPT;
 
-/* The descriptor that is readable as long as results are in the queue. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* descriptor) OTTLA_NOEXCEPT;
+/* The file descriptor that is readable as long as results are in the queue. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* fd) OTTLA_NOEXCEPT;
 
-/* Results that were taken from a queue, as columns. */
+/* Results that were polled from a queue, as columns. */
 typedef struct ottla_events ottla_events;
 
-/* Takes all results that are in the queue, and waits up to `wait_ms` for the first one. `events` is NULL if none came.
+/* Removes all results from the queue, and waits up to `wait_ms` for the first one. `events` is NULL if none arrived.
  * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_queue_poll(ottla_queue* queue, int64_t wait_ms,
                                                         ottla_events** events) OTTLA_NOEXCEPT;
 
-/* Frees the queue. Operations that are under way go on, and their results are dropped. (since 0.1) */
+/* Frees the queue. Operations in flight continue, and their results are dropped. (since 0.1) */
 OTTLA_API void ottla_queue_destroy(ottla_queue* queue) OTTLA_NOEXCEPT;
 
 /* The number of events; 0 for NULL. (since 0.1) */
@@ -351,16 +351,16 @@ OTTLA_API size_t ottla_events_count(const ottla_events* events) OTTLA_NOEXCEPT;
 /* The tags of the operations. (since 0.1) */
 OTTLA_API const uint64_t* ottla_events_tags(const ottla_events* events) OTTLA_NOEXCEPT;
 
-/* What became of them: OTTLA_ERROR_NONE or another code. (since 0.1) */
+/* Their error codes; OTTLA_ERROR_NONE after a success. (since 0.1) */
 OTTLA_API const int32_t* ottla_events_codes(const ottla_events* events) OTTLA_NOEXCEPT;
 
 /* For records: the partition; -1 for other operations. (since 0.1) */
 OTTLA_API const int32_t* ottla_events_partitions(const ottla_events* events) OTTLA_NOEXCEPT;
 
-/* For records: the offset where the record is stored; -1 if it is not stored or nobody knows its offset. (since 0.1) */
+/* For records: the offset where the record is stored; -1 if it is not stored or its offset is unknown. (since 0.1) */
 OTTLA_API const int64_t* ottla_events_offsets(const ottla_events* events) OTTLA_NOEXCEPT;
 
-/* The text of one event: an answer as JSON (ottla_client_request), or more about an error. "" if there is none.
+/* The text of one event: a response as JSON (ottla_client_request), or an error message. "" if there is none.
  * (since 0.1) */
 OTTLA_API const char* ottla_events_text(const ottla_events* events, size_t index) OTTLA_NOEXCEPT;
 
@@ -377,44 +377,44 @@ typedef struct ottla_client ottla_client;
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_open(const ottla_options* options,
                                                          ottla_client** client) OTTLA_NOEXCEPT;
 
-/* Waits until the client is connected to a broker at an address that the cluster itself has told. An error names the
- * step that failed, for instance when the brokers call themselves by a name that is unknown here. (since 0.1) */
+/* Waits until the client is connected to a broker at its advertised address. An error names the step that failed, for
+ * instance when an advertised host name cannot be resolved. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_connect(ottla_client* client, int64_t wait_ms) OTTLA_NOEXCEPT;
 
 /* The same for event loops, which must not wait: adds one event with the tag to the queue as soon as the client is
  * connected. Its code is OTTLA_ERROR_CLOSED if the client was destroyed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_notify_connected(ottla_client* client, ottla_queue* queue,
-                                                             uint64_t tag) OTTLA_NOEXCEPT;
+                                                                     uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Sends any request of Kafka's protocol, so everything that an administrator does. `api` is its name ("CreateTopics"),
- * and `body` a JSON object with Kafka's names of its fields, where those that are missing get their defaults. `to` says
- * who gets it: "" any broker, "broker 2", "partition 0 of orders" its leader, "group billing" or "transaction t-1" its
- * coordinator. The answer is the event's text, as JSON. The event's code says only whether an answer came; what the
- * broker has refused is in the answer. (since 0.1) */
+/* Sends any request of Kafka's protocol, which includes all admin operations. `api` is its name ("CreateTopics"), and
+ * `body` a JSON object with Kafka's field names; missing fields get their defaults. `to` is the destination: "" any
+ * broker, "broker 2", "partition 0 of orders" its leader, "group billing" or "transaction t-1" its coordinator. The
+ * response is the event's text, as JSON. The event's code reports only whether a response arrived; the broker's error
+ * codes are in the response. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_request(ottla_client* client, const char* api, const char* body,
-                                                         const char* to, int64_t timeout_ms, ottla_queue* queue,
-                                                         uint64_t tag) OTTLA_NOEXCEPT;
+                                                            const char* to, int64_t timeout_ms, ottla_queue* queue,
+                                                            uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Ends the connections, once the producers and readers of this client are destroyed too. (since 0.1) */
+/* Closes the connections, once the producers and readers of this client are destroyed too. (since 0.1) */
 OTTLA_API void ottla_client_destroy(ottla_client* client) OTTLA_NOEXCEPT;
 
-/* ---- Writing ----------------------------------------------------------------------------------------------------- */
+/* ---- Producing --------------------------------------------------------------------------------------------------- */
 
-/* Writes records. */
+/* Sends records. */
 typedef struct ottla_producer ottla_producer;
 
 /* Reads topics as a member of a consumer group. */
 typedef struct ottla_consumer ottla_consumer;
 
-/* Makes a producer. The results of its records come to the queue. (since 0.1) */
+/* Creates a producer. The delivery reports of its records arrive in the queue. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue,
                                                            ottla_producer** producer) OTTLA_NOEXCEPT;
 
-/* Writes a record, which is copied. Its result is an event with the tag. A `partition` of -1 leaves the choice to the
- * key, as Kafka's own clients do. A `timestamp` of -1 means now, and a lower one is an INVALID_ARGUMENT.
+/* Sends a record, which is copied. Its delivery report is an event with the tag. A `partition` of -1 partitions by key,
+ * as Kafka's Java producer does. A `timestamp` of -1 means now, and a lower one is an INVALID_ARGUMENT.
  *
- * Fails with QUEUE_FULL if there is no room for the record, or its topic is not known yet, after `wait_ms`; the setting
- * buffer.memory has the room. Then nothing was written and no event follows: take events, and try again. (since 0.1) */
+ * Fails with QUEUE_FULL if, after `wait_ms`, the buffer (buffer.memory) is still full or the topic's metadata are still
+ * unknown. Then nothing was sent and no event follows: poll the queue, and try again. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send(ottla_producer* producer, const char* topic,
                                                            int32_t partition, int64_t timestamp, const void* key,
                                                            size_t key_size, const void* value, size_t value_size,
@@ -427,14 +427,14 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_with_headers(
     const void* value, size_t value_size, size_t header_count, const char* const* header_names,
     const void* const* header_values, const size_t* header_sizes, int64_t wait_ms, uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Adds one event with the tag to the queue as soon as there is a reason to send again what failed with QUEUE_FULL. So
- * an event loop can wait for room. The event's code is OTTLA_ERROR_CLOSED if the producer was destroyed. (since 0.1) */
+/* Adds one event with the tag to the queue as soon as a send that failed with QUEUE_FULL should be retried. So an event
+ * loop can wait for buffer space. The event's code is OTTLA_ERROR_CLOSED if the producer was destroyed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_notify_writable(ottla_producer* producer, ottla_queue* queue,
-                                                               uint64_t tag) OTTLA_NOEXCEPT;
+                                                                      uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Writes `count` records with one call, which takes a third of the time. Their tags are `first_tag`, `first_tag` + 1 and
+/* Sends `count` records with one call, which takes a third of the time. Their tags are `first_tag`, `first_tag` + 1 and
  * so on, and their timestamps are now. `keys` and `key_sizes` may be NULL. `sent_count` becomes the number of records
- * that were taken: all, or those before the one that the error is about. (since 0.1) */
+ * that were accepted: all, or those before the one that the error is about. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topic,
                                                                 int32_t partition, size_t count,
                                                                 const void* const* keys, const size_t* key_sizes,
@@ -445,16 +445,16 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_many(ottla_producer* 
 /* A table whose rows become records: each is a JSON object with the columns as its fields. */
 typedef struct ottla_table ottla_table;
 
-/* Opens a table that comes through Arrow's C interface, and takes over the stream. `key` names the column that has the keys,
- * which must be text, and `timestamp` the one with the records' times; both may be NULL. In the JSON moments become ISO
- * 8601. Fails with INVALID_ARGUMENT, and names the column, if a column cannot become JSON. (since 0.1) */
+/* Opens a table from Arrow's C interface, and takes ownership of the stream. `key` names the column that has the keys,
+ * which must be text, and `timestamp` the one with the records' timestamps; both may be NULL. In the JSON, timestamps
+ * become ISO 8601. Fails with INVALID_ARGUMENT, and names the column, if a column cannot become JSON. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key,
                                                         const char* timestamp, ottla_table** table) OTTLA_NOEXCEPT;
 
-/* Writes the next rows of a table, about a thousand. Repeat it until `sent_count` is 0 without an error. Errors and tags are
- * those of ottla_producer_send_many. A row with NaN, an infinity, a date outside the years 0 to 9999 or a timestamp
- * before 1970 is an INVALID_ARGUMENT, after the rows before it were written. Timestamps are rounded down to
- * milliseconds. (since 0.1) */
+/* Sends the next rows of a table, about a thousand. Repeat it until `sent_count` is 0 without an error. Errors and tags
+ * are those of ottla_producer_send_many. A row with NaN, an infinity, a date outside the years 0 to 9999 or a timestamp
+ * before 1970 is an INVALID_ARGUMENT, after the rows before it were sent. Timestamps are rounded down to milliseconds.
+ * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic,
                                                                  ottla_table* table, int64_t wait_ms,
                                                                  uint64_t first_tag, size_t* sent_count) OTTLA_NOEXCEPT;
@@ -462,12 +462,13 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_table(ottla_producer*
 /* Frees the table. (since 0.1) */
 OTTLA_API void ottla_table_destroy(ottla_table* table) OTTLA_NOEXCEPT;
 
-/* Sends all records without waiting for more (linger.ms). Returns at once: the events tell when they are stored.
+/* Sends all records without waiting for linger.ms. Returns at once: the events report when they are stored.
  * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_flush(ottla_producer* producer) OTTLA_NOEXCEPT;
 
-/* Makes a producer of transactions. An event with the tag tells when older producers of the same id are fenced, and what
- * they left open is aborted. The setting transaction.timeout.ms says how long a transaction may take. (since 0.1) */
+/* Creates a transactional producer and initializes it. An event with the tag reports when older producers with the same
+ * id are fenced and their open transaction is aborted. The setting transaction.timeout.ms limits a transaction.
+ * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue* queue,
                                                                          const char* transactional_id, uint64_t tag,
                                                                          ottla_producer** producer) OTTLA_NOEXCEPT;
@@ -475,26 +476,29 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_open_transactional(ottla_c
 /* Begins a transaction. All records that are sent until its end are in it. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_begin_transaction(ottla_producer* producer) OTTLA_NOEXCEPT;
 
-/* Has the transaction commit that the consumer's group is done with all records of the partition below offset `next`. So an
- * abort brings them again. Do not call ottla_consumer_store_offset for them; after the commit call ottla_consumer_mark_committed.
+/* Has the transaction commit `next_offset` for the consumer's group, so after an abort the records before it are
+ * redelivered. Do not call ottla_consumer_store_offset for them; after the commit call ottla_consumer_mark_committed.
  * (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer, ottla_consumer* consumer,
-                                                                 const char* topic, int32_t partition,
-                                                                 int64_t next) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer,
+                                                                                 ottla_consumer* consumer,
+                                                                                 const char* topic, int32_t partition,
+                                                                                 int64_t next_offset) OTTLA_NOEXCEPT;
 
-/* Commits the transaction, once all its records are stored. An event with the tag tells how it went. After an error the
- * transaction is still open, and must be aborted. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_commit_transaction(ottla_producer* producer, uint64_t tag) OTTLA_NOEXCEPT;
+/* Commits the transaction, once all its records are stored. An event with the tag reports the result. After an error
+ * the transaction is still open, and must be aborted. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_commit_transaction(ottla_producer* producer,
+                                                                         uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Aborts the transaction, so that nobody who reads committed records sees any of it. An event with the tag tells when that
- * is done. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_abort_transaction(ottla_producer* producer, uint64_t tag) OTTLA_NOEXCEPT;
+/* Aborts the transaction, so that read_committed consumers see none of its records. An event with the tag reports the
+ * result. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_abort_transaction(ottla_producer* producer,
+                                                                        uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Frees the producer. Records that have no result yet get an event with OTTLA_ERROR_CLOSED, and may be stored all the
- * same. So flush and take all events first. (since 0.1) */
+/* Frees the producer. Records in flight get an event with OTTLA_ERROR_CLOSED, and may be stored anyway. So flush and
+ * poll all events first. (since 0.1) */
 OTTLA_API void ottla_producer_destroy(ottla_producer* producer) OTTLA_NOEXCEPT;
 
-/* ---- Reading ----------------------------------------------------------------------------------------------------- */
+/* ---- Consuming --------------------------------------------------------------------------------------------------- */
 
 /* Records of one partition, as columns (convention 8). */
 typedef struct ottla_batch ottla_batch;
@@ -502,27 +506,27 @@ typedef struct ottla_batch ottla_batch;
 /* Reads ranges of partitions. It knows nothing of groups. */
 typedef struct ottla_reader ottla_reader;
 
-/* Makes a reader. One that `follows` also reads partitions that have no end, on connections of its own. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_open(ottla_client* client, bool follows,
+/* Creates a reader. With `follow` it also reads ranges that have no end, on connections of its own. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_open(ottla_client* client, bool follow,
                                                          ottla_reader** reader) OTTLA_NOEXCEPT;
 
 /* Adds a range: the records from offset `start` on, up to `end` or, with -1, for ever. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t partition,
                                                         int64_t start, int64_t end) OTTLA_NOEXCEPT;
 
-/* Takes the next records, and waits for them up to `wait_ms`. `batch` is NULL if none came in time, or when all ranges
- * are read: then `is_done` is true. (since 0.1) */
+/* Returns the next records, and waits for them up to `wait_ms`. `batch` is NULL if none arrived in time, or when all
+ * ranges are read: then `at_end` is true. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_poll(ottla_reader* reader, int64_t wait_ms, ottla_batch** batch,
-                                                         bool* is_done) OTTLA_NOEXCEPT;
+                                                         bool* at_end) OTTLA_NOEXCEPT;
 
-/* Adds one event with the tag to the queue as soon as there is a reason to call ottla_reader_poll again. So an event loop
- * can wait for records: it takes with `wait_ms` of 0, and asks for an announcement when it got none and is not done.
- * The event's code is OTTLA_ERROR_CLOSED if the reader was destroyed. (since 0.1) */
+/* Adds one event with the tag to the queue as soon as ottla_reader_poll should be called again. So an event loop can
+ * wait for records: it polls with a `wait_ms` of 0, and calls this when it got none and is not at the end. The event's
+ * code is OTTLA_ERROR_CLOSED if the reader was destroyed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_notify_readable(ottla_reader* reader, ottla_queue* queue,
-                                                             uint64_t tag) OTTLA_NOEXCEPT;
+                                                                    uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Turns the reader into a stream of tables, which other libraries read without copying. The columns are partition, offset,
- * timestamp, key, value and headers. Keys and values are bytes, or text (UTF-8) if you say so; a record that is no text
+ * timestamp, key, value and headers. Keys and values are bytes, or optionally text; a record that is not UTF-8
  * then ends the stream with an error. The stream owns the reader from now on: release it instead of destroying the
  * reader. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_export(ottla_reader* reader, bool text_keys, bool text_values,
@@ -531,123 +535,129 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_export(ottla_reader* reader,
 /* Frees the reader. (since 0.1) */
 OTTLA_API void ottla_reader_destroy(ottla_reader* reader) OTTLA_NOEXCEPT;
 
-/* Joins the group. One that `follows` goes on for ever; otherwise it is done when it has read what was there when it got
- * its partitions. A group that has committed nothing begins at the start of the topics (auto.offset.reset).
- * (since 0.1) */
+/* Creates a consumer that subscribes to the topics and handles rebalances by itself. With `follow` it never ends;
+ * otherwise it ends at the end offsets that its partitions had when they were assigned. A group without committed
+ * offsets starts at the earliest offset (auto.offset.reset). (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t topic_count,
-                                                           const char* const* topics, bool follows,
+                                                           const char* const* topics, bool follow,
                                                            ottla_consumer** consumer) OTTLA_NOEXCEPT;
 
-/* Takes the next records, and waits for them up to `wait_ms`. `batch` is NULL if none came in time, or when everything is
- * read: then `is_done` is true. A partition goes to another member when all records that were taken of it are dealt
- * with. Whoever neither takes records nor deals with any for max.poll.interval.ms holds up the group: the member then
- * leaves it, says so in the client's log, and joins again at the next call. A batch has at most max.poll.records
- * records, if that is set. (since 0.1) */
+/* Returns the next records, and waits for them up to `wait_ms`. `batch` is NULL if none arrived in time, or when
+ * everything is read: then `at_end` is true. A partition moves to another member only when all its polled records are
+ * acknowledged. If the caller neither polls nor acknowledges for max.poll.interval.ms, the member leaves the group,
+ * logs a warning, and rejoins at the next call. A batch has at most max.poll.records records, if that is set.
+ * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll(ottla_consumer* consumer, int64_t wait_ms,
-                                                           ottla_batch** batch, bool* is_done) OTTLA_NOEXCEPT;
+                                                           ottla_batch** batch, bool* at_end) OTTLA_NOEXCEPT;
 
-/* Whether the group still gives this member the records that it took last. If not, because it was silent or too slow,
- * another member gets them too, and the rest of the batch is better left alone. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* keeps) OTTLA_NOEXCEPT;
+/* Whether the records of the last poll are still assigned to this member. If not, because its session or
+ * max.poll.interval.ms has expired, another member gets them too, and the caller should skip the rest of the batch.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer,
+                                                                          bool* is_valid) OTTLA_NOEXCEPT;
 
-/* Says that all records of the partition below offset `next` are dealt with. Only that is committed: every
- * auto.commit.interval.ms, before the partition goes to another member, and by the close. (since 0.1) */
+/* Acknowledges all records of the partition below `next_offset`. Only stored offsets are committed: every
+ * auto.commit.interval.ms, before the partition is revoked, and at the close. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_store_offset(ottla_consumer* consumer, const char* topic,
-                                                           int32_t partition, int64_t next) OTTLA_NOEXCEPT;
+                                                                   int32_t partition,
+                                                                   int64_t next_offset) OTTLA_NOEXCEPT;
 
-/* Says that one record is dealt with, whatever becomes of those before it. So several threads can share the work: what is
- * committed never passes the first record that is not dealt with. (since 0.1) */
+/* Acknowledges one record, independently of those before it. So several threads can share the work: the committed
+ * offset never passes the first unacknowledged record. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic,
-                                                             int32_t partition, int64_t offset) OTTLA_NOEXCEPT;
+                                                          int32_t partition, int64_t offset) OTTLA_NOEXCEPT;
 
-/* Says that a transaction has committed `next` (ottla_producer_send_offset_to_transaction), so that the consumer need not. (since 0.1) */
+/* Records that a transaction has committed `next_offset` (ottla_producer_send_offset_to_transaction), so that the
+ * consumer need not. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer, const char* topic,
-                                                                int32_t partition, int64_t next) OTTLA_NOEXCEPT;
+                                                                     int32_t partition,
+                                                                     int64_t next_offset) OTTLA_NOEXCEPT;
 
-/* Commits now, and waits up to `wait_ms` for the answer. (since 0.1) */
+/* Commits the stored offsets now, and waits up to `wait_ms` for the response. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit(ottla_consumer* consumer, int64_t wait_ms) OTTLA_NOEXCEPT;
 
 /* Commits and leaves the group. Closing twice is allowed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close(ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
-/* For event loops, which must not wait. Adds one event with the tag to the queue as soon as there is a reason to call
- * ottla_consumer_poll again, as ottla_reader_notify_readable does for a reader. (since 0.1) */
+/* For event loops, which must not wait. Adds one event with the tag to the queue as soon as ottla_consumer_poll should
+ * be called again, as ottla_reader_notify_readable does for a reader. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queue* queue,
-                                                               uint64_t tag) OTTLA_NOEXCEPT;
+                                                                      uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Commits without waiting. An event with the tag tells how it went. (since 0.1) */
+/* Commits without waiting. An event with the tag reports the result. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, ottla_queue* queue,
                                                                    uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Commits and leaves the group without waiting. An event with the tag tells how the commit went, once the member has
- * left. The consumer counts as closed at once. (since 0.1) */
+/* Commits and leaves the group without waiting. An event with the tag reports the result of the commit, once the member
+ * has left. The consumer counts as closed at once. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close_async(ottla_consumer* consumer, ottla_queue* queue,
                                                                   uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Makes a consumer for callers that steer it. It reads nothing until it subscribes (ottla_consumer_subscribe) or is
- * told which partitions to read (ottla_consumer_assign). `group` may be NULL: then nothing can be committed, and it
- * cannot subscribe. With `commits` it commits what is dealt with by itself, as one of ottla_consumer_open does;
- * otherwise only ottla_consumer_commit and ottla_consumer_commit_offset do. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool commits,
+/* Creates a consumer like Kafka's, which reads nothing until ottla_consumer_subscribe or ottla_consumer_assign. `group`
+ * may be NULL: then it can neither commit nor subscribe. With `auto_commit` it commits the stored offsets by itself, as
+ * one of ottla_consumer_open does; otherwise only ottla_consumer_commit and ottla_consumer_commit_offset do.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool auto_commit,
                                                              ottla_consumer** consumer) OTTLA_NOEXCEPT;
 
-/* Reads these topics, as a member of the group. The next call replaces them. (since 0.1) */
+/* Subscribes to these topics. The next call replaces the subscription. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_subscribe(ottla_consumer* consumer, size_t topic_count,
                                                                 const char* const* topics) OTTLA_NOEXCEPT;
 
-/* Reads all topics whose whole names match a regular expression (RE2's syntax), as a member of the group. It looks for
- * new ones every metadata.max.age.ms. (since 0.1) */
+/* Subscribes to all topics whose whole names match a regular expression (RE2's syntax). It looks for new ones every
+ * metadata.max.age.ms. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_subscribe_pattern(ottla_consumer* consumer,
-                                                                         const char* expression) OTTLA_NOEXCEPT;
+                                                                        const char* pattern) OTTLA_NOEXCEPT;
 
-/* Reads these partitions, `count` topics and as many partition numbers, and shares them with nobody. The next call
- * replaces them; those that remain go on where they are. (since 0.1) */
+/* Assigns partitions manually: `count` topics and as many partition numbers. The next call replaces them; those that
+ * remain keep their positions. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count,
                                                              const char* const* topics,
                                                              const int32_t* partitions) OTTLA_NOEXCEPT;
 
-#define OTTLA_PARTITION_ASSIGNED 1 /* the group gives it to this consumer */
-#define OTTLA_PARTITION_REVOKED  2 /* the group wants it back; it can be committed until the next ottla_consumer_poll */
-#define OTTLA_PARTITION_LOST     3 /* others have got it already */
+#define OTTLA_PARTITION_ASSIGNED 1 /* it is assigned to this consumer */
+#define OTTLA_PARTITION_REVOKED  2 /* it is revoked; its offset can be committed until the next ottla_consumer_poll */
+#define OTTLA_PARTITION_LOST     3 /* it is lost: another member may have it already */
 
-/* Takes what the group has changed since the last call: events with one of the numbers above as their tag, the topic as
- * their text, and the partition. `changes` is NULL if there is nothing. While changes wait here, ottla_consumer_poll
- * returns at once and without records. The first ottla_consumer_poll after them says that the caller has dealt with
+/* Returns the assignment changes since the last call: events with one of the numbers above as their tag, the topic as
+ * their text, and the partition. `changes` is NULL if there are none. While changes are pending, ottla_consumer_poll
+ * returns at once and without records. The first ottla_consumer_poll after them confirms that the caller has handled
  * them. Only consumers of ottla_consumer_create that subscribe have changes. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer,
-                                                                   ottla_events** changes) OTTLA_NOEXCEPT;
+                                                                     ottla_events** changes) OTTLA_NOEXCEPT;
 
-/* The functions for single partitions fail with INVALID_STATE if the consumer does not have the partition. */
+/* The functions for single partitions fail with INVALID_STATE if the partition is not assigned to the consumer. */
 
-/* Has the next record of the partition come from this offset on. Say before it what is dealt with. (since 0.1) */
+/* Sets the position of the partition. Store the offsets of processed records first. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_seek(ottla_consumer* consumer, const char* topic,
                                                            int32_t partition, int64_t offset) OTTLA_NOEXCEPT;
 
-#define OTTLA_TIMESTAMP_LATEST   (-1) /* behind the last committed record */
-#define OTTLA_TIMESTAMP_EARLIEST (-2) /* the first record that is still there */
+#define OTTLA_TIMESTAMP_LATEST   (-1) /* the last stable offset */
+#define OTTLA_TIMESTAMP_EARLIEST (-2) /* the log start offset */
 
-/* The same for the first record that was written at this time or later, or for one of the numbers above. (since 0.1) */
+/* Seeks to the first record with this timestamp or a later one, or to one of the values above. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_seek_to_timestamp(ottla_consumer* consumer, const char* topic,
-                                                                   int32_t partition, int64_t timestamp) OTTLA_NOEXCEPT;
+                                                                        int32_t partition,
+                                                                        int64_t timestamp) OTTLA_NOEXCEPT;
 
-/* No records of the partition are taken until it is resumed. The consumer keeps it. (since 0.1) */
+/* Polls return no records of the partition until it is resumed. It stays assigned. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_pause(ottla_consumer* consumer, const char* topic,
                                                             int32_t partition) OTTLA_NOEXCEPT;
 
-/* Goes on with a paused partition, where it was. (since 0.1) */
+/* Resumes a paused partition at its position. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic,
                                                              int32_t partition) OTTLA_NOEXCEPT;
 
-/* An event with the tag tells the offset from which the next record is taken, as soon as it is known. (since 0.1) */
+/* An event with the tag reports the offset of the next record, as soon as it is known. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic,
                                                                int32_t partition, ottla_queue* queue,
                                                                uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Commits that the group goes on at offset `next` of the partition, whatever is dealt with. An event with the tag tells
- * how it went. (since 0.1) */
+/* Commits `next_offset` for the partition, regardless of the stored offset. An event with the tag reports the result.
+ * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* topic,
-                                                                    int32_t partition, int64_t next, ottla_queue* queue,
-                                                                    uint64_t tag) OTTLA_NOEXCEPT;
+                                                                    int32_t partition, int64_t next_offset,
+                                                                    ottla_queue* queue, uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Closes the consumer if it is open, and frees it. (since 0.1) */
 OTTLA_API void ottla_consumer_destroy(ottla_consumer* consumer) OTTLA_NOEXCEPT;
@@ -661,8 +671,8 @@ OTTLA_API const char* ottla_batch_topic(const ottla_batch* batch) OTTLA_NOEXCEPT
 /* The partition of all records in the batch. (since 0.1) */
 OTTLA_API int32_t ottla_batch_partition(const ottla_batch* batch) OTTLA_NOEXCEPT;
 
-/* For a consumer's batch: counts from 1 how often the member was in its group then. Records of an earlier stay belong to other
- * members by now. 0 for other batches. (since 0.1) */
+/* For a consumer's batch: how often the member had joined its group by then, from 1 on. The records of an earlier
+ * incarnation belong to other members by now. 0 for other batches. (since 0.1) */
 OTTLA_API int64_t ottla_batch_member_incarnation(const ottla_batch* batch) OTTLA_NOEXCEPT;
 
 /* The offsets. (since 0.1) */
@@ -695,34 +705,35 @@ OTTLA_API void ottla_batch_destroy(ottla_batch* batch) OTTLA_NOEXCEPT;
 
 /* ---- A simulation ------------------------------------------------------------------------------------------------ */
 
-/* A cluster whose time, network and disks are simulated: the same brokers, but a person says when time passes and what
- * breaks. It is a function of its options, its seed and the lines that it is given, to the last byte.
+/* A cluster whose time, network and disks are simulated: the same brokers, but the caller decides when time passes and what
+ * breaks. It is a function of its options, its seed and its commands, to the last byte.
  *
- *   ottla_simulation_execute(simulation, "topic orders replication_factor=3", &answer);
- *   ottla_simulation_execute(simulation, "writer orders acks=all every_ms=1", &answer);   "writer-1"
- *   ottla_simulation_execute(simulation, "run 60", &answer);
- *   ottla_simulation_execute(simulation, "kill 1", &answer);
- *   ottla_simulation_execute(simulation, "explain orders", &answer);                      "The high watermark stands at ..."
+ *   ottla_simulation_execute(simulation, "topic orders replication_factor=3", &result);
+ *   ottla_simulation_execute(simulation, "writer orders acks=all every_ms=1", &result);   "writer-1"
+ *   ottla_simulation_execute(simulation, "run 60", &result);
+ *   ottla_simulation_execute(simulation, "kill 1", &result);
+ *   ottla_simulation_execute(simulation, "explain orders", &result);                      "The high watermark is at ..."
  *   ottla_simulation_export(simulation, "history orders", &stream);
  *
- * core/sim/lab/README.md in the sources lists all lines. One that is not understood gets an error that says what is. */
+ * core/sim/lab/README.md in the sources lists all commands. An invalid line gets an error that says what is expected.
+ * */
 typedef struct ottla_simulation ottla_simulation;
 
-/* Starts a simulation, whose clock stands at 0. Of the options, which may be NULL, the settings and the number of nodes
- * count. (since 0.1) */
+/* Starts a simulation, whose clock is at 0. Of the options, which may be NULL, it uses the settings and the number of
+ * nodes. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
                                                              ottla_simulation** simulation) OTTLA_NOEXCEPT;
 
-/* Does what the line says, or answers it. `answer` is "" if there is nothing to say. (since 0.1) */
+/* Executes a command or a query. `output` is "" if it has none. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line,
-                                                           const char** answer) OTTLA_NOEXCEPT;
+                                                                const char** result) OTTLA_NOEXCEPT;
 
-/* Answers a line with a table. (since 0.1) */
+/* Executes a query whose result is a table. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* line,
                                                                struct ArrowArrayStream* stream) OTTLA_NOEXCEPT;
 
-/* Makes another simulation that lives through the same steps and stops after `to_us` microseconds. A step that came at
- * exactly that time is not taken. (since 0.1) */
+/* Creates another simulation that replays the same steps and stops after `to_us` microseconds. A step at exactly that
+ * time is not replayed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_rewind(ottla_simulation* simulation, int64_t to_us,
                                                                ottla_simulation** earlier) OTTLA_NOEXCEPT;
 

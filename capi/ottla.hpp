@@ -158,7 +158,7 @@ class Cluster {
   void cut_link(int32_t one, int32_t other) const { throw_if(ottla_cluster_cut_link(handle_.get(), one, other)); }
   void heal_link(int32_t one, int32_t other) const { throw_if(ottla_cluster_heal_link(handle_.get(), one, other)); }
 
-  // Waits until all copies of all partitions are in sync; -1 waits for ever.
+  // Waits until all replicas of all partitions are in sync; -1 waits for ever.
   void wait(int64_t wait_ms) const { throw_if(ottla_cluster_wait(handle_.get(), wait_ms)); }
 
   // The destructor closes the cluster too, but ignores errors.
@@ -188,11 +188,11 @@ template <class T, auto kDestroy>
 using Owned = std::unique_ptr<T, Destroy<kDestroy>>;
 }  // namespace detail
 
-// Results that were taken from a queue (ottla_events).
+// Results that were polled from a queue (ottla_events).
 class Events {
  public:
   Events() = default;
-  explicit Events(ottla_events* taken) : handle_(taken) {}
+  explicit Events(ottla_events* polled) : handle_(polled) {}
 
   [[nodiscard]] size_t size() const noexcept { return ottla_events_count(handle_.get()); }
   [[nodiscard]] uint64_t tag(size_t index) const noexcept { return ottla_events_tags(handle_.get())[index]; }
@@ -205,7 +205,7 @@ class Events {
   detail::Owned<ottla_events, ottla_events_destroy> handle_;
 };
 
-// The queue to which results come. It must live as long as whatever was started with it.
+// A completion queue. It must live as long as whatever was started with it.
 class Queue {
  public:
   explicit Queue(size_t limit) {
@@ -213,16 +213,16 @@ class Queue {
     throw_if(ottla_queue_open(limit, &opened));
     handle_.reset(opened);
   }
-  // All results that are there. None if the first does not come in time.
-  [[nodiscard]] Events take(int64_t wait_ms) const {
+  // All results in the queue. Empty if none arrives in time.
+  [[nodiscard]] Events poll(int64_t wait_ms) const {
     ottla_events* events = nullptr;
     throw_if(ottla_queue_poll(handle_.get(), wait_ms, &events));
     return Events(events);
   }
-  [[nodiscard]] int32_t descriptor() const {
-    int32_t descriptor = -1;
-    throw_if(ottla_queue_fd(handle_.get(), &descriptor));
-    return descriptor;
+  [[nodiscard]] int32_t fd() const {
+    int32_t fd = -1;
+    throw_if(ottla_queue_fd(handle_.get(), &fd));
+    return fd;
   }
   [[nodiscard]] ottla_queue* handle() const noexcept { return handle_.get(); }
 
@@ -242,22 +242,23 @@ class Client {
 
   void connect(int64_t wait_ms) const { throw_if(ottla_client_connect(handle_.get(), wait_ms)); }
   // Adds an event to the queue once it is connected (ottla_client_notify_connected).
-  void announce(const Queue& queue, uint64_t tag) const {
+  void notify_connected(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_client_notify_connected(handle_.get(), queue.handle(), tag));
   }
-  // Sends any request of Kafka's protocol and waits for the answer. Both are JSON (ottla_client_request).
-  [[nodiscard]] std::string call(const std::string& api, const std::string& body, const std::string& to = {},
-                                 int64_t timeout_ms = 30'000) const {
+  // Sends any request of Kafka's protocol and waits for the response. Both are JSON (ottla_client_request).
+  [[nodiscard]] std::string request(const std::string& api, const std::string& body, const std::string& to = {},
+                                    int64_t timeout_ms = 30'000) const {
     const Queue queue(1);
-    call(api, body, to, timeout_ms, queue, 0);
-    return answer_of(queue.take(-1));
+    request(api, body, to, timeout_ms, queue, 0);
+    return response_of(queue.poll(-1));
   }
-  void call(const std::string& api, const std::string& body, const std::string& to, int64_t timeout_ms,
-            const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_client_request(handle_.get(), api.c_str(), body.c_str(), to.c_str(), timeout_ms, queue.handle(), tag));
+  void request(const std::string& api, const std::string& body, const std::string& to, int64_t timeout_ms,
+               const Queue& queue, uint64_t tag) const {
+    throw_if(
+        ottla_client_request(handle_.get(), api.c_str(), body.c_str(), to.c_str(), timeout_ms, queue.handle(), tag));
   }
-  // The text of the only event, which answers a call.
-  [[nodiscard]] static std::string answer_of(const Events& events) {
+  // The text of the only event, which is the response to a request.
+  [[nodiscard]] static std::string response_of(const Events& events) {
     if (events.code(0) == OTTLA_ERROR_NONE) return std::string(events.text(0));
     const std::string_view more = events.text(0);
     throw std::runtime_error(std::string(ottla_code_name(events.code(0))) + ": " +
@@ -286,7 +287,7 @@ class Table {
   detail::Owned<ottla_table, ottla_table_destroy> handle_;
 };
 
-// Writes records (ottla_producer_send). A key or value that is not given is null.
+// Sends records (ottla_producer_send). A key or value that is not given is null.
 class Producer {
  public:
   using Text = std::optional<std::string_view>;
@@ -303,16 +304,16 @@ class Producer {
     throw_if(ottla_producer_open(client.handle(), queue.handle(), &opened));
     handle_.reset(opened);
   }
-  // A producer of transactions (ottla_producer_open_transactional).
+  // A transactional producer (ottla_producer_open_transactional).
   Producer(const Client& client, const Queue& queue, const std::string& transactional_id, uint64_t tag) {
     ottla_producer* opened = nullptr;
     throw_if(
         ottla_producer_open_transactional(client.handle(), queue.handle(), transactional_id.c_str(), tag, &opened));
     handle_.reset(opened);
   }
-  void begin() const { throw_if(ottla_producer_begin_transaction(handle_.get())); }
-  void commit(uint64_t tag) const { throw_if(ottla_producer_commit_transaction(handle_.get(), tag)); }
-  void abort(uint64_t tag) const { throw_if(ottla_producer_abort_transaction(handle_.get(), tag)); }
+  void begin_transaction() const { throw_if(ottla_producer_begin_transaction(handle_.get())); }
+  void commit_transaction(uint64_t tag) const { throw_if(ottla_producer_commit_transaction(handle_.get(), tag)); }
+  void abort_transaction(uint64_t tag) const { throw_if(ottla_producer_abort_transaction(handle_.get(), tag)); }
   void send(const std::string& topic, const Record& record, uint64_t tag, int64_t wait_ms = -1) const {
     std::vector<const char*> names;
     std::vector<const void*> values;
@@ -346,8 +347,9 @@ class Producer {
     throw_if(ottla_producer_send_table(handle_.get(), topic.c_str(), table.handle(), wait_ms, first_tag, &sent));
     return sent;
   }
-  // Adds an event to the queue once it is worth sending again what found no room (ottla_producer_notify_writable).
-  void announce(const Queue& queue, uint64_t tag) const {
+  // Adds an event to the queue once a send that found the buffer full should be retried
+  // (ottla_producer_notify_writable).
+  void notify_writable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_producer_notify_writable(handle_.get(), queue.handle(), tag));
   }
   void flush() const { throw_if(ottla_producer_flush(handle_.get())); }
@@ -366,12 +368,12 @@ class Producer {
 class Batch {
  public:
   Batch() = default;
-  explicit Batch(ottla_batch* taken) : handle_(taken) {}
+  explicit Batch(ottla_batch* polled) : handle_(polled) {}
 
   [[nodiscard]] size_t size() const noexcept { return ottla_batch_count(handle_.get()); }
   [[nodiscard]] std::string_view topic() const noexcept { return ottla_batch_topic(handle_.get()); }
   [[nodiscard]] int32_t partition() const noexcept { return ottla_batch_partition(handle_.get()); }
-  [[nodiscard]] int64_t stay() const noexcept { return ottla_batch_member_incarnation(handle_.get()); }
+  [[nodiscard]] int64_t member_incarnation() const noexcept { return ottla_batch_member_incarnation(handle_.get()); }
   [[nodiscard]] int64_t offset(size_t index) const noexcept { return ottla_batch_offsets(handle_.get())[index]; }
   [[nodiscard]] int64_t timestamp(size_t index) const noexcept { return ottla_batch_timestamps(handle_.get())[index]; }
   [[nodiscard]] std::optional<std::string_view> key(size_t index) const { return cell(ottla_batch_keys, index); }
@@ -405,23 +407,23 @@ class Batch {
 // Reads ranges of partitions (ottla_reader).
 class Reader {
  public:
-  explicit Reader(const Client& client, bool follows = false) {
+  explicit Reader(const Client& client, bool follow = false) {
     ottla_reader* opened = nullptr;
-    throw_if(ottla_reader_open(client.handle(), follows, &opened));
+    throw_if(ottla_reader_open(client.handle(), follow, &opened));
     handle_.reset(opened);
   }
   void add(const std::string& topic, int32_t partition, int64_t start, int64_t end) const {
     throw_if(ottla_reader_add(handle_.get(), topic.c_str(), partition, start, end));
   }
-  // The next records. Empty if none came in time, or when everything is read: then done() is true.
-  [[nodiscard]] Batch take(int64_t wait_ms) {
+  // The next records. Empty if none came in time, or when everything is read: then at_end() is true.
+  [[nodiscard]] Batch poll(int64_t wait_ms) {
     ottla_batch* batch = nullptr;
-    throw_if(ottla_reader_poll(handle_.get(), wait_ms, &batch, &done_));
+    throw_if(ottla_reader_poll(handle_.get(), wait_ms, &batch, &at_end_));
     return Batch(batch);
   }
-  [[nodiscard]] bool done() const noexcept { return done_; }
-  // Adds an event to the queue once there is a reason to take again (ottla_reader_notify_readable).
-  void announce(const Queue& queue, uint64_t tag) const {
+  [[nodiscard]] bool at_end() const noexcept { return at_end_; }
+  // Adds an event to the queue once it should be polled again (ottla_reader_notify_readable).
+  void notify_readable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_reader_notify_readable(handle_.get(), queue.handle(), tag));
   }
   // Gives this reader to a stream of Arrow's C interface (ottla_reader_export).
@@ -432,23 +434,24 @@ class Reader {
 
  private:
   detail::Owned<ottla_reader, ottla_reader_destroy> handle_;
-  bool done_ = false;
+  bool at_end_ = false;
 };
 
 // Reads topics as a member of a consumer group (ottla_consumer).
 class Consumer {
  public:
-  Consumer(const Client& client, const std::string& group, const std::vector<std::string>& topics, bool follows = true)
+  Consumer(const Client& client, const std::string& group, const std::vector<std::string>& topics, bool follow = true)
       : log_(client.log()) {
     const std::vector<const char*> names = names_of(topics);
     ottla_consumer* opened = nullptr;
-    throw_if(ottla_consumer_open(client.handle(), group.c_str(), names.size(), names.data(), follows, &opened));
+    throw_if(ottla_consumer_open(client.handle(), group.c_str(), names.size(), names.data(), follow, &opened));
     handle_.reset(opened);
   }
-  // A consumer for callers that steer it (ottla_consumer_create).
-  [[nodiscard]] static Consumer create(const Client& client, const std::optional<std::string>& group, bool commits) {
+  // A consumer like Kafka's, for subscribe() or assign() (ottla_consumer_create).
+  [[nodiscard]] static Consumer create(const Client& client, const std::optional<std::string>& group,
+                                       bool auto_commit) {
     ottla_consumer* created = nullptr;
-    throw_if(ottla_consumer_create(client.handle(), group ? group->c_str() : nullptr, commits, &created));
+    throw_if(ottla_consumer_create(client.handle(), group ? group->c_str() : nullptr, auto_commit, &created));
     return Consumer(client, created);
   }
   Consumer(Consumer&&) noexcept = default;
@@ -456,53 +459,53 @@ class Consumer {
   Consumer& operator=(Consumer&& other) noexcept {
     handle_ = std::move(other.handle_);
     log_ = std::move(other.log_);
-    done_ = other.done_;
+    at_end_ = other.at_end_;
     return *this;
   }
 
-  // The next records. Empty if none came in time, or when everything is read: then done() is true.
-  [[nodiscard]] Batch take(int64_t wait_ms) {
+  // The next records. Empty if none came in time, or when everything is read: then at_end() is true.
+  [[nodiscard]] Batch poll(int64_t wait_ms) {
     ottla_batch* batch = nullptr;
-    throw_if(ottla_consumer_poll(handle_.get(), wait_ms, &batch, &done_));
+    throw_if(ottla_consumer_poll(handle_.get(), wait_ms, &batch, &at_end_));
     return Batch(batch);
   }
-  [[nodiscard]] bool done() const noexcept { return done_; }
-  // Whether the records that were taken last are still this member's (ottla_consumer_is_assignment_valid).
-  [[nodiscard]] bool keeps() const {
-    bool keeps = false;
-    throw_if(ottla_consumer_is_assignment_valid(handle_.get(), &keeps));
-    return keeps;
+  [[nodiscard]] bool at_end() const noexcept { return at_end_; }
+  // Whether the records of the last poll are still assigned to this member (ottla_consumer_is_assignment_valid).
+  [[nodiscard]] bool is_assignment_valid() const {
+    bool is_valid = false;
+    throw_if(ottla_consumer_is_assignment_valid(handle_.get(), &is_valid));
+    return is_valid;
   }
-  // All records of the partition below offset `next` are dealt with.
-  void done(const std::string& topic, int32_t partition, int64_t next) const {
-    throw_if(ottla_consumer_store_offset(handle_.get(), topic.c_str(), partition, next));
+  // Acknowledges all records of the partition below `next_offset`.
+  void store_offset(const std::string& topic, int32_t partition, int64_t next_offset) const {
+    throw_if(ottla_consumer_store_offset(handle_.get(), topic.c_str(), partition, next_offset));
   }
-  // This record is dealt with, and perhaps not those before it.
-  void finish(const std::string& topic, int32_t partition, int64_t offset) const {
+  // Acknowledges one record, independently of those before it.
+  void ack(const std::string& topic, int32_t partition, int64_t offset) const {
     throw_if(ottla_consumer_ack(handle_.get(), topic.c_str(), partition, offset));
   }
-  // A transaction has committed that (add_offset).
-  void committed(const std::string& topic, int32_t partition, int64_t next) const {
-    throw_if(ottla_consumer_mark_committed(handle_.get(), topic.c_str(), partition, next));
+  // A transaction has committed this offset (send_offset_to_transaction).
+  void mark_committed(const std::string& topic, int32_t partition, int64_t next_offset) const {
+    throw_if(ottla_consumer_mark_committed(handle_.get(), topic.c_str(), partition, next_offset));
   }
   void commit(int64_t wait_ms) const { throw_if(ottla_consumer_commit(handle_.get(), wait_ms)); }
   void close() const { throw_if(ottla_consumer_close(handle_.get())); }
-  // The same without waiting: an event with the tag tells of the outcome.
-  void announce(const Queue& queue, uint64_t tag) const {
+  // The same without waiting: an event with the tag reports the result.
+  void notify_readable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_notify_readable(handle_.get(), queue.handle(), tag));
   }
-  void begin_commit(const Queue& queue, uint64_t tag) const {
+  void commit_async(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_commit_async(handle_.get(), queue.handle(), tag));
   }
-  void begin_close(const Queue& queue, uint64_t tag) const {
+  void close_async(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_close_async(handle_.get(), queue.handle(), tag));
   }
   void subscribe(const std::vector<std::string>& topics) const {
     const std::vector<const char*> names = names_of(topics);
     throw_if(ottla_consumer_subscribe(handle_.get(), names.size(), names.data()));
   }
-  void subscribe_matching(const std::string& expression) const {
-    throw_if(ottla_consumer_subscribe_pattern(handle_.get(), expression.c_str()));
+  void subscribe_pattern(const std::string& pattern) const {
+    throw_if(ottla_consumer_subscribe_pattern(handle_.get(), pattern.c_str()));
   }
   void assign(const std::vector<std::pair<std::string, int32_t>>& partitions) const {
     std::vector<const char*> topics;
@@ -513,8 +516,8 @@ class Consumer {
     }
     throw_if(ottla_consumer_assign(handle_.get(), topics.size(), topics.data(), numbers.data()));
   }
-  // What the group has changed: the tags are OTTLA_PARTITION_..., the texts are the topics.
-  [[nodiscard]] Events take_changes() const {
+  // The assignment changes: the tags are OTTLA_PARTITION_..., the texts are the topics.
+  [[nodiscard]] Events poll_rebalance() const {
     ottla_events* changes = nullptr;
     throw_if(ottla_consumer_poll_rebalance(handle_.get(), &changes));
     return Events(changes);
@@ -522,7 +525,7 @@ class Consumer {
   void seek(const std::string& topic, int32_t partition, int64_t offset) const {
     throw_if(ottla_consumer_seek(handle_.get(), topic.c_str(), partition, offset));
   }
-  void seek_to_time(const std::string& topic, int32_t partition, int64_t timestamp) const {
+  void seek_to_timestamp(const std::string& topic, int32_t partition, int64_t timestamp) const {
     throw_if(ottla_consumer_seek_to_timestamp(handle_.get(), topic.c_str(), partition, timestamp));
   }
   void pause(const std::string& topic, int32_t partition) const {
@@ -534,9 +537,9 @@ class Consumer {
   void position(const std::string& topic, int32_t partition, const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_position(handle_.get(), topic.c_str(), partition, queue.handle(), tag));
   }
-  void commit_offset(const std::string& topic, int32_t partition, int64_t next, const Queue& queue,
+  void commit_offset(const std::string& topic, int32_t partition, int64_t next_offset, const Queue& queue,
                      uint64_t tag) const {
-    throw_if(ottla_consumer_commit_offset(handle_.get(), topic.c_str(), partition, next, queue.handle(), tag));
+    throw_if(ottla_consumer_commit_offset(handle_.get(), topic.c_str(), partition, next_offset, queue.handle(), tag));
   }
   [[nodiscard]] ottla_consumer* handle() const noexcept { return handle_.get(); }
 
@@ -551,14 +554,15 @@ class Consumer {
 
   std::shared_ptr<Options::Log> log_;  // declared first: the consumer calls it as long as it lives
   detail::Owned<ottla_consumer, ottla_consumer_destroy> handle_;
-  bool done_ = false;
+  bool at_end_ = false;
 };
 
-// Has the producer's transaction commit that the consumer is done with all records below `next`
+// Has the producer's transaction commit `next_offset` for the consumer's group
 // (ottla_producer_send_offset_to_transaction).
-inline void add_offset(const Producer& producer, const Consumer& consumer, const std::string& topic, int32_t partition,
-                       int64_t next) {
-  throw_if(ottla_producer_send_offset_to_transaction(producer.handle(), consumer.handle(), topic.c_str(), partition, next));
+inline void send_offset_to_transaction(const Producer& producer, const Consumer& consumer, const std::string& topic,
+                                       int32_t partition, int64_t next_offset) {
+  throw_if(ottla_producer_send_offset_to_transaction(producer.handle(), consumer.handle(), topic.c_str(), partition,
+                                                     next_offset));
 }
 
 // A cluster whose time, network and disks are simulated (ottla_simulation).
@@ -569,19 +573,19 @@ class Simulation {
     throw_if(ottla_simulation_open(options.handle(), seed, &opened));
     handle_.reset(opened);
   }
-  // Does what the line says, or answers it.
-  std::string call(const std::string& line) const {
-    const char* answer = nullptr;
-    throw_if(ottla_simulation_execute(handle_.get(), line.c_str(), &answer));
-    return answer;
+  // Executes a command or a query.
+  std::string execute(const std::string& line) const {
+    const char* output = nullptr;
+    throw_if(ottla_simulation_execute(handle_.get(), line.c_str(), &output));
+    return output;
   }
-  // Answers with a table, which the caller releases.
+  // Executes a query whose result is a table, which the caller releases.
   [[nodiscard]] ArrowArrayStream table(const std::string& line) const {
     ArrowArrayStream stream{};
     throw_if(ottla_simulation_export(handle_.get(), line.c_str(), &stream));
     return stream;
   }
-  // Another simulation, which stops after so much of the same steps.
+  // Another simulation, which replays the same steps up to this time.
   [[nodiscard]] Simulation rewind(int64_t to_us) const {
     ottla_simulation* earlier = nullptr;
     throw_if(ottla_simulation_rewind(handle_.get(), to_us, &earlier));

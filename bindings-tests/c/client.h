@@ -1,4 +1,4 @@
-// A minimal Kafka client for tests. It asks a broker the simplest question: ApiVersions, version 0.
+// A minimal Kafka client for tests. It sends the simplest request: ApiVersions, version 0.
 #pragma once
 
 #include <arpa/inet.h>
@@ -31,22 +31,22 @@ inline int connect_to(const std::string& servers) {
   return -1;
 }
 
-// Sends the request on a connected socket. True if the matching answer came.
-inline bool ask_versions(int socket) {
+// Sends the request on a connected socket. True if the matching response arrived.
+inline bool request_api_versions(int socket) {
   // size, api key 18, version 0, correlation 77, no client id
   const unsigned char request[] = {0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 77, 0xff, 0xff};
   if (::send(socket, request, sizeof(request), MSG_NOSIGNAL) != static_cast<ssize_t>(sizeof(request))) return false;
-  unsigned char answer[10];
-  if (::recv(socket, answer, sizeof(answer), MSG_WAITALL) != static_cast<ssize_t>(sizeof(answer))) return false;
-  return answer[7] == 77 && answer[8] == 0 && answer[9] == 0;  // correlation, no error
+  unsigned char response[10];
+  if (::recv(socket, response, sizeof(response), MSG_WAITALL) != static_cast<ssize_t>(sizeof(response))) return false;
+  return response[7] == 77 && response[8] == 0 && response[9] == 0;  // correlation, no error
 }
 
-inline bool answers(const std::string& servers) {
+inline bool responds(const std::string& servers) {
   const int socket = connect_to(servers);
   if (socket < 0) return false;
-  const bool answered = ask_versions(socket);
+  const bool responded = request_api_versions(socket);
   ::close(socket);
-  return answered;
+  return responded;
 }
 
 // Whether another program could listen on that port now.

@@ -15,23 +15,23 @@ namespace {
 
 using testing::HasSubstr;
 
-constexpr int64_t kPatienceMs = 20'000;
+constexpr int64_t kTimeoutMs = 20'000;
 
 // A cluster with a client of it and a topic "t" with three partitions.
 class CClient : public testing::Test {
  protected:
   void SetUp() override {
-    client.connect(kPatienceMs);
-    const std::string answer =
-        client.call("CreateTopics", R"({"topics": [{"name": "t", "numPartitions": 3, "replicationFactor": 1}]})");
-    ASSERT_THAT(answer, HasSubstr(R"("errorCode":0)")) << answer;
+    client.connect(kTimeoutMs);
+    const std::string response =
+        client.request("CreateTopics", R"({"topics": [{"name": "t", "numPartitions": 3, "replicationFactor": 1}]})");
+    ASSERT_THAT(response, HasSubstr(R"("errorCode":0)")) << response;
   }
 
-  // Takes the results of `count` operations, by their tags.
-  std::map<uint64_t, std::pair<int32_t, int64_t>> take(size_t count) {
+  // Polls the results of `count` operations, by their tags.
+  std::map<uint64_t, std::pair<int32_t, int64_t>> wait_for_results(size_t count) {
     std::map<uint64_t, std::pair<int32_t, int64_t>> results;
     while (results.size() < count) {
-      const ottla::Events events = queue.take(kPatienceMs);
+      const ottla::Events events = queue.poll(kTimeoutMs);
       if (events.size() == 0) break;
       for (size_t i = 0; i < events.size(); ++i) {
         EXPECT_EQ(events.code(i), OTTLA_ERROR_NONE) << ottla_code_name(events.code(i));
@@ -59,14 +59,14 @@ TEST_F(CClient, reads_what_it_has_written) {
   producer.send("t", {.key = "eu", .value = ""}, 2);
   producer.send("t", {.partition = 2, .timestamp = 77}, 3);
   producer.flush();
-  const auto results = take(3);
+  const auto results = wait_for_results(3);
   const auto [partition, offset] = results.at(1);
   EXPECT_EQ(results.at(2), std::pair(partition, offset + 1)) << "a key stays in its partition";
   EXPECT_EQ(results.at(3).first, 2);
 
   ottla::Reader reader(client);
   reader.add("t", partition, offset, offset + 2);
-  const ottla::Batch batch = reader.take(kPatienceMs);
+  const ottla::Batch batch = reader.poll(kTimeoutMs);
   ASSERT_EQ(batch.size(), 2U);
   EXPECT_EQ(batch.topic(), "t");
   EXPECT_EQ(batch.partition(), partition);
@@ -80,12 +80,12 @@ TEST_F(CClient, reads_what_it_has_written) {
   EXPECT_EQ(headers[0].second, "x");
   EXPECT_EQ(headers[1].second, std::nullopt);
   EXPECT_TRUE(batch.headers(1).empty());
-  EXPECT_EQ(reader.take(kPatienceMs).size(), 0U);
-  EXPECT_TRUE(reader.done());
+  EXPECT_EQ(reader.poll(kTimeoutMs).size(), 0U);
+  EXPECT_TRUE(reader.at_end());
 
   ottla::Reader other(client);
   other.add("t", 2, results.at(3).second, results.at(3).second + 1);
-  const ottla::Batch empty = other.take(kPatienceMs);
+  const ottla::Batch empty = other.poll(kTimeoutMs);
   ASSERT_EQ(empty.size(), 1U);
   EXPECT_EQ(empty.key(0), std::nullopt);
   EXPECT_EQ(empty.value(0), std::nullopt);
@@ -102,16 +102,16 @@ TEST_F(CClient, sends_many_records_with_one_call) {
   size_t sent = 0;
   ottla::throw_if(ottla_producer_send_many(producer.handle(), "t", 2, 2, reinterpret_cast<const void* const*>(keys),
                                            key_sizes, reinterpret_cast<const void* const*>(values), value_sizes,
-                                           kPatienceMs, 20, &sent));
+                                           kTimeoutMs, 20, &sent));
   EXPECT_EQ(sent, 2U);
   producer.flush();
-  const auto results = take(5);
+  const auto results = wait_for_results(5);
   const auto [partition, offset] = results.at(10);
   EXPECT_EQ(results.at(12), std::pair(partition, offset + 2));
 
   ottla::Reader reader(client);
   reader.add("t", 2, results.at(20).second, results.at(21).second + 1);
-  const ottla::Batch batch = reader.take(kPatienceMs);
+  const ottla::Batch batch = reader.poll(kTimeoutMs);
   ASSERT_EQ(batch.size(), 2U);
   EXPECT_EQ(batch.key(0), "k");
   EXPECT_EQ(batch.value(0), std::nullopt);
@@ -119,43 +119,43 @@ TEST_F(CClient, sends_many_records_with_one_call) {
   EXPECT_EQ(batch.value(1), "v");
 }
 
-TEST_F(CClient, tells_how_many_of_the_records_were_taken) {
+TEST_F(CClient, reports_how_many_records_were_accepted) {
   const ottla::Producer producer(client, queue);
   const std::string large(2 << 20, 'x');  // more than max.request.size allows
   const void* values[] = {"1", "2", large.data(), "4"};
   const size_t sizes[] = {1, 1, large.size(), 1};
   size_t sent = 0;
   ottla_error* error =
-      ottla_producer_send_many(producer.handle(), "t", 0, 4, nullptr, nullptr, values, sizes, kPatienceMs, 1, &sent);
+      ottla_producer_send_many(producer.handle(), "t", 0, 4, nullptr, nullptr, values, sizes, kTimeoutMs, 1, &sent);
   EXPECT_EQ(ottla_error_code(error), OTTLA_ERROR_MESSAGE_TOO_LARGE);
   ottla_error_destroy(error);
   EXPECT_EQ(sent, 2U);
   producer.flush();
-  EXPECT_EQ(take(2).count(2), 1U);
+  EXPECT_EQ(wait_for_results(2).count(2), 1U);
 }
 
-TEST_F(CClient, takes_no_more_records_than_their_results_have_room) {
+TEST_F(CClient, accepts_no_more_records_than_the_queue_has_room_for) {
   const ottla::Queue small(2);
   const ottla::Producer producer(client, small);
   const void* values[] = {"1", "2", "3"};
   const size_t sizes[] = {1, 1, 1};
   size_t sent = 0;
   ottla_error* error =
-      ottla_producer_send_many(producer.handle(), "t", 0, 3, nullptr, nullptr, values, sizes, kPatienceMs, 1, &sent);
+      ottla_producer_send_many(producer.handle(), "t", 0, 3, nullptr, nullptr, values, sizes, kTimeoutMs, 1, &sent);
   EXPECT_EQ(ottla_error_code(error), OTTLA_ERROR_QUEUE_FULL);
   EXPECT_THAT(ottla_error_message(error), HasSubstr("take them first"));
   ottla_error_destroy(error);
   EXPECT_EQ(sent, 2U);
   producer.flush();
   size_t results = 0;
-  while (results < 2) results += small.take(kPatienceMs).size();
+  while (results < 2) results += small.poll(kTimeoutMs).size();
   producer.send("t", {.value = "3", .partition = 0}, 3);
 }
 
 TEST_F(CClient, commits_and_aborts_transactions) {
   const auto code_of = [&](uint64_t tag) -> int32_t {
     while (true) {
-      const ottla::Events events = queue.take(kPatienceMs);
+      const ottla::Events events = queue.poll(kTimeoutMs);
       if (events.size() == 0) return OTTLA_ERROR_TIMED_OUT;
       for (size_t i = 0; i < events.size(); ++i) {
         if (events.tag(i) == tag) return events.code(i);
@@ -164,7 +164,7 @@ TEST_F(CClient, commits_and_aborts_transactions) {
   };
   const ottla::Producer old(client, queue, "copier", 1);
   ASSERT_EQ(code_of(1), OTTLA_ERROR_NONE);
-  old.begin();
+  old.begin_transaction();
   old.send("t", {.value = "lost", .partition = 0}, 2);
   old.flush();
   ASSERT_EQ(code_of(2), OTTLA_ERROR_NONE);
@@ -173,21 +173,21 @@ TEST_F(CClient, commits_and_aborts_transactions) {
   ASSERT_EQ(code_of(3), OTTLA_ERROR_NONE);
   uint64_t tag = 10;
   for (const char* value : {"a", "aborted", "b", "c"}) {
-    producer.begin();
+    producer.begin_transaction();
     producer.send("t", {.value = value, .partition = 0}, ++tag);
     producer.send("t", {.value = value, .partition = 1}, ++tag);
     ++tag;
     if (std::string_view(value) == "aborted") {
-      producer.abort(tag);
+      producer.abort_transaction(tag);
     } else {
-      producer.commit(tag);
+      producer.commit_transaction(tag);
     }
     ASSERT_EQ(code_of(tag), OTTLA_ERROR_NONE) << value;
   }
-  producer.begin();
-  producer.abort(4);  // an empty one
+  producer.begin_transaction();
+  producer.abort_transaction(4);  // an empty one
   ASSERT_EQ(code_of(4), OTTLA_ERROR_NONE);
-  old.commit(5);
+  old.commit_transaction(5);
   EXPECT_EQ(code_of(5), OTTLA_ERROR_PRODUCER_FENCED);
 
   const ottla::Client committed{{"bootstrap.servers", cluster.bootstrap_servers()},
@@ -197,7 +197,7 @@ TEST_F(CClient, commits_and_aborts_transactions) {
     reader.add("t", partition, 0, 20);
     std::string values;
     while (values.size() < 3) {
-      const ottla::Batch batch = reader.take(kPatienceMs);
+      const ottla::Batch batch = reader.poll(kTimeoutMs);
       if (batch.size() == 0) break;
       for (size_t i = 0; i < batch.size(); ++i) values += *batch.value(i);
     }
@@ -205,10 +205,10 @@ TEST_F(CClient, commits_and_aborts_transactions) {
   }
 }
 
-TEST_F(CClient, takes_records_of_transactions_only_in_a_transaction) {
+TEST_F(CClient, rejects_transactional_records_outside_a_transaction) {
   const ottla::Producer producer(client, queue, "careful", 1);
-  take(1);
-  const auto why = [](auto call) -> std::string {
+  wait_for_results(1);
+  const auto error_of = [](auto call) -> std::string {
     try {
       call();
     } catch (const ottla::Error& error) {
@@ -216,59 +216,59 @@ TEST_F(CClient, takes_records_of_transactions_only_in_a_transaction) {
     }
     return "";
   };
-  EXPECT_THAT(why([&] { producer.send("t", {.value = "x"}, 2); }), HasSubstr("only in a transaction; begin one"));
-  producer.begin();
-  EXPECT_THAT(why([&] { producer.begin(); }), HasSubstr("still open; commit or abort it first"));
+  EXPECT_THAT(error_of([&] { producer.send("t", {.value = "x"}, 2); }), HasSubstr("only in a transaction; begin one"));
+  producer.begin_transaction();
+  EXPECT_THAT(error_of([&] { producer.begin_transaction(); }), HasSubstr("still open; commit or abort it first"));
 }
 
 TEST_F(CClient, follows_a_partition_that_has_no_end) {
   ottla::Reader reader(client, true);
   reader.add("t", 0, 0, -1);
-  EXPECT_EQ(reader.take(0).size(), 0U);
-  EXPECT_FALSE(reader.done());
+  EXPECT_EQ(reader.poll(0).size(), 0U);
+  EXPECT_FALSE(reader.at_end());
   const ottla::Producer producer(client, queue);
   for (uint64_t i = 0; i < 3; ++i) {
     const std::string value = std::to_string(i);
     producer.send("t", {.value = value, .partition = 0}, i);
     producer.flush();
-    const ottla::Batch batch = reader.take(kPatienceMs);
+    const ottla::Batch batch = reader.poll(kTimeoutMs);
     ASSERT_EQ(batch.size(), 1U);
     EXPECT_EQ(batch.value(0), value);
   }
 }
 
-TEST_F(CClient, announces_records_to_whoever_does_not_wait) {
+TEST_F(CClient, notifies_an_event_loop_of_records) {
   const ottla::Producer producer(client, queue);
   producer.send("t", {.value = "x", .partition = 0}, 1);
   producer.flush();
-  take(1);
+  wait_for_results(1);
   {
     ottla::Reader reader(client, true);
     reader.add("t", 0, 0, -1);
     size_t count = 0;
     for (int i = 0; i < 100 && count == 0; ++i) {
-      reader.announce(queue, 7);
-      take(1);
-      count = reader.take(0).size();
+      reader.notify_readable(queue, 7);
+      wait_for_results(1);
+      count = reader.poll(0).size();
     }
     EXPECT_EQ(count, 1U);
-    reader.announce(queue, 8);
-    EXPECT_EQ(queue.take(50).size(), 0U) << "there are no more";
+    reader.notify_readable(queue, 8);
+    EXPECT_EQ(queue.poll(50).size(), 0U) << "there are no more";
     producer.send("t", {.value = "y", .partition = 0}, 2);
     producer.flush();
-    EXPECT_EQ(take(2).count(8), 1U);
-    EXPECT_EQ(reader.take(0).size(), 1U);
-    reader.announce(queue, 9);
+    EXPECT_EQ(wait_for_results(2).count(8), 1U);
+    EXPECT_EQ(reader.poll(0).size(), 1U);
+    reader.notify_readable(queue, 9);
   }
-  const ottla::Events events = queue.take(kPatienceMs);
-  ASSERT_EQ(events.size(), 1U) << "every announcement comes, also that of a reader that is gone";
+  const ottla::Events events = queue.poll(kTimeoutMs);
+  ASSERT_EQ(events.size(), 1U) << "every notification arrives, also that of a reader that is gone";
   EXPECT_EQ(events.code(0), OTTLA_ERROR_CLOSED);
 
   ottla::Reader empty(client);
-  empty.announce(queue, 10);
-  take(1);
-  EXPECT_EQ(empty.take(0).size(), 0U);
-  EXPECT_TRUE(empty.done());
+  empty.notify_readable(queue, 10);
+  wait_for_results(1);
+  EXPECT_EQ(empty.poll(0).size(), 0U);
+  EXPECT_TRUE(empty.at_end());
 }
 
 TEST_F(CClient, refuses_a_range_without_an_end_if_it_does_not_follow) {
@@ -278,33 +278,34 @@ TEST_F(CClient, refuses_a_range_without_an_end_if_it_does_not_follow) {
     FAIL();
   } catch (const ottla::Error& error) {
     EXPECT_EQ(error.code(), OTTLA_ERROR_INVALID_ARGUMENT);
-    EXPECT_THAT(error.what(), HasSubstr("follows=true"));
+    EXPECT_THAT(error.what(), HasSubstr("follow=true"));
   }
 }
 
-TEST_F(CClient, has_a_descriptor_that_tells_of_results) {
-  pollfd look{queue.descriptor(), POLLIN, 0};
+TEST_F(CClient, has_a_descriptor_that_is_readable_while_there_are_results) {
+  pollfd look{queue.fd(), POLLIN, 0};
   EXPECT_EQ(::poll(&look, 1, 0), 0);
-  client.call("Metadata", "{}", "", kPatienceMs, queue, 5);
-  EXPECT_EQ(::poll(&look, 1, static_cast<int>(kPatienceMs)), 1);
-  EXPECT_EQ(take(1).count(5), 1U);
+  client.request("Metadata", "{}", "", kTimeoutMs, queue, 5);
+  EXPECT_EQ(::poll(&look, 1, static_cast<int>(kTimeoutMs)), 1);
+  EXPECT_EQ(wait_for_results(1).count(5), 1U);
   EXPECT_EQ(::poll(&look, 1, 0), 0);
 }
 
-TEST_F(CClient, tells_what_is_wrong_with_a_request) {
-  const auto why = [&](const std::string& api, const std::string& body, const std::string& to = {}) -> std::string {
+TEST_F(CClient, reports_what_is_wrong_with_a_request) {
+  const auto error_of = [&](const std::string& api, const std::string& body,
+                            const std::string& to = {}) -> std::string {
     try {
-      return client.call(api, body, to);
+      return client.request(api, body, to);
     } catch (const ottla::Error& error) {
       return error.what();
     }
   };
-  EXPECT_THAT(why("CreateTopic", "{}"), HasSubstr("there is no request CreateTopic"));
-  EXPECT_THAT(why("CreateTopics", "{"), HasSubstr("not JSON"));
-  EXPECT_THAT(why("CreateTopics", R"({"topic": []})"), HasSubstr("topic: CreateTopicsRequest has no such field"));
-  EXPECT_THAT(why("Metadata", "{}", "everybody"), HasSubstr("expects broker N"));
-  EXPECT_THAT(why("DescribeGroups", R"({"groups": ["g"]})", "group g"), HasSubstr("\"groupId\":\"g\""));
-  EXPECT_THAT(why("DescribeCluster", "{}", "broker 1"), HasSubstr("clusterId"));
+  EXPECT_THAT(error_of("CreateTopic", "{}"), HasSubstr("there is no request CreateTopic"));
+  EXPECT_THAT(error_of("CreateTopics", "{"), HasSubstr("not JSON"));
+  EXPECT_THAT(error_of("CreateTopics", R"({"topic": []})"), HasSubstr("topic: CreateTopicsRequest has no such field"));
+  EXPECT_THAT(error_of("Metadata", "{}", "everybody"), HasSubstr("expects broker N"));
+  EXPECT_THAT(error_of("DescribeGroups", R"({"groups": ["g"]})", "group g"), HasSubstr("\"groupId\":\"g\""));
+  EXPECT_THAT(error_of("DescribeCluster", "{}", "broker 1"), HasSubstr("clusterId"));
 }
 
 TEST_F(CClient, names_the_partitions_that_a_topic_has) {
@@ -315,16 +316,16 @@ TEST_F(CClient, names_the_partitions_that_a_topic_has) {
   } catch (const ottla::Error& error) {
     EXPECT_THAT(error.what(), HasSubstr("topic t has no partition 3; it has 3, counted from 0"));
   }
-  EXPECT_EQ(queue.take(0).size(), 0U);
+  EXPECT_EQ(queue.poll(0).size(), 0U);
 }
 
-TEST_F(CClient, gives_back_the_records_of_a_producer_that_is_destroyed) {
+TEST_F(CClient, fails_the_records_of_a_producer_that_is_destroyed) {
   {
     const ottla::Client slow({{"bootstrap.servers", cluster.bootstrap_servers()}, {"linger.ms", "60000"}});
     const ottla::Producer producer(slow, queue);
     producer.send("t", {.value = "x"}, 9);
   }
-  const ottla::Events events = queue.take(kPatienceMs);
+  const ottla::Events events = queue.poll(kTimeoutMs);
   ASSERT_EQ(events.size(), 1U);
   EXPECT_EQ(events.tag(0), 9U);
   EXPECT_EQ(events.code(0), OTTLA_ERROR_CLOSED);
@@ -335,16 +336,16 @@ TEST_F(CClient, reads_as_a_member_of_a_group) {
   for (uint64_t i = 0; i < 6; ++i)
     producer.send("t", {.value = std::to_string(i), .partition = static_cast<int32_t>(i % 3)}, i);
   producer.flush();
-  take(6);
+  wait_for_results(6);
   const auto read = [&](size_t most) {
     ottla::Consumer consumer(client, "g", {"t"}, false);
     std::vector<std::string> values;
     while (values.size() < most) {
-      const ottla::Batch batch = consumer.take(kPatienceMs);
-      if (consumer.done()) break;
+      const ottla::Batch batch = consumer.poll(kTimeoutMs);
+      if (consumer.at_end()) break;
       for (size_t i = 0; i < batch.size() && values.size() < most; ++i) {
         values.emplace_back(*batch.value(i));
-        consumer.done("t", batch.partition(), batch.offset(i) + 1);
+        consumer.store_offset("t", batch.partition(), batch.offset(i) + 1);
       }
     }
     consumer.close();
@@ -353,24 +354,24 @@ TEST_F(CClient, reads_as_a_member_of_a_group) {
   std::vector<std::string> values = read(4);
   EXPECT_EQ(values.size(), 4U);
   for (const std::string& value : read(100)) values.push_back(value);
-  EXPECT_THAT(values, testing::UnorderedElementsAre("0", "1", "2", "3", "4", "5")) << "the second one goes on there";
+  EXPECT_THAT(values, testing::UnorderedElementsAre("0", "1", "2", "3", "4", "5")) << "the second one resumes there";
   EXPECT_TRUE(read(100).empty());
 }
 
-TEST_F(CClient, commits_nothing_behind_a_record_that_is_not_finished) {
+TEST_F(CClient, commits_nothing_beyond_an_unacknowledged_record) {
   const ottla::Producer producer(client, queue);
   for (uint64_t i = 0; i < 4; ++i) producer.send("t", {.value = std::to_string(i), .partition = 1}, i);
   producer.flush();
-  take(4);
+  wait_for_results(4);
   {
     ottla::Consumer consumer(client, "g", {"t"}, false);
-    const ottla::Batch batch = consumer.take(kPatienceMs);
-    for (const int64_t offset : {3, 0, 1}) consumer.finish("t", 1, offset);
+    const ottla::Batch batch = consumer.poll(kTimeoutMs);
+    for (const int64_t offset : {3, 0, 1}) consumer.ack("t", 1, offset);
     consumer.close();
-    EXPECT_THROW(consumer.finish("t", 1, 2), ottla::Error);
+    EXPECT_THROW(consumer.ack("t", 1, 2), ottla::Error);
   }
   ottla::Consumer next(client, "g", {"t"}, false);
-  const ottla::Batch batch = next.take(kPatienceMs);
+  const ottla::Batch batch = next.poll(kTimeoutMs);
   ASSERT_EQ(batch.size(), 2U);
   EXPECT_EQ(batch.value(0), "2");
 }
@@ -379,25 +380,25 @@ TEST_F(CClient, warns_of_a_record_that_takes_too_long) {
   const ottla::Producer producer(client, queue);
   for (uint64_t i = 0; i < 4; ++i) producer.send("t", {.value = std::to_string(i), .partition = 1}, i);
   producer.flush();
-  take(4);
+  wait_for_results(4);
   ottla::Options options{{"bootstrap.servers", cluster.bootstrap_servers()}, {"max.poll.interval.ms", "200"}};
-  std::promise<std::string> heard;
+  std::promise<std::string> logged;
   options.set_log([&](ottla::LogLevel, std::string_view line) {
-    // On a slow machine it may also tell of the time before the first take.
-    if (line.find("works_on") != line.npos) heard.set_value(std::string(line));
+    // On a slow machine it may also warn about the time before the first poll.
+    if (line.find(" topic=") != line.npos) logged.set_value(std::string(line));
   });
   ottla::Consumer consumer(ottla::Client(options), "g", {"t"});
-  EXPECT_EQ(consumer.take(kPatienceMs).size(), 4U);
-  auto line = heard.get_future();
-  ASSERT_EQ(line.wait_for(std::chrono::milliseconds(kPatienceMs)), std::future_status::ready);
-  EXPECT_THAT(line.get(), HasSubstr("group=g works_on_topic=t partition=1 offset=0"));
-  // The warning comes first. Whoever takes records before the member has left stays in the group.
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kPatienceMs);
-  while (consumer.keeps() && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
-  EXPECT_FALSE(consumer.keeps()) << "another member may have got the records";
-  const ottla::Batch again = consumer.take(kPatienceMs);
-  EXPECT_TRUE(consumer.keeps());
-  EXPECT_EQ(again.size(), 4U) << "it joins again by itself, and gets what was not done";
+  EXPECT_EQ(consumer.poll(kTimeoutMs).size(), 4U);
+  auto line = logged.get_future();
+  ASSERT_EQ(line.wait_for(std::chrono::milliseconds(kTimeoutMs)), std::future_status::ready);
+  EXPECT_THAT(line.get(), HasSubstr("group=g topic=t partition=1 offset=0"));
+  // The warning comes first. A poll before the member has left would keep it in the group.
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kTimeoutMs);
+  while (consumer.is_assignment_valid() && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+  EXPECT_FALSE(consumer.is_assignment_valid()) << "another member may have got the records";
+  const ottla::Batch again = consumer.poll(kTimeoutMs);
+  EXPECT_TRUE(consumer.is_assignment_valid());
+  EXPECT_EQ(again.size(), 4U) << "it rejoins by itself, and gets the unacknowledged records";
 }
 
 // Nobody else can end a wait.
@@ -405,7 +406,7 @@ TEST_F(CClient, ends_a_wait_of_another_thread_when_it_leaves_the_group) {
   ottla::Consumer consumer(client, "g", {"t"});
   std::thread waiting([&] {
     try {
-      (void)consumer.take(-1);
+      (void)consumer.poll(-1);
       ADD_FAILURE();
     } catch (const ottla::Error& error) {
       EXPECT_EQ(error.code(), OTTLA_ERROR_CLOSED);
@@ -419,65 +420,67 @@ TEST_F(CClient, is_a_member_of_a_group_without_ever_waiting) {
   const ottla::Producer producer(client, queue);
   for (uint64_t i = 0; i < 6; ++i) producer.send("t", {.value = "x", .partition = static_cast<int32_t>(i % 3)}, i);
   producer.flush();
-  take(6);
+  wait_for_results(6);
   ottla::Consumer consumer(client, "g", {"t"}, false);
   size_t count = 0;
-  while (!consumer.done()) {
-    consumer.announce(queue, 7);
-    ASSERT_EQ(take(1).count(7), 1U);
-    const ottla::Batch batch = consumer.take(0);
-    for (size_t i = 0; i < batch.size(); ++i) consumer.done("t", batch.partition(), batch.offset(i) + 1);
+  while (!consumer.at_end()) {
+    consumer.notify_readable(queue, 7);
+    ASSERT_EQ(wait_for_results(1).count(7), 1U);
+    const ottla::Batch batch = consumer.poll(0);
+    for (size_t i = 0; i < batch.size(); ++i) consumer.store_offset("t", batch.partition(), batch.offset(i) + 1);
     count += batch.size();
   }
   EXPECT_EQ(count, 6U);
-  consumer.begin_commit(queue, 8);
-  EXPECT_EQ(take(1).count(8), 1U);
-  consumer.begin_close(queue, 9);
-  EXPECT_EQ(take(1).count(9), 1U);
-  EXPECT_THAT(client.call("ConsumerGroupDescribe", R"({"groupIds": ["g"]})", "group g"), HasSubstr(R"("members":[])"));
+  consumer.commit_async(queue, 8);
+  EXPECT_EQ(wait_for_results(1).count(8), 1U);
+  consumer.close_async(queue, 9);
+  EXPECT_EQ(wait_for_results(1).count(9), 1U);
+  EXPECT_THAT(client.request("ConsumerGroupDescribe", R"({"groupIds": ["g"]})", "group g"),
+              HasSubstr(R"("members":[])"));
 }
 
-TEST_F(CClient, steers_a_consumer) {
+TEST_F(CClient, subscribes_assigns_seeks_and_pauses) {
   const ottla::Producer producer(client, queue);
   for (uint64_t i = 0; i < 6; ++i) producer.send("t", {.partition = 1, .timestamp = static_cast<int64_t>(i)}, i);
   producer.flush();
-  take(6);
+  wait_for_results(6);
   ottla::Consumer member = ottla::Consumer::create(client, "g", false);
   member.subscribe({"t"});
-  const auto hear = [&] {
+  const auto wait_for_rebalance = [&] {
     ottla::Events changes;
     while (changes.size() == 0) {
-      EXPECT_EQ(member.take(kPatienceMs).size(), 0U) << "first it tells of the partitions";
-      changes = member.take_changes();
+      EXPECT_EQ(member.poll(kTimeoutMs).size(), 0U) << "first it reports the assignment";
+      changes = member.poll_rebalance();
     }
     return changes;
   };
-  const ottla::Events changes = hear();
+  const ottla::Events changes = wait_for_rebalance();
   ASSERT_EQ(changes.size(), 3U);
   EXPECT_EQ(changes.tag(1), static_cast<uint64_t>(OTTLA_PARTITION_ASSIGNED));
   EXPECT_EQ(std::pair(changes.text(1), changes.partition(1)), std::pair(std::string_view("t"), 1));
   member.seek("t", 1, 4);
-  EXPECT_EQ(member.take(kPatienceMs).offset(0), 4);
+  EXPECT_EQ(member.poll(kTimeoutMs).offset(0), 4);
   member.commit_offset("t", 1, 5, queue, 8);
-  EXPECT_EQ(take(1).count(8), 1U);
+  EXPECT_EQ(wait_for_results(1).count(8), 1U);
   member.close();
 
-  ottla::Consumer alone = ottla::Consumer::create(client, "g", true);
-  alone.assign({{"t", 1}});
-  alone.position("t", 1, queue, 9);
-  EXPECT_EQ(take(1).at(9).second, 5);
-  alone.seek_to_time("t", 1, OTTLA_TIMESTAMP_EARLIEST);
-  alone.pause("t", 1);
-  EXPECT_EQ(alone.take(100).size(), 0U);
-  alone.resume("t", 1);
-  EXPECT_EQ(alone.take(kPatienceMs).size(), 6U);
-  EXPECT_THROW(alone.pause("t", 2), ottla::Error);
-  EXPECT_THROW(alone.subscribe_matching("t"), ottla::Error) << "it has chosen its partitions itself";
-  EXPECT_THROW(ottla::Consumer::create(client, "g", true).subscribe_matching("("), ottla::Error);
+  ottla::Consumer manual = ottla::Consumer::create(client, "g", true);
+  manual.assign({{"t", 1}});
+  manual.position("t", 1, queue, 9);
+  EXPECT_EQ(wait_for_results(1).at(9).second, 5);
+  manual.seek_to_timestamp("t", 1, OTTLA_TIMESTAMP_EARLIEST);
+  manual.pause("t", 1);
+  EXPECT_EQ(manual.poll(100).size(), 0U);
+  manual.resume("t", 1);
+  EXPECT_EQ(manual.poll(kTimeoutMs).size(), 6U);
+  EXPECT_THROW(manual.pause("t", 2), ottla::Error);
+  EXPECT_THROW(manual.subscribe_pattern("t"), ottla::Error) << "its partitions are assigned manually";
+  EXPECT_THROW(ottla::Consumer::create(client, "g", true).subscribe_pattern("("), ottla::Error);
 }
 
 TEST(CClientSettings, are_kafkas) {
-  const auto why = [](std::initializer_list<std::pair<std::string_view, std::string_view>> settings) -> std::string {
+  const auto error_of =
+      [](std::initializer_list<std::pair<std::string_view, std::string_view>> settings) -> std::string {
     try {
       const ottla::Client client(settings);
     } catch (const ottla::Error& error) {
@@ -485,16 +488,16 @@ TEST(CClientSettings, are_kafkas) {
     }
     return "";
   };
-  EXPECT_THAT(why({}), HasSubstr("bootstrap.servers is missing"));
-  EXPECT_THAT(why({{"bootstrap.servers", "nonsense"}}), HasSubstr("host:port"));
-  EXPECT_THAT(why({{"queue.buffering.max.ms", "5"}}),
+  EXPECT_THAT(error_of({}), HasSubstr("bootstrap.servers is missing"));
+  EXPECT_THAT(error_of({{"bootstrap.servers", "nonsense"}}), HasSubstr("host:port"));
+  EXPECT_THAT(error_of({{"queue.buffering.max.ms", "5"}}),
               HasSubstr("Kafka's name for queue.buffering.max.ms is linger.ms"));
-  EXPECT_THAT(why({{"bootstrap.servers", "a:1"}, {"acks", "1"}, {"enable.idempotence", "true"}}),
+  EXPECT_THAT(error_of({{"bootstrap.servers", "a:1"}, {"acks", "1"}, {"enable.idempotence", "true"}}),
               HasSubstr("acks=all"));
 }
 
-TEST(CClientSettings, say_which_step_of_connecting_failed) {
-  const auto why = [](const std::string& servers) -> std::string {
+TEST(CClientSettings, name_the_step_of_connecting_that_failed) {
+  const auto error_of = [](const std::string& servers) -> std::string {
     try {
       ottla::Client({{"bootstrap.servers", servers}}).connect(300);
     } catch (const ottla::Error& error) {
@@ -502,13 +505,13 @@ TEST(CClientSettings, say_which_step_of_connecting_failed) {
     }
     return "";
   };
-  EXPECT_THAT(why("127.0.0.1:1"), HasSubstr("127.0.0.1:1: Connection refused"));
+  EXPECT_THAT(error_of("127.0.0.1:1"), HasSubstr("127.0.0.1:1: Connection refused"));
   const std::string address = ottla::Cluster().bootstrap_servers();  // a free one, now that this cluster is closed
   const ottla::Cluster cluster(
       {{"listeners", "PLAINTEXT://" + address}, {"advertised.listeners", "PLAINTEXT://nowhere.invalid:9092"}});
-  const std::string text = why(address);
-  EXPECT_THAT(text, HasSubstr(address + " answers, but the cluster's own addresses cannot be reached"));
-  EXPECT_THAT(text, HasSubstr("calls itself nowhere.invalid:9092"));
+  const std::string text = error_of(address);
+  EXPECT_THAT(text, HasSubstr(address + " responds, but the advertised addresses cannot be reached"));
+  EXPECT_THAT(text, HasSubstr("advertises nowhere.invalid:9092"));
   EXPECT_THAT(text, HasSubstr("advertised.listeners"));
 }
 

@@ -1,4 +1,4 @@
-// Tests the life of a cluster in this process, from open to close.
+// Tests the lifecycle of a cluster in this process, from open to close.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -18,26 +18,26 @@ namespace {
 namespace fs = std::filesystem;
 
 TEST(CCluster, serves_once_it_is_open_and_leaves_nothing_behind) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   auto [cluster, error] = open_cluster();
   ASSERT_FALSE(error) << message_of(error);
   const std::string servers = servers_of(cluster);
   EXPECT_TRUE(servers.starts_with("127.0.0.1:")) << servers;
-  EXPECT_TRUE(answers(servers));
+  EXPECT_TRUE(responds(servers));
   EXPECT_TRUE(directory_of(cluster).starts_with(temporary.path() + "/ottla-cluster-")) << directory_of(cluster);
   EXPECT_TRUE(fs::exists(directory_of(cluster) + "/meta.properties"));
   EXPECT_EQ(temporary.count(), 1U);
   EXPECT_FALSE(close_cluster(cluster));
   EXPECT_EQ(temporary.count(), 0U);
-  EXPECT_FALSE(answers(servers));
+  EXPECT_FALSE(responds(servers));
   EXPECT_TRUE(is_free(port_of(servers)));
 }
 
 TEST(CCluster, is_closed_when_it_is_destroyed) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   auto [cluster, error] = open_cluster();
   const std::string servers = servers_of(cluster);
-  ASSERT_TRUE(answers(servers));
+  ASSERT_TRUE(responds(servers));
   cluster.reset();
   EXPECT_TRUE(is_free(port_of(servers)));
   EXPECT_EQ(temporary.count(), 0U);
@@ -47,7 +47,7 @@ TEST(CCluster, opens_with_null_for_options) {
   ottla_cluster* cluster = nullptr;
   const ErrorPtr error(ottla_cluster_open(nullptr, &cluster));
   ASSERT_FALSE(error) << message_of(error);
-  EXPECT_TRUE(answers(servers_of(ClusterPtr(cluster))));
+  EXPECT_TRUE(responds(servers_of(ClusterPtr(cluster))));
 }
 
 TEST(CCluster, calls_on_a_closed_one_fail_with_closed) {
@@ -66,38 +66,38 @@ TEST(CCluster, closes_while_clients_are_connected) {
   auto [cluster, error] = open_cluster();
   std::vector<int> sockets;
   for (int i = 0; i < 20; ++i) sockets.push_back(connect_to(servers_of(cluster)));
-  for (const int socket : sockets) ASSERT_TRUE(ask_versions(socket));
+  for (const int socket : sockets) ASSERT_TRUE(request_api_versions(socket));
   EXPECT_FALSE(close_cluster(cluster));
   for (const int socket : sockets) {
-    EXPECT_FALSE(ask_versions(socket));
+    EXPECT_FALSE(request_api_versions(socket));
     ::close(socket);
   }
 }
 
-TEST(CCluster, two_live_side_by_side) {
-  const OwnTemporary temporary;
+TEST(CCluster, two_run_side_by_side) {
+  const ScopedTmpdir temporary;
   auto [one, error] = open_cluster();
   auto [other, other_error] = open_cluster();
   const std::string one_servers = servers_of(one);
   EXPECT_NE(one_servers, servers_of(other));
   EXPECT_NE(directory_of(one), directory_of(other));
   EXPECT_EQ(temporary.count(), 2U);
-  EXPECT_TRUE(answers(one_servers));
-  EXPECT_TRUE(answers(servers_of(other)));
+  EXPECT_TRUE(responds(one_servers));
+  EXPECT_TRUE(responds(servers_of(other)));
   EXPECT_FALSE(close_cluster(one));
-  EXPECT_FALSE(answers(one_servers));
-  EXPECT_TRUE(answers(servers_of(other)));
+  EXPECT_FALSE(responds(one_servers));
+  EXPECT_TRUE(responds(servers_of(other)));
   EXPECT_EQ(temporary.count(), 1U);
 }
 
 TEST(CCluster, several_threads_may_open_and_close_clusters_at_once) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   std::vector<std::thread> threads;
   std::array<bool, 6> fine{};
   for (bool& one : fine) {
     threads.emplace_back([&one] {
       auto [cluster, error] = open_cluster();
-      one = !error && answers(servers_of(cluster));
+      one = !error && responds(servers_of(cluster));
       std::thread closer([&one, &cluster = cluster] { one = one && !close_cluster(cluster); });
       closer.join();
     });
@@ -116,7 +116,7 @@ TEST(CCluster, is_closed_once_even_by_many_threads) {
     threads.emplace_back([&cluster = cluster, &servers, &one_probe] {
       EXPECT_FALSE(close_cluster(cluster));
       const std::lock_guard alone(one_probe);
-      EXPECT_TRUE(is_free(port_of(servers))) << "whoever's close returned first or last";
+      EXPECT_TRUE(is_free(port_of(servers))) << "every close waits until the port is free";
     });
     threads.emplace_back([&cluster = cluster] { (void)servers_of(cluster); });
   }
@@ -124,17 +124,17 @@ TEST(CCluster, is_closed_once_even_by_many_threads) {
 }
 
 TEST(CCluster, keeps_its_data_in_the_named_directory) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   const std::string data = temporary.path() + "/kept";
   {
     auto [cluster, error] = open_cluster({{"log.dirs", data}});
     ASSERT_FALSE(error) << message_of(error);
     EXPECT_EQ(directory_of(cluster), data);
-    EXPECT_TRUE(answers(servers_of(cluster)));
+    EXPECT_TRUE(responds(servers_of(cluster)));
     const Opened second = open_cluster({{"log.dirs", data}});
     EXPECT_EQ(ottla_error_code(second.error.get()), OTTLA_ERROR_DIRECTORY_IN_USE) << message_of(second.error);
     EXPECT_NE(message_of(second.error).find(data), std::string::npos) << message_of(second.error);
-    EXPECT_TRUE(answers(servers_of(cluster))) << "the first is as it was";
+    EXPECT_TRUE(responds(servers_of(cluster))) << "the first is as it was";
   }
   EXPECT_TRUE(fs::exists(data + "/meta.properties"));
   const Opened again = open_cluster({{"log.dir", data}});
@@ -144,13 +144,13 @@ TEST(CCluster, keeps_its_data_in_the_named_directory) {
 }
 
 TEST(CCluster, may_have_several_nodes) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   auto [cluster, error] = open_cluster({}, 3);
   ASSERT_FALSE(error) << message_of(error);
   std::set<uint16_t> ports;
   std::stringstream servers(servers_of(cluster));
   for (std::string server; std::getline(servers, server, ',');) {
-    EXPECT_TRUE(answers(server)) << server;
+    EXPECT_TRUE(responds(server)) << server;
     ports.insert(port_of(server));
   }
   EXPECT_EQ(ports.size(), 3U);
@@ -164,7 +164,7 @@ TEST(CCluster, may_have_several_nodes) {
 }
 
 TEST(CCluster, has_a_sensible_number_of_nodes) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   for (const int32_t count : {-1, 0, 10}) {
     const Opened opened = open_cluster({}, count);
     EXPECT_EQ(ottla_error_code(opened.error.get()), OTTLA_ERROR_BAD_SETTING);

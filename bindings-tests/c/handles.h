@@ -8,14 +8,14 @@
 #include <utility>
 #include <vector>
 
-struct Freed {
+struct Deleter {
   void operator()(ottla_error* error) const { ottla_error_destroy(error); }
   void operator()(ottla_options* options) const { ottla_options_destroy(options); }
   void operator()(ottla_cluster* cluster) const { ottla_cluster_destroy(cluster); }
 };
-using ErrorPtr = std::unique_ptr<ottla_error, Freed>;
-using OptionsPtr = std::unique_ptr<ottla_options, Freed>;
-using ClusterPtr = std::unique_ptr<ottla_cluster, Freed>;
+using ErrorPtr = std::unique_ptr<ottla_error, Deleter>;
+using OptionsPtr = std::unique_ptr<ottla_options, Deleter>;
+using ClusterPtr = std::unique_ptr<ottla_cluster, Deleter>;
 using Settings = std::vector<std::pair<std::string, std::string>>;
 
 inline OptionsPtr options_of(const Settings& settings) {

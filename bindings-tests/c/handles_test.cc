@@ -50,23 +50,23 @@ TEST(CHandlesDeathTest, a_destroyed_handle_ends_the_process) {
 
 // The threads of a cluster do not exist in a forked child, so waiting for them would never end.
 TEST(CFork, calls_in_a_child_fail_at_once_and_do_no_harm) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   auto [cluster, error] = open_cluster();
   const OptionsPtr options = options_of({});
   const std::string servers = servers_of(cluster);
-  Child child([&, &cluster = cluster](const auto& say) {
+  Child child([&, &cluster = cluster](const auto& report) {
     ::alarm(20);  // ends the child if a call hangs
     const char* text = nullptr;
-    const ErrorPtr asked(ottla_cluster_bootstrap_servers(cluster.get(), &text));
-    say(std::to_string(ottla_error_code(asked.get())));
-    say(message_of(asked));
+    const ErrorPtr failure(ottla_cluster_bootstrap_servers(cluster.get(), &text));
+    report(std::to_string(ottla_error_code(failure.get())));
+    report(message_of(failure));
     ottla_cluster* opened = nullptr;
-    say(std::to_string(code_of(ottla_cluster_data_directory(cluster.get(), &text))));
-    say(std::to_string(code_of(ottla_options_set(options.get(), "num.partitions", "1"))));
-    say(std::to_string(code_of(ottla_cluster_open(options.get(), &opened))));
-    say(std::to_string(code_of(ottla_cluster_close(cluster.get()))));
+    report(std::to_string(code_of(ottla_cluster_data_directory(cluster.get(), &text))));
+    report(std::to_string(code_of(ottla_options_set(options.get(), "num.partitions", "1"))));
+    report(std::to_string(code_of(ottla_cluster_open(options.get(), &opened))));
+    report(std::to_string(code_of(ottla_cluster_close(cluster.get()))));
     ottla_cluster_destroy(cluster.get());
-    say("done");
+    report("done");
   });
   const std::string refused = std::to_string(OTTLA_ERROR_INVALID_STATE);
   EXPECT_EQ(child.line(), refused);
@@ -77,7 +77,7 @@ TEST(CFork, calls_in_a_child_fail_at_once_and_do_no_harm) {
   for (int call = 0; call < 4; ++call) EXPECT_EQ(child.line(), refused) << call;
   EXPECT_EQ(child.line(), "done");
   EXPECT_EQ(child.wait(), 0);
-  EXPECT_TRUE(answers(servers)) << "the parent's goes on";
+  EXPECT_TRUE(responds(servers)) << "the parent's keeps running";
   EXPECT_EQ(temporary.count(), 1U);
   EXPECT_FALSE(close_cluster(cluster));
   EXPECT_EQ(temporary.count(), 0U);
@@ -85,16 +85,16 @@ TEST(CFork, calls_in_a_child_fail_at_once_and_do_no_harm) {
 
 TEST(CFork, a_child_may_open_a_cluster_of_its_own) {
   if (!kThreadsAfterFork) GTEST_SKIP() << "this machine cannot start threads in a fork under the thread sanitizer";
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   auto [cluster, error] = open_cluster();
-  Child child([&](const auto& say) {
+  Child child([&](const auto& report) {
     ::alarm(20);
     const Opened own = open_cluster();
-    say(!own.error && answers(servers_of(own.cluster)) ? "answers" : "no: " + message_of(own.error));
+    report(!own.error && responds(servers_of(own.cluster)) ? "responds" : "no: " + message_of(own.error));
   });
-  EXPECT_EQ(child.line(), "answers");
+  EXPECT_EQ(child.line(), "responds");
   EXPECT_EQ(child.wait(), 0);
-  EXPECT_TRUE(answers(servers_of(cluster)));
+  EXPECT_TRUE(responds(servers_of(cluster)));
   EXPECT_EQ(temporary.count(), 1U);
 }
 
@@ -104,18 +104,18 @@ TEST(CFork, a_child_forked_during_an_open_may_open_one_too) {
 #if OTTLA_SANITIZED
   GTEST_SKIP() << "this machine cannot allocate in a fork under the address sanitizer while others did";
 #endif
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   std::atomic<bool> done = false;
   std::thread opens([&] {
     while (!done) EXPECT_FALSE(open_cluster().error);
   });
   for (int i = 0; i < 20; ++i) {
-    Child child([](const auto& say) {
+    Child child([](const auto& report) {
       ::alarm(20);
       const Opened own = open_cluster();
-      say(!own.error && answers(servers_of(own.cluster)) ? "answers" : "no: " + message_of(own.error));
+      report(!own.error && responds(servers_of(own.cluster)) ? "responds" : "no: " + message_of(own.error));
     });
-    EXPECT_EQ(child.line(), "answers");
+    EXPECT_EQ(child.line(), "responds");
     EXPECT_EQ(child.wait(), 0);
   }
   done = true;
@@ -124,21 +124,21 @@ TEST(CFork, a_child_forked_during_an_open_may_open_one_too) {
 
 // A forked child that does nothing must not keep the parent from closing its cluster.
 TEST(CFork, a_living_child_does_not_keep_a_closed_cluster_open) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   auto [cluster, error] = open_cluster();
   const std::string servers = servers_of(cluster);
-  Child child([](const auto& say) {
-    say("here");
+  Child child([](const auto& report) {
+    report("here");
     ::pause();
   });
   EXPECT_EQ(child.line(), "here");
   EXPECT_FALSE(close_cluster(cluster));
   EXPECT_EQ(temporary.count(), 0U);
-  EXPECT_FALSE(answers(servers));
+  EXPECT_FALSE(responds(servers));
   const std::string data = temporary.path() + "/kept";
   auto [kept, kept_error] = open_cluster({{"log.dirs", data}});
-  Child second([](const auto& say) {
-    say("here");
+  Child second([](const auto& report) {
+    report("here");
     ::pause();
   });
   EXPECT_EQ(second.line(), "here");

@@ -16,20 +16,20 @@ namespace {
 static_assert(std::is_nothrow_move_constructible_v<ottla::Cluster> && !std::is_copy_constructible_v<ottla::Cluster>);
 
 TEST(Hpp, a_cluster_is_open_as_long_as_its_scope) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   std::string servers;
   {
     const ottla::Cluster cluster;
     servers = cluster.bootstrap_servers();
-    EXPECT_TRUE(answers(servers));
+    EXPECT_TRUE(responds(servers));
     EXPECT_TRUE(std::filesystem::exists(cluster.data_directory()));
   }
-  EXPECT_FALSE(answers(servers));
+  EXPECT_FALSE(responds(servers));
   EXPECT_EQ(temporary.count(), 0U);
 }
 
 TEST(Hpp, leaves_nothing_behind_when_its_scope_throws) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   EXPECT_THROW(
       {
         const ottla::Cluster cluster;
@@ -42,7 +42,7 @@ TEST(Hpp, leaves_nothing_behind_when_its_scope_throws) {
 TEST(Hpp, accepts_settings_in_a_list) {
   const ottla::Cluster one({{"num.partitions", "3"}});
   const ottla::Cluster two({{"num.partitions", "3"}, {"auto.create.topics.enable", "false"}});
-  EXPECT_TRUE(answers(two.bootstrap_servers()));
+  EXPECT_TRUE(responds(two.bootstrap_servers()));
 }
 
 TEST(Hpp, an_exception_has_all_parts_of_the_error) {
@@ -70,21 +70,21 @@ TEST(Hpp, a_cluster_can_be_moved) {
   std::vector<ottla::Cluster> clusters;
   clusters.emplace_back();
   clusters.emplace_back();
-  for (const ottla::Cluster& cluster : clusters) EXPECT_TRUE(answers(cluster.bootstrap_servers()));
+  for (const ottla::Cluster& cluster : clusters) EXPECT_TRUE(responds(cluster.bootstrap_servers()));
 }
 
-// Part of a log callback. When it is destroyed, it checks whether its cluster still answers; the cluster must be closed
-// by then.
-struct LooksBack {
-  explicit LooksBack(bool* answer) : answered(answer) {}
-  ~LooksBack() { *answered = answers(servers); }
+// Part of a log callback. When it is destroyed, it checks whether its cluster still responds; the cluster must be
+// closed by then.
+struct ProbeOnDestroy {
+  explicit ProbeOnDestroy(bool* response) : responded(response) {}
+  ~ProbeOnDestroy() { *responded = responds(servers); }
   std::string servers;
-  bool* answered;
+  bool* responded;
 };
 
 TEST(Hpp, an_assignment_closes_the_old_cluster_before_its_log_is_destroyed) {
-  bool answered = true;
-  auto back = std::make_shared<LooksBack>(&answered);
+  bool responded = true;
+  auto back = std::make_shared<ProbeOnDestroy>(&responded);
   ottla::Options options;
   options.set_log([back](ottla::LogLevel, std::string_view) {});
   ottla::Cluster cluster(options);
@@ -92,8 +92,8 @@ TEST(Hpp, an_assignment_closes_the_old_cluster_before_its_log_is_destroyed) {
   options.set_log(nullptr);
   back.reset();
   cluster = ottla::Cluster();
-  EXPECT_FALSE(answered);
-  EXPECT_TRUE(answers(cluster.bootstrap_servers()));
+  EXPECT_FALSE(responded);
+  EXPECT_TRUE(responds(cluster.bootstrap_servers()));
 }
 
 TEST(Hpp, copies_of_options_share_their_log) {
@@ -114,15 +114,15 @@ TEST(Hpp, refuses_null_bytes_in_settings) {
 }
 
 TEST(Hpp, calls_the_log_and_ignores_its_exceptions) {
-  std::vector<std::string> heard;
+  std::vector<std::string> logged;
   ottla::Options options{{"background.threads", "3"}};
   options.set_log([&](ottla::LogLevel level, std::string_view line) {
-    if (level == ottla::LogLevel::warn) heard.emplace_back(line);
-    throw std::runtime_error("a listener's trouble");
+    if (level == ottla::LogLevel::warn) logged.emplace_back(line);
+    throw std::runtime_error("the callback fails");
   });
   { const ottla::Cluster cluster(options); }
-  ASSERT_EQ(heard.size(), 1U);
-  EXPECT_NE(heard[0].find("background.threads"), std::string::npos) << heard[0];
+  ASSERT_EQ(logged.size(), 1U);
+  EXPECT_NE(logged[0].find("background.threads"), std::string::npos) << logged[0];
 }
 
 }  // namespace

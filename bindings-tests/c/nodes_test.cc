@@ -8,7 +8,7 @@ namespace {
 
 using testing::HasSubstr;
 
-constexpr int64_t kPatienceMs = 60'000;
+constexpr int64_t kNodeTimeoutMs = 60'000;
 
 class CNodes : public testing::Test {
  protected:
@@ -22,7 +22,7 @@ class CNodes : public testing::Test {
   const ClusterPtr cluster = open_cluster({}, 3).cluster;
 };
 
-// Makes a topic with a copy on every node.
+// Creates a topic with a replica on every node.
 void create_topic(const std::string& servers) {
   const OptionsPtr options = options_of({{"bootstrap.servers", servers}});
   ottla_client* client = nullptr;
@@ -30,9 +30,9 @@ void create_topic(const std::string& servers) {
   ASSERT_FALSE(ErrorPtr(ottla_client_open(options.get(), &client)));
   ASSERT_FALSE(ErrorPtr(ottla_queue_open(1, &queue)));
   const char* body = R"({"topics": [{"name": "t", "numPartitions": 1, "replicationFactor": 3}], "timeoutMs": 60000})";
-  ASSERT_FALSE(ErrorPtr(ottla_client_request(client, "CreateTopics", body, "", kPatienceMs, queue, 1)));
+  ASSERT_FALSE(ErrorPtr(ottla_client_request(client, "CreateTopics", body, "", kNodeTimeoutMs, queue, 1)));
   ottla_events* events = nullptr;
-  ASSERT_FALSE(ErrorPtr(ottla_queue_poll(queue, kPatienceMs, &events)));
+  ASSERT_FALSE(ErrorPtr(ottla_queue_poll(queue, kNodeTimeoutMs, &events)));
   ASSERT_EQ(ottla_events_count(events), 1U);
   EXPECT_THAT(ottla_events_text(events, 0), HasSubstr(R"("errorCode":0)"));
   ottla_events_destroy(events);
@@ -60,15 +60,15 @@ TEST_F(CNodes, have_links_that_are_cut_and_heal) {
   EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_heal_link(cluster.get(), 1, 3))), HasSubstr("is not cut"));
 }
 
-TEST_F(CNodes, are_waited_for_until_every_copy_is_in_sync) {
+TEST_F(CNodes, are_waited_for_until_every_replica_is_in_sync) {
   create_topic(servers_of(cluster));
-  EXPECT_FALSE(ErrorPtr(ottla_cluster_wait(cluster.get(), kPatienceMs)));
+  EXPECT_FALSE(ErrorPtr(ottla_cluster_wait(cluster.get(), kNodeTimeoutMs)));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_kill_node(cluster.get(), 3)));
   const ErrorPtr late(ottla_cluster_wait(cluster.get(), 0));
   EXPECT_EQ(ottla_error_code(late.get()), OTTLA_ERROR_TIMED_OUT);
-  EXPECT_THAT(message_of(late), HasSubstr("t-0: node 3, which has a copy, does not run"));
+  EXPECT_THAT(message_of(late), HasSubstr("t-0: node 3, which has a replica, does not run"));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_start_node(cluster.get(), 3)));
-  EXPECT_FALSE(ErrorPtr(ottla_cluster_wait(cluster.get(), kPatienceMs)));
+  EXPECT_FALSE(ErrorPtr(ottla_cluster_wait(cluster.get(), kNodeTimeoutMs)));
 }
 
 }  // namespace

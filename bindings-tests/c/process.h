@@ -36,17 +36,17 @@ inline size_t count_threads() { return count_entries("/proc/self/task"); }
 inline size_t count_descriptors() { return count_entries("/proc/self/fd"); }
 
 // A new, empty TMPDIR for one test.
-class OwnTemporary {
+class ScopedTmpdir {
  public:
-  OwnTemporary() : path_((std::filesystem::temp_directory_path() / "ottla-test-XXXXXX").string()) {
+  ScopedTmpdir() : path_((std::filesystem::temp_directory_path() / "ottla-test-XXXXXX").string()) {
     if (::mkdtemp(path_.data()) == nullptr) std::abort();
     const char* before = std::getenv("TMPDIR");
     if (before != nullptr) before_ = before;
     ::setenv("TMPDIR", path_.c_str(), 1);
   }
-  OwnTemporary(const OwnTemporary&) = delete;
-  OwnTemporary& operator=(const OwnTemporary&) = delete;
-  ~OwnTemporary() {
+  ScopedTmpdir(const ScopedTmpdir&) = delete;
+  ScopedTmpdir& operator=(const ScopedTmpdir&) = delete;
+  ~ScopedTmpdir() {
     before_.empty() ? ::unsetenv("TMPDIR") : ::setenv("TMPDIR", before_.c_str(), 1);
     std::error_code ignored;
     std::filesystem::remove_all(path_, ignored);
@@ -62,7 +62,7 @@ class OwnTemporary {
 // A forked child that writes one line, and then ends by itself or is killed.
 class Child {
  public:
-  using Work = std::function<void(const std::function<void(const std::string&)>& say)>;
+  using Work = std::function<void(const std::function<void(const std::string&)>& report)>;
 
   explicit Child(const Work& work) {
     std::array<int, 2> ends{};

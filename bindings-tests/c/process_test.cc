@@ -33,19 +33,19 @@ std::string signals() {
 // Some things happen only when a process opens its first cluster. So the test runs this program again, as a new
 // process.
 TEST(CProcess, a_cluster_does_not_change_signals) {
-  constexpr const char* kAnew = "OTTLA_TEST_ANEW";
-  if (std::getenv(kAnew) == nullptr) {
-    Child child([](const auto& say) {
-      ::setenv(kAnew, "yes", 1);
+  constexpr const char* kIsChild = "OTTLA_TEST_IS_CHILD";
+  if (std::getenv(kIsChild) == nullptr) {
+    Child child([](const auto& report) {
+      ::setenv(kIsChild, "yes", 1);
       ::execl("/proc/self/exe", "keeps_its_signals", "--gtest_filter=CProcess.keeps_its_signals", nullptr);
-      say("cannot be run anew");
+      report("cannot be run anew");
     });
     EXPECT_EQ(child.wait(), 0);
     return;
   }
   const std::string before = signals();
   auto [cluster, error] = open_cluster();
-  ASSERT_TRUE(answers(servers_of(cluster)));
+  ASSERT_TRUE(responds(servers_of(cluster)));
   EXPECT_EQ(signals(), before);
   cluster.reset();
   EXPECT_EQ(signals(), before);
@@ -53,8 +53,8 @@ TEST(CProcess, a_cluster_does_not_change_signals) {
 
 // Standard output and standard error go to a file meanwhile.
 TEST(CProcess, a_cluster_writes_nothing_to_standard_output_or_error) {
-  const OwnTemporary temporary;
-  const std::string path = temporary.path() + "/heard";
+  const ScopedTmpdir temporary;
+  const std::string path = temporary.path() + "/output";
   std::FILE* file = std::fopen(path.c_str(), "w");
   ASSERT_NE(file, nullptr);
   std::fflush(nullptr);
@@ -64,7 +64,7 @@ TEST(CProcess, a_cluster_writes_nothing_to_standard_output_or_error) {
   ::dup2(::fileno(file), 2);
   {
     auto [cluster, error] = open_cluster();
-    (void)answers(servers_of(cluster));
+    (void)responds(servers_of(cluster));
     (void)open_cluster({{"num.partitions", "many"}});
   }
   std::fflush(nullptr);
@@ -78,19 +78,19 @@ TEST(CProcess, a_cluster_writes_nothing_to_standard_output_or_error) {
 
 // The environment variable OTTLA_CYCLES sets another number.
 size_t cycles() {
-  const char* said = std::getenv("OTTLA_CYCLES");
-  return said == nullptr ? 200 : static_cast<size_t>(std::strtoul(said, nullptr, 10));
+  const char* value = std::getenv("OTTLA_CYCLES");
+  return value == nullptr ? 200 : static_cast<size_t>(std::strtoul(value, nullptr, 10));
 }
 
-// The bytes of the heap that are in use. Freed memory that the allocator keeps is not a leak of ours.
+// The bytes of the heap that are in use. Deleter memory that the allocator keeps is not a leak of ours.
 size_t heap_in_use() { return ::mallinfo2().uordblks; }
 
 TEST(CProcess, many_clusters_leave_the_process_as_it_was) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   const auto cycle = [] {
     auto [cluster, error] = open_cluster();
     ASSERT_FALSE(error) << message_of(error);
-    ASSERT_TRUE(answers(servers_of(cluster)));
+    ASSERT_TRUE(responds(servers_of(cluster)));
     // This call fails late, when it already has a directory and a thread.
     const Opened refused = open_cluster({{"listeners", "PLAINTEXT://" + servers_of(cluster)}});
     ASSERT_EQ(ottla_error_code(refused.error.get()), OTTLA_ERROR_ADDRESS_IN_USE);
@@ -117,9 +117,9 @@ TEST(CProcess, an_open_without_a_thread_fails_with_an_error) {
   if (!kThreadsAfterFork) GTEST_SKIP() << "this machine cannot start threads in a fork under the thread sanitizer";
   constexpr uid_t kNobodyElse = 54'321;
   constexpr rlim_t kThreads = 3;  // the threads of one cluster
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   fs::permissions(temporary.path(), fs::perms::all);
-  Child child([](const auto& say) {
+  Child child([](const auto& report) {
     ::alarm(20);
     const bool alone = ::setuid(kNobodyElse) == 0;
     rlimit limit{};
@@ -128,11 +128,11 @@ TEST(CProcess, an_open_without_a_thread_fails_with_an_error) {
       limit.rlim_cur = alone ? 1 + threads : 0;
       ::setrlimit(RLIMIT_NPROC, &limit);
       const Opened opened = open_cluster();
-      say(std::string(ottla_error_name(opened.error.get())) + " " + message_of(opened.error));
+      report(std::string(ottla_error_name(opened.error.get())) + " " + message_of(opened.error));
     }
     limit.rlim_cur = limit.rlim_max;
     ::setrlimit(RLIMIT_NPROC, &limit);
-    say(open_cluster().error ? "not even then" : "opened");
+    report(open_cluster().error ? "not even then" : "opened");
   });
   std::string line = child.line();
   do {
@@ -144,19 +144,19 @@ TEST(CProcess, an_open_without_a_thread_fails_with_an_error) {
   EXPECT_EQ(temporary.count(), 0U);
 }
 
-// A child opens a cluster, reports its place, and is killed with it.
+// A child opens a cluster, reports its address and directory, and is killed with it.
 TEST(CProcess, a_killed_process_leaves_a_free_port_and_files_that_the_next_open_removes) {
   if (!kThreadsAfterFork) GTEST_SKIP() << "this machine cannot start threads in a fork under the thread sanitizer";
-  const OwnTemporary temporary;
-  Child child([](const auto& say) {
+  const ScopedTmpdir temporary;
+  Child child([](const auto& report) {
     const Opened opened = open_cluster();
-    say(servers_of(opened.cluster));
-    say(directory_of(opened.cluster));
+    report(servers_of(opened.cluster));
+    report(directory_of(opened.cluster));
     ::pause();
   });
   const std::string servers = child.line();
   const std::string directory = child.line();
-  ASSERT_TRUE(answers(servers));
+  ASSERT_TRUE(responds(servers));
   {
     // As long as the child lives, nobody may touch its files.
     auto [cluster, error] = open_cluster();
@@ -164,7 +164,7 @@ TEST(CProcess, a_killed_process_leaves_a_free_port_and_files_that_the_next_open_
     EXPECT_EQ(temporary.count(), 2U);
   }
   EXPECT_TRUE(fs::exists(directory + "/meta.properties"));
-  EXPECT_TRUE(answers(servers));
+  EXPECT_TRUE(responds(servers));
 
   child.kill();
   EXPECT_TRUE(is_free(port_of(servers)));

@@ -14,12 +14,12 @@
 namespace {
 
 // The error of an open with one setting. A failed open must return no cluster.
-struct Refused {
+struct OpenError {
   int32_t code;
   std::string text;
 };
-Refused refused(const Settings& settings) {
-  const OwnTemporary temporary;
+OpenError open_error(const Settings& settings) {
+  const ScopedTmpdir temporary;
   const Opened opened = open_cluster(settings);
   EXPECT_EQ(opened.cluster, nullptr);
   EXPECT_EQ(temporary.count(), 0U);
@@ -29,25 +29,25 @@ Refused refused(const Settings& settings) {
 bool has(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
 
 TEST(CSettings, an_unknown_one_gives_the_nearest_name) {
-  const auto [code, text] = refused({{"num.partition", "3"}});
+  const auto [code, text] = open_error({{"num.partition", "3"}});
   EXPECT_EQ(code, OTTLA_ERROR_UNKNOWN_SETTING);
   EXPECT_TRUE(has(text, "num.partition") && has(text, "num.partitions")) << text;
 }
 
 TEST(CSettings, a_bad_value_gives_name_value_and_what_would_be_right) {
-  const auto [code, text] = refused({{"num.partitions", "many"}});
+  const auto [code, text] = open_error({{"num.partitions", "many"}});
   EXPECT_EQ(code, OTTLA_ERROR_BAD_SETTING);
   EXPECT_TRUE(has(text, "num.partitions") && has(text, "many") && has(text, "whole number")) << text;
 }
 
-TEST(CSettings, one_that_is_not_built_is_refused) {
-  const auto [code, text] = refused({{"sasl.kerberos.service.name", "kafka"}});
+TEST(CSettings, an_unsupported_one_is_rejected) {
+  const auto [code, text] = open_error({{"sasl.kerberos.service.name", "kafka"}});
   EXPECT_EQ(code, OTTLA_ERROR_UNSUPPORTED_SETTING);
   EXPECT_TRUE(has(text, "sasl.kerberos.service.name")) << text;
 }
 
 TEST(CSettings, all_wrong_ones_are_reported_at_once) {
-  const auto [code, text] = refused({{"num.partitions", "0"}, {"no.such.thing", "1"}});
+  const auto [code, text] = open_error({{"num.partitions", "0"}, {"no.such.thing", "1"}});
   EXPECT_EQ(code, OTTLA_ERROR_BAD_SETTING) << "the first one's";
   EXPECT_TRUE(has(text, "num.partitions") && has(text, "no.such.thing")) << text;
 }
@@ -63,19 +63,19 @@ TEST(CSettings, a_later_value_replaces_an_earlier_one) {
 
 TEST(CSettings, an_address_in_use_is_named) {
   const auto [cluster, error] = open_cluster();
-  const auto [code, text] = refused({{"listeners", "PLAINTEXT://" + servers_of(cluster)}});
+  const auto [code, text] = open_error({{"listeners", "PLAINTEXT://" + servers_of(cluster)}});
   EXPECT_EQ(code, OTTLA_ERROR_ADDRESS_IN_USE);
   EXPECT_TRUE(has(text, servers_of(cluster))) << text;
 }
 
 TEST(CSettings, an_impossible_directory_is_named) {
-  const auto [code, text] = refused({{"log.dirs", "/nowhere/at/all"}});
+  const auto [code, text] = open_error({{"log.dirs", "/nowhere/at/all"}});
   EXPECT_EQ(code, OTTLA_ERROR_NO_SUCH_FILE);
   EXPECT_TRUE(has(text, "/nowhere/at/all")) << text;
 }
 
 TEST(CSettings, a_file_is_not_accepted_as_a_directory) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   const std::string file = temporary.path() + "/file";
   std::fclose(std::fopen(file.c_str(), "w"));
   const Opened opened = open_cluster({{"log.dirs", file}});
@@ -95,7 +95,7 @@ TEST(CSettings, an_address_may_be_ipv6) {
 }
 
 TEST(CSettings, a_missing_temporary_directory_is_an_error) {
-  const OwnTemporary temporary;
+  const ScopedTmpdir temporary;
   const std::string nowhere = temporary.path() + "/nowhere";
   ::setenv("TMPDIR", nowhere.c_str(), 1);
   const auto [cluster, error] = open_cluster();
@@ -103,39 +103,39 @@ TEST(CSettings, a_missing_temporary_directory_is_an_error) {
   EXPECT_TRUE(has(message_of(error), nowhere)) << message_of(error);
 }
 
-struct Heard {
+struct LogLines {
   std::mutex mutex;
   std::vector<std::pair<int32_t, std::string>> lines;
 
-  static void hear(void* context, int32_t level, const char* line) {
-    auto* self = static_cast<Heard*>(context);
+  static void on_line(void* context, int32_t level, const char* line) {
+    auto* self = static_cast<LogLines*>(context);
     const std::lock_guard lock(self->mutex);
     self->lines.emplace_back(level, line);
   }
 };
 
 TEST(CLog, is_called_until_the_close) {
-  Heard heard;
+  LogLines logged;
   const OptionsPtr options = options_of({{"ottla.log.level", "warn"}, {"background.threads", "3"}});
-  ASSERT_FALSE(ErrorPtr(ottla_options_set_log(options.get(), Heard::hear, &heard)));
+  ASSERT_FALSE(ErrorPtr(ottla_options_set_log(options.get(), LogLines::on_line, &logged)));
   ottla_cluster* opened = nullptr;
   ASSERT_FALSE(ErrorPtr(ottla_cluster_open(options.get(), &opened)));
   const ClusterPtr cluster(opened);
   EXPECT_FALSE(close_cluster(cluster));
-  ASSERT_EQ(heard.lines.size(), 1U);
-  EXPECT_EQ(heard.lines[0].first, OTTLA_LOG_WARN);
-  EXPECT_TRUE(has(heard.lines[0].second, "msg=\"a setting has no effect\"")) << heard.lines[0].second;
-  EXPECT_TRUE(has(heard.lines[0].second, "background.threads")) << heard.lines[0].second;
+  ASSERT_EQ(logged.lines.size(), 1U);
+  EXPECT_EQ(logged.lines[0].first, OTTLA_LOG_WARN);
+  EXPECT_TRUE(has(logged.lines[0].second, "msg=\"a setting has no effect\"")) << logged.lines[0].second;
+  EXPECT_TRUE(has(logged.lines[0].second, "background.threads")) << logged.lines[0].second;
 }
 
-// A log callback that calls its own cluster, and remembers the answer.
-struct Meddles {
+// A log callback that calls its own cluster, and remembers the result.
+struct ReentrantLog {
   std::atomic<ottla_cluster*> cluster = nullptr;  // null: it only listens
   void (*destroy)(ottla_cluster*) = nullptr;
   std::atomic<int32_t> code = 0;
 
-  static void hear(void* context, int32_t, const char*) {
-    auto* self = static_cast<Meddles*>(context);
+  static void on_line(void* context, int32_t, const char*) {
+    auto* self = static_cast<ReentrantLog*>(context);
     if (self->cluster == nullptr) return;
     if (self->destroy != nullptr) self->destroy(self->cluster);
     self->code = ottla_error_code(ErrorPtr(ottla_cluster_close(self->cluster)).get());
@@ -143,7 +143,7 @@ struct Meddles {
   // Opens the cluster, stores it here, and then makes it log a line.
   ClusterPtr open() {
     const OptionsPtr options = options_of({{"ottla.log.level", "debug"}});
-    if (ErrorPtr(ottla_options_set_log(options.get(), hear, this))) std::abort();
+    if (ErrorPtr(ottla_options_set_log(options.get(), on_line, this))) std::abort();
     ottla_cluster* opened = nullptr;
     if (ErrorPtr(ottla_cluster_open(options.get(), &opened))) std::abort();
     ClusterPtr owned(opened);
@@ -158,18 +158,18 @@ struct Meddles {
 };
 
 TEST(CLog, cannot_close_its_own_cluster) {
-  Meddles log;
+  ReentrantLog log;
   const ClusterPtr cluster = log.open();
   for (int i = 0; i < 1000 && log.code == 0; ++i) std::this_thread::sleep_for(std::chrono::milliseconds(10));
   EXPECT_EQ(log.code, OTTLA_ERROR_INVALID_STATE);
-  EXPECT_TRUE(answers(servers_of(cluster))) << "it was refused, and nothing else";
+  EXPECT_TRUE(responds(servers_of(cluster))) << "it was refused, and nothing else";
   EXPECT_FALSE(close_cluster(cluster)) << "somebody else can";
 }
 
 TEST(CLogDeathTest, destroying_its_own_cluster_ends_the_process) {
   EXPECT_DEATH(
       {
-        Meddles log;
+        ReentrantLog log;
         log.destroy = ottla_cluster_destroy;
         const ClusterPtr cluster = log.open();
         ::pause();
@@ -178,14 +178,14 @@ TEST(CLogDeathTest, destroying_its_own_cluster_ends_the_process) {
 }
 
 TEST(CLog, gets_more_lines_at_lower_levels) {
-  Heard heard;
+  LogLines logged;
   const OptionsPtr options = options_of({{"ottla.log.level", "debug"}});
-  ASSERT_FALSE(ErrorPtr(ottla_options_set_log(options.get(), Heard::hear, &heard)));
+  ASSERT_FALSE(ErrorPtr(ottla_options_set_log(options.get(), LogLines::on_line, &logged)));
   ottla_cluster* opened = nullptr;
   ASSERT_FALSE(ErrorPtr(ottla_cluster_open(options.get(), &opened)));
   ClusterPtr(opened).reset();
-  EXPECT_FALSE(heard.lines.empty());
-  for (const auto& [level, line] : heard.lines)
+  EXPECT_FALSE(logged.lines.empty());
+  for (const auto& [level, line] : logged.lines)
     EXPECT_TRUE(level >= OTTLA_LOG_DEBUG && level <= OTTLA_LOG_ERROR) << line;
 }
 

@@ -23,10 +23,10 @@ static const char* use(ottla_cluster* cluster) {
   if (directory[0] != '/') return directory;
   if (ottla_cluster_close(cluster) != NULL) return "does not close";
   if (!failed_with(ottla_cluster_bootstrap_servers(cluster, &servers), OTTLA_ERROR_CLOSED)) return "is not closed";
-  return servers == NULL ? NULL : "an answer after a failure";
+  return servers == NULL ? NULL : "a result after a failure";
 }
 
-const char* live_in_c(void) {
+const char* run_cluster_in_c(void) {
   if (ottla_version_number() < OTTLA_VERSION_NUMBER) return "the library is older than its header";
   ottla_options* options = ottla_options_create();
   ottla_cluster* cluster = NULL;
@@ -35,7 +35,7 @@ const char* live_in_c(void) {
   if (cluster != NULL) return "a cluster after a failure";
   ottla_options_destroy(options);
   if (ottla_cluster_open(NULL, &cluster) != NULL) return "does not open";
-  const char* trouble = use(cluster);
+  const char* problem = use(cluster);
   ottla_cluster_destroy(cluster);
-  return trouble;
+  return problem;
 }

@@ -7,7 +7,7 @@ extern "C" {
 #endif
 
 /* Returns NULL, or a text that says what was wrong. */
-const char* live_in_c(void);
+const char* run_cluster_in_c(void);
 
 #ifdef __cplusplus
 }

@@ -4,6 +4,6 @@
 
 namespace {
 
-TEST(StrictC, runs_a_cluster) { EXPECT_EQ(live_in_c(), nullptr) << live_in_c(); }
+TEST(StrictC, runs_a_cluster) { EXPECT_EQ(run_cluster_in_c(), nullptr) << run_cluster_in_c(); }
 
 }  // namespace

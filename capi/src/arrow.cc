@@ -78,15 +78,15 @@ ArrowArray array_of(const Records& records) {
 
 // --- The stream
 
-struct Stream {
+struct RecordStream {
   std::unique_ptr<ottla_reader> reader;
   bool text_keys;
   bool text_values;
   std::string error;
 };
 
-// Whoever reads text columns relies on valid UTF-8. Returns what is wrong; empty if all is well.
-std::string find_damage(const RecordColumns& records, const BytesColumn& column, const char* what) {
+// Readers of text columns rely on valid UTF-8. Returns what is wrong; empty if all is well.
+std::string find_invalid_utf8(const RecordColumns& records, const BytesColumn& column, const char* what) {
   for (size_t i = 0; i < column.size(); ++i) {
     if (ottla::is_utf8(column.cell(i).value_or(""))) continue;
     return std::string("the ") + what + " at offset " + std::to_string(records.offsets[i]) + " of " +
@@ -95,20 +95,20 @@ std::string find_damage(const RecordColumns& records, const BytesColumn& column,
   return {};
 }
 
-int get_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
-  const auto& own = *static_cast<Stream*>(stream->private_data);
+int get_record_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
+  const auto& own = *static_cast<RecordStream*>(stream->private_data);
   *schema = schema_of_records(own.text_keys, own.text_values);
   return 0;
 }
 
-int get_next(ArrowArrayStream* stream, ArrowArray* array) {
-  auto& own = *static_cast<Stream*>(stream->private_data);
+int get_next_records(ArrowArrayStream* stream, ArrowArray* array) {
+  auto& own = *static_cast<RecordStream*>(stream->private_data);
   *array = ArrowArray{};
   const auto records = std::make_shared<RecordColumns>();
   const std::lock_guard lock(own.reader->mutex);
   RecordReader::Outcome outcome = RecordReader::Outcome::none_yet;
   while (outcome == RecordReader::Outcome::none_yet) {
-    auto taken = own.reader->reader.take(*records, ottla::capi::deadline_after(-1));
+    auto taken = own.reader->reader.poll(*records, ottla::capi::deadline_after(-1));
     if (!taken.ok()) {
       own.error = taken.error().text;
       return EIO;
@@ -116,20 +116,20 @@ int get_next(ArrowArrayStream* stream, ArrowArray* array) {
     outcome = *taken;
   }
   if (outcome == RecordReader::Outcome::end) return 0;
-  if (own.text_keys) own.error = find_damage(*records, records->keys, "key");
-  if (own.text_values && own.error.empty()) own.error = find_damage(*records, records->values, "value");
+  if (own.text_keys) own.error = find_invalid_utf8(*records, records->keys, "key");
+  if (own.text_values && own.error.empty()) own.error = find_invalid_utf8(*records, records->values, "value");
   if (!own.error.empty()) return EINVAL;
   *array = array_of(records);
   return 0;
 }
 
-const char* get_last_error(ArrowArrayStream* stream) {
-  const std::string& error = static_cast<Stream*>(stream->private_data)->error;
+const char* get_record_stream_error(ArrowArrayStream* stream) {
+  const std::string& error = static_cast<RecordStream*>(stream->private_data)->error;
   return error.empty() ? nullptr : error.c_str();
 }
 
-void release_stream(ArrowArrayStream* stream) {
-  delete static_cast<Stream*>(stream->private_data);
+void release_record_stream(ArrowArrayStream* stream) {
+  delete static_cast<RecordStream*>(stream->private_data);
   stream->release = nullptr;
 }
 
@@ -137,18 +137,18 @@ void release_stream(ArrowArrayStream* stream) {
 
 ottla_error* ottla_reader_export(ottla_reader* reader, bool text_keys, bool text_values,
                                  struct ArrowArrayStream* stream) noexcept {
-  if (stream == nullptr) return missing(__func__, "the place for the stream");
+  if (stream == nullptr) return missing(__func__, "the output pointer for the stream");
   *stream = ArrowArrayStream{};
   if (ottla_error* error = check(reader, __func__)) return error;
-  if (reader->follows) {
+  if (reader->follow) {
     return fail(ErrorCode::invalid_argument,
-                std::string(__func__) + ": a reader that follows has no end, so it is no table");
+                std::string(__func__) + ": a reader with follow=true has no end, so it is no table");
   }
-  stream->get_schema = get_schema;
-  stream->get_next = get_next;
-  stream->get_last_error = get_last_error;
-  stream->release = release_stream;
-  stream->private_data = new Stream{
+  stream->get_schema = get_record_schema;
+  stream->get_next = get_next_records;
+  stream->get_last_error = get_record_stream_error;
+  stream->release = release_record_stream;
+  stream->private_data = new RecordStream{
       .reader = std::unique_ptr<ottla_reader>(reader), .text_keys = text_keys, .text_values = text_values, .error = {}};
   return nullptr;
 }

@@ -13,7 +13,7 @@ using ottla::capi::fail;
 using ottla::capi::missing;
 
 ottla_error* ottla_client_open(const ottla_options* options, ottla_client** client) noexcept {
-  if (client == nullptr) return missing(__func__, "the place for the client");
+  if (client == nullptr) return missing(__func__, "the output pointer for the client");
   *client = nullptr;
   if (ottla_error* error = check(options, __func__)) return error;
   ClientSettings settings;
@@ -36,12 +36,12 @@ ottla_error* ottla_client_connect(ottla_client* client, int64_t wait_ms) noexcep
 
 ottla_error* ottla_client_notify_connected(ottla_client* client, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(client, __func__)) return error;
-  return ottla::capi::promise_event(queue, tag, __func__,
-                                    [&](auto waiter) { client->shared->announce(std::move(waiter)); });
+  return ottla::capi::start_operation(queue, tag, __func__,
+                                      [&](auto waiter) { client->shared->notify_connected(std::move(waiter)); });
 }
 
 ottla_error* ottla_client_request(ottla_client* client, const char* api, const char* body, const char* to,
-                               int64_t timeout_ms, ottla_queue* queue, uint64_t tag) noexcept {
+                                  int64_t timeout_ms, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
   if (api == nullptr) return missing(__func__, "the request's name");

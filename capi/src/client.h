@@ -36,18 +36,18 @@ struct ottla_client : ottla::capi::Handle {
 
   const std::shared_ptr<ottla::SharedClient> shared;
   const ottla::ClientSettings settings;
-  const std::shared_ptr<ottla::CallbackSink> log;  // only for what no call would tell
+  const std::shared_ptr<ottla::CallbackSink> log;  // only for warnings that no call can return
 };
 
 namespace ottla::capi {
 
 [[nodiscard]] inline ottla_error* fail(const ClientError& error) { return fail(error.code, error.text); }
 
-// Calls start(herald), which must lead to one event in the queue.
+// Calls start(waiter), which must lead to one event in the queue.
 template <class Start>
-[[nodiscard]] ottla_error* promise_event(ottla_queue* queue, uint64_t tag, const char* function, Start&& start) {
+[[nodiscard]] ottla_error* start_operation(ottla_queue* queue, uint64_t tag, const char* function, Start&& start) {
   if (ottla_error* error = check(queue, function)) return error;
-  if (queue->events->promise() == 0) {
+  if (queue->events->reserve() == 0) {
     return fail(ErrorCode::queue_full, std::string(function) + ": too many results wait in the queue; take them first");
   }
   start(Waiter(queue->events, tag));

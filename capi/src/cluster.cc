@@ -28,24 +28,24 @@ struct ottla_cluster : ottla::capi::Handle {
 namespace {
 
 // Returns a text about an open cluster, which lives as long as the handle.
-ottla_error* ask(const ottla_cluster* handle, const char* function, const char** answer,
-                 const std::string& (EmbeddedCluster::*get)() const) {
-  if (answer == nullptr) return missing(function, "the place for the answer");
-  *answer = nullptr;
+ottla_error* get_text(const ottla_cluster* handle, const char* function, const char** text,
+                      const std::string& (EmbeddedCluster::*get)() const) {
+  if (text == nullptr) return missing(function, "the output pointer for the result");
+  *text = nullptr;
   if (ottla_error* error = check(handle, function)) return error;
   if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
-  *answer = (*handle->cluster.*get)().c_str();
+  *text = (*handle->cluster.*get)().c_str();
   return nullptr;
 }
 
-ottla_error* refuse_logging(const char* function, const char* what) {
+ottla_error* reject_in_log_callback(const char* function, const char* what) {
   return fail(ErrorCode::invalid_state,
               std::string(function) + ": the cluster's own log cannot " + what + "; do that in another thread");
 }
 
 int32_t number_of(EmbeddedCluster::NodeState state) {
   switch (state) {
-    case EmbeddedCluster::NodeState::runs: return OTTLA_NODE_RUNNING;
+    case EmbeddedCluster::NodeState::running: return OTTLA_NODE_RUNNING;
     case EmbeddedCluster::NodeState::paused: return OTTLA_NODE_PAUSED;
     case EmbeddedCluster::NodeState::killed: return OTTLA_NODE_KILLED;
   }
@@ -56,7 +56,7 @@ int32_t number_of(EmbeddedCluster::NodeState state) {
 template <class Act>
 ottla_error* with_nodes(ottla_cluster* handle, const char* function, Act&& act) {
   if (ottla_error* error = check(handle, function)) return error;
-  if (handle->cluster->is_logging_here()) return refuse_logging(function, "change or ask its nodes");
+  if (handle->cluster->is_logging_here()) return reject_in_log_callback(function, "change or query its nodes");
   const std::lock_guard lock(handle->closing);
   if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
   const auto done = act(*handle->cluster);
@@ -66,7 +66,7 @@ ottla_error* with_nodes(ottla_cluster* handle, const char* function, Act&& act) 
 }  // namespace
 
 ottla_error* ottla_cluster_open(const ottla_options* options, ottla_cluster** cluster) noexcept {
-  if (cluster == nullptr) return missing(__func__, "the place for the cluster");
+  if (cluster == nullptr) return missing(__func__, "the output pointer for the cluster");
   *cluster = nullptr;
   if (options != nullptr) {
     if (ottla_error* error = check(options, __func__)) return error;
@@ -78,11 +78,11 @@ ottla_error* ottla_cluster_open(const ottla_options* options, ottla_cluster** cl
 }
 
 ottla_error* ottla_cluster_bootstrap_servers(const ottla_cluster* cluster, const char** servers) noexcept {
-  return ask(cluster, __func__, servers, &EmbeddedCluster::bootstrap_servers);
+  return get_text(cluster, __func__, servers, &EmbeddedCluster::bootstrap_servers);
 }
 
 ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster, const char** directory) noexcept {
-  return ask(cluster, __func__, directory, &EmbeddedCluster::data_directory);
+  return get_text(cluster, __func__, directory, &EmbeddedCluster::data_directory);
 }
 
 ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) noexcept {
@@ -102,7 +102,7 @@ ottla_error* ottla_cluster_resume_node(ottla_cluster* cluster, int32_t number) n
 }
 
 ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number, int32_t* state) noexcept {
-  if (state == nullptr) return missing(__func__, "the place for the state");
+  if (state == nullptr) return missing(__func__, "the output pointer for the state");
   *state = 0;
   return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
     auto found = nodes.node_state(number);
@@ -119,20 +119,20 @@ ottla_error* ottla_cluster_heal_link(ottla_cluster* cluster, int32_t one, int32_
   return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) { return nodes.heal_link(one, other); });
 }
 
-// Looks again and again, so that others may kill nodes or close the cluster meanwhile.
+// Polls, so that others may kill nodes or close the cluster meanwhile.
 ottla_error* ottla_cluster_wait(ottla_cluster* cluster, int64_t wait_ms) noexcept {
   constexpr std::chrono::milliseconds kPause{5};
   const auto began = std::chrono::steady_clock::now();
   while (true) {
-    std::string lacks;
+    std::string problem;
     ottla_error* error = with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
-      lacks = nodes.under_replicated_partition();
+      problem = nodes.under_replicated_partition();
       return ottla::Result<void, ottla::ClusterError>();
     });
-    if (error != nullptr || lacks.empty()) return error;
+    if (error != nullptr || problem.empty()) return error;
     if (wait_ms >= 0 && std::chrono::steady_clock::now() - began >= std::chrono::milliseconds(wait_ms)) {
       return fail(ErrorCode::timed_out,
-                  "the copies are not in sync after " + std::to_string(wait_ms) + " ms; " + lacks);
+                  "the replicas are not in sync after " + std::to_string(wait_ms) + " ms; " + problem);
     }
     std::this_thread::sleep_for(kPause);
   }
@@ -141,7 +141,7 @@ ottla_error* ottla_cluster_wait(ottla_cluster* cluster, int64_t wait_ms) noexcep
 ottla_error* ottla_cluster_close(ottla_cluster* cluster) noexcept {
   if (ottla_error* error = check(cluster, __func__)) return error;
   if (cluster->cluster->is_logging_here()) {
-    return refuse_logging(__func__, "close it");
+    return reject_in_log_callback(__func__, "close it");
   }
   const std::lock_guard lock(cluster->closing);
   if (cluster->closed.exchange(true)) return nullptr;
@@ -150,8 +150,9 @@ ottla_error* ottla_cluster_close(ottla_cluster* cluster) noexcept {
 }
 
 void ottla_cluster_destroy(ottla_cluster* cluster) noexcept {
-  if (cluster != nullptr && cluster->is_alive() && cluster->is_here() && cluster->cluster->is_logging_here()) {
-    ottla::capi::abort_over(__func__, "the cluster's own log cannot destroy it");
+  if (cluster != nullptr && cluster->is_alive() && cluster->is_in_this_process() &&
+      cluster->cluster->is_logging_here()) {
+    ottla::capi::abort_on_misuse(__func__, "the cluster's own log cannot destroy it");
   }
   ottla::capi::destroy(cluster, __func__);
 }

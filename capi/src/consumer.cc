@@ -15,81 +15,81 @@ using ottla::GroupReader;
 using ottla::Offset;
 using ottla::PartitionIndex;
 using ottla::SharedClient;
-using ottla::capi::begin;
 using ottla::capi::check;
 using ottla::capi::fail;
 using ottla::capi::missing;
 using ottla::capi::refuse_closed;
+using ottla::capi::start_consumer_operation;
 
-std::function<void(const ottla::GroupConsumer::PollTimeout&)> ottla::capi::warn_of_absence(
+std::function<void(const ottla::GroupConsumer::PollTimeout&)> ottla::capi::poll_timeout_logger(
     std::shared_ptr<CallbackSink> log, std::string group) {
-  return [log = std::move(log), group = std::move(group)](const GroupConsumer::PollTimeout& absence) {
-    constexpr std::string_view kWhat = "took no record for max.poll.interval.ms, so the group goes on without it";
-    if (!absence.partition) return log->warn(kWhat, {{"group", group}});
+  return [log = std::move(log), group = std::move(group)](const GroupConsumer::PollTimeout& timeout) {
+    constexpr std::string_view kWhat = "did not poll for max.poll.interval.ms, so it leaves the group";
+    if (!timeout.partition) return log->warn(kWhat, {{"group", group}});
     log->warn(kWhat, {{"group", group},
-                      {"works_on_topic", absence.partition->topic},
-                      {"partition", absence.partition->partition.value()},
-                      {"offset", absence.offset.value()}});
+                      {"topic", timeout.partition->topic},
+                      {"partition", timeout.partition->partition.value()},
+                      {"offset", timeout.offset.value()}});
   };
 }
 
 ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t topic_count, const char* const* topics,
-                                 bool follows, ottla_consumer** consumer) noexcept {
-  if (consumer == nullptr) return missing(__func__, "the place for the consumer");
+                                 bool follow, ottla_consumer** consumer) noexcept {
+  if (consumer == nullptr) return missing(__func__, "the output pointer for the consumer");
   *consumer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   if (group == nullptr) return missing(__func__, "the group");
   if (*group == '\0') return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the group has no name");
   if (topics == nullptr || topic_count == 0) return missing(__func__, "the list of topics");
-  GroupReader::Options options{.group = group, .topics = {}, .follows = follows};
+  GroupReader::Options options{.group = group, .topics = {}, .follows = follow};
   for (size_t at = 0; at < topic_count; ++at) {
     if (topics[at] == nullptr) return missing(__func__, "the name of a topic");
     options.topics.emplace_back(topics[at]);
   }
-  // Fetches that wait for records must not hold up what else the program asks the brokers.
+  // Fetches that wait for records must not block the program's other requests.
   auto own = SharedClient::start(client->settings.client());
   if (!own.ok()) return fail(own.error());
-  options.on_poll_timeout = ottla::capi::warn_of_absence(client->log, group);
+  options.on_poll_timeout = ottla::capi::poll_timeout_logger(client->log, group);
   *consumer = new ottla_consumer(std::move(own).value(), client->settings, std::move(options));
   return nullptr;
 }
 
 ottla_error* ottla_consumer_poll(ottla_consumer* consumer, int64_t wait_ms, ottla_batch** batch,
-                                 bool* is_done) noexcept {
-  if (batch == nullptr || is_done == nullptr) return missing(__func__, "the place for a result");
+                                 bool* at_end) noexcept {
+  if (batch == nullptr || at_end == nullptr) return missing(__func__, "the output pointer for a result");
   *batch = nullptr;
-  *is_done = false;
+  *at_end = false;
   if (ottla_error* error = check(consumer, __func__)) return error;
-  const std::lock_guard lock(consumer->taking);
+  const std::lock_guard lock(consumer->poll_mutex);
   if (consumer->closed) return refuse_closed(__func__);
-  auto taken = std::make_unique<ottla_batch>();
-  const auto outcome = consumer->reader.take(taken->columns, ottla::capi::deadline_after(wait_ms));
+  auto polled = std::make_unique<ottla_batch>();
+  const auto outcome = consumer->reader.poll(polled->columns, ottla::capi::deadline_after(wait_ms));
   if (!outcome.ok()) return fail(outcome.error());
-  *is_done = *outcome == GroupReader::Outcome::end;
-  if (*outcome == GroupReader::Outcome::records) *batch = taken.release();
+  *at_end = *outcome == GroupReader::Outcome::end;
+  if (*outcome == GroupReader::Outcome::records) *batch = polled.release();
   return nullptr;
 }
 
-ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* keeps) noexcept {
-  if (keeps == nullptr) return missing(__func__, "the place for the answer");
-  *keeps = false;
+ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* is_valid) noexcept {
+  if (is_valid == nullptr) return missing(__func__, "the output pointer for the result");
+  *is_valid = false;
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (consumer->closed) return refuse_closed(__func__);
-  *keeps = consumer->reader.is_assignment_valid();
+  *is_valid = consumer->reader.is_assignment_valid();
   return nullptr;
 }
 
 ottla_error* ottla_consumer_store_offset(ottla_consumer* consumer, const char* topic, int32_t partition,
-                                 int64_t next) noexcept {
+                                         int64_t next_offset) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
   if (consumer->closed) return refuse_closed(__func__);
-  consumer->reader.done({topic, PartitionIndex(partition)}, Offset(next));
+  consumer->reader.store_offset({topic, PartitionIndex(partition)}, Offset(next_offset));
   return nullptr;
 }
 
 ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic, int32_t partition,
-                                   int64_t offset) noexcept {
+                                int64_t offset) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
   if (consumer->closed) return refuse_closed(__func__);
@@ -98,11 +98,11 @@ ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic, int
 }
 
 ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer, const char* topic, int32_t partition,
-                                      int64_t next) noexcept {
+                                           int64_t next_offset) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
   if (consumer->closed) return refuse_closed(__func__);
-  consumer->reader.mark_committed({topic, PartitionIndex(partition)}, Offset(next));
+  consumer->reader.mark_committed({topic, PartitionIndex(partition)}, Offset(next_offset));
   return nullptr;
 }
 
@@ -121,15 +121,17 @@ ottla_error* ottla_consumer_close(ottla_consumer* consumer) noexcept {
 }
 
 ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
-  return begin(consumer, queue, tag, __func__, [&](auto waiter) { consumer->reader.announce(std::move(waiter)); });
+  return start_consumer_operation(consumer, queue, tag, __func__,
+                                  [&](auto waiter) { consumer->reader.notify_readable(std::move(waiter)); });
 }
 
 ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
-  return begin(consumer, queue, tag, __func__, [&](auto waiter) { consumer->reader.commit(std::move(waiter)); });
+  return start_consumer_operation(consumer, queue, tag, __func__,
+                                  [&](auto waiter) { consumer->reader.commit(std::move(waiter)); });
 }
 
 ottla_error* ottla_consumer_close_async(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
-  return begin(consumer, queue, tag, __func__, [&](auto waiter) {
+  return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {
     consumer->closed = true;
     consumer->reader.close(std::move(waiter));
   });

@@ -19,14 +19,14 @@ struct ottla_consumer : ottla::capi::Handle {
                  ottla::GroupReader::Options options)
       : reader(std::move(client), settings, std::move(options)) {}
   ~ottla_consumer() {
-    if (!closed) (void)reader.close(ottla::capi::deadline_after(kGoodbyeMs));
+    if (!closed) (void)reader.close(ottla::capi::deadline_after(kImplicitCloseMs));
   }
 
   static constexpr int64_t kCloseMs = 10'000;
-  static constexpr int64_t kGoodbyeMs = 1'000;  // nobody asked for a close, and the cluster may have gone
+  static constexpr int64_t kImplicitCloseMs = 1'000;  // the caller did not close it, and the cluster may be gone
 
   ottla::GroupReader reader;
-  std::mutex taking;  // lets one thread at a time take records
+  std::mutex poll_mutex;  // lets one thread at a time poll
   std::atomic<bool> closed = false;
 };
 
@@ -36,16 +36,17 @@ inline ottla_error* refuse_closed(const char* function) {
   return fail(ErrorCode::closed, std::string(function) + ": the consumer was closed");
 }
 
-// Calls start(herald), which must lead to one event in the queue.
+// Calls start(waiter), which must lead to one event in the queue.
 template <class Start>
-ottla_error* begin(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag, const char* function, Start&& start) {
+ottla_error* start_consumer_operation(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag, const char* function,
+                                      Start&& start) {
   if (ottla_error* error = check(consumer, function)) return error;
   if (consumer->closed) return refuse_closed(function);
-  return promise_event(queue, tag, function, std::forward<Start>(start));
+  return start_operation(queue, tag, function, std::forward<Start>(start));
 }
 
-// Tells the log of a caller that has kept its records for too long.
-std::function<void(const GroupConsumer::PollTimeout&)> warn_of_absence(std::shared_ptr<CallbackSink> log,
-                                                                   std::string group);
+// Logs a warning when the caller exceeds max.poll.interval.ms.
+std::function<void(const GroupConsumer::PollTimeout&)> poll_timeout_logger(std::shared_ptr<CallbackSink> log,
+                                                                           std::string group);
 
 }  // namespace ottla::capi

@@ -1,4 +1,4 @@
-// The functions of C for callers that steer a consumer.
+// The C functions that control a consumer's assignment and positions: subscribe, assign, seek, pause.
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,22 +15,23 @@ using ottla::PartitionIndex;
 using ottla::SharedClient;
 using ottla::Timestamp;
 using ottla::TopicPartition;
-using ottla::capi::begin;
 using ottla::capi::check;
 using ottla::capi::fail;
 using ottla::capi::missing;
 using ottla::capi::refuse_closed;
+using ottla::capi::start_consumer_operation;
 
 namespace {
 
 static_assert(static_cast<int>(GroupConsumer::Change::assigned) + 1 == OTTLA_PARTITION_ASSIGNED);
 static_assert(static_cast<int>(GroupConsumer::Change::revoked) + 1 == OTTLA_PARTITION_REVOKED);
 static_assert(static_cast<int>(GroupConsumer::Change::lost) + 1 == OTTLA_PARTITION_LOST);
-static_assert(ottla::kOffsetLatest.ms() == OTTLA_TIMESTAMP_LATEST && ottla::kOffsetEarliest.ms() == OTTLA_TIMESTAMP_EARLIEST);
+static_assert(ottla::kOffsetLatest.ms() == OTTLA_TIMESTAMP_LATEST &&
+              ottla::kOffsetEarliest.ms() == OTTLA_TIMESTAMP_EARLIEST);
 
 // Calls act(reader), which returns a result without a value.
 template <class Act>
-ottla_error* steer(ottla_consumer* consumer, const char* function, Act&& act) {
+ottla_error* with_consumer(ottla_consumer* consumer, const char* function, Act&& act) {
   if (ottla_error* error = check(consumer, function)) return error;
   if (consumer->closed) return refuse_closed(function);
   const auto done = act(consumer->reader);
@@ -39,26 +40,27 @@ ottla_error* steer(ottla_consumer* consumer, const char* function, Act&& act) {
 
 // The same for one partition: act(reader, partition).
 template <class Act>
-ottla_error* steer(ottla_consumer* consumer, const char* topic, int32_t partition, const char* function, Act&& act) {
+ottla_error* with_consumer(ottla_consumer* consumer, const char* topic, int32_t partition, const char* function,
+                           Act&& act) {
   if (topic == nullptr) return missing(function, "the topic");
-  return steer(consumer, function, [&](GroupReader& reader) {
+  return with_consumer(consumer, function, [&](GroupReader& reader) {
     return act(reader, TopicPartition{topic, PartitionIndex(partition)});
   });
 }
 
 }  // namespace
 
-ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool commits,
+ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool auto_commit,
                                    ottla_consumer** consumer) noexcept {
-  if (consumer == nullptr) return missing(__func__, "the place for the consumer");
+  if (consumer == nullptr) return missing(__func__, "the output pointer for the consumer");
   *consumer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   auto own = SharedClient::start(client->settings.client());
   if (!own.ok()) return fail(own.error());
   GroupReader::Options options{.group = group == nullptr ? "" : group, .topics = {}};
-  options.steers = true;
-  options.auto_commit = commits;
-  options.on_poll_timeout = ottla::capi::warn_of_absence(client->log, options.group);
+  options.is_manual = true;
+  options.auto_commit = auto_commit;
+  options.on_poll_timeout = ottla::capi::poll_timeout_logger(client->log, options.group);
   *consumer = new ottla_consumer(std::move(own).value(), client->settings, std::move(options));
   return nullptr;
 }
@@ -71,87 +73,90 @@ ottla_error* ottla_consumer_subscribe(ottla_consumer* consumer, size_t topic_cou
     if (topics[at] == nullptr) return missing(__func__, "the name of a topic");
     names.emplace_back(topics[at]);
   }
-  return steer(consumer, __func__, [&](GroupReader& reader) { return reader.subscribe(std::move(names)); });
+  return with_consumer(consumer, __func__, [&](GroupReader& reader) { return reader.subscribe(std::move(names)); });
 }
 
-ottla_error* ottla_consumer_subscribe_pattern(ottla_consumer* consumer, const char* expression) noexcept {
-  if (expression == nullptr) return missing(__func__, "the expression");
-  return steer(consumer, __func__, [&](GroupReader& reader) { return reader.subscribe(std::string(expression)); });
+ottla_error* ottla_consumer_subscribe_pattern(ottla_consumer* consumer, const char* pattern) noexcept {
+  if (pattern == nullptr) return missing(__func__, "the pattern");
+  return with_consumer(consumer, __func__, [&](GroupReader& reader) { return reader.subscribe(std::string(pattern)); });
 }
 
 ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count, const char* const* topics,
                                    const int32_t* partitions) noexcept {
   if (count > 0 && (topics == nullptr || partitions == nullptr)) return missing(__func__, "the list of partitions");
-  ottla::MemberPartitions chosen;
+  ottla::MemberPartitions assignment;
   for (size_t at = 0; at < count; ++at) {
     if (topics[at] == nullptr) return missing(__func__, "the name of a topic");
     if (partitions[at] < 0) {
       return fail(ErrorCode::invalid_argument, std::string(__func__) + ": a partition must not be negative");
     }
-    chosen.insert({topics[at], PartitionIndex(partitions[at])});
+    assignment.insert({topics[at], PartitionIndex(partitions[at])});
   }
-  return steer(consumer, __func__, [&](GroupReader& reader) { return reader.choose(std::move(chosen)); });
+  return with_consumer(consumer, __func__, [&](GroupReader& reader) { return reader.assign(std::move(assignment)); });
 }
 
 ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer, ottla_events** changes) noexcept {
-  if (changes == nullptr) return missing(__func__, "the place for the changes");
+  if (changes == nullptr) return missing(__func__, "the output pointer for the changes");
   *changes = nullptr;
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (consumer->closed) return refuse_closed(__func__);
-  auto taken = std::make_unique<ottla_events>();
-  ottla::Events& events = taken->events;
-  for (auto& [partition, change] : consumer->reader.take_changes()) {
+  auto polled = std::make_unique<ottla_events>();
+  ottla::Events& events = polled->events;
+  for (auto& [partition, change] : consumer->reader.poll_rebalance()) {
     events.texts.emplace_back(events.tags.size(), partition.topic);
     events.tags.push_back(static_cast<uint64_t>(change) + 1);
     events.codes.push_back(OTTLA_ERROR_NONE);
     events.partitions.push_back(partition.partition.value());
     events.offsets.push_back(-1);
   }
-  if (!events.tags.empty()) *changes = taken.release();
+  if (!events.tags.empty()) *changes = polled.release();
   return nullptr;
 }
 
 ottla_error* ottla_consumer_seek(ottla_consumer* consumer, const char* topic, int32_t partition,
                                  int64_t offset) noexcept {
   if (offset < 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an offset must not be negative");
-  return steer(consumer, topic, partition, __func__,
-               [&](GroupReader& reader, const TopicPartition& one) { return reader.seek(one, Offset(offset)); });
+  return with_consumer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& one) {
+    return reader.seek(one, Offset(offset));
+  });
 }
 
 ottla_error* ottla_consumer_seek_to_timestamp(ottla_consumer* consumer, const char* topic, int32_t partition,
-                                         int64_t timestamp) noexcept {
+                                              int64_t timestamp) noexcept {
   if (timestamp < OTTLA_TIMESTAMP_EARLIEST) {
     return fail(ErrorCode::invalid_argument,
-                std::string(__func__) + ": expects milliseconds since 1970, OTTLA_TIMESTAMP_EARLIEST or OTTLA_TIMESTAMP_LATEST");
+                std::string(__func__) +
+                    ": expects milliseconds since 1970, OTTLA_TIMESTAMP_EARLIEST or OTTLA_TIMESTAMP_LATEST");
   }
-  return steer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& one) {
+  return with_consumer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& one) {
     return reader.seek(one, Timestamp::from_ms(timestamp));
   });
 }
 
 ottla_error* ottla_consumer_pause(ottla_consumer* consumer, const char* topic, int32_t partition) noexcept {
-  return steer(consumer, topic, partition, __func__,
-               [](GroupReader& reader, const TopicPartition& one) { return reader.pause(one, true); });
+  return with_consumer(consumer, topic, partition, __func__,
+                       [](GroupReader& reader, const TopicPartition& one) { return reader.pause(one, true); });
 }
 
 ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic, int32_t partition) noexcept {
-  return steer(consumer, topic, partition, __func__,
-               [](GroupReader& reader, const TopicPartition& one) { return reader.pause(one, false); });
+  return with_consumer(consumer, topic, partition, __func__,
+                       [](GroupReader& reader, const TopicPartition& one) { return reader.pause(one, false); });
 }
 
 ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic, int32_t partition, ottla_queue* queue,
                                      uint64_t tag) noexcept {
   if (topic == nullptr) return missing(__func__, "the topic");
-  return begin(consumer, queue, tag, __func__, [&](auto waiter) {
+  return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {
     consumer->reader.find_position({topic, PartitionIndex(partition)}, std::move(waiter));
   });
 }
 
-ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* topic, int32_t partition, int64_t next,
-                                          ottla_queue* queue, uint64_t tag) noexcept {
+ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* topic, int32_t partition,
+                                          int64_t next_offset, ottla_queue* queue, uint64_t tag) noexcept {
   if (topic == nullptr) return missing(__func__, "the topic");
-  if (next < 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an offset must not be negative");
-  return begin(consumer, queue, tag, __func__, [&](auto waiter) {
-    consumer->reader.commit({topic, PartitionIndex(partition)}, Offset(next), std::move(waiter));
+  if (next_offset < 0)
+    return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an offset must not be negative");
+  return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {
+    consumer->reader.commit({topic, PartitionIndex(partition)}, Offset(next_offset), std::move(waiter));
   });
 }

@@ -14,13 +14,13 @@ namespace {
 [[maybe_unused]] const int counts_forks = ::pthread_atfork(nullptr, nullptr, [] { ++fork_count; });
 }  // namespace
 
-void abort_over(const char* function, const std::string& why) {
+void abort_on_misuse(const char* function, const std::string& why) {
   (void)std::fprintf(stderr, "%s: %s\n", function, why.c_str());
   std::abort();
 }
 
-void abort_over_handle(const char* function, const char* noun) {
-  abort_over(function, std::string("this ") + noun + " was destroyed or never was one");
+void abort_on_invalid_handle(const char* function, const char* noun) {
+  abort_on_misuse(function, std::string("this ") + noun + " was destroyed or never was one");
 }
 
 ottla_error* refuse_fork(const char* function, const char* noun, pid_t owner) {

@@ -24,7 +24,7 @@ class Handle {
   ~Handle() { state_ = kDestroyed; }
 
   // Whether this process made the handle, and not one that forked it.
-  [[nodiscard]] bool is_here() const { return fork_count.load(std::memory_order_relaxed) == forks_; }
+  [[nodiscard]] bool is_in_this_process() const { return fork_count.load(std::memory_order_relaxed) == forks_; }
   [[nodiscard]] pid_t process() const { return process_; }
   [[nodiscard]] bool is_alive() const { return state_ == kAlive; }
 
@@ -38,9 +38,9 @@ class Handle {
 };
 
 // Ends the process because `function` was misused.
-[[noreturn]] void abort_over(const char* function, const std::string& why);
+[[noreturn]] void abort_on_misuse(const char* function, const std::string& why);
 // The same, because the handle was destroyed or never was one.
-[[noreturn]] void abort_over_handle(const char* function, const char* noun);
+[[noreturn]] void abort_on_invalid_handle(const char* function, const char* noun);
 // The error of a call on a handle that belongs to another process.
 [[nodiscard]] ottla_error* refuse_fork(const char* function, const char* noun, pid_t owner);
 
@@ -49,8 +49,8 @@ class Handle {
 template <class T>
 [[nodiscard]] ottla_error* check(const T* handle, const char* function) {
   if (handle == nullptr) return missing(function, T::kNoun);
-  if (!handle->is_alive()) abort_over_handle(function, T::kNoun);
-  if (!handle->is_here()) return refuse_fork(function, T::kNoun, handle->process());
+  if (!handle->is_alive()) abort_on_invalid_handle(function, T::kNoun);
+  if (!handle->is_in_this_process()) return refuse_fork(function, T::kNoun, handle->process());
   return nullptr;
 }
 
@@ -59,8 +59,8 @@ template <class T>
 template <class T>
 void destroy(T* handle, const char* function) {
   if (handle == nullptr) return;
-  if (!handle->is_alive()) abort_over_handle(function, T::kNoun);
-  if (handle->is_here()) delete handle;
+  if (!handle->is_alive()) abort_on_invalid_handle(function, T::kNoun);
+  if (handle->is_in_this_process()) delete handle;
 }
 
 }  // namespace ottla::capi

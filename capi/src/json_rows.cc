@@ -65,12 +65,12 @@ void print_padded(int64_t number, int width, std::string& out) {
   out.append(digits, static_cast<size_t>(size));
 }
 
-struct Moment {
+struct SplitTime {
   int64_t seconds;
   int64_t fraction;
 };
 
-Moment split(int64_t count, int64_t per_second) {
+SplitTime split(int64_t count, int64_t per_second) {
   const int64_t fraction = (count % per_second + per_second) % per_second;
   return {count / per_second - (count % per_second < 0 ? 1 : 0), fraction};
 }
@@ -142,20 +142,20 @@ struct JsonCell::Printers {
   static void time(const JsonCell& cell, int64_t at, std::string& out) {
     const char unit = cell.format_[2];
     const int digits = digits_of(unit);
-    const Moment moment =
+    const SplitTime time =
         split(unit == 's' || unit == 'm' ? cell.value<int32_t>(at) : cell.value<int64_t>(at), power_of_ten(digits));
     out += '"';
-    print_time(moment.seconds, moment.fraction, digits, out);
+    print_time(time.seconds, time.fraction, digits, out);
     out += '"';
   }
   static void timestamp(const JsonCell& cell, int64_t at, std::string& out) {
     const int digits = digits_of(cell.format_[2]);
-    const Moment moment = split(cell.value<int64_t>(at), power_of_ten(digits));
-    const Moment day = split(moment.seconds, kSecondsOfDay);
+    const SplitTime time = split(cell.value<int64_t>(at), power_of_ten(digits));
+    const SplitTime day = split(time.seconds, kSecondsOfDay);
     out += '"';
     print_date(day.seconds, out);
     out += 'T';
-    print_time(day.fraction, moment.fraction, digits, out);
+    print_time(day.fraction, time.fraction, digits, out);
     if (cell.format_.size() > 4) out += 'Z';  // it has a time zone, and is counted in UTC
     out += '"';
   }
@@ -352,16 +352,16 @@ std::optional<std::string_view> JsonCell::text(int64_t row) const {
   return index_ == nullptr ? text_at(at) : parts_[0].text(index_(*this, at));
 }
 
-bool JsonCell::is_moment() const { return print_ == &Printers::timestamp; }
+bool JsonCell::is_timestamp() const { return print_ == &Printers::timestamp; }
 
-std::optional<Timestamp> JsonCell::moment(int64_t row) const {
+std::optional<Timestamp> JsonCell::timestamp(int64_t row) const {
   const int64_t at = row + array_->offset;
   if (is_null(at)) return std::nullopt;
   const int digits = digits_of(format_[2]);
-  const Moment moment = split(value<int64_t>(at), power_of_ten(digits));
+  const SplitTime time = split(value<int64_t>(at), power_of_ten(digits));
   const int64_t fraction =
-      digits <= 3 ? moment.fraction * power_of_ten(3 - digits) : moment.fraction / power_of_ten(digits - 3);
-  return Timestamp::from_ms(moment.seconds * 1000 + fraction);
+      digits <= 3 ? time.fraction * power_of_ten(3 - digits) : time.fraction / power_of_ten(digits - 3);
+  return Timestamp::from_ms(time.seconds * 1000 + fraction);
 }
 
 // --- Rows
@@ -373,7 +373,7 @@ JsonRows::~JsonRows() {
   if (stream_.release != nullptr) stream_.release(&stream_);
 }
 
-ClientError JsonRows::trouble() {
+ClientError JsonRows::stream_error() {
   const char* why = stream_.get_last_error(&stream_);
   return {ErrorCode::invalid_argument, std::string("the table ends with an error: ") + (why == nullptr ? "" : why)};
 }
@@ -382,7 +382,7 @@ Result<std::unique_ptr<JsonRows>, ClientError> JsonRows::open(ArrowArrayStream& 
                                                               const std::string& timestamp) {
   std::unique_ptr<JsonRows> rows(new JsonRows(stream));
   ArrowSchema schema{};
-  if (rows->stream_.get_schema(&rows->stream_, &schema) != 0) return Failure(rows->trouble());
+  if (rows->stream_.get_schema(&rows->stream_, &schema) != 0) return Failure(rows->stream_error());
   auto table = JsonCell::make(schema, "");
   const bool is_table = std::string_view(schema.format) == "+s";
   schema.release(&schema);
@@ -398,10 +398,11 @@ Result<std::unique_ptr<JsonRows>, ClientError> JsonRows::open(ArrowArrayStream& 
       return Failure(refuse(key, "is no text, so it cannot be the key; cast it to text, or name one that is"));
   }
   if (!timestamp.empty()) {
-    rows->moment_ = rows->table_->find(timestamp);
-    if (rows->moment_ == nullptr) return Failure(refuse(timestamp, "is not there"));
-    if (!rows->moment_->is_moment()) {
-      return Failure(refuse(timestamp, "has no moments, so it cannot be the timestamp; name one with dates and times"));
+    rows->timestamp_ = rows->table_->find(timestamp);
+    if (rows->timestamp_ == nullptr) return Failure(refuse(timestamp, "is not there"));
+    if (!rows->timestamp_->is_timestamp()) {
+      return Failure(
+          refuse(timestamp, "has no timestamps, so it cannot be the timestamp; name one with dates and times"));
     }
   }
   return rows;
@@ -415,7 +416,7 @@ Result<std::span<const RecordToAppend>, ClientError> JsonRows::next() {
     if (batch_.release != nullptr) batch_.release(&batch_);
     batch_ = ArrowArray{};
     row_ = 0;
-    if (stream_.get_next(&stream_, &batch_) != 0) return Failure(trouble());
+    if (stream_.get_next(&stream_, &batch_) != 0) return Failure(stream_error());
     if (batch_.release == nullptr) return std::span<const RecordToAppend>();
     table_->bind(batch_);
   }
@@ -424,13 +425,13 @@ Result<std::span<const RecordToAppend>, ClientError> JsonRows::next() {
 }
 
 // Why a row with this text cannot become a record; empty if it can.
-std::string JsonRows::flaw_of(int64_t row, std::string_view text) const {
+std::string JsonRows::error_of(int64_t row, std::string_view text) const {
   if (text.find(kUnprintable) != text.npos) {
     return "column " + table_->unprintable_field(row) +
            " has NaN, an infinity or a date outside the years 0 to 9999, which JSON cannot express; make it null";
   }
-  const auto moment = moment_ == nullptr ? std::nullopt : moment_->moment(row + batch_.offset);
-  return moment && moment->ms() < 0 ? "its timestamp is before 1970, which a record cannot have" : "";
+  const auto time = timestamp_ == nullptr ? std::nullopt : timestamp_->timestamp(row + batch_.offset);
+  return time && time->ms() < 0 ? "its timestamp is before 1970, which a record cannot have" : "";
 }
 
 Result<void, ClientError> JsonRows::print_some() {
@@ -440,9 +441,9 @@ Result<void, ClientError> JsonRows::print_some() {
   for (int64_t row = row_; row < end; ++row) {
     const size_t start = text_.size();
     table_->print(row, text_);
-    if (const std::string flaw = flaw_of(row, std::string_view(text_).substr(start)); !flaw.empty()) {
+    if (const std::string error = error_of(row, std::string_view(text_).substr(start)); !error.empty()) {
       if (row > row_) break;
-      return Failure(ClientError{ErrorCode::invalid_argument, "row " + std::to_string(printed_count_) + ": " + flaw +
+      return Failure(ClientError{ErrorCode::invalid_argument, "row " + std::to_string(printed_count_) + ": " + error +
                                                                   ". Only the rows before it were sent"});
     }
     ++printed_count_;
@@ -458,7 +459,7 @@ Result<void, ClientError> JsonRows::print_some() {
     if (key_ != nullptr) {
       if (const auto key = key_->text(row_ + batch_.offset)) record.key = BytesView::of(*key);
     }
-    if (moment_ != nullptr) record.timestamp = moment_->moment(row_ + batch_.offset).value_or(now);
+    if (timestamp_ != nullptr) record.timestamp = timestamp_->timestamp(row_ + batch_.offset).value_or(now);
     ++row_;
   }
   return {};

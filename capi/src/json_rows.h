@@ -1,7 +1,7 @@
 // The rows of a table as records: each is a JSON object with the columns as its fields. The table comes through Arrow's
-// C interface, which every data frame speaks, so nothing of Arrow's libraries is needed.
+// C interface, which every data frame supports, so nothing of Arrow's libraries is needed.
 //
-// Moments become ISO 8601, and those with a time zone are told in UTC. A row with NaN, an infinity or a date
+// Timestamps become ISO 8601, and those with a time zone are written in UTC. A row with NaN, an infinity or a date
 // outside the years 0 to 9999 is an error.
 #pragma once
 
@@ -29,9 +29,9 @@ class JsonCell {
   // The text of a row, or nothing for a null. Only for columns of text.
   [[nodiscard]] std::optional<std::string_view> text(int64_t row) const;
   [[nodiscard]] bool is_text() const;
-  // The moment of a row, or nothing for a null. Only for columns of moments.
-  [[nodiscard]] std::optional<Timestamp> moment(int64_t row) const;
-  [[nodiscard]] bool is_moment() const;
+  // The timestamp of a row, or nothing for a null. Only for timestamp columns.
+  [[nodiscard]] std::optional<Timestamp> timestamp(int64_t row) const;
+  [[nodiscard]] bool is_timestamp() const;
   // Of a struct: the name of the first field whose value in this row cannot become JSON.
   [[nodiscard]] std::string unprintable_field(int64_t row) const;
   // A field of a struct; null if there is none of this name.
@@ -82,13 +82,13 @@ class JsonRows {
  private:
   explicit JsonRows(ArrowArrayStream& stream);
   Result<void, ClientError> print_some();
-  [[nodiscard]] std::string flaw_of(int64_t row, std::string_view text) const;
-  ClientError trouble();
+  [[nodiscard]] std::string error_of(int64_t row, std::string_view text) const;
+  ClientError stream_error();
 
   ArrowArrayStream stream_;
   std::optional<JsonCell> table_;
   const JsonCell* key_ = nullptr;  // their columns, if there are any
-  const JsonCell* moment_ = nullptr;
+  const JsonCell* timestamp_ = nullptr;
   ArrowArray batch_{};
   int64_t row_ = 0;            // of the batch, the next one
   int64_t printed_count_ = 0;  // rows of all batches

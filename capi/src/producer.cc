@@ -47,7 +47,7 @@ ottla_error* refuse_partition(const char* function, int32_t partition) {
 }  // namespace
 
 ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue, ottla_producer** producer) noexcept {
-  if (producer == nullptr) return missing(__func__, "the place for the producer");
+  if (producer == nullptr) return missing(__func__, "the output pointer for the producer");
   *producer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
@@ -57,7 +57,7 @@ ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue, ottla
 
 ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue* queue, const char* transactional_id,
                                                uint64_t tag, ottla_producer** producer) noexcept {
-  if (producer == nullptr) return missing(__func__, "the place for the producer");
+  if (producer == nullptr) return missing(__func__, "the output pointer for the producer");
   *producer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
@@ -66,8 +66,8 @@ ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue
     return fail(ErrorCode::bad_setting, "transactions need acks=all and enable.idempotence=true");
   }
   auto opened = std::make_unique<ottla_producer>(*client, *queue, transactional_id);
-  const auto announced = opened->writer.announce(tag);
-  if (!announced.ok()) return fail(announced.error());
+  const auto started = opened->writer.notify_initialized(tag);
+  if (!started.ok()) return fail(started.error());
   *producer = opened.release();
   return nullptr;
 }
@@ -78,32 +78,33 @@ ottla_error* ottla_producer_begin_transaction(ottla_producer* producer) noexcept
   return begun.ok() ? nullptr : fail(begun.error());
 }
 
-ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer, ottla_consumer* consumer, const char* topic,
-                                       int32_t partition, int64_t next) noexcept {
+ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer, ottla_consumer* consumer,
+                                                       const char* topic, int32_t partition,
+                                                       int64_t next_offset) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
   const auto added =
-      producer->writer.add_offset(consumer->reader, {topic, PartitionIndex(partition)}, ottla::Offset(next));
+      producer->writer.add_offset(consumer->reader, {topic, PartitionIndex(partition)}, ottla::Offset(next_offset));
   return added.ok() ? nullptr : fail(added.error());
 }
 
 ottla_error* ottla_producer_commit_transaction(ottla_producer* producer, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
-  const auto asked = producer->writer.end_transaction(true, tag);
-  return asked.ok() ? nullptr : fail(asked.error());
+  const auto started = producer->writer.end_transaction(true, tag);
+  return started.ok() ? nullptr : fail(started.error());
 }
 
 ottla_error* ottla_producer_abort_transaction(ottla_producer* producer, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
-  const auto asked = producer->writer.end_transaction(false, tag);
-  return asked.ok() ? nullptr : fail(asked.error());
+  const auto started = producer->writer.end_transaction(false, tag);
+  return started.ok() ? nullptr : fail(started.error());
 }
 
 ottla_error* ottla_producer_notify_writable(ottla_producer* producer, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
-  return ottla::capi::promise_event(queue, tag, __func__,
-                                    [&](auto waiter) { producer->writer.notify_writable(std::move(waiter)); });
+  return ottla::capi::start_operation(queue, tag, __func__,
+                                      [&](auto waiter) { producer->writer.notify_writable(std::move(waiter)); });
 }
 
 ottla_error* ottla_producer_send(ottla_producer* producer, const char* topic, int32_t partition, int64_t timestamp,
@@ -145,7 +146,7 @@ ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topi
                                       const void* const* keys, const size_t* key_sizes, const void* const* values,
                                       const size_t* value_sizes, int64_t wait_ms, uint64_t first_tag,
                                       size_t* sent_count) noexcept {
-  if (sent_count == nullptr) return missing(__func__, "the place for the number of records");
+  if (sent_count == nullptr) return missing(__func__, "the output pointer for the number of records");
   *sent_count = 0;
   if (ottla_error* error = check(producer, __func__)) return error;
   if (topic == nullptr) return missing(__func__, "the topic");
@@ -174,7 +175,7 @@ struct ottla_table : ottla::capi::Handle {
 
 ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key, const char* timestamp,
                               ottla_table** table) noexcept {
-  if (table == nullptr) return missing(__func__, "the place for the table");
+  if (table == nullptr) return missing(__func__, "the output pointer for the table");
   *table = nullptr;
   if (stream == nullptr || stream->release == nullptr) return missing(__func__, "the stream");
   auto opened = ottla::capi::JsonRows::open(*stream, key == nullptr ? "" : key, timestamp == nullptr ? "" : timestamp);
@@ -185,7 +186,7 @@ ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key, 
 
 ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic, ottla_table* table, int64_t wait_ms,
                                        uint64_t first_tag, size_t* sent_count) noexcept {
-  if (sent_count == nullptr) return missing(__func__, "the place for the number of records");
+  if (sent_count == nullptr) return missing(__func__, "the output pointer for the number of records");
   *sent_count = 0;
   if (ottla_error* error = check(producer, __func__)) return error;
   if (ottla_error* error = check(table, __func__)) return error;

@@ -9,25 +9,25 @@ using ottla::capi::fail;
 using ottla::capi::missing;
 
 ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) noexcept {
-  if (queue == nullptr) return missing(__func__, "the place for the queue");
+  if (queue == nullptr) return missing(__func__, "the output pointer for the queue");
   *queue = nullptr;
   if (limit == 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the limit must be at least 1");
   *queue = new ottla_queue(limit);
   return nullptr;
 }
 
-ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* descriptor) noexcept {
-  if (descriptor == nullptr) return missing(__func__, "the place for the descriptor");
-  *descriptor = 0;
+ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* fd) noexcept {
+  if (fd == nullptr) return missing(__func__, "the output pointer for the descriptor");
+  *fd = 0;
   if (ottla_error* error = check(queue, __func__)) return error;
   const int number = queue->events->descriptor();
   if (number < 0) return fail(ErrorCode::out_of_resources, std::string(__func__) + ": no descriptor is left");
-  *descriptor = number;
+  *fd = number;
   return nullptr;
 }
 
 ottla_error* ottla_queue_poll(ottla_queue* queue, int64_t wait_ms, ottla_events** events) noexcept {
-  if (events == nullptr) return missing(__func__, "the place for the events");
+  if (events == nullptr) return missing(__func__, "the output pointer for the events");
   *events = nullptr;
   if (ottla_error* error = check(queue, __func__)) return error;
   auto taken = std::make_unique<ottla_events>();

@@ -15,20 +15,20 @@ using ottla::SharedClient;
 using ottla::capi::check;
 using ottla::capi::fail;
 using ottla::capi::missing;
-using ottla::capi::promise_event;
+using ottla::capi::start_operation;
 
-ottla_error* ottla_reader_open(ottla_client* client, bool follows, ottla_reader** reader) noexcept {
-  if (reader == nullptr) return missing(__func__, "the place for the reader");
+ottla_error* ottla_reader_open(ottla_client* client, bool follow, ottla_reader** reader) noexcept {
+  if (reader == nullptr) return missing(__func__, "the output pointer for the reader");
   *reader = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   std::shared_ptr<SharedClient> shared = client->shared;
-  // A broker answers the requests of a connection in their order, and this reader's wait there for new records.
-  if (follows) {
+  // A broker responds to the requests of a connection in order, and this reader's fetches wait for new records.
+  if (follow) {
     auto started = SharedClient::start(client->settings.client());
     if (!started.ok()) return fail(started.error());
     shared = std::move(started).value();
   }
-  *reader = new ottla_reader(std::move(shared), client->settings, follows);
+  *reader = new ottla_reader(std::move(shared), client->settings, follow);
   return nullptr;
 }
 
@@ -40,8 +40,8 @@ ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t p
   if (partition < 0 || start < 0) {
     return fail(ErrorCode::invalid_argument, function + ": partition and start must not be negative");
   }
-  if (end < 0 && !reader->follows) {
-    return fail(ErrorCode::invalid_argument, function + ": this range has no end; open the reader with follows=true");
+  if (end < 0 && !reader->follow) {
+    return fail(ErrorCode::invalid_argument, function + ": this range has no end; open the reader with follow=true");
   }
   const std::lock_guard lock(reader->mutex);
   reader->reader.add({topic, PartitionIndex(partition)}, Offset(start),
@@ -49,25 +49,25 @@ ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t p
   return nullptr;
 }
 
-ottla_error* ottla_reader_poll(ottla_reader* reader, int64_t wait_ms, ottla_batch** batch, bool* is_done) noexcept {
-  if (batch == nullptr || is_done == nullptr) return missing(__func__, "the place for a result");
+ottla_error* ottla_reader_poll(ottla_reader* reader, int64_t wait_ms, ottla_batch** batch, bool* at_end) noexcept {
+  if (batch == nullptr || at_end == nullptr) return missing(__func__, "the output pointer for a result");
   *batch = nullptr;
-  *is_done = false;
+  *at_end = false;
   if (ottla_error* error = check(reader, __func__)) return error;
   const std::lock_guard lock(reader->mutex);
   auto taken = std::make_unique<ottla_batch>();
-  const auto outcome = reader->reader.take(taken->columns, ottla::capi::deadline_after(wait_ms));
+  const auto outcome = reader->reader.poll(taken->columns, ottla::capi::deadline_after(wait_ms));
   if (!outcome.ok()) return fail(outcome.error());
-  *is_done = *outcome == RecordReader::Outcome::end;
+  *at_end = *outcome == RecordReader::Outcome::end;
   if (*outcome == RecordReader::Outcome::records) *batch = taken.release();
   return nullptr;
 }
 
 ottla_error* ottla_reader_notify_readable(ottla_reader* reader, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(reader, __func__)) return error;
-  return promise_event(queue, tag, __func__, [&](const ottla::Waiter& waiter) {
+  return start_operation(queue, tag, __func__, [&](const ottla::Waiter& waiter) {
     const std::lock_guard lock(reader->mutex);
-    reader->reader.announce(waiter.first, waiter.second);
+    reader->reader.notify_readable(waiter.first, waiter.second);
   });
 }
 

@@ -12,9 +12,9 @@ struct ottla_reader : ottla::capi::Handle {
   static constexpr const char* kNoun = "ottla_reader";
 
   ottla_reader(std::shared_ptr<ottla::SharedClient> client, const ottla::ClientSettings& settings, bool may_follow)
-      : follows(may_follow), reader(std::move(client), settings) {}
+      : follow(may_follow), reader(std::move(client), settings) {}
 
-  const bool follows;
+  const bool follow;
   std::mutex mutex;  // guards the reader
   ottla::RecordReader reader;
 };

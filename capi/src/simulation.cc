@@ -101,7 +101,7 @@ void release_stream(ArrowArrayStream* stream) {
 
 ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
                                    ottla_simulation** simulation) noexcept {
-  if (simulation == nullptr) return missing(__func__, "the place for the simulation");
+  if (simulation == nullptr) return missing(__func__, "the output pointer for the simulation");
   *simulation = nullptr;
   ottla::sim::LabOptions lab{.seed = seed};
   if (options != nullptr) {
@@ -116,7 +116,7 @@ ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
 }
 
 ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line, const char** result) noexcept {
-  if (result == nullptr) return missing(__func__, "the place for the result");
+  if (result == nullptr) return missing(__func__, "the output pointer for the result");
   *result = nullptr;
   if (ottla_error* error = check(simulation, __func__)) return error;
   if (line == nullptr) return missing(__func__, "the line");
@@ -129,7 +129,7 @@ ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* 
 
 ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* line,
                                      struct ArrowArrayStream* stream) noexcept {
-  if (stream == nullptr) return missing(__func__, "the place for the stream");
+  if (stream == nullptr) return missing(__func__, "the output pointer for the stream");
   *stream = ArrowArrayStream{};
   if (ottla_error* error = check(simulation, __func__)) return error;
   if (line == nullptr) return missing(__func__, "the line");
@@ -145,7 +145,7 @@ ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* l
 }
 
 ottla_error* ottla_simulation_rewind(ottla_simulation* simulation, int64_t to_us, ottla_simulation** earlier) noexcept {
-  if (earlier == nullptr) return missing(__func__, "the place for the simulation");
+  if (earlier == nullptr) return missing(__func__, "the output pointer for the simulation");
   *earlier = nullptr;
   if (ottla_error* error = check(simulation, __func__)) return error;
   const std::lock_guard lock(simulation->mutex);

@@ -1,4 +1,4 @@
-// Tests that error_codes.h matches the table of errors, and that the library answers from the same table.
+// Tests that error_codes.h matches the table of errors, and that the library's functions use the same table.
 #include <gtest/gtest.h>
 
 #include <cstdlib>

@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* Prints the error of a failed call and ends the program. */
-static void must(ottla_error* error) {
+static void check(ottla_error* error) {
   if (error == NULL) return;
   (void)fprintf(stderr, "%s: %s\n", ottla_error_name(error), ottla_error_message(error));
   ottla_error_destroy(error);
@@ -31,23 +31,23 @@ int main(int count, char** arguments) {
       return EXIT_FAILURE;
     }
     *equals = '\0';
-    must(ottla_options_set(options, arguments[i], equals + 1));
+    check(ottla_options_set(options, arguments[i], equals + 1));
   }
-  must(ottla_options_set_log(options, print_line, stderr));
+  check(ottla_options_set_log(options, print_line, stderr));
 
   ottla_cluster* cluster = NULL;
-  must(ottla_cluster_open(options, &cluster));
+  check(ottla_cluster_open(options, &cluster));
   ottla_options_destroy(options);
 
   const char* servers = NULL;
   const char* directory = NULL;
-  must(ottla_cluster_bootstrap_servers(cluster, &servers));
-  must(ottla_cluster_data_directory(cluster, &directory));
+  check(ottla_cluster_bootstrap_servers(cluster, &servers));
+  check(ottla_cluster_data_directory(cluster, &directory));
   printf("ottla %s: clients connect to %s; data in %s\n", ottla_version(), servers, directory);
   (void)fflush(stdout);
 
   (void)getchar();
-  must(ottla_cluster_close(cluster));
+  check(ottla_cluster_close(cluster));
   ottla_cluster_destroy(cluster);
   return EXIT_SUCCESS;
 }

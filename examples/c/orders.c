@@ -1,4 +1,4 @@
-/* The whole client: sends orders to a topic, reads them back, and works them off as a member of a consumer group.
+/* The whole client: sends orders to a topic, reads them back, and consumes them as a member of a consumer group.
  *
  *   cc orders.c $(pkg-config --cflags --libs ottla) -o orders
  *   ./orders 127.0.0.1:9092        without an address it runs a cluster of its own
@@ -14,7 +14,7 @@ static const char* const orders[] = {"tea", "milk", "sugar"};
 enum { order_count = sizeof orders / sizeof orders[0] };
 
 /* Prints the error of a failed call and ends the program. */
-static void must(ottla_error* error) {
+static void check(ottla_error* error) {
   if (error == NULL) return;
   (void)fprintf(stderr, "%s: %s\n", ottla_error_name(error), ottla_error_message(error));
   ottla_error_destroy(error);
@@ -25,18 +25,18 @@ static void must(ottla_error* error) {
 static void send_orders(ottla_client* client, int64_t* first) {
   ottla_queue* queue = NULL;
   ottla_producer* producer = NULL;
-  must(ottla_queue_open(1000, &queue));
-  must(ottla_producer_open(client, queue, &producer));
+  check(ottla_queue_open(1000, &queue));
+  check(ottla_producer_open(client, queue, &producer));
   for (uint64_t i = 0; i < order_count; ++i) {
-    must(ottla_producer_send(producer, "orders", 0, -1, "eu", 2, orders[i], strlen(orders[i]), WAIT_MS, i));
+    check(ottla_producer_send(producer, "orders", 0, -1, "eu", 2, orders[i], strlen(orders[i]), WAIT_MS, i));
   }
-  must(ottla_producer_flush(producer));
+  check(ottla_producer_flush(producer));
 
   /* Each record has exactly one event. They come in any order, and several at a time. */
-  for (size_t told = 0; told < order_count;) {
+  for (size_t reported = 0; reported < order_count;) {
     ottla_events* events = NULL;
-    must(ottla_queue_poll(queue, -1, &events));
-    for (size_t i = 0; i < ottla_events_count(events); ++i, ++told) {
+    check(ottla_queue_poll(queue, -1, &events));
+    for (size_t i = 0; i < ottla_events_count(events); ++i, ++reported) {
       const uint64_t tag = ottla_events_tags(events)[i];
       const int32_t code = ottla_events_codes(events)[i];
       if (code != OTTLA_ERROR_NONE) {
@@ -52,7 +52,7 @@ static void send_orders(ottla_client* client, int64_t* first) {
   ottla_queue_destroy(queue);
 }
 
-/* The values of a batch lie one behind the other, and `bounds` says where each begins. */
+/* The values of a batch are contiguous, and `bounds` says where each begins. */
 static void print_values(const char* what, const ottla_batch* batch) {
   const int64_t* bounds = NULL;
   const uint8_t* bytes = NULL;
@@ -66,35 +66,35 @@ static void print_values(const char* what, const ottla_batch* batch) {
 
 static void read_orders(ottla_client* client, int64_t first) {
   ottla_reader* reader = NULL;
-  must(ottla_reader_open(client, false, &reader));
-  must(ottla_reader_add(reader, "orders", 0, first, first + order_count));
-  for (bool is_done = false; !is_done;) {
+  check(ottla_reader_open(client, false, &reader));
+  check(ottla_reader_add(reader, "orders", 0, first, first + order_count));
+  for (bool at_end = false; !at_end;) {
     ottla_batch* batch = NULL;
-    must(ottla_reader_poll(reader, -1, &batch, &is_done));
+    check(ottla_reader_poll(reader, -1, &batch, &at_end));
     print_values("read", batch);
     ottla_batch_destroy(batch);
   }
   ottla_reader_destroy(reader);
 }
 
-/* Ends when the group has read everything that is there now. With `follows` it would go on. */
-static void work_off_orders(ottla_client* client) {
+/* Ends when the group has read everything that is there now. With `follow` it would keep waiting. */
+static void consume_orders(ottla_client* client) {
   const char* const topics[] = {"orders"};
   ottla_consumer* consumer = NULL;
-  must(ottla_consumer_open(client, "billing", 1, topics, false, &consumer));
-  for (bool is_done = false; !is_done;) {
+  check(ottla_consumer_open(client, "billing", 1, topics, false, &consumer));
+  for (bool at_end = false; !at_end;) {
     ottla_batch* batch = NULL;
-    must(ottla_consumer_poll(consumer, -1, &batch, &is_done));
+    check(ottla_consumer_poll(consumer, -1, &batch, &at_end));
     const size_t count = ottla_batch_count(batch);
     if (count > 0) {
       print_values("billed", batch);
-      /* Only what is said to be done is committed. After a crash the group gets the rest again. */
-      const int64_t next = ottla_batch_offsets(batch)[count - 1] + 1;
-      must(ottla_consumer_store_offset(consumer, ottla_batch_topic(batch), ottla_batch_partition(batch), next));
+      /* Only stored offsets are committed. After a crash the group gets the rest again. */
+      const int64_t next_offset = ottla_batch_offsets(batch)[count - 1] + 1;
+      check(ottla_consumer_store_offset(consumer, ottla_batch_topic(batch), ottla_batch_partition(batch), next_offset));
     }
     ottla_batch_destroy(batch);
   }
-  must(ottla_consumer_close(consumer));
+  check(ottla_consumer_close(consumer));
   ottla_consumer_destroy(consumer);
 }
 
@@ -104,21 +104,21 @@ int main(int count, char** arguments) {
   if (count > 1) {
     servers = arguments[1];
   } else {
-    must(ottla_cluster_open(NULL, &cluster));
-    must(ottla_cluster_bootstrap_servers(cluster, &servers));
+    check(ottla_cluster_open(NULL, &cluster));
+    check(ottla_cluster_bootstrap_servers(cluster, &servers));
   }
 
   ottla_options* options = ottla_options_create();
-  must(ottla_options_set(options, "bootstrap.servers", servers));
+  check(ottla_options_set(options, "bootstrap.servers", servers));
   ottla_client* client = NULL;
-  must(ottla_client_open(options, &client));
+  check(ottla_client_open(options, &client));
   ottla_options_destroy(options);
-  must(ottla_client_connect(client, WAIT_MS));
+  check(ottla_client_connect(client, WAIT_MS));
 
   int64_t first = 0;
   send_orders(client, &first);
   read_orders(client, first);
-  work_off_orders(client);
+  consume_orders(client);
 
   ottla_client_destroy(client);
   ottla_cluster_destroy(cluster);

@@ -1,4 +1,4 @@
-// The whole client: sends orders to a topic, reads them back, and works them off as a member of a consumer group.
+// The whole client: sends orders to a topic, reads them back, and consumes them as a member of a consumer group.
 //
 //   c++ -std=c++17 orders.cpp $(pkg-config --cflags --libs ottla) -o orders
 //   ./orders 127.0.0.1:9092        without an address it runs a cluster of its own
@@ -24,9 +24,9 @@ int64_t send_orders(const ottla::Client& client) {
 
   // Each record has exactly one event. They come in any order, and several at a time.
   int64_t first = 0;
-  for (size_t told = 0; told < kOrders.size();) {
-    const ottla::Events events = queue.take(-1);
-    for (size_t i = 0; i < events.size(); ++i, ++told) {
+  for (size_t reported = 0; reported < kOrders.size();) {
+    const ottla::Events events = queue.poll(-1);
+    for (size_t i = 0; i < events.size(); ++i, ++reported) {
       const std::string& order = kOrders[events.tag(i)];
       if (events.code(i) != OTTLA_ERROR_NONE) {
         throw std::runtime_error(order + " is not stored: " + ottla_code_description(events.code(i)));
@@ -41,21 +41,21 @@ int64_t send_orders(const ottla::Client& client) {
 void read_orders(const ottla::Client& client, int64_t first) {
   ottla::Reader reader(client);
   reader.add("orders", 0, first, first + static_cast<int64_t>(kOrders.size()));
-  while (!reader.done()) {
-    const ottla::Batch batch = reader.take(-1);
+  while (!reader.at_end()) {
+    const ottla::Batch batch = reader.poll(-1);
     for (size_t i = 0; i < batch.size(); ++i) std::cout << "read " << batch.value(i).value_or("") << "\n";
   }
 }
 
-// Ends when the group has read everything that is there now. With `follows` it would go on.
-void work_off_orders(const ottla::Client& client) {
-  ottla::Consumer consumer(client, "billing", {"orders"}, /*follows=*/false);
-  while (!consumer.done()) {
-    const ottla::Batch batch = consumer.take(-1);
+// Ends when the group has read everything that is there now. With `follow` it would keep waiting.
+void consume_orders(const ottla::Client& client) {
+  ottla::Consumer consumer(client, "billing", {"orders"}, /*follow=*/false);
+  while (!consumer.at_end()) {
+    const ottla::Batch batch = consumer.poll(-1);
     for (size_t i = 0; i < batch.size(); ++i) {
       std::cout << "billed " << batch.value(i).value_or("") << "\n";
-      // Only what is said to be done is committed. After a crash the group gets the rest again.
-      consumer.done(std::string(batch.topic()), batch.partition(), batch.offset(i) + 1);
+      // Only stored offsets are committed. After a crash the group gets the rest again.
+      consumer.store_offset(std::string(batch.topic()), batch.partition(), batch.offset(i) + 1);
     }
   }
   consumer.close();
@@ -71,7 +71,7 @@ int main(int count, char** arguments) {
     client.connect(30'000);
     const int64_t first = send_orders(client);
     read_orders(client, first);
-    work_off_orders(client);
+    consume_orders(client);
   } catch (const std::exception& error) {
     std::cerr << error.what() << "\n";
     return 1;

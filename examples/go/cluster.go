@@ -14,7 +14,7 @@ import (
 // StartCluster runs a cluster until the test ends, and returns its address. Settings have Kafka's names.
 func StartCluster(t testing.TB, settings map[string]string) string {
 	t.Helper()
-	must := func(failure *C.ottla_error) {
+	check := func(failure *C.ottla_error) {
 		t.Helper()
 		if failure != nil {
 			defer C.ottla_error_destroy(failure)
@@ -27,12 +27,12 @@ func StartCluster(t testing.TB, settings map[string]string) string {
 		cName, cValue := C.CString(name), C.CString(value)
 		defer C.free(unsafe.Pointer(cName))
 		defer C.free(unsafe.Pointer(cValue))
-		must(C.ottla_options_set(options, cName, cValue))
+		check(C.ottla_options_set(options, cName, cValue))
 	}
 	var cluster *C.ottla_cluster
-	must(C.ottla_cluster_open(options, &cluster))
+	check(C.ottla_cluster_open(options, &cluster))
 	t.Cleanup(func() { C.ottla_cluster_destroy(cluster) })
 	var servers *C.char
-	must(C.ottla_cluster_bootstrap_servers(cluster, &servers))
+	check(C.ottla_cluster_bootstrap_servers(cluster, &servers))
 	return C.GoString(servers)
 }

@@ -14,7 +14,7 @@ const call = {
   dropError: library.func("void ottla_error_destroy(void* error)"),
 };
 
-function must(error) {
+function check(error) {
   if (error === null) return;
   const message = call.message(error);
   call.dropError(error);
@@ -27,11 +27,11 @@ export function startCluster(settings = {}) {
   const cluster = [null];
   const servers = [null];
   try {
-    for (const [name, value] of Object.entries(settings)) must(call.set(options, name, String(value)));
-    must(call.open(options, cluster));
+    for (const [name, value] of Object.entries(settings)) check(call.set(options, name, String(value)));
+    check(call.open(options, cluster));
   } finally {
     call.dropOptions(options);
   }
-  must(call.servers(cluster[0], servers));
+  check(call.servers(cluster[0], servers));
   return { servers: servers[0], close: () => call.destroy(cluster[0]) };
 }

@@ -1,5 +1,6 @@
 """Values in Avro: a topic takes any pair of functions (encode, decode). No schema registry is involved.
 
+Usage:
     pip install fastavro
     python avro_values.py localhost:9092
 """
@@ -10,7 +11,9 @@ import sys
 import fastavro
 import ottla
 
-ORDER = fastavro.parse_schema({"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}, {"name": "item", "type": "string"}]})
+ORDER = fastavro.parse_schema(
+    {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}, {"name": "item", "type": "string"}]}
+)
 
 
 def encode(order):

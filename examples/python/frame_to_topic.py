@@ -1,5 +1,6 @@
 """A data frame becomes a topic.
 
+Usage:
     python frame_to_topic.py localhost:9092
 """
 
@@ -14,7 +15,9 @@ def run(servers):
     with ottla.connect(servers) as kafka:
         kafka.create_topic("sales", partitions=3, exist_ok=True)
         sales = kafka.topic("sales", value="json")
-        count = sales.send_many(frame, key="country")  # a row is a record, and its columns are the fields of a JSON object
+        count = sales.send_many(
+            frame, key="country"
+        )  # a row is a record, and its columns are the fields of a JSON object
         print(count, "rows are stored")
 
 

@@ -1,5 +1,6 @@
 """Values in Protobuf: the class of a message has the pair of functions (encode, decode) that a topic takes.
 
+Usage:
     pip install protobuf
     python protobuf_values.py localhost:9092
 """
@@ -11,7 +12,9 @@ from google.protobuf import descriptor_pb2, message_factory
 
 # Your program imports this class from what protoc makes of `message Order { int64 id = 1; string item = 2; }`.
 FIELDS = [{"name": "id", "number": 1, "type": "TYPE_INT64"}, {"name": "item", "number": 2, "type": "TYPE_STRING"}]
-FILE = descriptor_pb2.FileDescriptorProto(name="order.proto", syntax="proto3", message_type=[{"name": "Order", "field": FIELDS}])
+FILE = descriptor_pb2.FileDescriptorProto(
+    name="order.proto", syntax="proto3", message_type=[{"name": "Order", "field": FIELDS}]
+)
 Order = message_factory.GetMessages([FILE])["Order"]
 
 

@@ -1,5 +1,8 @@
-"""A service that reads orders and writes bills. It ends well on SIGTERM, and survives a record that it cannot read.
+"""A service that reads orders and writes bills.
 
+It shuts down cleanly on SIGTERM, and survives a record that it cannot read.
+
+Usage:
     python service.py localhost:9092
 """
 
@@ -17,7 +20,11 @@ def run(servers):
     with ottla.connect(servers) as kafka:
         for name in ("orders", "bills", "unreadable"):
             kafka.create_topic(name, exist_ok=True)
-        orders, bills, unreadable = kafka.topic("orders", value="json"), kafka.topic("bills", value="json"), kafka.topic("unreadable")
+        orders, bills, unreadable = (
+            kafka.topic("orders", value="json"),
+            kafka.topic("bills", value="json"),
+            kafka.topic("unreadable"),
+        )
         with orders.consume(group="billing") as records:
             signal.signal(signal.SIGTERM, lambda *_: records.stop())
             print("ready", flush=True)
@@ -28,7 +35,9 @@ def run(servers):
                     print(f"{record} is no order: {error!r}", file=sys.stderr)
                     unreadable.send(record.value_bytes, key=record.key).result()
                     continue
-                bills.send(made, key=record.key).result()  # the order is done when the loop goes on, so its bill must be stored
+                bills.send(
+                    made, key=record.key
+                ).result()  # the next iteration acknowledges the order, so its bill must be stored
     print("stopped", flush=True)
 
 

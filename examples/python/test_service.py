@@ -1,5 +1,6 @@
 """A test of the service beside this file. It needs no broker: pytest finds the fixture ottla_cluster, which is one.
 
+Usage:
     pytest test_service.py
 """
 
@@ -17,7 +18,9 @@ def test_each_order_gets_a_bill(ottla_cluster):
     ottla_cluster.topic("orders").send(b"no order")
     orders.send({"id": 2, "price": 5, "count": 1}, key="us")
 
-    with subprocess.Popen([sys.executable, SERVICE, ottla_cluster.bootstrap_servers], stdout=subprocess.PIPE, text=True) as service:
+    with subprocess.Popen(
+        [sys.executable, SERVICE, ottla_cluster.bootstrap_servers], stdout=subprocess.PIPE, text=True
+    ) as service:
         assert service.stdout.readline() == "ready\n"
         ottla_cluster.group("billing").wait_until_caught_up("orders", timeout=30)  # instead of a sleep
         service.send_signal(signal.SIGTERM)

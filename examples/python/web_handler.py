@@ -1,5 +1,6 @@
-"""A web handler that writes each order it gets to a topic, and answers when the order is stored.
+"""A web handler that writes each order it gets to a topic, and responds when the order is stored.
 
+Usage:
     python web_handler.py localhost:9092
     curl --data '{"id": 1}' localhost:8000/eu
 """
@@ -17,14 +18,16 @@ def handler_for(orders):
             try:
                 order = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))))
             except ValueError as error:
-                return self.answer(400, {"error": str(error)})
+                return self.respond(400, {"error": str(error)})
             try:
-                stored = orders.send(order, key=self.path.strip("/") or None).result(timeout=5)  # many threads may share the topic
+                stored = orders.send(order, key=self.path.strip("/") or None).result(
+                    timeout=5
+                )  # many threads may share the topic
             except ottla.Error as error:
-                return self.answer(503 if error.retriable else 500, {"error": str(error)})
-            return self.answer(201, stored._asdict())
+                return self.respond(503 if error.retriable else 500, {"error": str(error)})
+            return self.respond(201, stored._asdict())
 
-        def answer(self, status, body):
+        def respond(self, status, body):
             data = json.dumps(body).encode()
             self.send_response(status)
             self.send_header("Content-Type", "application/json")
@@ -36,7 +39,12 @@ def handler_for(orders):
 
 
 def run(servers, port=8000):
-    with ottla.connect(servers) as kafka, http.server.ThreadingHTTPServer(("127.0.0.1", port), handler_for(kafka.topic("orders", value="json"))) as server:
+    with (
+        ottla.connect(servers) as kafka,
+        http.server.ThreadingHTTPServer(
+            ("127.0.0.1", port), handler_for(kafka.topic("orders", value="json"))
+        ) as server,
+    ):
         print(f"listens at http://127.0.0.1:{server.server_port}", flush=True)
         server.serve_forever()
 

@@ -2,11 +2,11 @@
 use std::process::Command;
 
 fn main() {
-    let told = Command::new("pkg-config")
+    let output = Command::new("pkg-config")
         .args(["--variable=libdir", "ottla"])
         .output()
         .expect("pkg-config runs");
-    let folder = String::from_utf8(told.stdout).expect("a path");
-    assert!(told.status.success(), "pkg-config does not know ottla; PKG_CONFIG_PATH says where it looks");
+    let folder = String::from_utf8(output.stdout).expect("a path");
+    assert!(output.status.success(), "pkg-config does not know ottla; PKG_CONFIG_PATH says where it looks");
     println!("cargo:rustc-link-search=native={}", folder.trim());
 }

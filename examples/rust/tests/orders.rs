@@ -28,6 +28,6 @@ async fn orders_come_back() {
 
 #[test]
 fn a_wrong_setting_is_named() {
-    let refusal = Cluster::start(&[("num.partition", "3")]).err().unwrap();
-    assert!(refusal.contains("num.partitions"), "{refusal}");
+    let error = Cluster::start(&[("num.partition", "3")]).err().unwrap();
+    assert!(error.contains("num.partitions"), "{error}");
 }

@@ -36,8 +36,8 @@ final class Cluster implements AutoCloseable {
     Pointer options = Ottla.LIBRARY.ottla_options_create();
     PointerByReference cluster = new PointerByReference();
     try {
-      settings.forEach((name, value) -> must(Ottla.LIBRARY.ottla_options_set(options, name, value)));
-      must(Ottla.LIBRARY.ottla_cluster_open(options, cluster));
+      settings.forEach((name, value) -> check(Ottla.LIBRARY.ottla_options_set(options, name, value)));
+      check(Ottla.LIBRARY.ottla_cluster_open(options, cluster));
     } finally {
       Ottla.LIBRARY.ottla_options_destroy(options);
     }
@@ -47,7 +47,7 @@ final class Cluster implements AutoCloseable {
   /** What clients connect to: "127.0.0.1:40123". */
   String bootstrapServers() {
     PointerByReference servers = new PointerByReference();
-    must(Ottla.LIBRARY.ottla_cluster_bootstrap_servers(handle, servers));
+    check(Ottla.LIBRARY.ottla_cluster_bootstrap_servers(handle, servers));
     return servers.getValue().getString(0);
   }
 
@@ -57,7 +57,7 @@ final class Cluster implements AutoCloseable {
     Ottla.LIBRARY.ottla_cluster_destroy(handle);
   }
 
-  private static void must(Pointer error) {
+  private static void check(Pointer error) {
     if (error == null) return;
     String message = Ottla.LIBRARY.ottla_error_message(error);
     Ottla.LIBRARY.ottla_error_destroy(error);
