@@ -104,7 +104,7 @@ void Host::run_handshakes() {
       if (connection->tls()->is_rejected() && rejection_log_.may_log(monotonic_now())) {
         sink_.warn("a TLS handshake failed", {{"client", connection->address().text},
                                               {"why", connection->tls()->error()},
-                                              {"untold", rejection_log_.take_suppressed_count()}});
+                                              {"suppressed", rejection_log_.take_suppressed_count()}});
       }
       drop(*connection);
       continue;
@@ -200,7 +200,7 @@ void Host::serve(ClientSocket& connection) {
     ++counts_.rejected;
     if (rejection_log_.may_log(monotonic_now())) {
       sink_.warn("refused a client, because max.connections is reached",
-                 {{"client", connection.address().text}, {"untold", rejection_log_.take_suppressed_count()}});
+                 {{"client", connection.address().text}, {"suppressed", rejection_log_.take_suppressed_count()}});
     }
     return drop(connection);
   }

@@ -98,7 +98,7 @@ def test_logs_what_it_waits_for(shell):
         unresponsive.listen()
         nobody = free.getsockname()[1]
         process = shell.start("--join", f"localhost:{nobody},localhost:{unresponsive.getsockname()[1]}")
-        await_log(process, f"waits for a node .*localhost:{nobody}: Connection refused; localhost.*respon")
+        await_log(process, f"waits for a node .*localhost:{nobody}: Connection refused; localhost.*(no response|answer|respond)")
         process.terminate()
         assert process.wait(20) == 0
 

@@ -54,7 +54,7 @@ TEST_F(EphemeralDirectoryTest, leftovers_of_a_killed_process_are_removed) {
     ::pause();
     return true;
   });
-  ASSERT_TRUE(other.wait_until_told());
+  ASSERT_TRUE(other.wait_until_ready());
   { const auto beside = EphemeralDirectory::make(); }
   EXPECT_EQ(count(), 1U) << "it is in use";
   other.kill();

@@ -4,7 +4,7 @@
 // The node queries each of them. If one belongs to a cluster, this node does, too. If none does, the one with the
 // lowest id generates a cluster id, and the others adopt it. So there is no format step, and a node whose disk was
 // replaced rejoins its cluster as soon as another node reports the leader. The id is only a name: the quorum decides
-// who bootstraps the cluster, and when (core/raft/founding.cc).
+// who bootstraps the cluster, and when (core/raft/bootstrap.cc).
 #pragma once
 
 #include <memory>

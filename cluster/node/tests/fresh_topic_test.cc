@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kTopics = 200;
 constexpr uint64_t kBatches = 5;  // what Kafka's clients have in flight
-constexpr Duration kTimeout = Duration::from_s(20);
+constexpr Duration kFreshTopicTimeout = Duration::from_s(20);
 
 TEST(FreshTopic, takes_five_batches_at_once) {
   const TemporaryDirectory directory;
@@ -27,8 +27,8 @@ TEST(FreshTopic, takes_five_batches_at_once) {
   for (int number = 0; number < kTopics; ++number) {
     const std::string topic = "t" + std::to_string(number);
     std::optional<TopicOutcome> outcome;
-    client.admin().create_topic({.name = topic}, kTimeout, [&](const TopicOutcome& done) { outcome = done; });
-    ASSERT_TRUE(host.run_until([&] { return outcome.has_value(); }, kTimeout));
+    client.admin().create_topic({.name = topic}, kFreshTopicTimeout, [&](const TopicOutcome& done) { outcome = done; });
+    ASSERT_TRUE(host.run_until([&] { return outcome.has_value(); }, kFreshTopicTimeout));
     ASSERT_EQ(outcome->error, ErrorCode::none) << topic;
 
     // One producer is new to the broker, the other has written to another topic before.
@@ -46,7 +46,7 @@ TEST(FreshTopic, takes_five_batches_at_once) {
       delivered.insert(delivered.end(), some.begin(), some.end());
       return delivered.size() == kBatches;
     };
-    ASSERT_TRUE(host.run_until(all_delivered, kTimeout)) << topic;
+    ASSERT_TRUE(host.run_until(all_delivered, kFreshTopicTimeout)) << topic;
     for (uint64_t token = 0; token < kBatches; ++token) {
       EXPECT_EQ(delivered[token].error, ErrorCode::none) << topic << ' ' << error_name(delivered[token].error);
       EXPECT_EQ(delivered[token].token, token) << topic;

@@ -17,7 +17,7 @@ class Linked {
     PeerNode self;
     self.id = BrokerId(id);
     self.incarnation = Uuid{{process}};
-    links_.start(self, diary);
+    links_.start(self, recorder);
   }
   void send(int32_t to, uint64_t number) {
     std::vector<PeerEnvelope> messages;
@@ -28,7 +28,7 @@ class Linked {
   void receive() {
     while (links_.has_events()) links_.deliver_events();
   }
-  PeerDiary diary;
+  PeerRecorder recorder;
 
  private:
   ReasonSink sink_;
@@ -42,9 +42,9 @@ TEST(LocalLinks, carry_messages_in_order) {
   for (uint64_t number = 1; number <= 3; ++number) one.send(2, number);
   other.receive();
   one.receive();
-  EXPECT_THAT(one.diary.lines, ElementsAre("opened 2 process 22"));
-  EXPECT_THAT(other.diary.lines, ElementsAre("opened 1 process 11"));
-  EXPECT_THAT(other.diary.questions, ElementsAre(1, 2, 3));
+  EXPECT_THAT(one.recorder.lines, ElementsAre("opened 2 process 22"));
+  EXPECT_THAT(other.recorder.lines, ElementsAre("opened 1 process 11"));
+  EXPECT_THAT(other.recorder.numbers, ElementsAre(1, 2, 3));
 }
 
 TEST(LocalLinks, drop_the_messages_of_a_stopped_process_and_report_it) {
@@ -56,11 +56,11 @@ TEST(LocalLinks, drop_the_messages_of_a_stopped_process_and_report_it) {
   other = std::make_unique<Linked>(network, 3, 33);  // another node, so that the number 2 is free for a moment
   one.send(2, 6);
   one.receive();
-  EXPECT_THAT(one.diary.questions, ElementsAre());
-  EXPECT_EQ(one.diary.count("lost the process of 2"), 2U) << "once when it ended, and once for the message to it";
+  EXPECT_THAT(one.recorder.numbers, ElementsAre());
+  EXPECT_EQ(one.recorder.count("lost the process of 2"), 2U) << "once when it ended, and once for the message to it";
   const Linked again(network, 2, 23);
   one.receive();
-  EXPECT_EQ(one.diary.lines.back(), "opened 2 process 23");
+  EXPECT_EQ(one.recorder.lines.back(), "opened 2 process 23");
 }
 
 TEST(LocalLinks, end_when_they_are_cut_and_open_again_when_they_heal) {
@@ -76,18 +76,18 @@ TEST(LocalLinks, end_when_they_are_cut_and_open_again_when_they_heal) {
   one.receive();
   other.receive();
   third.receive();
-  EXPECT_THAT(one.diary.questions, ElementsAre()) << "the cut drops the messages in flight";
-  EXPECT_EQ(one.diary.count("lost the link to 2"), 2U) << "once when it was cut, and once for the message to it";
-  EXPECT_THAT(other.diary.questions, ElementsAre());
-  EXPECT_EQ(other.diary.lines.back(), "lost the link to 1");
-  EXPECT_THAT(third.diary.questions, ElementsAre(7));
+  EXPECT_THAT(one.recorder.numbers, ElementsAre()) << "the cut drops the messages in flight";
+  EXPECT_EQ(one.recorder.count("lost the link to 2"), 2U) << "once when it was cut, and once for the message to it";
+  EXPECT_THAT(other.recorder.numbers, ElementsAre());
+  EXPECT_EQ(other.recorder.lines.back(), "lost the link to 1");
+  EXPECT_THAT(third.recorder.numbers, ElementsAre(7));
 
   network.heal(BrokerId(1), BrokerId(2));
   one.send(2, 8);
   one.receive();
   other.receive();
-  EXPECT_EQ(one.diary.lines.back(), "opened 2 process 22");
-  EXPECT_THAT(other.diary.questions, ElementsAre(8));
+  EXPECT_EQ(one.recorder.lines.back(), "opened 2 process 22");
+  EXPECT_THAT(other.recorder.numbers, ElementsAre(8));
 }
 
 TEST(LocalLinks, that_are_cut_do_not_report_that_a_process_stopped_or_started) {
@@ -97,18 +97,18 @@ TEST(LocalLinks, that_are_cut_do_not_report_that_a_process_stopped_or_started) {
   network.cut(BrokerId(1), BrokerId(2));
   other.reset();
   one.receive();
-  EXPECT_EQ(one.diary.count("lost the process of 2"), 0U);
+  EXPECT_EQ(one.recorder.count("lost the process of 2"), 0U);
   network.heal(BrokerId(1), BrokerId(2));
   one.receive();
-  EXPECT_EQ(one.diary.lines.back(), "lost the process of 2");
+  EXPECT_EQ(one.recorder.lines.back(), "lost the process of 2");
 
   network.cut(BrokerId(1), BrokerId(2));
   const Linked again(network, 2, 23);
   one.receive();
-  EXPECT_EQ(one.diary.count("opened 2 process 23"), 0U);
+  EXPECT_EQ(one.recorder.count("opened 2 process 23"), 0U);
   network.heal(BrokerId(1), BrokerId(2));
   one.receive();
-  EXPECT_EQ(one.diary.lines.back(), "opened 2 process 23");
+  EXPECT_EQ(one.recorder.lines.back(), "opened 2 process 23");
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ namespace ottla {
 namespace {
 
 constexpr int kRoundTrips = 1000;
-constexpr Duration kTimeout = Duration::from_s(20);
+constexpr Duration kMeasureTimeout = Duration::from_s(20);
 constexpr Duration kNoise = Duration::from_ms(2);
 
 void read_response(TestClient& client) {
@@ -89,7 +89,7 @@ class ManyClients : public testing::Test {
   void expect_undisturbed() {
     Duration loaded;
     Duration alone;
-    const Instant until = monotonic_now() + kTimeout;
+    const Instant until = monotonic_now() + kMeasureTimeout;
     while (monotonic_now() < until && !HasFailure()) {
       std::vector<Duration> among_others;
       std::vector<Duration> alone_times;
@@ -146,7 +146,7 @@ class ManyClients : public testing::Test {
   // larger, because caches are cold, but never smaller.
   Duration least_processor_time(Duration bound) {
     Duration least = processor_time();
-    for (const Instant until = monotonic_now() + kTimeout; least >= bound && monotonic_now() < until;) {
+    for (const Instant until = monotonic_now() + kMeasureTimeout; least >= bound && monotonic_now() < until;) {
       least = std::min(least, processor_time());
     }
     return least;
@@ -193,7 +193,7 @@ TEST_F(ManyClients, a_thousand_new_connections_a_second_are_accepted) {
     }
   });
   expect_undisturbed();
-  const Instant until = monotonic_now() + kTimeout;
+  const Instant until = monotonic_now() + kMeasureTimeout;
   while (accepted < kConnections && monotonic_now() < until) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   EXPECT_GE(accepted, kConnections);
 }

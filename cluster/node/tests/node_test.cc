@@ -19,7 +19,7 @@ namespace {
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-constexpr Duration kTimeout = Duration::from_s(10);
+constexpr Duration kRequestTimeout = Duration::from_s(10);
 
 class NodeClient {
  public:
@@ -27,9 +27,9 @@ class NodeClient {
 
   ErrorCode create(const std::string& topic, int32_t partitions = 1) {
     std::optional<TopicOutcome> outcome;
-    client_.admin().create_topic({.name = topic, .partition_count = partitions}, kTimeout,
+    client_.admin().create_topic({.name = topic, .partition_count = partitions}, kRequestTimeout,
                                  [&](const TopicOutcome& done) { outcome = done; });
-    EXPECT_TRUE(host_.run_until([&] { return outcome.has_value(); }, kTimeout));
+    EXPECT_TRUE(host_.run_until([&] { return outcome.has_value(); }, kRequestTimeout));
     return outcome ? outcome->error : ErrorCode::unknown_server_error;
   }
   // Returns the offset of the record.
@@ -44,7 +44,7 @@ class NodeClient {
       producer_->take_deliveries(deliveries);
       return !deliveries.empty();
     };
-    EXPECT_TRUE(host_.run_until(delivered, kTimeout));
+    EXPECT_TRUE(host_.run_until(delivered, kRequestTimeout));
     if (deliveries.empty()) return -1;
     EXPECT_EQ(deliveries[0].error, ErrorCode::none);
     return deliveries[0].offset.value();
@@ -65,7 +65,7 @@ class NodeClient {
       }
       return values.size() >= count;
     };
-    EXPECT_TRUE(host_.run_until(read_some, kTimeout));
+    EXPECT_TRUE(host_.run_until(read_some, kRequestTimeout));
     fetcher.remove({topic, PartitionIndex(0)});
     return values;
   }
