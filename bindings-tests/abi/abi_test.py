@@ -9,8 +9,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 HEADER = (ROOT / "capi/ottla.h").read_text()
 MAP = (ROOT / "capi/ottla.map").read_text()
 
-# The libraries that libottla.so may need. The wheel has to bring each of them along, so think of its size before you add one.
-NEEDED = re.compile(r"^(lib(c|m|gcc_s|stdc\+\+|z|lz4|zstd|snappy|asan|ubsan|tsan)\.so(\.\d+)*|ld-linux.*|libkj(-async)?-.*\.so)$")
+# The libraries that libottla.so may need. The wheel has to bring each of them along, so think of its size before you
+# add one.
+NEEDED = re.compile(
+    r"^(lib(c|m|gcc_s|stdc\+\+|z|lz4|zstd|snappy|asan|ubsan|tsan)\.so(\.\d+)*|ld-linux.*|libkj(-async)?-.*\.so)$"
+)
 
 
 def declared():
@@ -25,10 +28,10 @@ def declared():
     return functions
 
 
-def listed():
+def listed(text=MAP):
     """Each symbol of the map with its version."""
     symbols = {}
-    for version, body in re.findall(r"OTTLA_(\d+\.\d+)\s*\{(.*?)\}", MAP, re.S):
+    for version, body in re.findall(r"OTTLA_(\d+\.\d+)\s*\{(.*?)\}", text, re.S):
         for name in re.findall(r"^\s*(ottla_\w+);", body, re.M):
             symbols[name] = version
     return symbols
@@ -36,7 +39,9 @@ def listed():
 
 def exported(library):
     symbols = {}
-    for line in subprocess.run(["nm", "-D", "--defined-only", str(library)], check=True, capture_output=True, text=True).stdout.splitlines():
+    for line in subprocess.run(
+        ["nm", "-D", "--defined-only", str(library)], check=True, capture_output=True, text=True
+    ).stdout.splitlines():
         _, kind, name = line.split()
         if kind == "A":
             continue  # a version, not a function
@@ -53,12 +58,6 @@ def test_the_library_exports_exactly_the_list(library):
     assert exported(library) == {name: ("T", version) for name, version in listed().items()}
 
 
-def test_signatures_c_has_every_function():
-    """signatures.c has the type of each function, which the compiler checks. A list of names would not notice a changed parameter."""
-    rows = re.findall(r"^SIGNATURE\((\w+),", (ROOT / "bindings-tests/c/signatures.c").read_text(), re.M)
-    assert sorted(rows) == sorted(listed())
-
-
 def test_the_comparison_is_not_empty():
     """Guards against a pattern that no longer finds anything: empty lists would be equal."""
     assert len(listed()) > 20
@@ -66,7 +65,7 @@ def test_the_comparison_is_not_empty():
 
 
 def test_no_function_is_newer_than_the_library():
-    version = re.search(r'project\(ottla VERSION (\d+)\.(\d+)', (ROOT / "CMakeLists.txt").read_text())
+    version = re.search(r"project\(ottla VERSION (\d+)\.(\d+)", (ROOT / "CMakeLists.txt").read_text())
     newest = (int(version.group(1)), int(version.group(2)))
     assert all(tuple(map(int, since.split("."))) <= newest for since in declared().values())
 

@@ -1,4 +1,6 @@
-"""Tests that users can build programs with the installed library: with several compilers, pkg-config, CMake, and the examples."""
+"""Tests that users can build programs with the installed library: with several compilers, pkg-config, CMake, and the
+examples.
+"""
 
 import os
 import pathlib
@@ -21,7 +23,7 @@ def run(*command, **options):
     return done.stdout
 
 
-def folder_of(prefix, name):
+def directory_of(prefix, name):
     """The folder with this file: lib, or lib/<machine> on some systems."""
     return next(path.parent for path in sorted(prefix.rglob(name)))
 
@@ -29,8 +31,8 @@ def folder_of(prefix, name):
 @pytest.fixture(scope="module")
 def environment(prefix):
     return os.environ | {
-        "LD_LIBRARY_PATH": str(folder_of(prefix, "libottla.so")),
-        "PKG_CONFIG_PATH": str(folder_of(prefix, "ottla.pc")),
+        "LD_LIBRARY_PATH": str(directory_of(prefix, "libottla.so")),
+        "PKG_CONFIG_PATH": str(directory_of(prefix, "ottla.pc")),
     }
 
 
@@ -45,7 +47,9 @@ def clang(name):
 @pytest.mark.parametrize("standard", ["c11", "c17"])
 def test_the_header_compiles_as_strict_c(prefix, tmp_path, compiler, standard):
     source = tmp_path / "include.c"
-    source.write_text("#include <ottla/ottla.h>\nint version(void);\nint version(void) { return (int)ottla_version_number(); }\n")
+    source.write_text(
+        "#include <ottla/ottla.h>\nint version(void);\nint version(void) { return (int)ottla_version_number(); }\n"
+    )
     compiler = clang(compiler) if compiler == "clang" else compiler
     run(compiler, f"-std={standard}", *WARNINGS, "-I", prefix / "include", "-c", source, "-o", tmp_path / "out.o")
 
@@ -64,20 +68,31 @@ def test_the_headers_compile_as_cxx(prefix, tmp_path, compiler, standard, header
 def test_the_compiler_warns_of_an_ignored_error(prefix, tmp_path):
     source = tmp_path / "ignores.c"
     source.write_text("#include <ottla/ottla.h>\nvoid f(ottla_cluster* c) { ottla_cluster_close(c); }\n")
-    done = subprocess.run(["gcc", "-std=c11", "-Wall", "-Werror", "-I", prefix / "include", "-c", source, "-o", tmp_path / "out.o"], capture_output=True, text=True)
+    done = subprocess.run(
+        ["gcc", "-std=c11", "-Wall", "-Werror", "-I", prefix / "include", "-c", source, "-o", tmp_path / "out.o"],
+        capture_output=True,
+        text=True,
+    )
     assert done.returncode != 0 and "unused-result" in done.stderr
 
 
-def live(program, environment, *arguments):
-    """Runs the example. It must answer a client until the test presses Enter, and free its port then."""
-    process = subprocess.Popen([str(program), *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment)
+def run_example(program, environment, *arguments):
+    """Runs the example. It must respond to a client until the test presses Enter, and free its port then."""
+    process = subprocess.Popen(
+        [str(program), *arguments],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        env=environment,
+    )
     try:
         line = process.stdout.readline()
         assert "clients connect to 127.0.0.1:" in line, line + process.stderr.read()
         address = line.split("clients connect to ")[1].split(";")[0].strip()
         host, port = address.split(":")
         with socket.create_connection((host, int(port)), timeout=10) as client:
-            client.sendall(bytes.fromhex("0000000a" "00120000" "0000004d" "ffff"))  # ApiVersions 0, correlation 77
+            client.sendall(bytes.fromhex("0000000a001200000000004dffff"))  # ApiVersions 0, correlation 77
             assert client.recv(8, socket.MSG_WAITALL)[4:] == bytes.fromhex("0000004d")
         _, log = process.communicate("\n", timeout=30)
         assert process.returncode == 0, log
@@ -94,7 +109,7 @@ def test_the_example_builds_with_pkg_config(environment, tmp_path):
     flags = run("pkg-config", "--cflags", "--libs", "ottla", env=environment).split()
     program = tmp_path / "cluster"
     run("gcc", "-std=c11", *WARNINGS, EXAMPLES / "cluster.c", *flags, "-o", program)
-    line, _ = live(program, environment, "num.partitions=3")
+    line, _ = run_example(program, environment, "num.partitions=3")
     directory = line.split("data in ")[1].strip()
     assert directory.startswith("/") and not os.path.exists(directory)
     version = run("pkg-config", "--modversion", "ottla", env=environment).strip()
@@ -102,16 +117,25 @@ def test_the_example_builds_with_pkg_config(environment, tmp_path):
 
 
 def test_the_examples_build_with_cmake(prefix, environment, tmp_path):
-    run("cmake", "-S", EXAMPLES, "-B", tmp_path, f"-DCMAKE_PREFIX_PATH={prefix}", "-DCMAKE_C_FLAGS=-Wall -Wextra -pedantic -Werror", "-DCMAKE_CXX_FLAGS=-Wall -Wextra -pedantic -Werror")
+    run(
+        "cmake",
+        "-S",
+        EXAMPLES,
+        "-B",
+        tmp_path,
+        f"-DCMAKE_PREFIX_PATH={prefix}",
+        "-DCMAKE_C_FLAGS=-Wall -Wextra -pedantic -Werror",
+        "-DCMAKE_CXX_FLAGS=-Wall -Wextra -pedantic -Werror",
+    )
     run("cmake", "--build", tmp_path)
-    live(tmp_path / "cluster", environment)
-    live(tmp_path / "cluster_cpp", environment)
+    run_example(tmp_path / "cluster", environment)
+    run_example(tmp_path / "cluster_cpp", environment)
     orders = ["tea", "milk", "sugar"]
     for program in ("orders", "orders_cpp"):
-        said = run(tmp_path / program, env=environment, timeout=60).splitlines()
+        lines = run(tmp_path / program, env=environment, timeout=60).splitlines()
         stored = sorted(f"{order} is stored at offset {offset}" for offset, order in enumerate(orders))
-        assert sorted(said[:3]) == stored  # in any order
-        assert said[3:] == [f"read {order}" for order in orders] + [f"billed {order}" for order in orders]
+        assert sorted(lines[:3]) == stored  # in any order
+        assert lines[3:] == [f"read {order}" for order in orders] + [f"billed {order}" for order in orders]
 
 
 def test_the_example_prints_errors(environment, tmp_path):
@@ -135,14 +159,26 @@ def test_a_temporary_directory_is_not_synced(environment, tmp_path):
     assert "meta.properties" in calls.read_text()
     assert not re.search(r"sync(fs)?\(", calls.read_text())
     run(*trace, f"log.dirs={tmp_path / 'kept'}", input="\n", env=environment)
-    assert re.search(r"sync(fs)?\(", calls.read_text()), "a directory that stays is synced, or this test could not notice syncs"
+    assert re.search(r"sync(fs)?\(", calls.read_text()), (
+        "a directory that stays is synced, or this test could not notice syncs"
+    )
 
 
 def test_a_program_may_contain_its_own_kj(environment, tmp_path):
     """The program's KJ must have the same version. Two versions would be mixed up (ARCHITECTURE.md, decisions)."""
     flags = run("pkg-config", "--cflags", "--libs", "ottla", env=environment).split()
     program = tmp_path / "own_kj"
-    run("g++", "-std=c++17", pathlib.Path(__file__).with_name("own_kj.cpp"), *flags, "-l:libkj-async.a", "-l:libkj.a", "-lpthread", "-o", program)
+    run(
+        "g++",
+        "-std=c++17",
+        pathlib.Path(__file__).with_name("own_kj.cpp"),
+        *flags,
+        "-l:libkj-async.a",
+        "-l:libkj.a",
+        "-lpthread",
+        "-o",
+        program,
+    )
     assert run(program, env=environment, timeout=60) == "both\n"
 
 
@@ -151,7 +187,9 @@ def test_the_program_is_installed(prefix):
 
 
 @pytest.mark.parametrize("system", ["APPLE", "WIN32"])
-def test_other_systems_are_told_at_once_that_ottla_needs_linux(system, tmp_path):
-    done = subprocess.run(["cmake", f"-DCMAKE_HOST_{system}=1", "-S", str(ROOT), "-B", str(tmp_path)], capture_output=True, text=True)
+def test_configuring_fails_at_once_on_systems_other_than_linux(system, tmp_path):
+    done = subprocess.run(
+        ["cmake", f"-DCMAKE_HOST_{system}=1", "-S", str(ROOT), "-B", str(tmp_path)], capture_output=True, text=True
+    )
     assert done.returncode != 0 and "runs on Linux only" in done.stderr
     assert "compiler" not in done.stdout
