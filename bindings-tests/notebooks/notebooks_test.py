@@ -2,9 +2,9 @@
 
     OTTLA_UPDATE_NOTEBOOKS=1 python -m pytest bindings-tests/notebooks   # stores what they show now
 
-Cells that show a real address, or what moves with every change of the code, are tagged `varies`: the exact milliseconds of a simulation, and
-which of its nodes leads. They must show the same kinds of things, but may say something else. What they claim is asserted in the cells
-themselves. A cell without the tag should show the same for every seed.
+Cells that show a real address, or what moves with every change of the code, are tagged `varies`: the exact milliseconds
+of a simulation, and which of its nodes leads. They must show the same kinds of things, but may say something else. What
+they claim is asserted in the cells themselves. A cell without the tag should show the same for every seed.
 """
 
 import base64
@@ -14,8 +14,12 @@ import pathlib
 
 import pytest
 
-nbformat = pytest.importorskip("nbformat", reason="what notebooks need could not be fetched: the package registry does not answer")
-nbclient = pytest.importorskip("nbclient", reason="what notebooks need could not be fetched: the package registry does not answer")
+nbformat = pytest.importorskip(
+    "nbformat", reason="what notebooks need could not be fetched: the package registry does not answer"
+)
+nbclient = pytest.importorskip(
+    "nbclient", reason="what notebooks need could not be fetched: the package registry does not answer"
+)
 numpy = pytest.importorskip("numpy")
 image = pytest.importorskip("PIL.Image")
 
@@ -32,10 +36,15 @@ def run(notebook):
     for cell in fresh.cells:
         if cell.cell_type == "code":
             cell.outputs = []
-    nbclient.NotebookClient(fresh, timeout=CELL_SECONDS, kernel_name="python3", resources={"metadata": {"path": str(FOLDER)}}).execute()
+    nbclient.NotebookClient(
+        fresh, timeout=CELL_SECONDS, kernel_name="python3", resources={"metadata": {"path": str(FOLDER)}}
+    ).execute()
     for cell in fresh.cells:
         cell.metadata.pop("execution", None)  # when it ran
-    fresh.metadata = {"kernelspec": {"display_name": "Python 3", "language": "python", "name": "python3"}, "language_info": {"name": "python"}}
+    fresh.metadata = {
+        "kernelspec": {"display_name": "Python 3", "language": "python", "name": "python3"},
+        "language_info": {"name": "python"},
+    }
     return fresh
 
 
@@ -72,7 +81,9 @@ def check(cell, stored):
     now, before = shown(cell), shown(stored)
     varies = "varies" in cell.metadata.get("tags", [])
     assert "stderr" not in dict(now), dict(now)["stderr"]
-    assert [kind for kind, _ in now] == [kind for kind, _ in before], f"other outputs than the stored ones, after:\n{cell.source}"
+    assert [kind for kind, _ in now] == [kind for kind, _ in before], (
+        f"other outputs than the stored ones, after:\n{cell.source}"
+    )
     for (kind, text), (_, expected) in zip(now, before):
         if kind == "image/png":
             check_picture(text, expected, varies)
@@ -112,12 +123,23 @@ def notebook(*sources, tags=()):
 def test_this_test_can_fail():
     """One kernel runs all of them, because a kernel takes a while to start."""
     plot = "import matplotlib.pyplot as plt; _ = plt.figure(figsize=(1, 1), facecolor='{}').add_subplot().axis('off')"
-    sources = ["print(1)", "import sys; print(1, file=sys.stderr)", "1", "print(2)", *(plot.format(ground) for ground in ("white", "black", "none"))]
+    sources = [
+        "print(1)",
+        "import sys; print(1, file=sys.stderr)",
+        "1",
+        "print(2)",
+        *(plot.format(ground) for ground in ("white", "black", "none")),
+    ]
     one, complaint, value, two, light, dark, bare = run(notebook(*sources)).cells
     for cell in (one, value, light):
         check(cell, cell)
     for cell, stored, text in (
-        (complaint, complaint, "1"), (value, one, "other outputs"), (one, value, "other outputs"), (two, one, "another output"), (dark, light, "differs"), (bare, light, "no ground"),
+        (complaint, complaint, "1"),
+        (value, one, "other outputs"),
+        (one, value, "other outputs"),
+        (two, one, "another output"),
+        (dark, light, "differs"),
+        (bare, light, "no ground"),
     ):
         with pytest.raises(AssertionError, match=text):
             check(cell, stored)

@@ -1,4 +1,4 @@
-"""The client for asyncio: it has the names of the synchronous one, and never holds up its event loop."""
+"""The client for asyncio: it has the names of the synchronous one, and never blocks its event loop."""
 
 import asyncio
 import contextlib
@@ -21,7 +21,9 @@ PAIRS = [(getattr(ottla, name), getattr(ottla.aio, name)) for name in ottla.aio.
 @pytest.fixture(params=["asyncio", "uvloop"])
 def run(servers, name, request):
     """Runs test(kafka, orders): a connection, and a new topic with three partitions."""
-    loop = pytest.importorskip(request.param, reason="uvloop could not be fetched: the package registry does not answer")
+    loop = pytest.importorskip(
+        request.param, reason="uvloop could not be fetched: the package registry does not answer"
+    )
 
     def run(test, **settings):
         async def with_connection():
@@ -62,7 +64,9 @@ def test_records_come_back(run):
         for _ in range(2):
             assert [(record.key, record.value) async for record in records] == [("eu", 1), ("eu", 2)]
         assert [record.value async for record in orders.read(last=1)] == [2]
-        assert [record.headers async for record in orders.read(partition=stored.partition, end=stored.offset + 1)] == [[("h", b"x")]]
+        assert [record.headers async for record in orders.read(partition=stored.partition, end=stored.offset + 1)] == [
+            [("h", b"x")]
+        ]
 
     run(test)
 
@@ -71,7 +75,7 @@ def test_a_delivery_becomes_a_future_of_the_loop(run):
     async def test(kafka, orders):
         [done], _ = await asyncio.wait([orders.send(1, partition=2).future()])
         assert done.result() == (orders.name, 2, 0)
-        assert [partition.end for partition in await orders.partitions()] == [0, 0, 1]
+        assert [partition.end_offset for partition in await orders.partitions()] == [0, 0, 1]
 
     run(test)
 
@@ -123,7 +127,7 @@ def test_a_cancelled_wait_does_not_recall_the_record(run):
     run(test)
 
 
-def test_failures_are_told(run, caplog):
+def test_failures_are_reported(run, caplog):
     async def test(kafka, orders):
         await kafka.create_topic(f"{orders.name}-small", partitions=1, settings={"max.message.bytes": 1000})
         small = kafka.topic(f"{orders.name}-small")
@@ -132,7 +136,9 @@ def test_failures_are_told(run, caplog):
         small.send(bytes(5000))
         with pytest.raises(ottla.DeliveryError, match="1 records are not stored"):
             await kafka.flush()
-        with pytest.raises(ottla.DeliveryError, match="record 2 of send_many is not stored: MESSAGE_TOO_LARGE") as caught:
+        with pytest.raises(
+            ottla.DeliveryError, match="record 2 of send_many is not stored: MESSAGE_TOO_LARGE"
+        ) as caught:
             await small.send_many([b"a", b"b", bytes(5000), b"d"])
         assert caught.value.stored == 2
         with pytest.raises(TypeError, match="value: expects bytes, not 1"):
@@ -145,7 +151,7 @@ def test_failures_are_told(run, caplog):
     run(test)
 
 
-def test_following_goes_on_after_a_wait_that_was_cancelled(run):
+def test_following_continues_after_a_cancelled_wait(run):
     async def test(kafka, orders):
         records = orders.read(follow=True).__aiter__()
         for number in range(3):
@@ -240,22 +246,22 @@ def test_it_works_in_uvicorn(servers, kafka, name, tmp_path, monkeypatch):
     command = [sys.executable, "-m", "uvicorn", "web:application", "--port", "0", "--loop", "uvloop"]
     with subprocess.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as server:
         try:
-            said = ""
-            while not (found := re.search(r"running on (http://\S+)", said)):
+            output = ""
+            while not (found := re.search(r"running on (http://\S+)", output)):
                 line = server.stderr.readline()
-                assert line, said
-                said += line
-            with urllib.request.urlopen(found[1], data=b"order 1", timeout=SECONDS) as answer:
-                assert (answer.status, json.load(answer)) == (201, [name, 0, 0])
+                assert line, output
+                output += line
+            with urllib.request.urlopen(found[1], data=b"order 1", timeout=SECONDS) as response:
+                assert (response.status, json.load(response)) == (201, [name, 0, 0])
             server.terminate()
             _, rest = server.communicate(timeout=SECONDS)
-            assert "Application shutdown complete" in rest, said + rest
+            assert "Application shutdown complete" in rest, output + rest
         finally:
             server.kill()
     assert [record.value for record in kafka.topic(name).read()] == [b"order 1"]
 
 
-def test_transactions_count_as_a_whole(run):
+def test_transactions_are_atomic(run):
     async def test(kafka, orders):
         for number in range(30):
             orders.send(number, key=str(number))
@@ -280,7 +286,7 @@ def test_transactions_count_as_a_whole(run):
     run(test)
 
 
-def test_a_flush_ends_while_others_go_on_sending(run):
+def test_a_flush_ends_while_others_keep_sending(run):
     async def test(kafka, orders):
         async def send_for_ever():
             while True:

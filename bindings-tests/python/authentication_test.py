@@ -1,4 +1,4 @@
-"""A cluster in the process with TLS, logins and access rules."""
+"""A cluster in the process with TLS, SASL and ACLs."""
 
 import asyncio
 import subprocess
@@ -6,10 +6,26 @@ import sys
 
 import ottla
 import pytest
+from ottla._settings import read_properties
 
 
-def add_user(cluster, file, *rights):
-    subprocess.run([sys.executable, "-m", "ottla", "user", "add", file.stem, *rights, "--file", file, "--config", cluster.config], check=True)
+def add_user(cluster, file, *acl_options):
+    subprocess.run(
+        [
+            sys.executable,
+            "-m",
+            "ottla",
+            "user",
+            "add",
+            file.stem,
+            *acl_options,
+            "--file",
+            file,
+            "--command-config",
+            cluster.config,
+        ],
+        check=True,
+    )
     return file
 
 
@@ -38,7 +54,7 @@ def test_a_new_controller_does_not_bring_the_first_password_back(tmp_path):
             assert "Take its vote first" in kafka.request("UnregisterBroker", {"brokerId": 2})["errorMessage"]
 
 
-def test_a_folder_stays_secure(tmp_path):
+def test_a_log_directory_stays_secure(tmp_path):
     async def read(cluster):
         async with ottla.aio.connect(cluster.bootstrap_servers, config=cluster.config) as kafka:
             return [record.value async for record in kafka.topic("orders").read()]
@@ -55,7 +71,7 @@ def test_a_folder_stays_secure(tmp_path):
 def test_a_file_of_settings_is_read_as_java_reads_it(tmp_path):
     file = tmp_path / "client.properties"
     file.write_text("# a comment \\\n\nclient.id = a\\\n   b=\\u0063\\\\\nacks=1\n")
-    assert ottla.settings.read_properties(file) == {"client.id": "ab=c\\", "acks": "1"}
+    assert read_properties(file) == {"client.id": "ab=c\\", "acks": "1"}
     file.write_text("acks=1\nsecret\n")
     with pytest.raises(ValueError, match="line 2: expects name=value"):
         ottla.connect(config=file)

@@ -1,4 +1,4 @@
-"""What the ACLs do not allow raises the broker's error at once, and is not asked again and again."""
+"""What the ACLs do not allow raises the broker's error at once, and is not retried."""
 
 import asyncio
 import concurrent.futures
@@ -16,22 +16,38 @@ ANY, TOPIC, GROUP, TRANSACTIONAL_ID = 1, 2, 3, 5
 READ, WRITE, DESCRIBE = 3, 4, 8
 
 
-class Scene:
+class SecureCluster:
     """A secure cluster with the topic `orders`, and a user without ACLs."""
 
     def __init__(self, cluster, config, lines):
         self.cluster, self.config, self.lines = cluster, config, lines
 
     def allow(self, operation, kind, name):
-        acl = {"resourceType": kind, "resourceName": name, "resourcePatternType": 3, "principal": "User:billing", "host": "*", "operation": operation, "permissionType": 3}
+        acl = {
+            "resourceType": kind,
+            "resourceName": name,
+            "resourcePatternType": 3,
+            "principal": "User:billing",
+            "host": "*",
+            "operation": operation,
+            "permissionType": 3,
+        }
         assert self.cluster.request("CreateAcls", {"creations": [acl]})["results"][0]["errorCode"] == 0
 
     def allow_nothing(self):
-        everything = {"resourceTypeFilter": ANY, "resourceNameFilter": None, "patternTypeFilter": ANY, "principalFilter": "User:billing", "hostFilter": None, "operation": ANY, "permissionType": ANY}
+        everything = {
+            "resourceTypeFilter": ANY,
+            "resourceNameFilter": None,
+            "patternTypeFilter": ANY,
+            "principalFilter": "User:billing",
+            "hostFilter": None,
+            "operation": ANY,
+            "permissionType": ANY,
+        }
         assert self.cluster.request("DeleteAcls", {"filters": [everything]})["filterResults"][0]["errorCode"] == 0
 
     def stays_quiet(self):
-        """Whether the broker's log, which has a line for each refusal, gets no more of them."""
+        """Whether the broker's log, which has a line for each denied request, gets no more of them."""
         time.sleep(0.2)
         before = len(self.lines)
         time.sleep(1)  # the log takes only so many lines in a second
@@ -39,29 +55,48 @@ class Scene:
 
 
 @pytest.fixture(scope="module")
-def shared_scene(tmp_path_factory):
+def shared_secure(tmp_path_factory):
     lines, config = [], tmp_path_factory.mktemp("user") / "billing.properties"
     settings = {"group.initial.rebalance.delay.ms": 0}
-    with ottla.Cluster(secure=True, settings=settings, log=lambda _, line: "User:billing" in line and lines.append(line)) as cluster:
+    with ottla.Cluster(
+        secure=True, settings=settings, log=lambda _, line: "User:billing" in line and lines.append(line)
+    ) as cluster:
         cluster.topic("orders").send(b"tea").result()
-        subprocess.run([sys.executable, "-m", "ottla", "user", "add", "billing", "--file", config, "--config", cluster.config], check=True)
-        yield Scene(cluster, config, lines)
+        subprocess.run(
+            [
+                sys.executable,
+                "-m",
+                "ottla",
+                "user",
+                "add",
+                "billing",
+                "--file",
+                config,
+                "--command-config",
+                cluster.config,
+            ],
+            check=True,
+        )
+        yield SecureCluster(cluster, config, lines)
 
 
 @pytest.fixture
-def scene(shared_scene):
-    shared_scene.allow_nothing()
-    return shared_scene
+def secure(shared_secure):
+    shared_secure.allow_nothing()
+    return shared_secure
 
 
 @pytest.fixture(params=["consumer", "classic"])
-def user(request, scene):
-    with ottla.connect(config=scene.config, group_protocol=request.param) as connection:
+def user(request, secure):
+    with ottla.connect(config=secure.config, group_protocol=request.param) as connection:
         yield connection
 
 
-def refusal(call):
-    """The name of the error that the call raises soon. It runs on a thread of its own, because it might never return."""
+def error_name(call):
+    """The name of the error that the call raises soon.
+
+    It runs on a thread of its own, because it might never return.
+    """
     outcome = concurrent.futures.Future()
 
     def run():
@@ -81,17 +116,17 @@ def consume(connection, group):
         return [record.value for record in records]
 
 
-def test_a_group_that_is_not_allowed(scene, user, name):
-    scene.allow(READ, TOPIC, "orders")
-    assert scene.stays_quiet()
-    before = len(scene.lines)
-    assert refusal(lambda: consume(user, name)) == "GROUP_AUTHORIZATION_FAILED"
-    assert 1 <= len(scene.lines) - before <= 2
-    for ask in (user.group(name).offsets, user.group(name).members, user.group(name).lag):
-        assert refusal(ask) == "GROUP_AUTHORIZATION_FAILED"
-    scene.allow(DESCRIBE, GROUP, name)
-    assert refusal(lambda: consume(user, name)) == "GROUP_AUTHORIZATION_FAILED"
-    scene.allow(READ, GROUP, name)
+def test_a_group_that_is_not_allowed(secure, user, name):
+    secure.allow(READ, TOPIC, "orders")
+    assert secure.stays_quiet()
+    before = len(secure.lines)
+    assert error_name(lambda: consume(user, name)) == "GROUP_AUTHORIZATION_FAILED"
+    assert 1 <= len(secure.lines) - before <= 2
+    for query in (user.group(name).offsets, user.group(name).members, user.group(name).lag):
+        assert error_name(query) == "GROUP_AUTHORIZATION_FAILED"
+    secure.allow(DESCRIBE, GROUP, name)
+    assert error_name(lambda: consume(user, name)) == "GROUP_AUTHORIZATION_FAILED"
+    secure.allow(READ, GROUP, name)
     assert consume(user, name) == [b"tea"]
 
 
@@ -105,77 +140,80 @@ STEPS = {
 
 @pytest.mark.parametrize("steps", STEPS)
 @pytest.mark.parametrize("lacks", ["GROUP", "TOPIC"])
-def test_a_consumer_that_is_steered(scene, user, name, steps, lacks):
-    scene.allow(READ, *((TOPIC, "orders") if lacks == "GROUP" else (GROUP, name)))
+def test_a_consumer_that_subscribes_or_assigns(secure, user, name, steps, lacks):
+    secure.allow(READ, *((TOPIC, "orders") if lacks == "GROUP" else (GROUP, name)))
     with user.consumer(name) as consumer:
-        assert refusal(lambda: STEPS[steps](consumer)) == f"{lacks}_AUTHORIZATION_FAILED"
-        assert scene.stays_quiet()
+        assert error_name(lambda: STEPS[steps](consumer)) == f"{lacks}_AUTHORIZATION_FAILED"
+        assert secure.stays_quiet()
 
 
-def test_a_consumer_without_a_group_goes_on_once_it_is_allowed(scene):
-    with ottla.connect(config=scene.config) as user, user.consumer() as consumer:
+def test_a_consumer_without_a_group_recovers_once_it_is_authorized(secure):
+    with ottla.connect(config=secure.config) as user, user.consumer() as consumer:
         consumer.assign([("orders", 0)])
         with pytest.raises(ottla.Error, match="TOPIC_AUTHORIZATION_FAILED"):
             consumer.poll(SOON)
-        scene.allow(READ, TOPIC, "orders")
-        time.sleep(1.1)  # for so long the client believes a refusal
+        secure.allow(READ, TOPIC, "orders")
+        time.sleep(1.1)  # for so long the client caches an authorization error
         assert [record.value for record in consumer.poll(SOON)] == [b"tea"]
 
 
-def test_a_range_whose_topic_is_not_allowed_any_more(scene):
-    scene.allow(READ, TOPIC, "orders")
-    with ottla.connect(config=scene.config) as user:
+def test_a_range_whose_topic_is_not_allowed_any_more(secure):
+    secure.allow(READ, TOPIC, "orders")
+    with ottla.connect(config=secure.config) as user:
         records = user.topic("orders").read()
-        scene.allow_nothing()
-        assert refusal(lambda: list(records)) == "TOPIC_AUTHORIZATION_FAILED"
+        secure.allow_nothing()
+        assert error_name(lambda: list(records)) == "TOPIC_AUTHORIZATION_FAILED"
 
 
-def test_a_topic_that_may_not_be_created(scene, name):
-    scene.allow(READ, TOPIC, name)
-    with ottla.connect(config=scene.config) as user:
-        assert refusal(lambda: user.topic(name).consume(name)) == "TOPIC_AUTHORIZATION_FAILED"
+def test_a_topic_that_may_not_be_created(secure, name):
+    secure.allow(READ, TOPIC, name)
+    with ottla.connect(config=secure.config) as user:
+        assert error_name(lambda: user.topic(name).consume(name)) == "TOPIC_AUTHORIZATION_FAILED"
 
 
-def test_a_producer_goes_on_once_it_is_allowed(scene, name):
-    scene.cluster.create_topic(name)
-    with ottla.connect(config=scene.config) as user:
-        send = lambda: user.topic(name).send(b"x").result()
-        assert refusal(send) == "TOPIC_AUTHORIZATION_FAILED"
-        scene.allow(WRITE, TOPIC, name)
+def test_a_producer_recovers_once_it_is_authorized(secure, name):
+    secure.cluster.create_topic(name)
+    with ottla.connect(config=secure.config) as user:
+
+        def send():
+            return user.topic(name).send(b"x").result()
+
+        assert error_name(send) == "TOPIC_AUTHORIZATION_FAILED"
+        secure.allow(WRITE, TOPIC, name)
         time.sleep(1.1)
         assert send().offset == 0
 
 
-def test_records_that_wait_when_their_topic_is_forbidden(scene, name):
-    scene.cluster.create_topic(name)
-    scene.allow(WRITE, TOPIC, name)
-    user = ottla.connect(config=scene.config, linger_ms=60_000, metadata_max_age_ms=50)
+def test_records_that_wait_when_their_topic_is_forbidden(secure, name):
+    secure.cluster.create_topic(name)
+    secure.allow(WRITE, TOPIC, name)
+    user = ottla.connect(config=secure.config, linger_ms=60_000, metadata_max_age_ms=50)
     try:
         user.topic(name).send(b"stored").result()
         delivery = user.topic(name).send(b"waits")
-        scene.allow_nothing()
+        secure.allow_nothing()
         time.sleep(0.3)
-        assert refusal(delivery.result) == "TOPIC_AUTHORIZATION_FAILED"
+        assert error_name(delivery.result) == "TOPIC_AUTHORIZATION_FAILED"
     finally:
         user.close(0)
         delivery = None
-        gc.collect()  # a delivery keeps its client alive, which would go on asking for the topic
+        gc.collect()  # a delivery keeps its client alive, which would keep requesting the topic's metadata
 
 
-def test_transactions(scene, name):
-    scene.cluster.create_topic(name)
-    scene.allow(DESCRIBE, TOPIC, name)
-    with ottla.connect(config=scene.config) as user:
-        assert refusal(lambda: user.transactional(name)) == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
-        assert scene.stays_quiet()
-        scene.allow(WRITE, TRANSACTIONAL_ID, name)
+def test_transactions(secure, name):
+    secure.cluster.create_topic(name)
+    secure.allow(DESCRIBE, TOPIC, name)
+    with ottla.connect(config=secure.config) as user:
+        assert error_name(lambda: user.transactional(name)) == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
+        assert secure.stays_quiet()
+        secure.allow(WRITE, TRANSACTIONAL_ID, name)
         with user.transactional(name) as producer, pytest.raises(ottla.Error, match="TOPIC_AUTHORIZATION_FAILED"):
             with producer.transaction() as out:
-                assert refusal(out.send(name, b"first").result) == "TOPIC_AUTHORIZATION_FAILED"
+                assert error_name(out.send(name, b"first").result) == "TOPIC_AUTHORIZATION_FAILED"
                 out.send(name, b"second")
 
 
-def test_asyncio(scene, name):
+def test_asyncio(secure, name):
     async def consume(user):
         async with user.topic("orders").consume(name) as records:
             async for _ in records:
@@ -187,23 +225,34 @@ def test_asyncio(scene, name):
             await consumer.poll(60)
 
     async def main(call):
-        async with ottla.aio.connect(config=scene.config) as user:
+        async with ottla.aio.connect(config=secure.config) as user:
             await call(user)
 
-    scene.allow(READ, TOPIC, "orders")
+    secure.allow(READ, TOPIC, "orders")
     for call in (consume, poll, lambda user: user.group(name).offsets()):
-        assert refusal(lambda: asyncio.run(main(call))) == "GROUP_AUTHORIZATION_FAILED"
-    assert refusal(lambda: asyncio.run(main(lambda user: user.transactional(name)))) == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
+        assert error_name(lambda call=call: asyncio.run(main(call))) == "GROUP_AUTHORIZATION_FAILED"
+    assert (
+        error_name(lambda: asyncio.run(main(lambda user: user.transactional(name))))
+        == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
+    )
 
 
 @pytest.mark.parametrize(
-    "words, said",
+    "words, expected",
     [
-        (["consume", "orders", "--group", "billing"], "group billing does not take this member: The principal may not do this to the group"),
+        (
+            ["consume", "orders", "--group", "billing"],
+            "group billing rejects this member: The principal may not do this to the group",
+        ),
         (["group", "describe", "billing"], "GROUP_AUTHORIZATION_FAILED"),
     ],
 )
-def test_the_program(scene, words, said):
-    scene.allow(READ, TOPIC, "orders")
-    done = subprocess.run([sys.executable, "-m", "ottla", *words, "--config", scene.config], capture_output=True, text=True, timeout=SOON)
-    assert done.returncode == 1 and said in done.stderr
+def test_the_program(secure, words, expected):
+    secure.allow(READ, TOPIC, "orders")
+    done = subprocess.run(
+        [sys.executable, "-m", "ottla", *words, "--command-config", secure.config],
+        capture_output=True,
+        text=True,
+        timeout=SOON,
+    )
+    assert done.returncode == 1 and expected in done.stderr

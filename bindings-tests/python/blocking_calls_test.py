@@ -8,7 +8,7 @@ import time
 
 import ottla
 import pytest
-from conftest import answers, is_free
+from conftest import is_free, responds
 
 SLOW = """
 import ottla, socket, sys, threading, time
@@ -42,7 +42,7 @@ def test_other_threads_run_during_a_wait():
     assert not opened  # it waits for the log, and this thread runs
     leave.set()
     opener.join(20)
-    assert answers(opened[0].bootstrap_servers)
+    assert responds(opened[0].bootstrap_servers)
     opened[0].close()
 
 
@@ -53,7 +53,7 @@ def test_another_thread_may_close_a_cluster():
     closer.join(20)
     assert cluster.closed
     with pytest.raises(ottla.ClosedError):
-        cluster.bootstrap_servers
+        _ = cluster.bootstrap_servers
 
 
 def test_many_threads_may_use_and_close_one_cluster():
@@ -87,7 +87,7 @@ def test_many_threads_may_open_clusters_at_once():
         thread.join(30)
     assert len({cluster.bootstrap_servers for cluster in clusters}) == 6
     for cluster in clusters:
-        assert answers(cluster.bootstrap_servers)
+        assert responds(cluster.bootstrap_servers)
         cluster.close()
 
 
@@ -108,7 +108,7 @@ except KeyboardInterrupt:
     program.interrupt()
     assert program.line() == "interrupted True"
     program.end()
-    assert list(temporary.iterdir()) == []  # the interrupted open went on, and its cluster was closed before the end
+    assert list(temporary.iterdir()) == []  # the interrupted open continued, and its cluster was closed before the end
 
 
 def test_ctrl_c_ends_the_wait_for_a_close(script, temporary):
@@ -141,17 +141,19 @@ print("closed", time.monotonic() - started > 1.5)
 
 
 def test_ctrl_c_in_a_with_block_closes_the_cluster(script, temporary):
-    program = script("import ottla, time\nwith ottla.Cluster() as c:\n    print(c.bootstrap_servers)\n    time.sleep(60)")
+    program = script(
+        "import ottla, time\nwith ottla.Cluster() as c:\n    print(c.bootstrap_servers)\n    time.sleep(60)"
+    )
     servers = program.line()
-    assert answers(servers)
+    assert responds(servers)
     program.interrupt()
     _, err = program.end(-2)
     assert "KeyboardInterrupt" in err
     assert is_free(servers) and list(temporary.iterdir()) == []
 
 
-HANG_UP = """
-def make_a_line(servers):
+SEND_JUNK = """
+def provoke_log_line(servers):
     '''Sends junk, which makes the cluster log a line.'''
     host, port = servers.split(":")
     with socket.create_connection((host, int(port))) as junk:
@@ -162,26 +164,26 @@ def make_a_line(servers):
 def test_a_log_cannot_close_its_own_cluster(script, temporary):
     program = script(
         "import ottla, socket, threading"
-        + HANG_UP
+        + SEND_JUNK
         + """
-heard = threading.Event()
+logged = threading.Event()
 def log(level, line):
-    if cluster is not None and not heard.is_set():
+    if cluster is not None and not logged.is_set():
         try:
             cluster.close()
         except ottla.Error as error:
             print(error)
-        heard.set()
+        logged.set()
 cluster = None
 cluster = ottla.Cluster(log=log, ottla_log_level="debug")
-make_a_line(cluster.bootstrap_servers)
-heard.wait(20)
+provoke_log_line(cluster.bootstrap_servers)
+logged.wait(20)
 print(cluster.closed, bool(cluster.bootstrap_servers))
 cluster.close()
 print(cluster.closed)
 """
     )
-    assert "INVALID_STATE" in (said := program.line()) and "own log" in said
+    assert "INVALID_STATE" in (output := program.line()) and "own log" in output
     assert program.line() == "False True"
     assert program.line() == "True"
     program.end()
@@ -191,7 +193,7 @@ print(cluster.closed)
 def test_a_cluster_closes_even_if_its_log_has_the_last_reference(script, temporary):
     program = script(
         "import ottla, socket, threading, time, weakref"
-        + HANG_UP
+        + SEND_JUNK
         + """
 entered, leave = threading.Event(), threading.Event()
 def log(level, line):
@@ -202,7 +204,7 @@ ready = []
 cluster = ottla.Cluster(log=log, ottla_log_level="debug")
 ready.append(True)
 print(cluster.bootstrap_servers)
-make_a_line(cluster.bootstrap_servers)
+provoke_log_line(cluster.bootstrap_servers)
 entered.wait(20)
 last = weakref.ref(cluster)
 del cluster

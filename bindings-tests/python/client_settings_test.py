@@ -1,4 +1,4 @@
-"""A setting of the client has its effect, or the client says that it has none."""
+"""A setting of the client has its effect, or the client warns that it has none."""
 
 import ottla
 import pytest
@@ -16,7 +16,10 @@ def numbers(kafka, name):
 @pytest.mark.parametrize("setting, size, first", [(None, None, 500), (7, None, 7), (7, 100, 7), (7, 3, 3)])
 def test_max_poll_records(servers, kafka, name, setting, size, first):
     kafka.create_topic(name, partitions=1)
-    with ottla.connect(servers, max_poll_records=setting, batch_size=100_000, linger_ms=60_000) as own, own.consumer(name, value="int") as consumer:
+    with (
+        ottla.connect(servers, max_poll_records=setting, batch_size=100_000, linger_ms=60_000) as own,
+        own.consumer(name, value="int") as consumer,
+    ):
         for number in range(1_000):
             own.topic(name, value="int").send(number, key=str(number), headers={"n": b"%d" % number})
         own.flush()
@@ -26,13 +29,18 @@ def test_max_poll_records(servers, kafka, name, setting, size, first):
             polls.append(consumer.poll(SECONDS, size=size))
             assert polls[-1]
         assert len(polls[0]) == max(map(len, polls)) == first
-        assert [(one.value, one.key, one.headers) for poll in polls for one in poll] == [(n, str(n), [("n", b"%d" % n)]) for n in range(1_000)]
+        assert [(one.value, one.key, one.headers) for poll in polls for one in poll] == [
+            (n, str(n), [("n", b"%d" % n)]) for n in range(1_000)
+        ]
 
 
 def test_what_max_poll_records_holds_back_is_neither_lost_nor_committed(servers, numbers):
     partition = (numbers.name, 0)
     with ottla.connect(servers, max_poll_records=2) as own, own.consumer(numbers.name, value="int") as consumer:
-        poll = lambda: [record.value for record in consumer.poll(SECONDS)]
+
+        def poll():
+            return [record.value for record in consumer.poll(SECONDS)]
+
         consumer.assign([partition])
         assert poll() == [0, 1]
         consumer.commit()
@@ -46,14 +54,17 @@ def test_what_max_poll_records_holds_back_is_neither_lost_nor_committed(servers,
 
 
 def test_a_loop_with_max_poll_records_reads_to_the_end(servers, numbers):
-    with ottla.connect(servers, max_poll_records=7) as own, own.topic(numbers.name, value="int").consume(numbers.name, follow=False) as records:
+    with (
+        ottla.connect(servers, max_poll_records=7) as own,
+        own.topic(numbers.name, value="int").consume(numbers.name, follow=False) as records,
+    ):
         assert [record.value for record in records] == list(range(1_000))
 
 
 def test_transaction_timeout_ms(servers, kafka, name, caplog):
     with ottla.connect(servers, transaction_timeout_ms=12_345) as own, own.transactional(name):
-        told = kafka.request("DescribeTransactions", {"transactionalIds": [name]}, to=f"transaction {name}")
-        assert told["transactionStates"][0]["transactionTimeoutMs"] == 12_345
+        response = kafka.request("DescribeTransactions", {"transactionalIds": [name]}, to=f"transaction {name}")
+        assert response["transactionStates"][0]["transactionTimeoutMs"] == 12_345
     assert caplog.text == ""
 
 
@@ -63,9 +74,13 @@ def test_transactions_need_an_idempotent_producer(script, servers, settings):
     assert "SettingError: BAD_SETTING: transactions need acks=all" in program.end(1)[1]
 
 
-@pytest.mark.parametrize("setting, value", [("group.id", "billing"), ("compression.zstd.level", 9), ("send.buffer.bytes", 1), ("retries", 3)])
+@pytest.mark.parametrize(
+    "setting, value", [("group.id", "billing"), ("compression.zstd.level", 9), ("send.buffer.bytes", 1), ("retries", 3)]
+)
 def test_a_setting_without_its_effect_is_logged_once(servers, caplog, setting, value):
-    ottla.connect(servers, settings={setting: value, "linger.ms": 1, "check.crcs": False, "max.poll.records": 1}).close()
+    ottla.connect(
+        servers, settings={setting: value, "linger.ms": 1, "check.crcs": False, "max.poll.records": 1}
+    ).close()
     assert [(one.levelname, f"{setting} has" in one.message) for one in caplog.records] == [("WARNING", True)]
 
 

@@ -6,8 +6,7 @@ import socket
 
 import ottla
 import pytest
-
-from conftest import answers, is_free
+from conftest import is_free, responds
 
 
 @pytest.fixture(autouse=True)
@@ -18,7 +17,7 @@ def _(temporary):
 def test_a_cluster_serves_and_leaves_nothing_behind(temporary):
     with ottla.Cluster() as cluster:
         servers, data = cluster.bootstrap_servers, cluster.data_directory
-        assert answers(servers)
+        assert responds(servers)
         assert isinstance(data, pathlib.Path) and temporary in data.parents and (data / "meta.properties").exists()
         assert not cluster.closed
     assert cluster.closed
@@ -29,7 +28,7 @@ def test_a_cluster_serves_and_leaves_nothing_behind(temporary):
 def test_a_with_block_that_raises_closes_the_cluster(temporary):
     with pytest.raises(ZeroDivisionError), ottla.Cluster() as cluster:
         servers = cluster.bootstrap_servers
-        1 / 0
+        _ = 1 / 0
     assert cluster.closed and is_free(servers)
     assert list(temporary.iterdir()) == []
 
@@ -59,9 +58,9 @@ def test_two_clusters_run_side_by_side():
     with ottla.Cluster() as one, ottla.Cluster() as other:
         assert one.bootstrap_servers != other.bootstrap_servers
         assert one.data_directory != other.data_directory
-        assert answers(one.bootstrap_servers) and answers(other.bootstrap_servers)
+        assert responds(one.bootstrap_servers) and responds(other.bootstrap_servers)
         one.close()
-        assert answers(other.bootstrap_servers)
+        assert responds(other.bootstrap_servers)
 
 
 @pytest.mark.parametrize("kind", [str, pathlib.Path])
@@ -81,16 +80,18 @@ def test_a_path_in_use_is_refused(tmp_path):
             ottla.Cluster(tmp_path / "data")
         assert raised.value.code == ottla.ErrorCode.DIRECTORY_IN_USE
         assert str(tmp_path) in raised.value.message
-        assert answers(cluster.bootstrap_servers)
+        assert responds(cluster.bootstrap_servers)
 
 
 @pytest.mark.parametrize("nodes", [1, 3])
-def test_a_path_that_this_process_uses_is_said_to_be_so(tmp_path, script, nodes):
+def test_the_error_names_this_process_if_it_uses_the_path(tmp_path, script, nodes):
     with ottla.Cluster(tmp_path / "data", nodes=nodes):
         with pytest.raises(ottla.InUseError, match=r"this very process has it open; call its close\(\)"):
             ottla.Cluster(tmp_path / "data", nodes=nodes)
-        _, said = script(f"import ottla; other = ottla.Cluster(); ottla.Cluster('{tmp_path}/data', nodes={nodes})").end(1)
-        assert "InUseError" in said and "this very process" not in said
+        _, output = script(
+            f"import ottla; other = ottla.Cluster(); ottla.Cluster('{tmp_path}/data', nodes={nodes})"
+        ).end(1)
+        assert "InUseError" in output and "this very process" not in output
 
 
 def test_a_cluster_has_every_name_of_a_connection():
@@ -109,9 +110,9 @@ def test_an_impossible_path_is_named_in_the_error(tmp_path):
 
 
 def test_a_path_must_be_one_directory(tmp_path):
-    assert "has a comma" in str(refused(ValueError, tmp_path / "a,b"))
+    assert "has a comma" in str(open_error(ValueError, tmp_path / "a,b"))
     (tmp_path / "file").touch()
-    error = refused(ottla.SettingError, tmp_path / "file")
+    error = open_error(ottla.SettingError, tmp_path / "file")
     assert str(error) == f"BAD_SETTING: log.dirs: {tmp_path / 'file'}: there is a file where a directory is expected"
     assert [path.name for path in tmp_path.iterdir() if path.name != "temporary"] == ["file"]
 
@@ -142,18 +143,18 @@ def test_an_address_in_use_is_refused():
 def test_a_cluster_may_have_several_nodes(temporary):
     with ottla.Cluster(nodes=3) as cluster:
         servers = cluster.bootstrap_servers.split(",")
-        assert len(set(servers)) == 3 and all(answers(server) for server in servers)
+        assert len(set(servers)) == 3 and all(responds(server) for server in servers)
         cluster.create_topic("t", partitions=3)
     assert all(is_free(server) for server in servers)
     assert list(temporary.iterdir()) == []
 
 
-def test_nodes_have_folders_in_a_path(tmp_path):
+def test_nodes_have_subdirectories_in_a_path(tmp_path):
     for _ in range(2):
         with ottla.Cluster(tmp_path / "data", nodes=3) as cluster:
             assert cluster.data_directory == tmp_path / "data"
     assert sorted(path.name for path in (tmp_path / "data").iterdir()) == ["node-1", "node-2", "node-3"]
-    assert "has the data of several nodes" in str(refused(ottla.SettingError, tmp_path / "data"))
+    assert "has the data of several nodes" in str(open_error(ottla.SettingError, tmp_path / "data"))
 
 
 def test_the_next_nodes_listen_at_the_next_ports():
@@ -168,18 +169,18 @@ def test_the_next_nodes_listen_at_the_next_ports():
 
 
 @pytest.mark.parametrize("nodes", [-1, 0, 100])
-def test_nonsense_is_no_number_of_nodes(nodes):
-    assert f"cannot be {nodes}; expects 1 to 9" in str(refused(ottla.SettingError, nodes=nodes))
+def test_an_invalid_number_of_nodes_is_rejected(nodes):
+    assert f"cannot be {nodes}; expects 1 to 9" in str(open_error(ottla.SettingError, nodes=nodes))
 
 
 def test_the_number_of_nodes_is_a_number():
-    assert str(refused(TypeError, nodes="3")) == "nodes must be an int, not str"
+    assert str(open_error(TypeError, nodes="3")) == "nodes must be an int, not str"
 
 
 # --- settings
 
 
-def refused(error, *args, **keywords):
+def open_error(error, *args, **keywords):
     with pytest.raises(error) as raised:
         ottla.Cluster(*args, **keywords)
     return raised.value
@@ -187,63 +188,80 @@ def refused(error, *args, **keywords):
 
 @pytest.mark.parametrize("keywords", [{"settings": {"log.retention.mss": 1}}, {"log_retention_mss": 1}])
 def test_an_unknown_setting_gives_the_nearest_name(keywords):
-    error = refused(ottla.SettingError, **keywords)
+    error = open_error(ottla.SettingError, **keywords)
     assert error.code == ottla.ErrorCode.UNKNOWN_SETTING
     assert "log.retention.mss" in error.message and "nearest is log.retention.ms" in error.message
 
 
 def test_the_error_of_a_bad_value_says_what_would_be_right():
-    error = refused(ottla.SettingError, num_partitions="many")
+    error = open_error(ottla.SettingError, num_partitions="many")
     assert error.code == ottla.ErrorCode.BAD_SETTING
     assert all(word in error.message for word in ("num.partitions", "many", "whole number"))
     assert not (error.retriable or error.abortable)
 
 
 def test_an_unsupported_setting_is_refused():
-    error = refused(ottla.SettingError, authorizer_class_name="some.Authorizer")
+    error = open_error(ottla.SettingError, authorizer_class_name="some.Authorizer")
     assert error.code == ottla.ErrorCode.UNSUPPORTED_SETTING
 
 
 def test_a_setting_that_is_given_twice_is_refused(tmp_path):
-    assert "num.partitions is given twice" in str(refused(TypeError, settings={"num.partitions": 1}, num_partitions=2))
-    assert "log.dirs is given twice" in str(refused(TypeError, tmp_path, log_dirs=str(tmp_path)))
-    assert "log.dir is given twice" in str(refused(TypeError, tmp_path, log_dir=str(tmp_path)))
+    assert "num.partitions is given twice" in str(
+        open_error(TypeError, settings={"num.partitions": 1}, num_partitions=2)
+    )
+    assert "log.dirs is given twice" in str(open_error(TypeError, tmp_path, log_dirs=str(tmp_path)))
+    assert "log.dir is given twice" in str(open_error(TypeError, tmp_path, log_dir=str(tmp_path)))
 
 
 def test_a_path_with_blanks_at_an_end_is_refused():
-    assert "blanks" in str(refused(ValueError, " here"))
+    assert "blanks" in str(open_error(ValueError, " here"))
 
 
 def test_arguments_of_wrong_types_are_refused():
-    assert str(refused(TypeError, 3)) == "path must be a str or a path, not int"
-    assert str(refused(TypeError, settings="num.partitions=3")) == "settings must be a dictionary, not str"
+    assert str(open_error(TypeError, 3)) == "path must be a str or a path, not int"
+    assert str(open_error(TypeError, settings="num.partitions=3")) == "settings must be a dictionary, not str"
 
 
 @pytest.mark.parametrize("value", [b"1", {"a": 1}, object(), [b"1"]])
 def test_values_of_wrong_types_are_refused(value):
-    assert str(refused(TypeError, num_partitions=value)).startswith("num.partitions: the value must be a str")
+    assert str(open_error(TypeError, num_partitions=value)).startswith("num.partitions: the value must be a str")
 
 
 def test_values_are_written_as_kafka_writes_them(tmp_path):
     lines = []
     directories = [tmp_path / "a", tmp_path / "b"]
-    settings = {"auto.create.topics.enable": False, "background.threads": 3, "log.retention.hours": None, "log.dirs": directories}
+    settings = {
+        "auto.create.topics.enable": False,
+        "background.threads": 3,
+        "log.retention.hours": None,
+        "log.dirs": directories,
+    }
     for directory in directories:
         directory.mkdir()
     with ottla.Cluster(settings=settings, log=lambda level, line: lines.append((level, line))) as cluster:
         assert cluster.data_directory == directories[0]
         assert all((directory / "meta.properties").exists() for directory in directories)
-    assert any(level == logging.WARNING and "background.threads" in line for level, line in lines), "the cluster warns that this setting has no effect"
-    assert "True" in refused(ottla.SettingError, auto_create_topics_enable="True?").message
+    assert any(level == logging.WARNING and "background.threads" in line for level, line in lines), (
+        "the cluster warns that this setting has no effect"
+    )
+    assert "True" in open_error(ottla.SettingError, auto_create_topics_enable="True?").message
 
 
 # --- the log
 
 
 def test_the_log_goes_to_logging(caplog):
-    with caplog.at_level(logging.DEBUG, "broker"), ottla.Cluster(log=logging.getLogger("broker").log, ottla_log_level="debug"):
+    with (
+        caplog.at_level(logging.DEBUG, "broker"),
+        ottla.Cluster(log=logging.getLogger("broker").log, ottla_log_level="debug"),
+    ):
         pass
-    assert {record.levelno for record in caplog.records} <= {logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR}
+    assert {record.levelno for record in caplog.records} <= {
+        logging.DEBUG,
+        logging.INFO,
+        logging.WARNING,
+        logging.ERROR,
+    }
     assert any("msg=" in record.getMessage() for record in caplog.records)
 
 
@@ -255,15 +273,15 @@ def test_exceptions_of_the_log_do_no_harm(monkeypatch):
         raise KeyError(line)
 
     with ottla.Cluster(log=log, background_threads=3) as cluster:
-        assert answers(cluster.bootstrap_servers)
+        assert responds(cluster.bootstrap_servers)
     assert dropped and all(one.exc_type is KeyError for one in dropped)
 
 
 def test_a_log_must_be_callable():
-    assert "log must be a callable" in str(refused(TypeError, log="broker.log"))
+    assert "log must be a callable" in str(open_error(TypeError, log="broker.log"))
 
 
 def test_a_cluster_without_a_log_prints_nothing(capfd):
     with ottla.Cluster(background_threads=3) as cluster:
-        answers(cluster.bootstrap_servers)
+        responds(cluster.bootstrap_servers)
     assert capfd.readouterr() == ("", "")

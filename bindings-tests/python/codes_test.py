@@ -1,6 +1,7 @@
-"""Tests that ottla/_error_codes.py matches the library's table of codes. It is a file so that editors and type checkers can read it.
+"""Tests that ottla/_error_codes.py matches the library's table of codes. It is a file so that editors and type checkers
+can read it.
 
-To write it anew:  OTTLA_UPDATE_PAGES=1 build/python-env/bin/python -m pytest bindings-tests/python/codes_test.py
+To regenerate it:  OTTLA_UPDATE_PAGES=1 build/python-env/bin/python -m pytest bindings-tests/python/codes_test.py
 """
 
 import os
@@ -9,29 +10,39 @@ import pickle
 
 import ottla
 import pytest
-
 from ottla import _native
 from ottla.errors import error_of
 
 PAGE = pathlib.Path(__file__).parents[2] / "python" / "ottla" / "_error_codes.py"
 
 
+HEAD = '''\
+"""The error codes: Kafka's from -1 up, Ottla's own below.
+
+bindings-tests/python/codes_test.py generates this file from the library's table.
+"""
+
+import enum
+
+
+class ErrorCode(enum.IntEnum):
+    """The code of an `ottla.Error`.
+
+    >>> ottla.ErrorCode(3).name
+    'UNKNOWN_TOPIC_OR_PARTITION'
+    """
+
+'''
+
+
 def render():
-    lines = [
-        '"""The codes of errors: Kafka\'s from -1 up, Ottla\'s own below. Made from the library\'s table; bindings-tests/python/codes_test.py',
-        'writes it anew."""',
-        "",
-        "import enum",
-        "",
-        "",
-        "class ErrorCode(enum.IntEnum):",
-    ]
-    for code, name, meaning, *_ in _native.codes():
-        lines += [f"    # {meaning}", f"    {name} = {code}"]
-    return "\n".join(lines) + "\n"
+    lines = []
+    for code, name, description, *_ in _native.codes():
+        lines += [f"    # {description}", f"    {name} = {code}"]
+    return HEAD + "\n".join(lines) + "\n"
 
 
-def test_codes_py_matches_the_table():
+def test_the_module_matches_the_table():
     if os.environ.get("OTTLA_UPDATE_PAGES"):
         PAGE.write_text(render(), encoding="utf-8")
     assert PAGE.read_text(encoding="utf-8") == render()
@@ -46,15 +57,22 @@ def test_the_package_has_every_code():
 def test_every_code_has_an_exception_with_its_predicates():
     classes = set()
     for code, name, _, retriable, fatal, abortable in _native.codes():
-        error = error_of(code, "said", retriable, fatal, abortable)
+        error = error_of(code, "text", retriable, fatal, abortable)
         assert isinstance(error, ottla.Error)
-        assert (error.code, error.name, error.message) == (code, name, "said")
+        assert (error.code, error.name, error.message) == (code, name, "text")
         assert (error.retriable, error.fatal, error.abortable) == (retriable, fatal, abortable)
-        assert str(error) == f"{name}: said"
+        assert str(error) == f"{name}: text"
         classes.add(type(error))
     assert classes == {
-        ottla.Error, ottla.SettingError, ottla.InUseError, ottla.ClosedError, ottla.TimedOutError, ottla.NotConnectedError, ottla.UnknownTopicError,
-        ottla.TopicExistsError, ottla.FencedError,
+        ottla.Error,
+        ottla.SettingError,
+        ottla.InUseError,
+        ottla.ClosedError,
+        ottla.TimedOutError,
+        ottla.NotConnectedError,
+        ottla.UnknownTopicError,
+        ottla.TopicExistsError,
+        ottla.FencedError,
     }
 
 

@@ -1,4 +1,7 @@
-"""Helpers for the tests of the Python package. The tests use the installed package, in the environment that `make test` makes."""
+"""Helpers for the tests of the Python package.
+
+The tests use the installed package, in the environment that `make test` makes.
+"""
 
 import os
 import pathlib
@@ -15,21 +18,25 @@ import pytest
 pytest_plugins = ["pytester"]
 
 ROOT = pathlib.Path(__file__).parents[2]
-ASK_VERSIONS = bytes.fromhex("0000000a" "00120000" "0000004d" "ffff")  # ApiVersions 0, correlation 77
+API_VERSIONS_REQUEST = bytes.fromhex("0000000a001200000000004dffff")  # ApiVersions 0, correlation 77
 SECONDS = 30
-# The settings of a connection whose members speak one of the protocols of groups.
+# The settings of a connection whose members use one of the group protocols.
 GROUP_PROTOCOLS = {
     "consumer": {},
     "classic": {"group_protocol": "classic", "heartbeat_interval_ms": 50},
-    "cooperative": {"group_protocol": "classic", "heartbeat_interval_ms": 50, "partition_assignment_strategy": "cooperative-sticky"},
+    "cooperative": {
+        "group_protocol": "classic",
+        "heartbeat_interval_ms": 50,
+        "partition_assignment_strategy": "cooperative-sticky",
+    },
 }
 
 
-def answers(servers):
-    """Whether a Kafka broker answers at this address."""
+def responds(servers):
+    """Whether a Kafka broker responds at this address."""
     host, port = servers.split(":")
     with socket.create_connection((host, int(port)), timeout=SECONDS) as client:
-        client.sendall(ASK_VERSIONS)
+        client.sendall(API_VERSIONS_REQUEST)
         return client.recv(8, socket.MSG_WAITALL)[4:] == bytes.fromhex("0000004d")
 
 
@@ -46,7 +53,7 @@ def is_free(servers):
     return True
 
 
-def hear_ctrl_c():
+def enable_ctrl_c():
     """Makes Ctrl-C work. A shell that starts the tests in the background makes them and their children ignore it."""
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
@@ -56,8 +63,13 @@ class Script:
 
     def __init__(self, text, *options):
         self.process = subprocess.Popen(
-            [sys.executable, "-u", *options, "-c", text], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd="/",
-            preexec_fn=hear_ctrl_c,
+            [sys.executable, "-u", *options, "-c", text],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            cwd="/",
+            preexec_fn=enable_ctrl_c,
         )
 
     def line(self):
@@ -105,12 +117,18 @@ def temporary(tmp_path, monkeypatch):
 
 @pytest.fixture(scope="session")
 def servers():
-    """What the tests of the client connect to: a cluster in this process, or that at OTTLA_BOOTSTRAP, which may be Apache Kafka."""
+    """What the tests of the client connect to: a cluster in this process, or that at OTTLA_BOOTSTRAP, which may be
+    Apache Kafka.
+    """
     if "OTTLA_BOOTSTRAP" in os.environ:
         yield os.environ["OTTLA_BOOTSTRAP"]
         return
-    # The coordinator tells a member of its partitions at the next heartbeat.
-    settings = {"group.consumer.min.heartbeat.interval.ms": 50, "group.consumer.heartbeat.interval.ms": 50, "group.initial.rebalance.delay.ms": 0}
+    # A member gets its assignment with its next heartbeat.
+    settings = {
+        "group.consumer.min.heartbeat.interval.ms": 50,
+        "group.consumer.heartbeat.interval.ms": 50,
+        "group.initial.rebalance.delay.ms": 0,
+    }
     with ottla.Cluster(settings=settings) as cluster:
         yield cluster.bootstrap_servers
 

@@ -27,7 +27,9 @@ def test_records_come_back_as_they_were_sent(kafka, topic):
     orders = kafka.topic(topic, value="json")
     before = datetime.datetime.now(datetime.timezone.utc)
     stored = orders.send({"id": 1, "name": "Zoë"}, key="eu", headers={"source": b"shop", "empty": None}).result()
-    assert orders.send({"id": 2}, key="eu").result() == (topic, stored.partition, stored.offset + 1), "a key stays in its partition"
+    assert orders.send({"id": 2}, key="eu").result() == (topic, stored.partition, stored.offset + 1), (
+        "a key stays in its partition"
+    )
     first, second = orders.read()
     assert (first.topic, first.partition, first.offset) == stored
     assert (first.key, first.value, second.value) == ("eu", {"id": 1, "name": "Zoë"}, {"id": 2})
@@ -36,12 +38,19 @@ def test_records_come_back_as_they_were_sent(kafka, topic):
     assert abs(first.timestamp - before) < datetime.timedelta(seconds=SECONDS)
 
 
-@pytest.mark.parametrize("codec, value, data", [
-    ("bytes", b"\0\xff", b"\0\xff"), ("str", "Zoë", "Zoë".encode()), ("json", [1, None, "x"], b'[1,null,"x"]'), ("int", -2, b"\xff" * 7 + b"\xfe"),
-    ("float", 0.5, b"\x3f\xe0" + bytes(6)), ((lambda value: value.encode("latin1"), lambda data: data.decode("latin1")), "ë", b"\xeb"),
-])
-def test_codecs(kafka, name, codec, value, data):
-    some = kafka.topic(name, value=codec, key=codec)  # the cluster creates the topic
+@pytest.mark.parametrize(
+    "serde, value, data",
+    [
+        ("bytes", b"\0\xff", b"\0\xff"),
+        ("str", "Zoë", "Zoë".encode()),
+        ("json", [1, None, "x"], b'[1,null,"x"]'),
+        ("int", -2, b"\xff" * 7 + b"\xfe"),
+        ("float", 0.5, b"\x3f\xe0" + bytes(6)),
+        ((lambda value: value.encode("latin1"), lambda data: data.decode("latin1")), "ë", b"\xeb"),
+    ],
+)
+def test_serdes(kafka, name, serde, value, data):
+    some = kafka.topic(name, value=serde, key=serde)  # the cluster creates the topic
     some.send(value, key=value).result()
     some.send(None).result()
     record, null = some.read()
@@ -49,7 +58,7 @@ def test_codecs(kafka, name, codec, value, data):
     assert (null.value, null.value_bytes, null.key) == (None, None, None), "null is never the text null"
 
 
-def test_a_wrong_codec_or_value_is_refused_before_anything_is_sent(kafka, topic):
+def test_a_wrong_serde_or_value_is_rejected_before_anything_is_sent(kafka, topic):
     with pytest.raises(ValueError, match="value: expects bytes, str, json, int, float or a pair of functions"):
         kafka.topic(topic, value="avro")
     with pytest.raises(TypeError, match="value: expects bytes, not {'id': 1}; topic.* takes other values"):
@@ -57,7 +66,7 @@ def test_a_wrong_codec_or_value_is_refused_before_anything_is_sent(kafka, topic)
     assert list(kafka.topic(topic).read()) == []
 
 
-def test_the_loop_goes_on_after_a_record_that_cannot_be_decoded(kafka, topic):
+def test_the_loop_continues_after_a_record_that_cannot_be_decoded(kafka, topic):
     kafka.topic(topic).send_many([b"1", b"{", b"3"])
     good, bad = [], []
     for record in kafka.topic(topic, value="json").read():
@@ -67,7 +76,11 @@ def test_the_loop_goes_on_after_a_record_that_cannot_be_decoded(kafka, topic):
             bad.append((str(error), record.value_bytes))
     assert sorted(good) == [1, 3]
     ((text, data),) = bad
-    assert text.startswith(f"MALFORMED: topic {topic}, partition ") and "cannot decode the value: " in text and data == b"{"
+    assert (
+        text.startswith(f"MALFORMED: topic {topic}, partition ")
+        and "cannot decode the value: " in text
+        and data == b"{"
+    )
 
 
 def test_ranges(kafka, topic):
@@ -76,7 +89,7 @@ def test_ranges(kafka, topic):
         numbers.send(number, partition=number % 2, timestamp=1_000_000 + number)
     everything = numbers.read()
     numbers.send(20, partition=0, timestamp=1_000_020)
-    assert sorted(values(everything)) == list(range(20)), "its end is where the topic ended when it was asked for"
+    assert sorted(values(everything)) == list(range(20)), "its end is where the topic ended when it was created"
     assert sorted(values(everything)) == list(range(20)), "it can be read again"
     assert values(numbers.read(partition=1)) == list(range(1, 20, 2))
     assert values(numbers.read(partition=0, start=2, end=4)) == [4, 6]
@@ -94,7 +107,9 @@ def test_ranges(kafka, topic):
 
 def test_a_range_ends_although_its_last_offsets_were_compacted_away():
     with ottla.Cluster(log_cleaner_backoff_ms=10) as cluster:
-        cluster.create_topic("prices", settings={"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0})
+        cluster.create_topic(
+            "prices", settings={"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0}
+        )
         prices = cluster.topic("prices", value="int")
         prices.send(1, key="tea")
         prices.send(2, key="milk")
@@ -126,7 +141,10 @@ def test_following_sees_new_records(kafka, topic):
 
 def test_sending_many(kafka, topic):
     orders = kafka.topic(topic, value="json")
-    assert orders.send_many(({"id": number, "country": f"c{number % 7}"} for number in range(10_000)), key="country") == 10_000
+    assert (
+        orders.send_many(({"id": number, "country": f"c{number % 7}"} for number in range(10_000)), key="country")
+        == 10_000
+    )
     by_key = {}
     for record in orders.read():
         by_key.setdefault((record.key, record.partition), []).append(record.value["id"])
@@ -135,7 +153,7 @@ def test_sending_many(kafka, topic):
     assert sum(len(ids) for ids in by_key.values()) == 10_000
 
 
-def test_sending_many_says_how_many_are_stored(kafka, name):
+def test_send_many_reports_how_many_are_stored(kafka, name):
     kafka.create_topic(name, partitions=1, settings={"max.message.bytes": 1000})
     small = kafka.topic(name)
     small.send_many([b"x"] * 3)
@@ -149,10 +167,12 @@ def test_a_failure_that_nobody_has_read_is_logged_and_raised(kafka, name, caplog
     tiny = kafka.topic(name)
     with caplog.at_level(logging.ERROR, "ottla"):
         tiny.send(b"x" * 5_000)
-        with pytest.raises(ottla.DeliveryError, match=f"1 records are not stored; the first was for topic {name}: MESSAGE_TOO_LARGE"):
+        with pytest.raises(
+            ottla.DeliveryError, match=f"1 records are not stored; the first was for topic {name}: MESSAGE_TOO_LARGE"
+        ):
             kafka.flush()
     assert f"a record for topic {name} is not stored: MESSAGE_TOO_LARGE" in caplog.text
-    kafka.flush()  # it is told once
+    kafka.flush()  # it is raised once
     failed = tiny.send(b"x" * 5_000)
     assert failed.exception(SECONDS).code == ottla.ErrorCode.MESSAGE_TOO_LARGE
     kafka.flush()  # somebody has read it
@@ -165,7 +185,7 @@ def test_the_end_of_a_with_block_hides_no_other_error(servers, topic):
         raise KeyError
 
 
-def test_whoever_waits_does_not_wait_for_linger(servers, topic):
+def test_waiting_for_a_result_skips_the_linger(servers, topic):
     with ottla.connect(servers, linger_ms=60_000) as slow:
         began = time.monotonic()
         delivery = slow.topic(topic).send(b"x")
@@ -194,7 +214,7 @@ def test_a_delivery_becomes_a_standard_future(servers, name):
         assert kafka.topic(name).send(bytes(2000)).future().exception(SECONDS).code == ottla.ErrorCode.MESSAGE_TOO_LARGE
 
 
-def test_a_wait_has_an_end(topic, kafka):
+def test_a_wait_times_out(topic, kafka):
     with ottla.Cluster() as gone:
         connection = ottla.connect(gone.bootstrap_servers, max_block_ms=200)
         some = connection.topic("t")
@@ -202,9 +222,11 @@ def test_a_wait_has_an_end(topic, kafka):
     delivery = some.send(b"2")
     with pytest.raises(TimeoutError, match="the record was not acknowledged within 0.2 s; it may still be stored"):
         delivery.result(0.2)
-    with pytest.raises(ottla.TimedOutError, match="not taken within max.block.ms: the cluster has not told yet who leads topic other"):
+    with pytest.raises(
+        ottla.TimedOutError, match="not taken within max.block.ms: there is no metadata yet for topic other"
+    ):
         connection.topic("other").send(b"3")
-    connection._end()
+    connection._release()
 
 
 def test_topics_are_created_listed_and_deleted(kafka, name):
@@ -227,14 +249,18 @@ def test_topics_are_created_listed_and_deleted(kafka, name):
 def test_a_topic_that_the_cluster_does_not_create_is_refused_at_once():
     with ottla.Cluster(auto_create_topics_enable=False) as cluster:
         began = time.monotonic()
-        with pytest.raises(ottla.UnknownTopicError, match="there is no topic ordres, and the cluster does not create topics by itself"):
+        with pytest.raises(
+            ottla.UnknownTopicError, match="there is no topic ordres, and the cluster does not auto-create topics"
+        ):
             cluster.topic("ordres").send(b"x")
         assert time.monotonic() - began < 5, "it would wait for ten seconds if it did not know"
 
 
 def test_any_request_can_be_sent(kafka):
     assert kafka.request("DescribeCluster")["brokers"][0]["host"] == "127.0.0.1"
-    assert kafka.request("DescribeGroups", {"groups": ["nobody"]}, to="group nobody")["groups"][0]["groupId"] == "nobody"
+    assert (
+        kafka.request("DescribeGroups", {"groups": ["nobody"]}, to="group nobody")["groups"][0]["groupId"] == "nobody"
+    )
     with pytest.raises(ottla.Error, match="there is no request Describe"):
         kafka.request("Describe")
     with pytest.raises(ottla.Error, match="group: DescribeGroupsRequest has no such field"):
@@ -257,7 +283,7 @@ def test_connecting_names_the_step_that_failed():
     ottla.connect("127.0.0.1:1", timeout=0).close()
 
 
-def test_a_closed_connection_says_so(servers):
+def test_a_closed_connection_raises_closed_error(servers):
     connection = ottla.connect(servers)
     connection.close()
     connection.close()

@@ -1,15 +1,14 @@
-"""The consumer that its caller steers, from Python, with and without asyncio."""
+"""The consumer with subscribe(), assign() and poll(), with and without asyncio."""
 
 import asyncio
 import contextlib
 import datetime
+import doctest
 import re
-import textwrap
 import time
 
 import ottla
 import pytest
-
 from conftest import GROUP_PROTOCOLS
 
 SECONDS = 30
@@ -29,8 +28,10 @@ def numbers(kafka, name):
 
 @pytest.fixture(scope="module", params=GROUP_PROTOCOLS)
 def kafka(request, servers):
-    """A connection whose members speak one of the protocols of groups."""
-    with ottla.connect(servers, auto_commit_interval_ms=100, metadata_max_age_ms=500, **GROUP_PROTOCOLS[request.param]) as connection:
+    """A connection whose members use one of the group protocols."""
+    with ottla.connect(
+        servers, auto_commit_interval_ms=100, metadata_max_age_ms=500, **GROUP_PROTOCOLS[request.param]
+    ) as connection:
         yield connection
 
 
@@ -44,7 +45,7 @@ def poll_until(consumer, count, seen=None):
 
 
 @pytest.mark.parametrize("how, committed", [("commits", 3), ("breaks", 0), ("raises", 0)])
-def test_the_last_records_are_done_only_if_the_caller_says_so(kafka, numbers, name, how, committed):
+def test_the_last_records_are_committed_only_by_an_explicit_commit(kafka, numbers, name, how, committed):
     with contextlib.suppress(KeyError), kafka.consumer(name) as consumer:
         consumer.assign([(name, 0)])
         for _ in consumer.poll(SECONDS, size=3):
@@ -57,7 +58,7 @@ def test_the_last_records_are_done_only_if_the_caller_says_so(kafka, numbers, na
     assert kafka.group(name).offsets().get((name, 0), 0) == committed
 
 
-def test_partitions_are_assigned_by_hand(kafka, numbers):
+def test_partitions_are_assigned_manually(kafka, numbers):
     even, odd = (numbers.name, 0), (numbers.name, 1)
     with kafka.consumer(value="int") as consumer:
         assert consumer.poll(timeout=0) == []
@@ -84,7 +85,7 @@ def test_partitions_are_assigned_by_hand(kafka, numbers):
             consumer.subscribe(numbers.name)
 
 
-def test_it_seeks_a_moment(kafka, numbers):
+def test_it_seeks_to_a_timestamp(kafka, numbers):
     even = (numbers.name, 0)
     with kafka.consumer(value="int") as consumer:
         consumer.assign([even])
@@ -109,31 +110,41 @@ def test_a_paused_partition_waits(kafka, numbers):
         assert poll_until(consumer, 9) == list(range(paused[1] + 2, 20, 2))
 
 
-def test_a_listener_hears_of_partitions_and_may_choose_where_to_begin(kafka, numbers):
+def test_a_rebalance_listener_gets_the_partitions_and_may_seek(kafka, numbers):
     even, odd = (numbers.name, 0), (numbers.name, 1)
-    heard = []
+    calls = []
 
     def begin(partitions):
-        heard.append(("assigned", partitions))
+        calls.append(("assigned", partitions))
         for partition in partitions:
             assert consumer.position(partition) == 0
             consumer.seek(partition, 9)
 
     with kafka.consumer(numbers.name, value="int") as consumer:
-        consumer.subscribe([numbers.name], on_assigned=begin, on_revoked=lambda partitions: heard.append(("revoked", partitions)))
+        consumer.subscribe(
+            [numbers.name], on_assigned=begin, on_revoked=lambda partitions: calls.append(("revoked", partitions))
+        )
         assert sorted(poll_until(consumer, 2)) == [18, 19]
         assert consumer.assignment() == {even, odd}
-    assert heard == [("assigned", {even, odd}), ("revoked", {even, odd})]
+    assert calls == [("assigned", {even, odd}), ("revoked", {even, odd})]
 
 
 def test_a_revoked_partition_can_be_committed_before_it_goes(kafka, numbers):
-    with kafka.consumer(numbers.name, value="int", by_hand=True) as first, kafka.consumer(numbers.name, value="int", by_hand=True) as second:
-        first.subscribe(numbers.name, on_revoked=lambda partitions: first.commit({partition: 7 for partition in partitions}))
+    with (
+        kafka.consumer(numbers.name, value="int", auto_ack=False) as first,
+        kafka.consumer(numbers.name, value="int", auto_ack=False) as second,
+    ):
+        first.subscribe(
+            numbers.name, on_revoked=lambda partitions: first.commit({partition: 7 for partition in partitions})
+        )
         assert len(poll_until(first, 20)) == 20
         second.subscribe(numbers.name)
         end = time.monotonic() + SECONDS
         seen = []
-        while len(seen) < 3 or [len(first.assignment()), len(second.assignment())] != [1, 1]:  # one may hear of its partition before the other
+        while len(seen) < 3 or [len(first.assignment()), len(second.assignment())] != [
+            1,
+            1,
+        ]:  # one may get its partition before the other
             assert time.monotonic() < end
             first.poll(timeout=0.01)
             seen += second.poll(timeout=0.01)
@@ -151,9 +162,9 @@ def test_what_was_polled_is_committed_by_the_next_poll(kafka, numbers):
         assert consumer.committed((numbers.name, 0)) == 10
 
 
-def test_only_the_caller_commits_by_hand(kafka, numbers):
+def test_without_auto_ack_only_the_caller_commits(kafka, numbers):
     even = (numbers.name, 0)
-    with kafka.consumer(numbers.name, value="int", by_hand=True) as consumer:
+    with kafka.consumer(numbers.name, value="int", auto_ack=False) as consumer:
         consumer.assign([even])
         poll_until(consumer, 10)
         consumer.poll(timeout=0.3)
@@ -165,12 +176,12 @@ def test_only_the_caller_commits_by_hand(kafka, numbers):
         assert len(consumer.poll(timeout=SECONDS)) == 2
         consumer.commit()
         assert consumer.committed(even) == 10
-    with kafka.consumer(numbers.name, value="int", by_hand=True) as consumer:
+    with kafka.consumer(numbers.name, value="int", auto_ack=False) as consumer:
         consumer.assign([even])
         assert consumer.position(even) == 10
 
 
-def test_an_expression_finds_topics_that_come_later(kafka, numbers):
+def test_a_pattern_matches_topics_that_are_created_later(kafka, numbers):
     with kafka.consumer(numbers.name, value="int") as consumer:
         consumer.subscribe(re.compile(re.escape(numbers.name) + "(-more)?"))
         assert len(poll_until(consumer, 20)) == 20
@@ -192,20 +203,22 @@ def test_another_subscription_replaces_the_first(kafka, numbers):
         consumer.subscribe([other.name])
         assert poll_until(consumer, 1) == [77]
         assert consumer.assignment() == {(other.name, 0)}
-        with pytest.raises(ottla.Error, match="subscribes or chooses its partitions itself, not both"):
+        with pytest.raises(ottla.Error, match="subscribes or assigns partitions manually, not both"):
             consumer.assign([])
 
 
 def test_the_same_with_asyncio(servers, kafka, numbers):
     even, odd = (numbers.name, 0), (numbers.name, 1)
-    heard = []
+    calls = []
 
     async def run():
-        async with ottla.aio.connect(servers, **{name.replace(".", "_"): value for name, value in kafka._settings if name != "bootstrap.servers"}) as mine:
-            async with mine.consumer(numbers.name, value="int", by_hand=True) as consumer:
+        async with ottla.aio.connect(
+            servers, **{name.replace(".", "_"): value for name, value in kafka._settings if name != "bootstrap.servers"}
+        ) as mine:
+            async with mine.consumer(numbers.name, value="int", auto_ack=False) as consumer:
 
                 async def save(partitions):
-                    heard.append(partitions)
+                    calls.append(partitions)
                     await consumer.commit()
 
                 consumer.subscribe(numbers.name, on_revoked=save)
@@ -224,16 +237,18 @@ def test_the_same_with_asyncio(servers, kafka, numbers):
                 assert [record.value for record in await consumer.poll(size=1, timeout=SECONDS)] == [5]
             async with mine.consumer(numbers.name) as consumer:
                 consumer.assign([even, odd])
-                assert (await consumer.committed(even), await consumer.committed(odd)) == (10, 2), "neither a poll() nor a commit() has followed the last record"
+                assert (await consumer.committed(even), await consumer.committed(odd)) == (10, 2), (
+                    "neither a poll() nor a commit() has followed the last record"
+                )
 
     asyncio.run(asyncio.wait_for(run(), SECONDS))
-    assert heard == [{even, odd}]
+    assert calls == [{even, odd}]
 
 
-def test_the_example_of_its_docstring_runs(kafka, numbers):
-    example = re.search(r"\n\n( {8}with .*?)\n\n", ottla.Consumer.__doc__, re.S)[1]
-    seen = []
-    names = {"kafka": kafka, "save": print, "running": True}
-    names["handle"] = lambda record: (seen.append(record.offset), names.update(running=len(seen) < 20))
-    exec(textwrap.dedent(example).replace('"billing"', repr(numbers.name)).replace('"orders", "refunds"', repr(numbers.name)), names)
-    assert len(seen) == 20
+def test_the_example_of_its_docstring_runs(kafka, name):
+    """docs_test.py runs it with one group protocol, and this test with each."""
+    kafka.create_topic(name, partitions=2)
+    text = ottla.Consumer.__doc__.replace('"billing"', repr(name)).replace('"orders"', repr(name))
+    example = doctest.DocTestParser().get_doctest(text, {"kafka": kafka}, "Consumer", None, None)
+    failed, attempted = doctest.DocTestRunner().run(example)
+    assert (failed, attempted) == (0, 4)

@@ -3,10 +3,9 @@
 import html.parser
 import re
 
-import pytest
-
 import ottla
-from ottla.display import Grid, bar, heights
+import pytest
+from ottla._display import Grid, bar, heights
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +36,7 @@ def test_a_cluster_shows_its_nodes_and_topics(cluster):
     assert ["orders", "3", "3", "all", "8", "█"] in [[cell.strip("▁") for cell in row] for row in rows(cluster)]
     node = cluster.nodes[1]
     node.kill()
-    assert [row[1] for row in rows(cluster) if row[0] in "123" and len(row) == 5] == ["runs", "killed", "runs"]
+    assert [row[1] for row in rows(cluster) if row[0] in "123" and len(row) == 5] == ["running", "killed", "running"]
     node.restart()
 
 
@@ -62,10 +61,21 @@ def test_a_group_shows_how_far_it_has_read(cluster):
 
 def test_the_html_has_nothing_that_forges_remove(cluster):
     for shown in (cluster, cluster.topic("orders"), cluster.group("billing")):
-        assert Tags(shown._repr_html_()).found <= {"p", "br", "table", "thead", "tbody", "tr", "th", "td", "div", "align"}
+        assert Tags(shown._repr_html_()).found <= {
+            "p",
+            "br",
+            "table",
+            "thead",
+            "tbody",
+            "tr",
+            "th",
+            "td",
+            "div",
+            "align",
+        }
 
 
-def test_what_cannot_be_asked_shows_its_repr(cluster):
+def test_what_cannot_be_queried_shows_its_repr(cluster):
     assert str(cluster.topic("missing")) == "<ottla.Topic missing, key=str, value=bytes>"
     assert cluster.topic("missing")._repr_html_() is None
     closed = ottla.Cluster()
@@ -74,7 +84,7 @@ def test_what_cannot_be_asked_shows_its_repr(cluster):
     assert closed._repr_html_() is None
 
 
-def test_pictures_out_of_blocks():
+def test_bars_and_sparklines():
     assert [bar(value, 16, 2) for value in (0, 1, 8, 15, 16, 99)] == ["", "▏", "█", "█▉", "██", "██"]
     assert heights([0, 1, 4, 8]) == "▁▂▅█"
     assert heights(range(64), 4) == "▂▄▆█"
@@ -87,15 +97,20 @@ def test_long_tables_lose_their_middle():
     assert "&lt;&amp;&gt;" in Grid(["name"], [["<&>"]]).html()
 
 
-def test_numbers_stand_to_the_right_and_words_to_the_left():
+def test_numbers_are_aligned_right_and_words_left():
     """What aligns them is not the cell itself: notebooks overrule that."""
     page = Grid(["name", "records"], [["orders", 8]]).html()
-    assert re.findall(r'<t[hd]><div align="(\w+)">(\w+)</div></t[hd]>', page) == [("left", "name"), ("right", "records"), ("left", "orders"), ("right", "8")]
+    assert re.findall(r'<t[hd]><div align="(\w+)">(\w+)</div></t[hd]>', page) == [
+        ("left", "name"),
+        ("right", "records"),
+        ("left", "orders"),
+        ("right", "8"),
+    ]
 
 
 @pytest.fixture(scope="module")
-def accident():
-    """A leader that is cut off takes 20 records alone, dies, and comes back when another one leads."""
+def failover():
+    """An isolated leader appends 20 records, dies, and restarts after another one is elected."""
     sim = ottla.Simulation(seed=7, nodes=3, broker_session_timeout_ms=100, broker_heartbeat_interval_ms=20)
     sim.create_topic("orders", replication_factor=3)
     sim.writer("orders", every_ms=5, records=5)
@@ -110,29 +125,54 @@ def accident():
     return sim
 
 
-def test_a_history_shows_itself_as_a_table(accident):
-    lines = str(accident.history("orders")).splitlines()
+def test_a_history_shows_itself_as_a_table(failover):
+    lines = str(failover.history("orders")).splitlines()
     assert re.fullmatch(r"\d+ rows", lines[0])
-    assert lines[2].split() == accident.history("orders").columns
-    assert set(lines[3]) <= set(" ▁▂▃▄▅▆▇█")  # how the numbers go
+    assert lines[2].split() == failover.history("orders").columns
+    assert set(lines[3]) <= set(" ▁▂▃▄▅▆▇█")  # sparklines
     assert len(lines) == 4 + 21
-    assert Tags(accident.history("orders")._repr_html_()).found <= {"p", "br", "table", "thead", "tbody", "tr", "th", "td", "div", "align"}
+    assert Tags(failover.history("orders")._repr_html_()).found <= {
+        "p",
+        "br",
+        "table",
+        "thead",
+        "tbody",
+        "tr",
+        "th",
+        "td",
+        "div",
+        "align",
+    }
 
 
-def test_histories_draw_themselves(accident):
-    matplotlib = pytest.importorskip("matplotlib", reason="matplotlib could not be fetched: the package registry does not answer")
+def test_histories_can_be_plotted(failover):
+    matplotlib = pytest.importorskip(
+        "matplotlib", reason="matplotlib could not be fetched: the package registry does not answer"
+    )
     matplotlib.use("Agg")
-    axes = accident.history("orders").plot()
-    assert [text.get_text() for text in axes.get_legend().get_texts()] == ["node 1", "node 2", "node 3", "high watermark"]
-    assert {"cut off: 20", f" node {next(row.node for row in accident.history('orders') if not row.alive)} dies"} <= {text.get_text() for text in axes.texts}
+    axes = failover.history("orders").plot()
+    assert [text.get_text() for text in axes.get_legend().get_texts()] == [
+        "node 1",
+        "node 2",
+        "node 3",
+        "high watermark",
+    ]
+    assert {"truncated: 20", f" node {next(row.node for row in failover.history('orders') if not row.alive)} dies"} <= {
+        text.get_text() for text in axes.texts
+    }
     sim = ottla.Simulation(seed=1)
     sim.create_topic("orders", partitions=2)
     sim.create_topic("invoices")
     writer = sim.writer("orders")
     worker = sim.worker("orders", "invoices", group="billing")
     sim.run(ms=200)
-    assert [label.get_text() for label in sim.history(group="billing").plot().get_yticklabels()] == ["orders-0", "orders-1"]
+    assert [label.get_text() for label in sim.history(group="billing").plot().get_yticklabels()] == [
+        "orders-0",
+        "orders-1",
+    ]
     assert sim.history(transaction=worker.name).plot().get_ylabel() == "offset"
-    assert [line.get_label() for line in accident.history("orders").plot("log_end").lines] == [f"log_end, node {node}" for node in (1, 2, 3)]
-    with pytest.raises(TypeError, match="there is no picture of a table with the columns record, "):
+    assert [line.get_label() for line in failover.history("orders").plot("log_end").lines] == [
+        f"log_end, node {node}" for node in (1, 2, 3)
+    ]
+    with pytest.raises(TypeError, match="there is no plot of a table with the columns record, "):
         writer.deliveries.plot()

@@ -1,11 +1,14 @@
-"""The code in the package's docstrings runs, and so does that of the page for users of confluent-kafka."""
+"""The examples in the package's docstrings run, and so does the code of the page for users of confluent-kafka."""
 
 import ast
 import asyncio
+import doctest
 import functools
-import pathlib
+import importlib
+import inspect
+import pkgutil
 import re
-import textwrap
+from unittest import mock
 
 import ottla
 import pytest
@@ -13,62 +16,79 @@ from conftest import ROOT
 
 PAGE = ROOT / "python" / "FROM_CONFLUENT_KAFKA.md"
 
-
-def snippets():
-    """Yields what is indented behind an empty line of a docstring."""
-    for file in sorted(pathlib.Path(ottla.__file__).parent.glob("*.py")):
-        if file.stem == "_sim_command":
-            continue  # it shows commands, which simulation_test.py runs
-        for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
-            if isinstance(node, (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)):
-                indent = getattr(node, "col_offset", -4) + 8
-                for code in re.findall(rf"\n\n((?: {{{indent}}}.*\n+)+)", ast.get_docstring(node, clean=False) or ""):
-                    yield pytest.param(textwrap.dedent(code), id=f"{file.stem}.{getattr(node, 'name', 'top')}")
+MAIN_METHODS = {
+    ottla.Cluster: "leader cut wait",
+    ottla.Connection: "topic create_topic delete_topic topics groups group consumer transactional request flush",
+    ottla.Consumer: "subscribe assign poll seek commit",
+    ottla.Consumption: "ack batches",
+    ottla.Simulation: "at cut writer reader worker history",
+    ottla.Topic: "send send_many read consume partitions",
+    ottla.TransactionalProducer: "transaction",
+}
 
 
-class Handled(Exception):
-    """Ends a loop that would go on for ever."""
+def docstrings_with_examples():
+    # Importing __main__ would run the program.
+    names = [
+        module.name for module in pkgutil.iter_modules(ottla.__path__, "ottla.") if module.name != "ottla.__main__"
+    ]
+    for name in ["ottla", *names]:
+        for test in doctest.DocTestFinder().find(importlib.import_module(name), globs={}):
+            if test.examples:
+                yield pytest.param(test, id=test.name)
 
 
-def handle(record):
-    raise Handled
+def run_examples(test, kafka):
+    """Returns the report of the examples that failed."""
+    test.globs = {"ottla": ottla, "kafka": kafka}
+    report = []
+    doctest.DocTestRunner(optionflags=doctest.ELLIPSIS).run(
+        test, compileflags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, out=report.append
+    )
+    return "".join(report)
 
 
-def test_the_docstrings_have_snippets():
-    assert len(list(snippets())) >= 17
+def run_async_examples(test, servers):
+    """doctest does not await. So its `exec` is replaced by one that runs a top-level `await` in an event loop."""
+
+    async def evaluate(code, names):
+        result = eval(code, names)
+        if inspect.iscoroutine(result):
+            await result
+
+    loop = asyncio.new_event_loop()
+    kafka = loop.run_until_complete(ottla.aio.connect(servers))
+    try:
+        with mock.patch.object(doctest, "exec", lambda *args: loop.run_until_complete(evaluate(*args)), create=True):
+            return run_examples(test, kafka)
+    finally:
+        loop.run_until_complete(kafka.close())
+        loop.close()
 
 
-@pytest.mark.parametrize("code", list(snippets()))
-def test_a_snippet_of_a_docstring_runs(code):
-    names = {"ottla": ottla, "handle": handle, "save": print, "running": True, "bill": lambda record: record.value_bytes}
-    for module in ("confluent_kafka", "matplotlib"):
-        if module in code:
-            names[module] = pytest.importorskip(module, reason=f"{module} could not be fetched: the package registry does not answer")
-    sim = ottla.Simulation()
-    sim.create_topic("orders")
-    sim.run(ms=5)
-    with ottla.Cluster(nodes=3) as cluster:
-        orders = cluster.topic("orders", value="json")
-        orders.send({"id": 0}).result()
-        names.update(cluster=cluster, kafka=cluster, connection=cluster, orders=orders, sim=sim, history=sim.history("orders"))
-        compiled = compile(code.replace("broker:9092", cluster.bootstrap_servers), "snippet", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
-        run = functools.partial(eval, compiled, names)
+@pytest.mark.parametrize("test", list(docstrings_with_examples()))
+def test_the_examples_of_a_docstring_run(test):
+    with ottla.Cluster() as cluster:
+        if test.name.startswith("ottla.aio"):
+            report = run_async_examples(test, cluster.bootstrap_servers)
+        else:
+            with ottla.connect(cluster.bootstrap_servers) as kafka:
+                report = run_examples(test, kafka)
+    assert not report, report
 
-        async def in_loop():
-            async with ottla.aio.connect(cluster.bootstrap_servers) as kafka:
-                names.update(kafka=kafka, orders=kafka.topic("orders", value="json"))
-                await run()
 
-        try:
-            if "async " in code:
-                asyncio.run(in_loop())
-            elif "transaction(records)" in code:
-                with cluster.transactional("t") as names["producer"], orders.consume("g", follow=False) as names["records"]:
-                    run()
-            else:
-                run()
-        except Handled:
-            pass
+def test_a_wrong_example_is_reported(servers):
+    parse = functools.partial(doctest.DocTestParser().get_doctest, globs={}, name="wrong", filename=None, lineno=None)
+    assert "Got:\n    2" in run_examples(parse(">>> 1 + 1\n3"), None)
+    assert "Got:\n    []" in run_async_examples(parse('>>> await kafka.group("none").members()\n3'), servers)
+
+
+def test_every_public_class_and_function_and_the_main_methods_have_examples():
+    public = [getattr(module, name) for module in (ottla, ottla.aio) for name in module.__all__]
+    documented = [one for one in public if getattr(one, "__module__", "").startswith("ottla")]
+    documented += [getattr(owner, name) for owner, names in MAIN_METHODS.items() for name in names.split()]
+    assert len(documented) > 60
+    assert [one.__qualname__ for one in documented if ">>> " not in (one.__doc__ or "")] == []
 
 
 def test_the_table_for_users_of_confluent_kafka_runs_from_top_to_bottom():
@@ -80,7 +100,7 @@ def test_the_table_for_users_of_confluent_kafka_runs_from_top_to_bottom():
         with names["kafka"], names["consumer"]:
             assert names["record"].value == {"id": 1} and len(names["batch"]) == 1
             assert len(names["orders"].partitions()) == 3
-            assert [one["value"] for one in names["told"]["results"][0]["configs"]] == ["3600000"]
+            assert [one["value"] for one in names["response"]["results"][0]["configs"]] == ["3600000"]
             assert cluster.topics() == ["orders"]
 
 
@@ -90,6 +110,6 @@ def test_the_links_of_that_page_lead_to_files():
 
 
 @pytest.mark.parametrize("setting", re.findall(r"`([a-z.]+)`", PAGE.read_text(encoding="utf-8").split("\n\n")[-1]))
-def test_a_name_of_librdkafka_is_answered_with_kafkas(setting):
+def test_the_error_for_a_name_of_librdkafka_gives_kafkas(setting):
     with pytest.raises(ottla.SettingError, match=f"Kafka's name for {setting} is "):
         ottla.connect("127.0.0.1:1", settings={setting: 1})

@@ -1,4 +1,4 @@
-"""Every kind of value and timestamp is stored exactly, or the sender hears that it is not."""
+"""Every kind of value and timestamp is stored exactly, or the sender gets an error."""
 
 import asyncio
 import datetime
@@ -28,18 +28,18 @@ def orders(kafka, name):
 def store(request, servers, kafka, orders):
     """Stores one value in one of the ways, and returns the bytes in the topic."""
 
-    async def from_loop(value, codec):
+    async def from_loop(value, serde):
         async with ottla.aio.connect(servers) as connection:
-            await connection.topic(orders.name, value=codec).send(value)
+            await connection.topic(orders.name, value=serde).send(value)
 
-    def run(value, codec):
-        topic = kafka.topic(orders.name, value=codec)
+    def run(value, serde):
+        topic = kafka.topic(orders.name, value=serde)
         if request.param == "send":
             topic.send(value).result()
         elif request.param == "send_many":
             topic.send_many([value])
         elif request.param == "asyncio":
-            asyncio.run(from_loop(value, codec))
+            asyncio.run(from_loop(value, serde))
         else:
             with kafka.transactional(orders.name) as producer, producer.transaction() as out:
                 out.send(topic, value)
@@ -50,7 +50,11 @@ def store(request, servers, kafka, orders):
 
 EXACT = [
     ("json", MONEY, b"12345678901234567.89"),
-    ("json", {"a": [Decimal("0.10"), Decimal("-1e+400"), None], "ä\n": (True, 0.1)}, '{"a":[0.10,-1E+400,null],"ä\\n":[true,0.1]}'.encode()),
+    (
+        "json",
+        {"a": [Decimal("0.10"), Decimal("-1e+400"), None], "ä\n": (True, 0.1)},
+        '{"a":[0.10,-1E+400,null],"ä\\n":[true,0.1]}'.encode(),
+    ),
     ("json", {"1": {"null": 2}}, b'{"1":{"null":2}}'),
     ("json", 2**200, str(2**200).encode()),
     ("json", datetime.datetime(1, 2, 3, 4, 5, 6, 7), b'"0001-02-03T04:05:06.000007"'),
@@ -61,7 +65,19 @@ EXACT = [
 ]
 REFUSED = [
     *(("json", {"a": [{key: "x"}]}) for key in (1, -1, 1.5e-9, True, False, None, (1, 2))),
-    *(("json", value) for value in (float("nan"), [float("inf")], Decimal("NaN"), [MONEY, Decimal("-Infinity")], {1, 2}, b"x", fractions.Fraction(1, 3), "\ud800")),
+    *(
+        ("json", value)
+        for value in (
+            float("nan"),
+            [float("inf")],
+            Decimal("NaN"),
+            [MONEY, Decimal("-Infinity")],
+            {1, 2},
+            b"x",
+            fractions.Fraction(1, 3),
+            "\ud800",
+        )
+    ),
     *(("int", value) for value in (2**63, 1.5, Decimal(1))),
     *(("float", value) for value in (2**53 + 1, MONEY, Decimal("1e400"), fractions.Fraction(1, 3), "1")),
     ("str", "\ud800"),
@@ -70,14 +86,14 @@ REFUSED = [
 
 
 def test_values_are_exact(store):
-    assert [store(value, codec) for codec, value, _ in EXACT] == [expected for _, _, expected in EXACT]
+    assert [store(value, serde) for serde, value, _ in EXACT] == [expected for _, _, expected in EXACT]
 
 
 def test_values_that_would_change_are_refused(store, orders):
     taken = []
-    for codec, value in REFUSED:
+    for serde, value in REFUSED:
         try:
-            taken.append((value, store(value, codec)))
+            taken.append((value, store(value, serde)))
         except (TypeError, ValueError):
             pass
     assert taken == [] and list(orders.read()) == []
@@ -125,19 +141,23 @@ def test_timestamps_are_exact(orders):
     for ms, moment in zip(given, moments):
         for timestamp in (ms, moment, moment.isoformat(), moment.astimezone().replace(tzinfo=None)):
             orders.send(ms, timestamp=timestamp)
-    assert [(record.timestamp_ms, record.timestamp) for record in orders.read()] == [pair for pair in zip(given, moments) for _ in range(4)]
+    assert [(record.timestamp_ms, record.timestamp) for record in orders.read()] == [
+        pair for pair in zip(given, moments) for _ in range(4)
+    ]
 
 
-@pytest.mark.parametrize("timestamp", [-1, -2, 2**63, EPOCH - datetime.timedelta(milliseconds=1), "1969-07-20T20:17:00+00:00", "-9999w"])
+@pytest.mark.parametrize(
+    "timestamp", [-1, -2, 2**63, EPOCH - datetime.timedelta(milliseconds=1), "1969-07-20T20:17:00+00:00", "-9999w"]
+)
 def test_a_timestamp_that_no_record_can_have_is_refused(orders, timestamp):
     with pytest.raises(ValueError, match="timestamp: expects a time from 1970 on"):
         orders.send(1, timestamp=timestamp)
 
 
 def test_less_than_a_millisecond_is_dropped_with_a_warning(orders):
-    with pytest.warns(UserWarning, match="keeps whole milliseconds") as told:
+    with pytest.warns(UserWarning, match="keeps whole milliseconds") as caught:
         orders.send(1, timestamp=EPOCH + datetime.timedelta(microseconds=1_999))
-    assert told[0].filename == __file__ and [record.timestamp_ms for record in orders.read()] == [1]
+    assert caught[0].filename == __file__ and [record.timestamp_ms for record in orders.read()] == [1]
 
 
 def test_a_range_may_start_before_1970(orders):
@@ -150,15 +170,29 @@ def test_a_range_may_start_before_1970(orders):
 
 def test_the_numbers_of_a_table_are_exact(orders):
     polars = library("polars")
-    frame = polars.DataFrame({"money": [MONEY], "large": polars.Series([2**64 - 1], dtype=polars.UInt64), "real": [0.1]})
+    frame = polars.DataFrame(
+        {"money": [MONEY], "large": polars.Series([2**64 - 1], dtype=polars.UInt64), "real": [0.1]}
+    )
     orders.send_many(frame)
     orders.send_many(frame, key=lambda row: None)  # row by row
-    assert [record.value_bytes for record in orders.read()] == 2 * [b'{"money":12345678901234567.89,"large":18446744073709551615,"real":0.1}']
+    assert [record.value_bytes for record in orders.read()] == 2 * [
+        b'{"money":12345678901234567.89,"large":18446744073709551615,"real":0.1}'
+    ]
 
 
-@pytest.mark.parametrize("good, bad", [("1.0::double", "'nan'::double"), ("[1.0::float]", "['-inf'::float]"), ("date '2026-01-01'", "date 'infinity'"), ("timestamp '2026-01-01'", "timestamp '70000-01-01'")])
+@pytest.mark.parametrize(
+    "good, bad",
+    [
+        ("1.0::double", "'nan'::double"),
+        ("[1.0::float]", "['-inf'::float]"),
+        ("date '2026-01-01'", "date 'infinity'"),
+        ("timestamp '2026-01-01'", "timestamp '70000-01-01'"),
+    ],
+)
 def test_a_cell_that_json_cannot_express_ends_the_table(orders, good, bad):
-    table = library("duckdb").sql(f"select i as id, case when i = 1500 then {bad} else {good} end as cell from range(2000) t(i) order by i")
+    table = library("duckdb").sql(
+        f"select i as id, case when i = 1500 then {bad} else {good} end as cell from range(2000) t(i) order by i"
+    )
     with pytest.raises(ottla.Error, match="row 1500: column cell has NaN, an infinity or a date outside"):
         orders.send_many(table)
     assert [record.value["id"] for record in orders.read()] == list(range(1500))
@@ -169,12 +203,16 @@ def test_the_timestamps_of_a_table(servers, orders):
         async with ottla.aio.connect(servers) as connection:
             await connection.topic(orders.name, value="json").send_many(frame, timestamp="at")
 
-    frame = library("polars").DataFrame({"at": [datetime.datetime(1970, 1, 2, 0, 0, 0, 1_999), datetime.datetime(1969, 12, 31, 23, 59, 59, 999_999)]})
+    frame = library("polars").DataFrame(
+        {"at": [datetime.datetime(1970, 1, 2, 0, 0, 0, 1_999), datetime.datetime(1969, 12, 31, 23, 59, 59, 999_999)]}
+    )
     with pytest.raises(ottla.Error, match="row 1: its timestamp is before 1970"):
         orders.send_many(frame, timestamp="at")
     with pytest.raises(ValueError, match="expects a time from 1970 on"):
         asyncio.run(from_loop(frame))
-    assert [(record.timestamp_ms, record.value) for record in orders.read()] == 2 * [(86_400_001, {"at": "1970-01-02T00:00:00.001999"})]
+    assert [(record.timestamp_ms, record.value) for record in orders.read()] == 2 * [
+        (86_400_001, {"at": "1970-01-02T00:00:00.001999"})
+    ]
 
 
 def test_nanoseconds_of_a_table_are_kept_or_refused(orders):
@@ -184,4 +222,7 @@ def test_nanoseconds_of_a_table_are_kept_or_refused(orders):
         orders.send_many(frame, key=lambda row: None)
     orders.send_many(frame[:1], key=lambda row: None)
     orders.send_many(frame[1:])
-    assert [record.value["at"] for record in orders.read()] == ["1970-01-01T00:00:00.000001", "1970-01-01T00:00:00.000000001"]
+    assert [record.value["at"] for record in orders.read()] == [
+        "1970-01-01T00:00:00.000001",
+        "1970-01-01T00:00:00.000000001",
+    ]

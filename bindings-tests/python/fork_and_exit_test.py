@@ -1,4 +1,4 @@
-"""What becomes of connections and records when they leave their process: by a fork, by pickling, and at its end."""
+"""Connections and records in a fork, in a pickle, and when their process exits."""
 
 import os
 import pickle
@@ -26,16 +26,16 @@ def in_child(call):
     child = os.fork()
     if child == 0:
         try:
-            said = str(call())
+            output = str(call())
         except BaseException as error:
-            said = f"{type(error).__name__}: {error}"
-        os.write(writing, said.encode())
+            output = f"{type(error).__name__}: {error}"
+        os.write(writing, output.encode())
         os._exit(0)
     os.close(writing)
-    with os.fdopen(reading) as told:
-        said = told.read()
+    with os.fdopen(reading) as pipe:
+        output = pipe.read()
     assert os.waitpid(child, 0)[1] == 0
-    return said
+    return output
 
 
 # --- forks
@@ -64,7 +64,7 @@ print(os.waitpid(child, 0)[1])
     assert values(topic) == ["child", "parent"]
 
 
-def test_what_waits_for_the_parent_says_so_in_the_child(topic):
+def test_the_parents_deliveries_and_consumers_raise_in_the_child(topic):
     with topic.consume(topic.name) as records:
         delivery = topic.send("x")
         assert "and this process is a fork of it; open another one here" in in_child(lambda: delivery.result(SECONDS))
@@ -93,14 +93,18 @@ def test_errors_can_be_pickled(topic):
     with pytest.raises(ottla.UnknownTopicError) as caught:
         topic.read(partition=3)
     copy = pickle.loads(pickle.dumps(caught.value))
-    assert (type(copy), str(copy), copy.code) == (ottla.UnknownTopicError, str(caught.value), ottla.ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    assert (type(copy), str(copy), copy.code) == (
+        ottla.UnknownTopicError,
+        str(caught.value),
+        ottla.ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    )
 
 
 # --- the end of the process
 
 
 @pytest.mark.parametrize("end, code", [("", 0), ("sys.exit(3)", 3), ("1 / 0", 1), ("del kafka, some", 0)])
-def test_what_waits_is_sent_when_the_interpreter_ends(servers, topic, script, end, code):
+def test_buffered_records_are_sent_when_the_interpreter_exits(servers, topic, script, end, code):
     script(f"""
 import ottla, sys
 kafka = ottla.connect({servers!r}, linger_ms=60_000)
@@ -111,7 +115,7 @@ some.send(b"last words")
     assert values(topic) == ["last words"]
 
 
-def test_what_waits_is_sent_when_an_event_loop_has_ended(servers, topic, script):
+def test_buffered_records_are_sent_when_an_event_loop_has_ended(servers, topic, script):
     script(f"""
 import asyncio, ottla
 async def main():
@@ -123,8 +127,8 @@ asyncio.run(main())
     assert values(topic) == ["last words"]
 
 
-def test_a_cluster_that_is_gone_does_not_hold_up_the_end(script):
-    """Nobody can say whether the record would still be stored, so the end waits as long as delivery.timeout.ms says."""
+def test_a_cluster_that_is_gone_does_not_block_the_exit(script):
+    """The record might still be stored, so the exit waits for delivery.timeout.ms."""
     program = script("""
 import ottla
 cluster = ottla.Cluster()
@@ -151,14 +155,17 @@ print("end")
 """
 
 
-@pytest.mark.parametrize("read", ["for record in orders.read(follow=True): started.set()", "for record in orders.consume('g'): started.set()"])
-def test_a_daemon_thread_that_waits_does_not_spoil_the_end(script, read):
+@pytest.mark.parametrize(
+    "read",
+    ["for record in orders.read(follow=True): started.set()", "for record in orders.consume('g'): started.set()"],
+)
+def test_a_blocked_daemon_thread_does_not_break_the_exit(script, read):
     program = script(READING.replace("READ", read))
     assert program.line() == "end"
     program.end(0)
 
 
-def test_an_idle_fork_ends_well(script):
+def test_an_idle_fork_exits_cleanly(script):
     program = script("""
 import os, ottla, sys
 with ottla.Cluster() as cluster:
@@ -172,8 +179,11 @@ with ottla.Cluster() as cluster:
     program.end(0)
 
 
-def test_the_end_sends_what_waits_to_a_cluster_of_the_same_process(script, tmp_path):
-    script(f"import ottla\ncluster = ottla.Cluster({str(tmp_path / 'data')!r})\nkafka = ottla.connect(cluster.bootstrap_servers, linger_ms=60_000)\nkafka.topic('orders').send(b'last')").end(0)
+def test_the_exit_sends_buffered_records_to_a_cluster_of_the_same_process(script, tmp_path):
+    script(
+        f"import ottla\ncluster = ottla.Cluster({str(tmp_path / 'data')!r})\n"
+        "kafka = ottla.connect(cluster.bootstrap_servers, linger_ms=60_000)\nkafka.topic('orders').send(b'last')"
+    ).end(0)
     with ottla.Cluster(tmp_path / "data") as cluster:
         assert [record.value for record in cluster.topic("orders").read()] == [b"last"]
 
@@ -189,4 +199,4 @@ def test_a_failure_is_logged_although_nobody_waits(caplog):
         while not caplog.records and time.monotonic() < end:
             time.sleep(0.05)
     assert "a record for topic orders is not stored: TIMED_OUT" in caplog.text
-    connection._end()
+    connection._release()

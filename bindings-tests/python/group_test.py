@@ -7,7 +7,6 @@ import time
 
 import ottla
 import pytest
-
 from conftest import GROUP_PROTOCOLS
 
 SECONDS = 30
@@ -15,7 +14,7 @@ SECONDS = 30
 
 @pytest.fixture(scope="module", params=GROUP_PROTOCOLS)
 def kafka(request, servers):
-    """A connection whose members speak one of the protocols of groups."""
+    """A connection whose members use one of the group protocols."""
     with ottla.connect(servers, auto_commit_interval_ms=100, **GROUP_PROTOCOLS[request.param]) as connection:
         yield connection
 
@@ -40,7 +39,7 @@ def test_a_group_reads_each_record_once(numbers):
         assert len(list(records)) == 30
 
 
-def test_whoever_leaves_early_gets_the_record_in_hand_again(numbers):
+def test_the_current_record_is_redelivered_after_an_early_exit(numbers):
     seen = []
     with pytest.raises(KeyError), numbers.consume(numbers.name, follow=False) as records:
         for record in records:
@@ -53,7 +52,7 @@ def test_whoever_leaves_early_gets_the_record_in_hand_again(numbers):
     assert seen[4] in rest
 
 
-def test_a_commit_takes_the_record_in_hand(numbers):
+def test_a_commit_includes_the_current_record(numbers):
     with numbers.consume(numbers.name, follow=False) as records:
         first = next(iter(records))
         records.commit()
@@ -68,16 +67,18 @@ def test_batches(numbers):
     assert sorted(sum(batches, [])) == list(range(30))
 
 
-def test_threads_finish_records_in_any_order(numbers):
-    with numbers.consume(numbers.name, follow=False, by_hand=True) as records:
+def test_threads_acknowledge_records_in_any_order(numbers):
+    with numbers.consume(numbers.name, follow=False, auto_ack=False) as records:
         taken = list(records)
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            list(pool.map(records.done, (record for record in reversed(taken) if record.value != 13)))
+            list(pool.map(records.ack, (record for record in reversed(taken) if record.value != 13)))
     assert len(taken) == 30
     with numbers.consume(numbers.name, follow=False) as records:
-        assert sorted(record.value for record in records) == [13, 16, 19, 22, 25, 28], "nothing behind the first one that is not done"
-        with pytest.raises(ottla.Error, match="consume\\(by_hand=True\\) leaves it to you"):
-            records.done(taken[0])
+        assert sorted(record.value for record in records) == [13, 16, 19, 22, 25, 28], (
+            "nothing beyond the first unacknowledged record"
+        )
+        with pytest.raises(ottla.Error, match="consume\\(auto_ack=False\\) leaves it to you"):
+            records.ack(taken[0])
 
 
 def test_a_slow_handler_is_named_and_the_loop_joins_again(servers, name, caplog):
@@ -93,7 +94,7 @@ def test_a_slow_handler_is_named_and_the_loop_joins_again(servers, name, caplog)
                 while len(seen) == 2 and not caplog.records:
                     assert time.monotonic() < end
                     time.sleep(0.01)
-    assert f"group {name} goes on without this member, which works on topic {name}, partition 0, offset 1 " in caplog.text
+    assert f"leaves group {name}, because it has been processing topic {name}, partition 0, offset 1 " in caplog.text
     assert seen in ([0, 1, 1, 2], [0, 1, 0, 1, 2]), "what was not committed comes again"
 
 
@@ -111,7 +112,7 @@ def test_two_members_share_the_partitions(numbers):
     for thread in threads:
         thread.start()
     value, end = 30, time.monotonic() + SECONDS
-    # Each member gets new records of a partition, as soon as the group has shared them out.
+    # Each member gets new records of a partition, as soon as the group has rebalanced.
     while not all(any(seen_value >= 30 for _, seen_value in seen[number]) for number in seen):
         assert time.monotonic() < end, seen
         numbers.send(value, partition=value % 3).result()
@@ -128,7 +129,9 @@ def test_two_members_share_the_partitions(numbers):
 def test_the_lag_of_a_group(kafka, numbers):
     group = kafka.group(numbers.name)
     assert group.offsets() == {} and group.lag() == 0 and group.lag(numbers.name) == 30
-    with pytest.raises(TimeoutError, match=f"group {numbers.name} has not caught up within 0 s: it has committed nothing"):
+    with pytest.raises(
+        TimeoutError, match=f"group {numbers.name} has not caught up within 0 s: it has committed nothing"
+    ):
         group.wait_until_caught_up(timeout=0)
     with numbers.consume(numbers.name, follow=False) as records:
         for record in records:
@@ -157,7 +160,10 @@ def test_a_second_thread_is_refused(numbers):
         thread = threading.Thread(target=read)
         thread.start()
         thread.join(SECONDS)
-    assert caught == [f"INVALID_STATE: group {numbers.name}: another thread reads these records; each thread needs a consume() of its own"]
+    assert caught == [
+        f"INVALID_STATE: group {numbers.name}: another thread reads these records; "
+        "each thread needs a consume() of its own"
+    ]
     with pytest.raises(ottla.ClosedError, match=f"group {numbers.name}: this member has left"):
         next(iter(records))
 
@@ -171,7 +177,10 @@ def test_a_member_may_come_before_the_first_record(kafka, name):
 
 
 def test_a_missing_topic_is_named():
-    with ottla.Cluster(auto_create_topics_enable=False) as cluster, pytest.raises(ottla.UnknownTopicError, match="there is no topic nowhere"):
+    with (
+        ottla.Cluster(auto_create_topics_enable=False) as cluster,
+        pytest.raises(ottla.UnknownTopicError, match="there is no topic nowhere"),
+    ):
         cluster.topic("nowhere").consume("g")
 
 

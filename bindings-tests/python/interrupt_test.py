@@ -39,14 +39,23 @@ WAITS = {
     "request": (GONE, "kafka.request('Metadata', timeout=1000)"),
     "future": (GONE, "some.send(b'y').future().result()"),
     "create_topic": (GONE, "kafka.create_topic('other')"),
-    "poll": ("consumer = kafka.consumer(); consumer.assign([('some', 0)]); consumer.poll(timeout=30)", "consumer.poll(timeout=1000)"),
-    "position": (f"{GONE}; consumer = kafka.consumer(); consumer.assign([('some', 0)])", "consumer.position(('some', 0))"),
+    "poll": (
+        "consumer = kafka.consumer(); consumer.assign([('some', 0)]); consumer.poll(timeout=30)",
+        "consumer.poll(timeout=1000)",
+    ),
+    "position": (
+        f"{GONE}; consumer = kafka.consumer(); consumer.assign([('some', 0)])",
+        "consumer.position(('some', 0))",
+    ),
     "transactional": (GONE, "kafka.transactional('t')"),
     "transaction": (
         f"producers = [kafka.transactional(str(number)) for number in range({TRIES * ROUNDS + 1})]; {GONE}",
         "with producers.pop().transaction() as out: out.send(some, b'y')",
     ),
-    "wait": ("three = ottla.Cluster(nodes=3); three.create_topic('t', replication_factor=3); three.nodes[0].kill()", "three.wait(1000)"),
+    "wait": (
+        "three = ottla.Cluster(nodes=3); three.create_topic('t', replication_factor=3); three.nodes[0].kill()",
+        "three.wait(1000)",
+    ),
 }
 
 
@@ -74,7 +83,9 @@ def test_ctrl_c_in_a_consuming_loop_leaves_the_group(script):
 import ottla
 with ottla.Cluster() as cluster:
     cluster.topic("some").send(b"x").result()
-    members = lambda: cluster.request("ConsumerGroupDescribe", {"groupIds": ["g"]}, to="group g")["groups"][0]["members"]
+    members = lambda: cluster.request(
+        "ConsumerGroupDescribe", {"groupIds": ["g"]}, to="group g"
+    )["groups"][0]["members"]
     try:
         with cluster.topic("some").consume("g") as records:
             for record in records:
@@ -89,7 +100,7 @@ with ottla.Cluster() as cluster:
     program.end()
 
 
-def test_a_commit_that_moves_a_group_asks_for_a_second_ctrl_c(script):
+def test_a_commit_with_offsets_needs_a_second_ctrl_c(script):
     program = script("""
 import logging, sys, ottla
 logging.basicConfig(stream=sys.stdout)

@@ -4,18 +4,18 @@ import os
 import pathlib
 import threading
 
-import pytest
-
 import ottla
-
+import pytest
 
 SECONDS = 60  # no wait here takes as long, unless something is broken
 
 
 @pytest.fixture(scope="module")
 def shared():
-    # A leader notices a silent follower, and the controller a silent node, after this time.
-    with ottla.Cluster(nodes=3, replica_lag_time_max_ms=500, broker_session_timeout_ms=1000, broker_heartbeat_interval_ms=200) as cluster:
+    # After these times a leader shrinks its ISR, and the controller fences an unresponsive broker.
+    with ottla.Cluster(
+        nodes=3, replica_lag_time_max_ms=500, broker_session_timeout_ms=1000, broker_heartbeat_interval_ms=200
+    ) as cluster:
         yield cluster
 
 
@@ -68,18 +68,18 @@ def test_a_node_in_the_wrong_state_or_with_a_wrong_number_is_refused(cluster):
         ottla.Node(cluster, 4).kill()
 
 
-def test_a_paused_node_stands_still_and_goes_on(cluster):
+def test_a_paused_follower_leaves_the_isr_and_rejoins_it(cluster):
     topic = create(cluster, "paused")
     topic.send_many(range(100))
     leader = cluster.leader("paused")
     follower = next(node for node in cluster.nodes if node != leader)
-    assert [node.state for node in cluster.nodes] == ["runs"] * 3
+    assert [node.state for node in cluster.nodes] == ["running"] * 3
     follower.pause()
     assert follower.state == "paused" and follower.alive
-    with pytest.raises(ottla.TimedOutError, match=f"-0: node {follower.number}, which has a copy, is paused"):
+    with pytest.raises(ottla.TimedOutError, match=f"-0: node {follower.number}, which has a replica, is paused"):
         cluster.wait(0)
-    topic.send_many(range(100, 200))  # acknowledged when the others do without it
-    for _ in range(3):  # whichever node is asked first
+    topic.send_many(range(100, 200))  # acknowledged once it has left the ISR
+    for _ in range(3):  # whichever node gets the request
         assert cluster.leader("paused") == leader
     follower.resume()
     cluster.wait(SECONDS)
@@ -108,7 +108,7 @@ def test_a_paused_node_can_be_killed_and_others_restart_meanwhile(cluster):
     one.kill()
     assert one.state == "killed" and not one.alive
     one.restart()
-    assert one.state == "runs"
+    assert one.state == "running"
 
 
 def test_a_cut_link_heals_at_the_end_of_its_block(cluster):
@@ -117,7 +117,9 @@ def test_a_cut_link_heals_at_the_end_of_its_block(cluster):
     follower = next(node for node in cluster.nodes if node != leader)
     with cluster.cut(leader, follower.number):
         topic.send_many(range(100))  # acknowledged when the other follower has them
-        with pytest.raises(ottla.TimedOutError, match="-0: node ., which has a copy, is (not in sync|cut off from its leader)"):
+        with pytest.raises(
+            ottla.TimedOutError, match="-0: node ., which has a replica, is (not in sync|cut off from its leader)"
+        ):
             cluster.wait(0)
     cluster.wait(SECONDS)
     assert [record.value for record in topic.read()] == list(range(100))
@@ -139,7 +141,7 @@ def test_a_node_that_is_restarted_behind_a_cut_link_does_not_hold_up_the_caller(
     with cluster.cut(node):
         node.kill()
         node.restart()
-        assert node.state == "runs"
+        assert node.state == "running"
 
 
 def test_states_and_links_that_do_not_fit_are_refused(cluster):
@@ -189,7 +191,9 @@ def test_a_wait_ends_when_the_cluster_closes():
 
 def test_a_leader_that_dies_a_hundred_times_takes_no_record_and_leaves_nothing_behind():
     def in_use():
-        return len(os.listdir("/proc/self/fd")), int(pathlib.Path("/proc/self/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+        return len(os.listdir("/proc/self/fd")), int(
+            pathlib.Path("/proc/self/statm").read_text().split()[1]
+        ) * os.sysconf("SC_PAGE_SIZE")
 
     with ottla.Cluster(nodes=3) as cluster:
         topic = create(cluster, "orders")
@@ -214,9 +218,12 @@ def test_the_only_node_comes_back_at_its_port():
         assert [record.value for record in cluster.topic("orders").read()] == [b"tea"]
 
 
-def test_a_close_says_why_it_waits_and_can_give_up(caplog):
+def test_a_close_logs_why_it_waits_and_can_time_out(caplog):
     with ottla.Cluster() as cluster:
-        hasty, patient = (ottla.connect(cluster.bootstrap_servers, delivery_timeout_ms=4000, request_timeout_ms=1000) for _ in range(2))
+        hasty, patient = (
+            ottla.connect(cluster.bootstrap_servers, delivery_timeout_ms=4000, request_timeout_ms=1000)
+            for _ in range(2)
+        )
         for kafka in (hasty, patient):
             kafka.topic("orders").send(b"tea").result()
         cluster.nodes[0].kill()

@@ -10,7 +10,7 @@ import textwrap
 
 import ottla
 import pytest
-from conftest import ROOT, answers
+from conftest import ROOT, responds
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
 INSTALLED_MIB_MAX = 20
@@ -27,8 +27,8 @@ def test_the_tests_use_the_installed_package():
 
 
 def test_the_version_is_that_of_the_project():
-    said = re.search(r"project\(ottla VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
-    assert ottla.__version__ == importlib.metadata.version("ottla") == said
+    output = re.search(r"project\(ottla VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+    assert ottla.__version__ == importlib.metadata.version("ottla") == output
 
 
 def test_the_package_has_the_licence():
@@ -42,7 +42,19 @@ def test_the_package_has_the_licences_of_its_libraries():
     """Those that auditwheel put into the wheel, and those that are compiled in, which in a portable wheel are all."""
     files = importlib.metadata.files("ottla")
     bundled = {re.match(r"lib([a-z0-9]+)", file.name)[1] for file in files if file.parts[0] == "ottla.libs"}
-    compiled_in = {"pybind11", "kj", "capnp", "zlib", "lz4", "zstd", "snappy", "spdlog", "fmt", "cli11", "nlohmann-json"}
+    compiled_in = {
+        "pybind11",
+        "kj",
+        "capnp",
+        "zlib",
+        "lz4",
+        "zstd",
+        "snappy",
+        "spdlog",
+        "fmt",
+        "cli11",
+        "nlohmann-json",
+    }
     licences = {file.stem: file.read_text() for file in files if file.parts[-3:-1] == ("licenses", "others")}
     assert bundled | compiled_in <= set(licences)
     assert [name for name, text in licences.items() if "copyright" not in text.lower()] == []
@@ -65,9 +77,15 @@ def test_the_package_has_the_program(command, tmp_path):
     command = [script()] if command == ["the script"] else command
     assert run(*command, "--version").split() == ["ottla", ottla.__version__]
     assert "Usage: ottla" in run(*command, "--help")
-    node = subprocess.Popen([*command, "node", "--set", "listeners=PLAINTEXT://127.0.0.1:0"], cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    node = subprocess.Popen(
+        [*command, "node", "--set", "listeners=PLAINTEXT://127.0.0.1:0"],
+        cwd=tmp_path,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+    )
     try:
-        assert answers(re.search(r"PLAINTEXT://([\w.:]+)", node.stdout.readline())[1])
+        assert responds(re.search(r"PLAINTEXT://([\w.:]+)", node.stdout.readline())[1])
         node.send_signal(signal.SIGTERM)  # reaches the program itself
         assert node.wait(30) == 0
     finally:
@@ -76,9 +94,19 @@ def test_the_package_has_the_program(command, tmp_path):
 
 
 def test_an_import_starts_no_thread_and_opens_no_file():
-    said = run(sys.executable, "-c", "import os, ottla; print(len(os.listdir('/proc/self/task')), len(os.listdir('/proc/self/fd')))", cwd="/")
-    bare = run(sys.executable, "-c", "import os; print(len(os.listdir('/proc/self/task')), len(os.listdir('/proc/self/fd')))", cwd="/")
-    assert said == bare
+    output = run(
+        sys.executable,
+        "-c",
+        "import os, ottla; print(len(os.listdir('/proc/self/task')), len(os.listdir('/proc/self/fd')))",
+        cwd="/",
+    )
+    bare = run(
+        sys.executable,
+        "-c",
+        "import os; print(len(os.listdir('/proc/self/task')), len(os.listdir('/proc/self/fd')))",
+        cwd="/",
+    )
+    assert output == bare
 
 
 # --- types
@@ -88,7 +116,11 @@ USE = """
     import pathlib
     import ottla
 
-    with ottla.Cluster(pathlib.Path("/tmp/x"), settings={"log.retention.ms": 1000, "log.dirs": ["a"]}, log=logging.getLogger().log, num_partitions=3) as cluster:
+    with ottla.Cluster(
+        pathlib.Path("/tmp/x"),
+        settings={"log.retention.ms": 1000, "log.dirs": ["a"]},
+        log=logging.getLogger().log, num_partitions=3,
+    ) as cluster:
         servers: str = cluster.bootstrap_servers
         data: pathlib.Path = cluster.data_directory
     try:
@@ -113,7 +145,17 @@ def mypy(tmp_path):
 
     def check(text, code=0):
         (tmp_path / "use.py").write_text(textwrap.dedent(text))
-        return run(sys.executable, "-m", "mypy", "--strict", "--cache-dir", ROOT / "build" / ".mypy_cache", "use.py", code=code, cwd=tmp_path)
+        return run(
+            sys.executable,
+            "-m",
+            "mypy",
+            "--strict",
+            "--cache-dir",
+            ROOT / "build" / ".mypy_cache",
+            "use.py",
+            code=code,
+            cwd=tmp_path,
+        )
 
     return check
 
@@ -148,8 +190,10 @@ def test_a_topic_knows_the_types_of_its_records(mypy):
 
 
 def test_mypy_finds_wrong_use(mypy):
-    said = mypy("import ottla\n" + "\n".join(line for line, _ in MISUSE), code=1)
-    assert re.findall(r"use.py:(\d+): error: .*\[([\w-]+)\]", said) == [(str(number), kind) for number, (_, kind) in enumerate(MISUSE, 2)]
+    output = mypy("import ottla\n" + "\n".join(line for line, _ in MISUSE), code=1)
+    assert re.findall(r"use.py:(\d+): error: .*\[([\w-]+)\]", output) == [
+        (str(number), kind) for number, (_, kind) in enumerate(MISUSE, 2)
+    ]
 
 
 def test_mypy_accepts_the_package_itself(mypy):
@@ -160,12 +204,17 @@ def test_the_stub_matches_the_extension():
     stub = (PACKAGE / "_native.pyi").read_text()
     from ottla import _native
 
-    assert {name for name in vars(_native) if not name.startswith("__")} == set(re.findall(r"^(?:def|class) (\w+)", stub, re.M))
+    assert {name for name in vars(_native) if not name.startswith("__")} == set(
+        re.findall(r"^(?:def|class) (\w+)", stub, re.M)
+    )
     for name, body in re.findall(r"^class (\w+):\n((?:    .*\n)+)", stub, re.M):
-        assert {method for method in vars(getattr(_native, name)) if not method.startswith("_")} == set(re.findall(r"^    (?:def )?([a-z]\w*)[(:]", body, re.M))
+        assert {method for method in vars(getattr(_native, name)) if not method.startswith("_")} == set(
+            re.findall(r"^    (?:def )?([a-z]\w*)[(:]", body, re.M)
+        )
 
 
 def test_stubtest_accepts_the_stub(mypy, tmp_path):
-    # A stub cannot name the metaclass of pybind11, and Writer.send is a property that returns a function. Members are still compared.
-    (tmp_path / "allowed").write_text("ottla._native.[A-Z][a-z]+\nottla._native.Writer.send\n")
+    # A stub cannot name the metaclass of pybind11, and Producer.send is a property that returns a function. Members are
+    # still compared.
+    (tmp_path / "allowed").write_text("ottla._native.[A-Z][A-Za-z]+\nottla._native.Producer.send\n")
     run(sys.executable, "-m", "mypy.stubtest", "ottla._native", "--allowlist", "allowed", cwd=tmp_path)

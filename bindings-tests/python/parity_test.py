@@ -5,8 +5,8 @@ import re
 import subprocess
 
 import pytest
-from ottla import _native
 from conftest import ROOT
+from ottla import _native
 
 PACKAGE = pathlib.Path(_native.__file__).parent
 
@@ -16,7 +16,9 @@ def symbols(path, *options):
 
 
 def functions_of_the_header():
-    return set(re.findall(r"\b(ottla_\w+)\s*\(", re.sub(r"/\*.*?\*/", "", (ROOT / "capi/ottla.h").read_text(), flags=re.S)))
+    return set(
+        re.findall(r"\b(ottla_\w+)\s*\(", re.sub(r"/\*.*?\*/", "", (ROOT / "capi/ottla.h").read_text(), flags=re.S))
+    )
 
 
 def test_the_extension_calls_only_functions_of_the_header():
@@ -30,7 +32,9 @@ def test_the_extension_includes_only_public_headers():
     assert len(sources) > 5
     for source in sources:
         for included in re.findall(r'#include ["<]([^">]*)[">]', source.read_text()):
-            assert "/" not in included or included.startswith(("ottla/ottla.h", "pybind11/", "python/src/")), f"{source.name}: {included}"
+            assert "/" not in included or included.startswith(("ottla/ottla.h", "pybind11/", "python/src/")), (
+                f"{source.name}: {included}"
+            )
 
 
 def test_the_extension_exports_only_its_module():
@@ -41,7 +45,9 @@ def test_the_extension_exports_only_its_module():
 def test_the_package_has_the_whole_c_library():
     """The package brings the C library along, with all functions of the header."""
     library = next(PACKAGE.glob("libottla.so.*"))
-    shown = {line.split()[-1].split("@")[0] for line in symbols(library, "--defined-only").splitlines() if " T " in line}
+    shown = {
+        line.split()[-1].split("@")[0] for line in symbols(library, "--defined-only").splitlines() if " T " in line
+    }
     assert shown == functions_of_the_header()
 
 

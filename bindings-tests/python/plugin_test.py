@@ -15,10 +15,10 @@ CLIENT = """
         body = struct.pack(">hhihih", 3, 4, 0, -1, 1, len(name)) + name + bytes([0])
         with socket.create_connection((host, int(port)), timeout=20) as client:
             client.sendall(struct.pack(">i", len(body)) + body)
-            answer = client.recv(struct.unpack(">i", client.recv(4, socket.MSG_WAITALL))[0], socket.MSG_WAITALL)
-        at = answer.rindex(name)
-        code, = struct.unpack_from(">h", answer, at - 4)
-        return None if code else struct.unpack_from(">i", answer, at + len(name) + 1)[0]
+            response = client.recv(struct.unpack(">i", client.recv(4, socket.MSG_WAITALL))[0], socket.MSG_WAITALL)
+        at = response.rindex(name)
+        code, = struct.unpack_from(">h", response, at - 4)
+        return None if code else struct.unpack_from(">i", response, at + len(name) + 1)[0]
 """
 
 
@@ -72,59 +72,78 @@ def test_each_test_gets_its_own_topic(run):
 
 
 def test_a_mark_sets_the_options_of_the_topic(run):
-    run("""
+    run(
+        """
     @pytest.mark.ottla_topic(partitions=3, settings={"cleanup.policy": ["compact", "delete"]})
     def test_marked(ottla_cluster, ottla_topic):
         assert partitions(ottla_cluster, ottla_topic) == 3
-    """, "", "--strict-markers")
+    """,
+        "",
+        "--strict-markers",
+    )
 
 
 def test_the_error_of_a_wrong_mark_says_why(run):
-    result = run("""
+    result = run(
+        """
     @pytest.mark.ottla_topic(settings={"cleanup.policy": "never"})
     def test_setting(ottla_topic): pass
 
     @pytest.mark.ottla_topic(3)
     def test_argument(ottla_topic): pass
-    """, errors=2)
+    """,
+        errors=2,
+    )
     result.stdout.fnmatch_lines(["*INVALID_CONFIG: topic test_setting-*", "*takes keyword arguments only*"])
 
 
 def test_settings_come_from_the_ini(run):
-    run("""
+    run(
+        """
     def test_settings(ottla_cluster, ottla_topic):
         assert partitions(ottla_cluster, ottla_topic) == 4
-    """, "ottla_settings =\n  num.partitions = 4\n  log.retention.ms=1000")
+    """,
+        "ottla_settings =\n  num.partitions = 4\n  log.retention.ms=1000",
+    )
 
 
 def test_the_number_of_nodes_comes_from_the_ini(run):
-    run("""
+    run(
+        """
     def test_nodes(ottla_cluster, ottla_topic):
         assert len(ottla_cluster.bootstrap_servers.split(",")) == 3
-    """, "ottla_nodes = 3")
+    """,
+        "ottla_nodes = 3",
+    )
 
 
 @pytest.mark.parametrize("folders", [("own", "others"), ("others", "own")])
 def test_a_folder_may_define_its_own_cluster(run, pytester, folders):
     for folder, count in {"own": 5, "others": 4}.items():
-        pytester.mkdir(folder).joinpath(f"test_{folder}.py").write_text(textwrap.dedent(CLIENT) + textwrap.dedent(f"""
+        pytester.mkdir(folder).joinpath(f"test_{folder}.py").write_text(
+            textwrap.dedent(CLIENT)
+            + textwrap.dedent(f"""
             def test_partitions(ottla_cluster, ottla_topic):
                 assert partitions(ottla_cluster, ottla_topic) == {count}
-        """))
-    (pytester.path / "own/conftest.py").write_text(textwrap.dedent("""
+        """)
+        )
+    (pytester.path / "own/conftest.py").write_text(
+        textwrap.dedent("""
         import ottla, pytest
 
         @pytest.fixture(scope="session")
         def ottla_cluster():
             with ottla.Cluster(num_partitions=5) as cluster:
                 yield cluster
-    """))
+    """)
+    )
     run("def test_here(ottla_cluster): pass", "ottla_settings = num.partitions=4", *folders, "test_it.py", passed=3)
 
 
 @pytest.mark.parametrize("ini, clusters", [("", 1), ("ottla_scope = module", 1), ("ottla_scope = function", 2)])
 def test_the_ini_option_sets_the_scope(run, ini, clusters):
-    run(f"""
+    run(
+        f"""
     servers = []
 
     @pytest.mark.parametrize("time", [1, 2])
@@ -134,20 +153,31 @@ def test_the_ini_option_sets_the_scope(run, ini, clusters):
 
     def test_count():
         assert len(set(servers)) == {clusters}
-    """, ini, passed=3)
+    """,
+        ini,
+        passed=3,
+    )
 
 
-@pytest.mark.parametrize("ini, said", [("ottla_scope = forever", "ottla_scope must be one of session*not 'forever'"), ("ottla_settings = num.partitions", "*does not have the form name=value")])
-def test_a_wrong_ini_option_is_reported(pytester, ini, said):
+@pytest.mark.parametrize(
+    "ini, expected",
+    [
+        ("ottla_scope = forever", "ottla_scope must be one of session*not 'forever'"),
+        ("ottla_settings = num.partitions", "*does not have the form name=value"),
+    ],
+)
+def test_a_wrong_ini_option_is_reported(pytester, ini, expected):
     pytester.makeini(f"[pytest]\n{ini}")
     pytester.makepyfile("def test_it(ottla_cluster): pass")
     result = pytester.runpytest("-p", "no:cacheprovider")
     assert result.ret != 0
-    pytest.LineMatcher((result.stdout.str() + result.stderr.str()).splitlines()).fnmatch_lines([f"*{said}*"])
+    pytest.LineMatcher((result.stdout.str() + result.stderr.str()).splitlines()).fnmatch_lines([f"*{expected}*"])
 
 
 def test_the_error_of_a_failed_open_says_why(run):
-    run("def test_it(ottla_cluster): pass", "ottla_settings = num.partition=4", errors=1).stdout.fnmatch_lines(["*UNKNOWN_SETTING*num.partitions*"])
+    run("def test_it(ottla_cluster): pass", "ottla_settings = num.partition=4", errors=1).stdout.fnmatch_lines(
+        ["*UNKNOWN_SETTING*num.partitions*"]
+    )
 
 
 def test_no_cluster_is_opened_if_no_test_uses_one(pytester):

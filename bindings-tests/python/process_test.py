@@ -9,7 +9,7 @@ import weakref
 
 import ottla
 import pytest
-from conftest import answers, is_free
+from conftest import is_free, responds
 
 CYCLES = int(os.environ.get("OTTLA_CYCLES", "1000"))
 
@@ -55,9 +55,16 @@ def test_a_closed_or_failed_cluster_gives_no_warning():
         gc.collect()
 
 
-@pytest.mark.parametrize("end", ["", "sys.exit(3)", "1 / 0", "threading.Thread(target=lambda: time.sleep(0.2)).start()"])
+@pytest.mark.parametrize(
+    "end", ["", "sys.exit(3)", "1 / 0", "threading.Thread(target=lambda: time.sleep(0.2)).start()"]
+)
 def test_the_end_of_the_interpreter_closes_open_clusters(script, temporary, end):
-    program = script(f"import ottla, sys, threading, time\nlines = []\nc = ottla.Cluster(log=lambda *line: lines.append(line))\nprint(c.bootstrap_servers)\n{end}", "-X", "dev")
+    program = script(
+        "import ottla, sys, threading, time\nlines = []\nc = ottla.Cluster(log=lambda *line: lines.append(line))\n"
+        f"print(c.bootstrap_servers)\n{end}",
+        "-X",
+        "dev",
+    )
     servers = program.line()
     _, err = program.end({"sys.exit(3)": 3, "1 / 0": 1}.get(end, 0))
     assert is_free(servers) and list(temporary.iterdir()) == []
@@ -67,10 +74,10 @@ def test_the_end_of_the_interpreter_closes_open_clusters(script, temporary, end)
 def test_after_a_kill_the_port_is_free_and_the_next_open_cleans_up(script, temporary):
     program = script("import ottla, time\nc = ottla.Cluster()\nprint(c.bootstrap_servers)\ntime.sleep(60)")
     servers = program.line()
-    assert answers(servers)
+    assert responds(servers)
     with ottla.Cluster():
         assert len(list(temporary.iterdir())) == 2  # the directory in use was not touched
-    assert answers(servers)
+    assert responds(servers)
     program.kill()
     assert is_free(servers)
     assert len(list(temporary.iterdir())) == 1
@@ -93,8 +100,14 @@ print("child", os.waitstatus_to_exitcode(status), cluster.bootstrap_servers == s
 cluster.close()
 """
 BODIES = {
-    "asks": "try:\n        cluster.bootstrap_servers\n    except ottla.Error as error:\n        sys.exit(7 if error.code == ottla.ErrorCode.INVALID_STATE and 'fork' in error.message else 1)",
-    "closes": "try:\n        cluster.close()\n    except ottla.Error as error:\n        sys.exit(7 if error.code == ottla.ErrorCode.INVALID_STATE else 1)",
+    "asks": (
+        "try:\n        cluster.bootstrap_servers\n    except ottla.Error as error:\n"
+        "        sys.exit(7 if error.code == ottla.ErrorCode.INVALID_STATE and 'fork' in error.message else 1)"
+    ),
+    "closes": (
+        "try:\n        cluster.close()\n    except ottla.Error as error:\n"
+        "        sys.exit(7 if error.code == ottla.ErrorCode.INVALID_STATE else 1)"
+    ),
     "ends": "sys.exit(7)",
     "forgets": "del cluster\n    sys.exit(7)",
     "leaves": "cluster.__exit__(None, None, None)\n    sys.exit(7 if not cluster.closed else 1)",
@@ -133,7 +146,7 @@ def resident_kib():
 def test_many_clusters_leave_the_process_as_it_was(temporary):
     def cycle():
         with ottla.Cluster(log=lambda level, line: None) as cluster:
-            assert answers(cluster.bootstrap_servers)
+            assert responds(cluster.bootstrap_servers)
         with pytest.raises(ottla.SettingError):
             ottla.Cluster(num_partitions=0)
 
@@ -150,7 +163,9 @@ def test_many_clusters_leave_the_process_as_it_was(temporary):
 
 
 def test_a_thousand_connections_leave_the_process_as_it_was(script):
-    servers = script("import ottla\nwith ottla.Cluster() as cluster:\n    print(cluster.bootstrap_servers)\n    input()").line()
+    servers = script(
+        "import ottla\nwith ottla.Cluster() as cluster:\n    print(cluster.bootstrap_servers)\n    input()"
+    ).line()
 
     def cycle():
         with ottla.connect(servers, retry_backoff_ms=1) as kafka:

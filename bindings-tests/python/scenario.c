@@ -1,6 +1,6 @@
-/* Takes the steps of scenario.txt through the C library, and prints each with its answer.
+/* Runs the steps of scenario.txt through the C library, and prints each with its result.
  *
- *   scenario SERVERS NAME STEP...     without arguments it tells of a simulation
+ *   scenario SERVERS NAME STEP...     without arguments it runs a simulation
  */
 #include <ottla/ottla.h>
 #include <stdio.h>
@@ -22,16 +22,16 @@ static void fail(const char* why) {
   exit(EXIT_FAILURE);
 }
 
-static void must(ottla_error* error) {
+static void check(ottla_error* error) {
   if (error != NULL) fail(ottla_error_message(error));
 }
 
-/* Waits for the event of a call. If either tells of an error, its name is the answer. */
+/* Waits for the event of a call. If either reports an error, its name is the result. */
 static bool succeeds(ottla_error* error) {
   int32_t code = ottla_error_code(error);
   if (error == NULL) {
     ottla_events_destroy(event);
-    must(ottla_queue_poll(queue, WAIT_MS, &event));
+    check(ottla_queue_poll(queue, WAIT_MS, &event));
     if (ottla_events_count(event) != 1) fail("a call must have one event");
     code = ottla_events_codes(event)[0];
   }
@@ -76,11 +76,11 @@ static void show(const ottla_batch* batch, size_t i) {
 
 static void read_range(int start, int end) {
   ottla_reader* reader = NULL;
-  must(ottla_reader_open(client, false, &reader));
-  must(ottla_reader_add(reader, name, 0, start, end));
-  for (bool is_done = false; !is_done;) {
+  check(ottla_reader_open(client, false, &reader));
+  check(ottla_reader_add(reader, name, 0, start, end));
+  for (bool at_end = false; !at_end;) {
     ottla_batch* batch = NULL;
-    must(ottla_reader_poll(reader, -1, &batch, &is_done));
+    check(ottla_reader_poll(reader, -1, &batch, &at_end));
     for (size_t i = 0; i < ottla_batch_count(batch); ++i) show(batch, i);
     ottla_batch_destroy(batch);
   }
@@ -89,21 +89,21 @@ static void read_range(int start, int end) {
 
 static void consume(int count) {
   ottla_consumer* consumer = NULL;
-  must(ottla_consumer_open(client, name, 1, &name, false, &consumer));
-  for (bool is_done = false; !is_done && count > 0;) {
+  check(ottla_consumer_open(client, name, 1, &name, false, &consumer));
+  for (bool at_end = false; !at_end && count > 0;) {
     ottla_batch* batch = NULL;
-    must(ottla_consumer_poll(consumer, -1, &batch, &is_done));
+    check(ottla_consumer_poll(consumer, -1, &batch, &at_end));
     for (size_t i = 0; i < ottla_batch_count(batch) && count > 0; ++i, --count) {
       show(batch, i);
-      must(ottla_consumer_ack(consumer, name, ottla_batch_partition(batch), ottla_batch_offsets(batch)[i]));
+      check(ottla_consumer_ack(consumer, name, ottla_batch_partition(batch), ottla_batch_offsets(batch)[i]));
     }
     ottla_batch_destroy(batch);
   }
-  must(ottla_consumer_close(consumer));
+  check(ottla_consumer_close(consumer));
   ottla_consumer_destroy(consumer);
 }
 
-static void take(const char* step) {
+static void run_step(const char* step) {
   int number = 0;
   int end = 0;
   char key[100];
@@ -120,7 +120,7 @@ static void take(const char* step) {
     ottla_producer_destroy(transactional);
     succeeds(ottla_producer_open_transactional(client, queue, name, 0, &transactional));
   } else if (strcmp(step, "begin") == 0) {
-    must(ottla_producer_begin_transaction(transactional));
+    check(ottla_producer_begin_transaction(transactional));
     is_in_transaction = true;
   } else if (strcmp(step, "commit") == 0) {
     is_in_transaction = !succeeds(ottla_producer_commit_transaction(transactional, 0));
@@ -131,13 +131,13 @@ static void take(const char* step) {
   }
 }
 
-static void tell_story(ottla_options* options, char** steps) {
-  must(ottla_client_open(options, &client));
-  must(ottla_queue_open(10, &queue));
-  must(ottla_producer_open(client, queue, &plain));
+static void run_scenario(ottla_options* options, char** steps) {
+  check(ottla_client_open(options, &client));
+  check(ottla_queue_open(10, &queue));
+  check(ottla_producer_open(client, queue, &plain));
   for (; *steps != NULL; ++steps) {
     printf("%s ->", *steps);
-    take(*steps);
+    run_step(*steps);
     printf("\n");
   }
   ottla_events_destroy(event);
@@ -152,16 +152,17 @@ static void simulate(ottla_options* options) {
                                "kill 1", "run 200"};
   ottla_simulation* simulation = NULL;
   ottla_simulation* then = NULL;
-  const char* answer = NULL;
-  must(ottla_options_set_node_count(options, 3));
-  must(ottla_simulation_open(options, 7, &simulation));
-  for (size_t i = 0; i < sizeof lines / sizeof lines[0]; ++i) must(ottla_simulation_execute(simulation, lines[i], &answer));
-  must(ottla_simulation_rewind(simulation, 100000, &then));
-  must(ottla_simulation_execute(then, "explain orders", &answer));
-  printf("%s\n", answer);
+  const char* output = NULL;
+  check(ottla_options_set_node_count(options, 3));
+  check(ottla_simulation_open(options, 7, &simulation));
+  for (size_t i = 0; i < sizeof lines / sizeof lines[0]; ++i)
+    check(ottla_simulation_execute(simulation, lines[i], &output));
+  check(ottla_simulation_rewind(simulation, 100000, &then));
+  check(ottla_simulation_execute(then, "explain orders", &output));
+  printf("%s\n", output);
   struct ArrowArrayStream stream;
   struct ArrowArray table;
-  must(ottla_simulation_export(then, "history orders", &stream));
+  check(ottla_simulation_export(then, "history orders", &stream));
   if (stream.get_next(&stream, &table) != 0) fail("the history has no table");
   printf("%lld rows\n", (long long)table.length);
   table.release(&table);
@@ -175,9 +176,9 @@ int main(int count, char** arguments) {
   if (count < 3) {
     simulate(options);
   } else {
-    must(ottla_options_set(options, "bootstrap.servers", arguments[1]));
+    check(ottla_options_set(options, "bootstrap.servers", arguments[1]));
     name = arguments[2];
-    tell_story(options, arguments + 3);
+    run_scenario(options, arguments + 3);
   }
   ottla_options_destroy(options);
   return EXIT_SUCCESS;

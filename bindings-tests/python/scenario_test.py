@@ -1,4 +1,4 @@
-"""The story of scenario.txt gets the same answers in C and in Python, and so does a simulation."""
+"""The scenario of scenario.txt gets the same results in C and in Python, and so does a simulation."""
 
 import contextlib
 import itertools
@@ -11,7 +11,11 @@ import pytest
 from conftest import ROOT
 
 HERE = pathlib.Path(__file__).parent
-LINES = [line for line in (HERE / "scenario.txt").read_text(encoding="utf-8").splitlines() if line and not line.startswith("#")]
+LINES = [
+    line
+    for line in (HERE / "scenario.txt").read_text(encoding="utf-8").splitlines()
+    if line and not line.startswith("#")
+]
 STEPS = [line.partition(" ->")[0] for line in LINES]
 
 
@@ -20,11 +24,14 @@ class Abort(Exception):
 
 
 def shown(records):
-    return " ".join(f"{record.offset}:{'-' if record.key is None else record.key}={'-' if record.value is None else record.value}" for record in records)
+    return " ".join(
+        f"{record.offset}:{'-' if record.key is None else record.key}={'-' if record.value is None else record.value}"
+        for record in records
+    )
 
 
-class Story:
-    """It has a method for each verb."""
+class Scenario:
+    """It has a method for each command."""
 
     def __init__(self, kafka, name):
         self.kafka, self.name, self.topic = kafka, name, kafka.topic(name, value="str")
@@ -45,9 +52,9 @@ class Story:
 
     def consume(self, count):
         with self.topic.consume(self.name, follow=False) as records:
-            said = shown(itertools.islice(records, int(count)))
+            output = shown(itertools.islice(records, int(count)))
             records.commit()
-        return said
+        return output
 
     def producer(self):
         self.transactional = self.kafka.transactional(self.name)
@@ -64,20 +71,30 @@ class Story:
         with pytest.raises(Abort), self.block:
             raise Abort
 
-    def tell(self, step):
-        verb, *words = (None if word == "-" else word for word in step.split())
+    def run(self, step):
+        command, *words = (None if word == "-" else word for word in step.split())
         try:
-            answer = getattr(self, verb)(*words)
+            result = getattr(self, command)(*words)
         except ottla.Error as error:
-            answer = error.name
-        return f"{step} -> {answer or ''}".strip()
+            result = error.name
+        return f"{step} -> {result or ''}".strip()
 
 
 @pytest.fixture(scope="module")
 def in_c(tmp_path_factory):
     program = tmp_path_factory.mktemp("scenario") / "scenario"
-    build = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/dev/bin/ottla")).resolve().parents[1]
-    flags = ["-std=c11", "-Wall", "-Wextra", "-pedantic", "-Werror", f"-I{build}/include", f"-L{build}/lib", "-lottla", f"-Wl,-rpath,{build}/lib"]
+    build = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/release/bin/ottla")).resolve().parents[1]
+    flags = [
+        "-std=c11",
+        "-Wall",
+        "-Wextra",
+        "-pedantic",
+        "-Werror",
+        f"-I{build}/include",
+        f"-L{build}/lib",
+        "-lottla",
+        f"-Wl,-rpath,{build}/lib",
+    ]
     subprocess.run([*os.environ.get("OTTLA_CC", "gcc").split(), HERE / "scenario.c", *flags, "-o", program], check=True)
 
     def run(*arguments):
@@ -88,12 +105,12 @@ def in_c(tmp_path_factory):
     return run
 
 
-def test_python_gives_the_answers(servers, name):
+def test_python_gets_the_results(servers, name):
     with ottla.connect(servers) as kafka:
-        assert list(map(Story(kafka, name).tell, STEPS)) == LINES
+        assert list(map(Scenario(kafka, name).run, STEPS)) == LINES
 
 
-def test_c_gives_the_answers(in_c, servers, name):
+def test_c_gets_the_results(in_c, servers, name):
     assert in_c(servers, name, *STEPS).splitlines() == LINES
 
 

@@ -1,4 +1,4 @@
-"""Every way of sending either stores all records or says that it did not."""
+"""Every way of sending either stores all records or reports that it did not."""
 
 import asyncio
 import signal
@@ -87,15 +87,28 @@ def topic(kafka, name):
 
 @pytest.fixture
 def program(script, servers, topic, tmp_path):
-    """Runs PROGRAM from a file, which the children of spawn and forkserver import. Returns its output and its error output."""
+    """Runs PROGRAM from a file, which the children of spawn and forkserver import.
+
+    Returns its output and its error output.
+    """
 
     def run(main, method="fork", more="", before=""):
-        parts = {"MORE": more, "BEFORE": before, "MAIN": main.replace("\n", "\n    "), "SERVERS": repr(servers), "METHOD": repr(method), "TOPIC": repr(topic.name)}
+        parts = {
+            "MORE": more,
+            "BEFORE": before,
+            "MAIN": main.replace("\n", "\n    "),
+            "SERVERS": repr(servers),
+            "METHOD": repr(method),
+            "TOPIC": repr(topic.name),
+        }
         text = PROGRAM
         for word, part in parts.items():
             text = text.replace(word, part)
-        (tmp_path / "_cli.py").write_text(text)
-        return script(f"import os, sys\nos.execv(sys.executable, [sys.executable, '-W', 'ignore::DeprecationWarning', {str(tmp_path / '_cli.py')!r}])").end()
+        (tmp_path / "program.py").write_text(text)
+        return script(
+            "import os, sys\nos.execv(sys.executable, [sys.executable, '-W', 'ignore::DeprecationWarning', "
+            f"{str(tmp_path / 'program.py')!r}])"
+        ).end()
 
     return run
 
@@ -108,7 +121,17 @@ ALL = list(range(100))
 
 
 @pytest.mark.parametrize("method", METHODS)
-@pytest.mark.parametrize("function", ["send_all", "send_on_own_connection", "send_after_return", "send_before_and_after_return", "send_and_raise", "send_from_loop"])
+@pytest.mark.parametrize(
+    "function",
+    [
+        "send_all",
+        "send_on_own_connection",
+        "send_after_return",
+        "send_before_and_after_return",
+        "send_and_raise",
+        "send_from_loop",
+    ],
+)
 def test_a_child_sends_its_records_before_it_ends(program, topic, method, function):
     assert program(f"run(context, {function})", method) == ("3\n" if function == "send_and_raise" else "0\n", "")
     assert stored(topic) == ALL
@@ -130,7 +153,9 @@ POOLS = {
     "with": "with context.Pool(2) as pool:\n    pool.map(send, range(100))",  # which terminates the workers
     "close": "pool = context.Pool(2, maxtasksperchild=3)\npool.map(send, range(100))\npool.close()\npool.join()",
     "forgotten": "pool = context.Pool(2)\npool.map(send, range(100))",
-    "executor": "with concurrent.futures.ProcessPoolExecutor(2, context) as pool:\n    list(pool.map(send, range(100)))",
+    "executor": (
+        "with concurrent.futures.ProcessPoolExecutor(2, context) as pool:\n    list(pool.map(send, range(100)))"
+    ),
 }
 
 
@@ -149,7 +174,9 @@ def test_a_worker_that_has_sent_while_it_imported_sends_its_records(program, top
 
 @pytest.mark.parametrize("method", METHODS)
 def test_a_terminated_child_sends_its_records_and_dies_of_the_signal(program, topic, method):
-    assert program("child = start_waiting(context)\nchild.terminate()\nchild.join()\nprint(child.exitcode)", method) == (f"{-signal.SIGTERM}\n", "")
+    assert program(
+        "child = start_waiting(context)\nchild.terminate()\nchild.join()\nprint(child.exitcode)", method
+    ) == (f"{-signal.SIGTERM}\n", "")
     assert stored(topic) == ALL
 
 
@@ -160,7 +187,9 @@ def test_a_daemon_sends_its_records_when_its_parent_ends(program, topic):
 
 def test_a_child_keeps_its_own_handler_of_sigterm(program, topic):
     more = "def handle(sent):\n    signal.signal(signal.SIGTERM, lambda *_: sys.exit(4))\n    send_and_wait(sent)"
-    assert program("child = start_waiting(context, handle)\nchild.terminate()\nchild.join()\nprint(child.exitcode)", more=more) == ("4\n", "")
+    assert program(
+        "child = start_waiting(context, handle)\nchild.terminate()\nchild.join()\nprint(child.exitcode)", more=more
+    ) == ("4\n", "")
     assert stored(topic) == ALL
 
 
@@ -176,12 +205,15 @@ def lose(sent=None):
 """
 
 
-def test_a_child_says_what_it_could_not_store(program):
+def test_a_child_logs_what_it_could_not_store(program):
     assert "a record for topic t is not stored: TIMED_OUT" in program("run(context, lose)", more=WITHOUT_CLUSTER)[1]
 
 
-def test_a_terminated_child_says_what_it_could_not_store(program):
-    out, err = program("child = start_waiting(context, lose)\nchild.terminate()\nchild.join()\nprint(child.exitcode)", more=WITHOUT_CLUSTER)
+def test_a_terminated_child_logs_what_it_could_not_store(program):
+    out, err = program(
+        "child = start_waiting(context, lose)\nchild.terminate()\nchild.join()\nprint(child.exitcode)",
+        more=WITHOUT_CLUSTER,
+    )
     assert out == f"{-signal.SIGTERM}\n" and "terminated with records that are not acknowledged" in err
 
 
@@ -207,7 +239,9 @@ def test_an_exit_handler_that_runs_after_ours(program, topic):
 
 def at_once(call, count=8):
     barrier = threading.Barrier(count)
-    threads = [threading.Thread(target=lambda number=number: (barrier.wait(SECONDS), call(number))) for number in range(count)]
+    threads = [
+        threading.Thread(target=lambda number=number: (barrier.wait(SECONDS), call(number))) for number in range(count)
+    ]
     interval = sys.getswitchinterval()
     sys.setswitchinterval(1e-6)
     try:
@@ -260,4 +294,6 @@ def test_an_event_loop_sends_a_value_as_it_was(servers, kafka, topic):
                 some.send(object())
 
     asyncio.run(asyncio.wait_for(main(), SECONDS))
-    assert [record.value for record in kafka.topic(topic.name, value="json").read()] == [{"id": number} for number in range(3)]
+    assert [record.value for record in kafka.topic(topic.name, value="json").read()] == [
+        {"id": number} for number in range(3)
+    ]

@@ -32,9 +32,23 @@ def test_a_leader_dies_and_nothing_is_lost():
     assert len(sim.lost()) == len(sim.duplicates()) == 0
     deliveries = writer.deliveries
     assert deliveries["record"][:2] == ["order 1", "order 2"]
-    assert 0 < deliveries["sent_ms"][0] < 1 < deliveries["sent_ms"][1] < 2 and deliveries["sent_ms"][0] < deliveries["acknowledged_ms"][0]
+    assert (
+        0 < deliveries["sent_ms"][0] < 1 < deliveries["sent_ms"][1] < 2
+        and deliveries["sent_ms"][0] < deliveries["acknowledged_ms"][0]
+    )
     history = sim.history("orders")
-    assert history.columns == ["ms", "node", "alive", "role", "epoch", "log_start", "log_end", "synced_end", "high_watermark", "in_isr"]
+    assert history.columns == [
+        "ms",
+        "node",
+        "alive",
+        "role",
+        "epoch",
+        "log_start",
+        "log_end",
+        "synced_end",
+        "high_watermark",
+        "in_isr",
+    ]
     now = {row.node: row for row in history}
     assert [now[node].ms for node in (1, 2, 3)] == [260.0] * 3
     assert not now[old.number].alive and not now[old.number].in_isr
@@ -87,7 +101,9 @@ def test_a_cut_heals_at_the_end_of_its_block():
     with sim.cut(leader, other):
         sim.run(ms=50)
         stood = sim.explain("orders")
-        assert re.search(f"node {other}, which node {leader} cannot reach, is in the ISR and (cannot report that it )?has", stood), stood
+        assert re.search(
+            f"node {other}, which node {leader} cannot reach, is in the ISR and (cannot report that it )?has", stood
+        ), stood
         assert "waits for" in sim.explain(writer)
     sim.run(ms=200)
     assert sim.explain("orders") != stood
@@ -124,7 +140,9 @@ def test_tables_go_to_every_tool_that_reads_arrow():
     assert [tuple(row) for row in history] == frame.rows()
     deliveries = writer.deliveries
     assert polars.DataFrame(deliveries)["error"].to_list() == [None] * 5
-    assert duckdb.sql("select max(log_end) from history where node = 1").fetchall() == [(max(history.where(node=1)["log_end"]),)]
+    assert duckdb.sql("select max(log_end) from history where node = 1").fetchall() == [
+        (max(history.where(node=1)["log_end"]),)
+    ]
 
 
 def test_an_error_says_what_is_expected():
@@ -160,7 +178,9 @@ def test_a_worker_makes_each_invoice_once_although_it_dies():
     sim.run(ms=5_000)
     log = sim.log("invoices")
     assert {"commit", "abort", "record"} == set(log["kind"])
-    assert sorted(log.where(kind="record", state="committed")["record"]) == sorted(f"invoice for {record}" for record in writer.deliveries["record"])
+    assert sorted(log.where(kind="record", state="committed")["record"]) == sorted(
+        f"invoice for {record}" for record in writer.deliveries["record"]
+    )
     assert {"open", "committed", "aborted"} <= set(sim.history(transaction="billing-1")["state"])
 
 
@@ -195,7 +215,9 @@ def test_a_run_of_the_simulators_tests_is_repeated():
     run = ottla.Simulation(workload="records", nodes=1, seed=1)
     assert run.explain().startswith("Every invariant held: ")
     assert run.events().columns == ["ms", "who", "what"]
-    with pytest.raises(ottla.Error, match="there is no workload tea; there is records, groups, transactions and cluster"):
+    with pytest.raises(
+        ottla.Error, match="there is no workload tea; there is records, groups, transactions and cluster"
+    ):
         ottla.Simulation(workload="tea")
 
 
@@ -203,13 +225,17 @@ def test_a_run_of_the_simulators_tests_is_repeated():
 
 
 def shell(command, lines=None, code=0):
-    done = subprocess.run([sys.executable, "-m", *shlex.split(command)], input=lines, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(
+        [sys.executable, "-m", *shlex.split(command)], input=lines, capture_output=True, text=True, timeout=120
+    )
     assert done.returncode == code, done.stdout + done.stderr
     return done.stderr if code else done.stdout
 
 
 def test_the_examples_of_the_commands_docstring_print_a_line_for_each_event():
-    dies, explained, run = (shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", _sim_command.__doc__, re.M))
+    dies, explained, run = (
+        shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", _sim_command.__doc__, re.M)
+    )
     assert re.search(r"^> kill leader=orders\n +60\.000 .* is killed$", dies, re.M) and "> lost\n0 rows" in dies
     assert "The high watermark is at" in explained
     assert shell("ottla sim -", "topic orders\nwriter orders\n# a remark\nrun 60\nexplain orders\n") == explained
@@ -226,5 +252,11 @@ def test_the_command_says_what_is_wrong():
 
 
 def test_the_command_ends_quietly_when_its_pipe_is_closed():
-    done = subprocess.run(f"{shlex.quote(sys.executable)} -m ottla sim --all | head -1", shell=True, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(
+        f"{shlex.quote(sys.executable)} -m ottla sim --all | head -1",
+        shell=True,
+        capture_output=True,
+        text=True,
+        timeout=120,
+    )
     assert (done.stdout, done.stderr) == ("> topic orders\n", "")

@@ -20,13 +20,20 @@ def test_a_frame_has_every_column(orders):
     orders.send(None, partition=0, timestamp=2_000).result()
     frame = polars.DataFrame(orders.read())
     moment = datetime.datetime(1970, 1, 1, 0, 0, 1, tzinfo=datetime.timezone.utc)
-    assert frame.row(0) == (0, 0, moment, "eu", '{"id":1}', [{"name": "h", "value": b"x"}, {"name": "n", "value": None}])
+    assert frame.row(0) == (
+        0,
+        0,
+        moment,
+        "eu",
+        '{"id":1}',
+        [{"name": "h", "value": b"x"}, {"name": "n", "value": None}],
+    )
     assert frame.row(1) == (0, 1, moment + datetime.timedelta(seconds=1), None, None, [])
     assert frame.columns == ["partition", "offset", "timestamp", "key", "value", "headers"]
     assert frame.schema["value"] == polars.String
 
 
-def test_a_range_tells_its_columns_without_being_read(kafka, orders):
+def test_a_range_has_a_schema_without_being_read(kafka, orders):
     orders.send({"id": 1})
     for records in (orders.read(), kafka.topic(orders.name).read()):
         assert polars.Schema(records) == polars.DataFrame(records).schema
@@ -34,11 +41,11 @@ def test_a_range_tells_its_columns_without_being_read(kafka, orders):
 
 def test_sql_on_a_topic(orders):
     orders.send_many(({"id": number, "country": f"c{number % 3}"} for number in range(3_000)), key="country")
-    recent = orders.read()
+    recent = orders.read()  # noqa: F841 (DuckDB finds it by its name)
     for _ in range(2):  # the range is an equal table each time
-        assert duckdb.sql("select key, count(*), sum((value->>'id')::int) from recent group by key order by key").fetchall() == [
-            (f"c{country}", 1_000, sum(range(country, 3_000, 3))) for country in range(3)
-        ]
+        assert duckdb.sql(
+            "select key, count(*), sum((value->>'id')::int) from recent group by key order by key"
+        ).fetchall() == [(f"c{country}", 1_000, sum(range(country, 3_000, 3))) for country in range(3)]
 
 
 def test_an_empty_topic_is_an_empty_table(orders):
@@ -88,24 +95,60 @@ def test_every_kind_of_column_becomes_json(orders):
     assert found[1] == (
         "a",
         {
-            "text": 'say "hi"\n', "number": 1, "small": 1, "real": 0.5, "yes": True, "day": "2026-03-01", "at": "2026-03-01T12:30:05.250", "utc": "2026-03-01T11:30:05.250Z",
-            "clock": "01:02:03", "kind": "a", "price": 1.5, "tags": ["x", "y"], "place": {"x": 1, "y": "p"}, "nothing": None,
+            "text": 'say "hi"\n',
+            "number": 1,
+            "small": 1,
+            "real": 0.5,
+            "yes": True,
+            "day": "2026-03-01",
+            "at": "2026-03-01T12:30:05.250",
+            "utc": "2026-03-01T11:30:05.250Z",
+            "clock": "01:02:03",
+            "kind": "a",
+            "price": 1.5,
+            "tags": ["x", "y"],
+            "place": {"x": 1, "y": "p"},
+            "nothing": None,
         },
     )
     assert found[2] == (
         None,
         {
-            "text": "\u00e4\u20ac long enough for a view", "number": -2, "small": 2, "real": 1.0, "yes": None, "day": None, "at": None, "utc": "2026-03-01T11:30:05.250Z",
-            "clock": None, "kind": "b", "price": -0.07, "tags": [], "place": {"x": None, "y": "q"}, "nothing": None,
+            "text": "\u00e4\u20ac long enough for a view",
+            "number": -2,
+            "small": 2,
+            "real": 1.0,
+            "yes": None,
+            "day": None,
+            "at": None,
+            "utc": "2026-03-01T11:30:05.250Z",
+            "clock": None,
+            "kind": "b",
+            "price": -0.07,
+            "tags": [],
+            "place": {"x": None, "y": "q"},
+            "nothing": None,
         },
     )
     last = found[255][1]
-    assert (last["text"], last["real"], last["day"], last["at"], last["clock"]) == (None, None, "1969-12-31", "2026-03-01T12:30:05", "23:59:59.000005")
+    assert (last["text"], last["real"], last["day"], last["at"], last["clock"]) == (
+        None,
+        None,
+        "1969-12-31",
+        "2026-03-01T12:30:05",
+        "23:59:59.000005",
+    )
     assert isinstance(found[2][1]["real"], float)
 
 
 def test_a_query_goes_into_a_topic(orders):
-    assert orders.send_many(duckdb.sql("select i as id, 'k' || i % 3 as kind, i::decimal(20, 3) as price from range(100000) t(i)"), key="kind") == 100_000
+    assert (
+        orders.send_many(
+            duckdb.sql("select i as id, 'k' || i % 3 as kind, i::decimal(20, 3) as price from range(100000) t(i)"),
+            key="kind",
+        )
+        == 100_000
+    )
     assert sum(record.value["id"] for record in orders.read()) == sum(range(100_000))
 
 
@@ -135,7 +178,7 @@ def test_a_column_may_have_the_times_of_the_records(orders):
     orders.send_many(frame, timestamp="at")
     found = {record.value["id"]: record.timestamp for record in orders.read()}
     assert (found[0], found[1]) == (moment, moment + datetime.timedelta(milliseconds=1)) and found[2] > before
-    with pytest.raises(ottla.Error, match="column id has no moments, so it cannot be the timestamp"):
+    with pytest.raises(ottla.Error, match="column id has no timestamps, so it cannot be the timestamp"):
         orders.send_many(frame, timestamp="id")
     with pytest.raises(ValueError, match="timestamp: only a table"):
         orders.send_many([{"id": 1}], timestamp="at")
@@ -143,7 +186,14 @@ def test_a_column_may_have_the_times_of_the_records(orders):
 
 def test_a_row_by_itself_looks_as_in_a_table(orders):
     moment = datetime.datetime(2026, 3, 1, 12, 30, 5, 250_000)
-    frame = polars.DataFrame({"at": [moment], "utc": [moment.replace(microsecond=7, tzinfo=datetime.timezone.utc)], "day": [moment.date()], "clock": [datetime.time(1, 2, 3)]})
+    frame = polars.DataFrame(
+        {
+            "at": [moment],
+            "utc": [moment.replace(microsecond=7, tzinfo=datetime.timezone.utc)],
+            "day": [moment.date()],
+            "clock": [datetime.time(1, 2, 3)],
+        }
+    )
     frame = frame.with_columns(price=polars.lit("1.50").cast(polars.Decimal(10, 2)))
     orders.send_many(frame)
     orders.send(frame.row(0, named=True)).result()

@@ -2,9 +2,8 @@
 
 import contextlib
 
-import pytest
-
 import ottla
+import pytest
 
 
 @pytest.fixture(scope="module")
@@ -24,7 +23,7 @@ def values(topic):
     return sorted(record.value for record in topic.read())
 
 
-def test_a_transaction_counts_as_a_whole(kafka, topic):
+def test_a_transaction_is_atomic(kafka, topic):
     with kafka.transactional("whole") as producer:
         with producer.transaction() as out:
             stored = out.send(topic, 1, key="a").result()
@@ -49,7 +48,7 @@ def test_an_exception_aborts(kafka, topic):
     assert values(topic) == [0, 1, 2]
 
 
-def test_a_newer_producer_of_the_same_name_takes_over(kafka, topic, caplog):
+def test_a_newer_producer_with_the_same_id_fences_the_old_one(kafka, topic, caplog):
     old = kafka.transactional("one")
     with pytest.raises(ottla.FencedError), old.transaction() as out:
         out.send(topic, 1).result()
@@ -66,7 +65,7 @@ def test_a_newer_producer_of_the_same_name_takes_over(kafka, topic, caplog):
     assert values(topic) == [2, 4]
 
 
-def test_a_closed_producer_says_so_and_its_transaction_is_over(kafka, topic):
+def test_a_closed_producer_raises_and_its_transaction_is_aborted(kafka, topic):
     producer = kafka.transactional("closed")
     with pytest.raises(ottla.ClosedError), producer.transaction() as out:
         out.send(topic, 1)
@@ -84,7 +83,7 @@ def test_one_transaction_at_a_time(kafka, topic):
     assert values(topic) == [1]
 
 
-def test_a_group_moves_on_with_the_transaction(kafka, topic):
+def test_a_transaction_commits_the_offsets_of_a_group(kafka, topic):
     kafka.create_topic("invoices")
     invoices = kafka.topic("invoices", value="int")
     topic.send_many(range(1000), key=str)
@@ -110,7 +109,7 @@ def test_what_was_not_committed_comes_to_the_next_member(kafka, topic):
     topic.send_many(range(10), key=str)
     with kafka.transactional("half") as producer:
         with pytest.raises(KeyError), topic.consume(group="half") as records:
-            for batch in records.batches(10):
+            for _ in records.batches(10):
                 with producer.transaction(records):
                     raise KeyError("never done")
         seen = []
@@ -121,7 +120,7 @@ def test_what_was_not_committed_comes_to_the_next_member(kafka, topic):
     assert sorted(seen) == list(range(10))
 
 
-def test_records_may_also_be_taken_inside_the_transaction(kafka, topic):
+def test_records_may_also_be_consumed_inside_the_transaction(kafka, topic):
     topic.send_many(range(10), key=str)
 
     def read(records, count, stops):

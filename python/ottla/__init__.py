@@ -1,40 +1,83 @@
-"""Ottla: a Kafka-compatible cluster inside this process.
+"""Ottla: a Kafka-compatible cluster inside this process, and a client for any Kafka cluster.
 
-    import ottla
+>>> import ottla
+>>> with ottla.Cluster() as cluster:
+...     print(cluster.bootstrap_servers)  # any Kafka client can connect
+127.0.0.1:...
 
-    with ottla.Cluster() as cluster:
-        print(cluster.bootstrap_servers)  # "127.0.0.1:40123": any Kafka client connects
+This module exports all public names, except those of `ottla.aio`, the client for asyncio. In the examples of its
+classes, `kafka` is a connection to an empty cluster.
 
-`python -m ottla` and the command `ottla` run the program, which starts nodes and has tools for their files.
+`python -m ottla` and the command `ottla` run the program, which starts nodes and has the admin tools.
 """
 
 from typing import TYPE_CHECKING as _TYPE_CHECKING
 from typing import Any as _Any
 
+from ottla._consumer import Consumer, Consumption
+from ottla._error_codes import ErrorCode
+from ottla._group import Group, GroupMember
 from ottla._native import version as _version
+from ottla._producer import Delivery, RecordMetadata
+from ottla._range import Range
+from ottla._record import Record
+from ottla._settings import SettingValue
+from ottla._table import Table
+from ottla._topic import PartitionState, Topic
+from ottla._transactions import Transaction, TransactionalProducer
 from ottla.cluster import Cluster, LogCallback, Node
-from ottla.codes import ErrorCode
 from ottla.connection import Connection, connect
-from ottla.consumer import Consumer
-from ottla.consuming import Consumption
-from ottla.delivery import Delivery, Stored
 from ottla.errors import (
-    ClosedError, DecodeError, DeliveryError, Error, FencedError, InUseError, NotConnectedError, SettingError, TimedOutError, TopicExistsError, UnknownTopicError,
+    ClosedError,
+    DecodeError,
+    DeliveryError,
+    Error,
+    FencedError,
+    InUseError,
+    NotConnectedError,
+    SettingError,
+    TimedOutError,
+    TopicExistsError,
+    UnknownTopicError,
 )
-from ottla.group import Group, GroupMember
-from ottla.reading import Range
-from ottla.record import Record
-from ottla.settings import SettingValue
 from ottla.simulation import Simulation
-from ottla.table import Table
-from ottla.topic import PartitionState, Topic
-from ottla.transactions import TransactionalProducer
 
 __version__ = _version()
+
 __all__ = [
-    "ClosedError", "Cluster", "Connection", "Consumer", "Consumption", "DecodeError", "Delivery", "DeliveryError", "Error", "ErrorCode", "FencedError", "Group", "GroupMember", "InUseError", "LogCallback", "Node",
-    "NotConnectedError", "PartitionState", "Range", "Record", "SettingError", "SettingValue", "Simulation", "Stored", "Table", "TimedOutError", "Topic", "TopicExistsError", "TransactionalProducer",
-    "UnknownTopicError", "__version__", "connect",
+    "ClosedError",
+    "Cluster",
+    "Connection",
+    "Consumer",
+    "Consumption",
+    "DecodeError",
+    "Delivery",
+    "DeliveryError",
+    "Error",
+    "ErrorCode",
+    "FencedError",
+    "Group",
+    "GroupMember",
+    "InUseError",
+    "LogCallback",
+    "Node",
+    "NotConnectedError",
+    "PartitionState",
+    "Range",
+    "Record",
+    "RecordMetadata",
+    "SettingError",
+    "SettingValue",
+    "Simulation",
+    "Table",
+    "TimedOutError",
+    "Topic",
+    "TopicExistsError",
+    "Transaction",
+    "TransactionalProducer",
+    "UnknownTopicError",
+    "__version__",
+    "connect",
 ]
 
 if _TYPE_CHECKING:

@@ -1,3 +1,3 @@
-from ottla.program import main
+from ottla._cli import main
 
 main()

@@ -1,6 +1,7 @@
 """Sends the last records of a child of `multiprocessing`.
 
-Such a child ends by `os._exit`, which skips `atexit`. If it is a daemon or the worker of a `Pool`, its parent may end it by SIGTERM.
+Such a child ends by `os._exit`, which skips `atexit`. If it is a daemon or the worker of a `Pool`, its parent may end
+it by SIGTERM.
 """
 
 from __future__ import annotations
@@ -14,28 +15,28 @@ from typing import Optional
 
 from ottla import _native
 
-TERMINATED_SECONDS = 5  # how long a child goes on sending after SIGTERM
+SIGTERM_GRACE_SECONDS = 5  # how long a child keeps sending after SIGTERM
 
 Flush = Callable[[Optional[float]], None]
 
-_watched = -1  # the process for which all is arranged
-_defers_sigterm = -1  # the process for which that is arranged
+_hooked_pid = -1  # the process whose exit hook is installed
+_sigterm_pid = -1  # the process whose SIGTERM handler is installed
 
 
-def flush_when_child_ends(flush: Flush) -> None:
-    """Has flush(timeout) called when this process ends, if it is a child of `multiprocessing`."""
-    global _watched
-    if _watched == os.getpid() or "multiprocessing" not in sys.modules:
+def flush_when_child_exits(flush: Flush) -> None:
+    """Arranges a call of flush(timeout) when this process exits, if it is a child of `multiprocessing`."""
+    global _hooked_pid
+    if _hooked_pid == os.getpid() or "multiprocessing" not in sys.modules:
         return
     import multiprocessing.util
 
     if multiprocessing.parent_process() is None:
         # A new child imports the main module before it knows its parent, and drops its finalizers after that.
         if getattr(multiprocessing.current_process(), "_inheriting", False):
-            multiprocessing.util.register_after_fork(flush, flush_when_child_ends)
+            multiprocessing.util.register_after_fork(flush, flush_when_child_exits)
             _flush_at_sigterm(flush)  # a child of spawn does not call that hook, and ends through atexit
         return
-    _watched = os.getpid()
+    _hooked_pid = os.getpid()
     if multiprocessing.util.is_exiting():  # the caller is a thread that has outlived the child's function
         _flush_after_threads(flush)
     else:
@@ -44,16 +45,16 @@ def flush_when_child_ends(flush: Flush) -> None:
 
 
 def _flush_at_sigterm(flush: Flush) -> None:
-    global _defers_sigterm
-    if _defers_sigterm == os.getpid():
+    global _sigterm_pid
+    if _sigterm_pid == os.getpid():
         return
-    _defers_sigterm = os.getpid()
-    reading, writing = os.pipe()
-    if _native.defer_sigterm(writing, TERMINATED_SECONDS + 1):
-        threading.Thread(target=_at_sigterm, args=(flush, reading), name="ottla-sigterm", daemon=True).start()
+    _sigterm_pid = os.getpid()
+    read_fd, write_fd = os.pipe()
+    if _native.defer_sigterm(write_fd, SIGTERM_GRACE_SECONDS + 1):
+        threading.Thread(target=_at_sigterm, args=(flush, read_fd), name="ottla-sigterm", daemon=True).start()
     else:
-        os.close(reading)
-        os.close(writing)
+        os.close(read_fd)
+        os.close(write_fd)
 
 
 def _running() -> list[threading.Thread]:
@@ -80,9 +81,9 @@ def _at_exit(flush: Flush) -> None:
         flush(None)
 
 
-def _at_sigterm(flush: Flush, reading: int) -> None:
-    if os.read(reading, 1):
+def _at_sigterm(flush: Flush, read_fd: int) -> None:
+    if os.read(read_fd, 1):
         try:
-            flush(TERMINATED_SECONDS)
+            flush(SIGTERM_GRACE_SECONDS)
         finally:
             os.kill(os.getpid(), signal.SIGTERM)

@@ -10,7 +10,10 @@ PATH = pathlib.Path(__file__).parent / "bin" / "ottla"
 
 
 def main() -> None:
-    """Replaces this process by the program, with the same arguments, signals and streams. Only `ottla sim` needs the library, and stays."""
+    """Replaces this process with the program, which keeps its arguments, signals and streams.
+
+    Only `ottla sim` runs in Python, because it needs the library.
+    """
     if sys.argv[1:2] == ["sim"]:
         from ottla import _sim_command
 

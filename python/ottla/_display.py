@@ -1,7 +1,7 @@
-"""How clusters, topics and groups show themselves: as tables with small pictures out of block characters.
+"""Renders clusters, topics and groups as tables, with sparklines made of block characters.
 
-A notebook shows the HTML, which has no style sheet, picture or script, because forges and untrusted notebooks remove those. `print()` and
-a terminal show the same as text. Whoever cannot be asked just now shows its `repr`.
+A notebook shows the HTML, which has no style sheet, image or script, because code forges and untrusted notebooks remove
+those. `print()` and a terminal show the same as text. An object whose cluster cannot be reached shows its `repr`.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import html
 from collections.abc import Iterable, Sequence
-from typing import Any, Optional, Union
+from typing import Any, Union
 
 from ottla.errors import Error
 
@@ -20,30 +20,33 @@ _HEIGHTS = "▁▂▃▄▅▆▇█"
 _LENGTHS = " ▏▎▍▌▋▊▉█"
 
 
-def bar(value: float, most: float, width: int = 12) -> str:
+def bar(value: float, maximum: float, width: int = 12) -> str:
     """A line of blocks: as long as the width if the value is the largest one."""
-    eighths = round(8 * width * min(value, most) / most) if most > 0 else 0
+    eighths = round(8 * width * min(value, maximum) / maximum) if maximum > 0 else 0
     return _LENGTHS[8] * (eighths // 8) + _LENGTHS[eighths % 8].strip()
 
 
 def heights(values: Iterable[float], width: int = 32) -> str:
-    """A block for each value, as high as it is. If there are more than the width, each block stands for the largest of several."""
+    """A block for each value, as high as it is.
+
+    If there are more than the width, each block stands for the largest of several.
+    """
     all_values = list(values)
     size = max(1, -(-len(all_values) // width))
     shown = [max(all_values[at : at + size]) for at in range(0, len(all_values), size)]
-    most = max(shown, default=0)
-    return "".join(_HEIGHTS[min(7, int(8 * value / most))] for value in shown) if most > 0 else ""
+    maximum = max(shown, default=0)
+    return "".join(_HEIGHTS[min(7, int(8 * value / maximum))] for value in shown) if maximum > 0 else ""
 
 
 @dataclasses.dataclass
 class Grid:
-    """Rows under names. Columns of numbers are aligned to the right. What exceeds `ROWS_MAX` rows is left out of the middle."""
+    """A table. Numeric columns are right-aligned. Beyond `ROWS_MAX` rows, those in the middle are omitted."""
 
     names: Sequence[str]
     rows: Sequence[Sequence[Cell]]
-    pictures: Optional[Sequence[Cell]] = None  # a line of them under the names
+    sparklines: Sequence[Cell] | None = None  # a row of them under the header
 
-    def _shown(self) -> list[Optional[Sequence[Cell]]]:
+    def _visible_rows(self) -> list[Sequence[Cell] | None]:
         if len(self.rows) <= ROWS_MAX:
             return list(self.rows)
         half = ROWS_MAX // 2
@@ -53,22 +56,37 @@ class Grid:
         return all(isinstance(row[column], (int, float, type(None))) for row in self.rows)
 
     def text(self) -> str:
-        shown = self._shown()
-        cells = [list(self.names), *([[_text(cell) for cell in self.pictures]] if self.pictures else []), *(["..."] * len(self.names) if row is None else [_text(cell) for cell in row] for row in shown)]
+        shown = self._visible_rows()
+        cells = [
+            list(self.names),
+            *([[_text(cell) for cell in self.sparklines]] if self.sparklines else []),
+            *(["..."] * len(self.names) if row is None else [_text(cell) for cell in row] for row in shown),
+        ]
         widths = [max(len(row[at]) for row in cells) for at in range(len(self.names))]
         right = [self._is_number(at) for at in range(len(self.names))]
-        return "\n".join("  ".join(cell.rjust(width) if far else cell.ljust(width) for cell, width, far in zip(row, widths, right)).rstrip() for row in cells)
+        return "\n".join(
+            "  ".join(
+                cell.rjust(width) if is_right else cell.ljust(width)
+                for cell, width, is_right in zip(row, widths, right)
+            ).rstrip()
+            for row in cells
+        )
 
     def html(self) -> str:
-        places = ["right" if self._is_number(at) else "left" for at in range(len(self.names))]
+        alignments = ["right" if self._is_number(at) else "left" for at in range(len(self.names))]
 
         def line(kind: str, cells: Iterable[str]) -> str:
-            # Jupyter's style sheet aligns every cell to the right, whatever the cell says. It leaves alone what is in the cell.
-            blocks = (f'<div align="{place}">{html.escape(cell).replace(" ", "&nbsp;")}</div>' for cell, place in zip(cells, places))
+            # Jupyter's style sheet aligns every cell to the right, but not the elements inside a cell.
+            blocks = (
+                f'<div align="{place}">{html.escape(cell).replace(" ", "&nbsp;")}</div>'
+                for cell, place in zip(cells, alignments)
+            )
             return "<tr>" + "".join(f"<{kind}>{block}</{kind}>" for block in blocks) + "</tr>"
 
-        pictures = line("td", map(_text, self.pictures)) + "\n" if self.pictures else ""
-        body = pictures + "\n".join(line("td", ["⋮"] * len(self.names) if row is None else map(_text, row)) for row in self._shown())
+        sparklines = line("td", map(_text, self.sparklines)) + "\n" if self.sparklines else ""
+        body = sparklines + "\n".join(
+            line("td", ["⋮"] * len(self.names) if row is None else map(_text, row)) for row in self._visible_rows()
+        )
         return f"<table>\n<thead>{line('th', self.names)}</thead>\n<tbody>\n{body}\n</tbody>\n</table>"
 
 
@@ -80,7 +98,7 @@ def _text(cell: Cell) -> str:
 
 @dataclasses.dataclass
 class Page:
-    """A sentence and tables."""
+    """A title and tables."""
 
     title: str
     grids: Sequence[Grid]
@@ -92,13 +110,13 @@ class Page:
         return f"<p>{html.escape(self.title)}</p>\n" + "\n<br>\n".join(grid.html() for grid in self.grids)
 
 
-class Shown:
-    """Something that shows itself. `_page` asks the cluster, and may raise an `Error`."""
+class Displayable:
+    """An object with a rich display. `_page` queries the cluster, and may raise an `Error`."""
 
     def _page(self) -> Page:
         raise NotImplementedError
 
-    def _repr_html_(self) -> Optional[str]:
+    def _repr_html_(self) -> str | None:
         try:
             return self._page().html()
         except Error:
@@ -109,7 +127,7 @@ class Shown:
 
     def __init_subclass__(cls, **keywords: Any) -> None:
         super().__init_subclass__(**keywords)
-        cls._repr_pretty_ = Shown._repr_pretty_  # type: ignore[method-assign]  # IPython prefers a class's own __repr__ to what it inherits
+        cls._repr_pretty_ = Displayable._repr_pretty_  # type: ignore[method-assign]  # IPython prefers a class's own __repr__ to what it inherits
 
     def __str__(self) -> str:
         try:

@@ -1,10 +1,18 @@
-"""The codes of errors: Kafka's from -1 up, Ottla's own below. Made from the library's table; bindings-tests/python/codes_test.py
-writes it anew."""
+"""The error codes: Kafka's from -1 up, Ottla's own below.
+
+bindings-tests/python/codes_test.py generates this file from the library's table.
+"""
 
 import enum
 
 
 class ErrorCode(enum.IntEnum):
+    """The code of an `ottla.Error`.
+
+    >>> ottla.ErrorCode(3).name
+    'UNKNOWN_TOPIC_OR_PARTITION'
+    """
+
     # The node failed in a way that has no code; its log says more.
     UNKNOWN_SERVER_ERROR = -1
     # No error.

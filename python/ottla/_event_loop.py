@@ -1,4 +1,4 @@
-"""What lets an event loop run where the synchronous client would wait. `ottla.aio` is built on it."""
+"""Subclasses of the client that yield to an event loop where their bases block. `ottla.aio` wraps them."""
 
 from __future__ import annotations
 
@@ -10,365 +10,383 @@ import itertools
 import logging
 import time
 from collections.abc import Callable, Collection
-from typing import Any, Optional
+from typing import Any, NamedTuple
 
 from ottla import _native
-from ottla.codecs import CodecSpec
-from ottla.codes import ErrorCode
+from ottla._base_connection import BaseConnection
+from ottla._consumer import Consumer, Consumption, RebalanceListener, TopicPartition
+from ottla._error_codes import ErrorCode
+from ottla._producer import Delivery, Producer, timed_out
+from ottla._record import Record, TopicSerdes
+from ottla._serdes import SerdeSpec
+from ottla._transactions import QuietProducer, TransactionalProducer
 from ottla.connection import Connection
-from ottla.consumer import Consumer, Listener, Partition
-from ottla.consuming import Consumption
-from ottla.delivery import Delivery, Outbox
 from ottla.errors import ClosedError, Error, NotConnectedError, TimedOutError, error_with
-from ottla.record import Record
-from ottla.topic import Topic
-from ottla.transactions import TransactionalProducer, TransactionOutbox
 
 _log = logging.getLogger("ottla")
-_AGAIN_S = 0.005  # until it tries again where the loop has ended
-_LOOK_S = 0.1
-_with_line: set[LoopConnection] = set()  # they must not be collected while records wait in their line
+
+_RETRY_BACKOFF_S = 0.005  # for sends after the event loop has ended
+_RECHECK_S = 0.1
+
+_with_backlog: set[LoopConnection] = set()  # they must not be garbage-collected while they have a backlog
 
 
-class LoopOutbox(Outbox):
-    """The event loop hands out its results, so no thread has to."""
+class LoopProducer(Producer):
+    """The event loop polls it, so it needs no thread."""
 
-    def _start_watcher(self) -> None:
+    def _start_poller(self) -> None:
         pass
 
-    def watch(self) -> None:
+    def poll_eagerly(self) -> None:
         pass
 
 
-class LoopTransactionOutbox(LoopOutbox, TransactionOutbox):
+class _QuietLoopProducer(LoopProducer, QuietProducer):
     pass
 
 
+class _PendingSend(NamedTuple):
+    """A record that waits for buffer space."""
+
+    producer: Producer
+    send: Callable[[], Delivery]
+    on_sent: Callable[[Delivery | None, Error | None], None]
+    deadline: float
+
+
 class LoopConnection(Connection):
-    """It watches the descriptors of two queues: one has what becomes of records, the other the answers to requests."""
+    """Watches the file descriptors of two kinds of queues: one has delivery reports, the other responses."""
 
     def __init__(self, settings: list[tuple[str, str]]) -> None:
         super().__init__(settings)
         self.loop = asyncio.get_running_loop()
-        self._patience_s, self._block_ms = self._block_ms / 1000, 0  # send() may not wait for room here; _line does
-        self._made_outbox: Outbox = LoopOutbox(self)
-        self.answers = _native.Answers()
-        self._questions: dict[int, asyncio.Future[tuple[int, str]]] = {}
+        # send() must not block here. Records wait in the backlog instead.
+        self._max_block_s, self._block_ms = self._block_ms / 1000, 0
+        self._created_producer: Producer = LoopProducer(self._client, self._block_ms)
+        self.completions = _native.CompletionQueue()
+        self._pending: dict[int, asyncio.Future[tuple[int, str]]] = {}  # by tag
         self._tags = itertools.count()
-        self._line: collections.deque[tuple[Outbox, Callable[[], Delivery], Callable[..., None], float]] = collections.deque()
-        self._unread: collections.deque[Error] = collections.deque(maxlen=1000)  # failures that nobody has asked for
-        self._news: Optional[asyncio.Future[None]] = None
-        self._flushes = False
-        self._passed = 0  # records that have left the line
-        self._outboxes: dict[Outbox, int] = {}  # their descriptors
-        self.loop.add_reader(self.answers.descriptor(), self._take_answers)
-        self.watch_outbox(self._made_outbox)
+        self._backlog: collections.deque[_PendingSend] = collections.deque()
+        self._unseen_errors: collections.deque[Error] = collections.deque(maxlen=1000)
+        self._progress: asyncio.Future[None] | None = None
+        self._is_flush_scheduled = False
+        self._dequeued_count = 0  # records that have left the backlog
+        self._producer_fds: dict[Producer, int] = {}
+        self.loop.add_reader(self.completions.fd(), self._on_completions)
+        self.watch_producer(self._created_producer)
 
     async def connect(self, timeout: float) -> None:
         with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(self.ask(self.answers.announce_connection, self._client), timeout)
+            await asyncio.wait_for(self.run(self.completions.notify_connected, self._client), timeout)
         try:
             self._client.connect(0)
         except Error as error:
             raise NotConnectedError(error.code, error.message, retriable=True) from None
 
-    # --- Requests and reading (see ottla/_sync.py)
+    # --- Requests and fetches (see _sync.py)
 
-    async def ask(self, start: Callable[..., None], *arguments: Any) -> tuple[int, str]:
+    async def run(self, operation: Callable[..., None], *args: Any) -> tuple[int, str]:
+        """Starts an operation of the completion queue, and returns its error code and text."""
         tag = next(self._tags)
-        start(*arguments, tag)
-        self._questions[tag] = self.loop.create_future()
+        operation(*args, tag)
+        self._pending[tag] = self.loop.create_future()
         try:
-            return await self._questions[tag]
+            return await self._pending[tag]
         finally:
-            del self._questions[tag]
+            del self._pending[tag]
 
-    def _take_answers(self) -> None:
-        for tag, code, text in self.answers.take():
-            question = self._questions.get(tag)
-            if question is not None and not question.done():
-                question.set_result((code, text))
-
-    async def _call(self, api: str, body: str, to: str, timeout_ms: int) -> tuple[int, str]:
-        return await self.ask(self.answers.call, self._client, api, body, to, timeout_ms)
-
-    async def _take(self, reader: _native.Reader, topic: Topic[Any, Any]) -> Optional[list[Record[Any, Any]]]:
-        while (records := reader.take(Record, topic, 0)) is None and not reader.done():
-            await self.ask(self.answers.announce, reader)
-        return records
-
-    async def _pause(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-
-    # --- Records that are sent
-
-    def watch_outbox(self, outbox: Outbox) -> None:
-        self._outboxes[outbox] = outbox._native.descriptor()
-        self.loop.add_reader(self._outboxes[outbox], self._take_results, outbox)
-
-    def forget_outbox(self, outbox: Outbox) -> None:
-        descriptor = self._outboxes.pop(outbox, None)
-        if descriptor is not None and not self.loop.is_closed():
-            self.loop.remove_reader(descriptor)
-
-    def _take_results(self, outbox: Outbox) -> None:
-        outbox.settle(0)
-        self.tell_news()
-
-    def tell_news(self) -> None:
-        if self._news is not None and not self._news.done():
-            self._news.set_result(None)
-
-    def send(self, outbox: Outbox, send: Callable[[], Delivery], take: Callable[[Optional[Delivery], Optional[Error]], None]) -> None:
-        """Calls `send` when the outbox has room for the record, and passes on what it returns. Records keep their order."""
-        end = self.loop.time() + self._patience_s
-        if not self._line:
-            try:
-                return take(send(), None)
-            except TimedOutError:
-                self._advance_with_room(outbox, end)
-        self._line.append((outbox, send, take, end))
-        _with_line.add(self)
-
-    def _advance_with_room(self, outbox: Outbox, end: float) -> None:
-        """Goes on when there is room, and at `end` in any case."""
-        tag = next(self._tags)
-        room = self._questions[tag] = self.loop.create_future()
-        patience = self.loop.call_at(end, room.cancel)
-
-        def go_on(_: Any) -> None:
-            patience.cancel()
-            del self._questions[tag]
-            self._advance()
-
-        room.add_done_callback(go_on)
-        self.answers.announce_room(outbox._native, tag)
-
-    def _advance(self) -> None:
-        while self._line:
-            outbox, send, take, end = self._line[0]
-            delivery, why = None, None
-            try:
-                delivery = send()
-            except Error as error:
-                if type(error) is TimedOutError and self.loop.time() < end:
-                    self._advance_with_room(outbox, end)
-                    break
-                why = error
-            except Exception as error:  # it must not stop the records behind this one
-                why = Error(ErrorCode.INVALID_ARGUMENT, f"the record is not stored: {error}")
-            self._line.popleft()
-            self._passed += 1
-            take(delivery, why)
-        if not self._line:
-            _with_line.discard(self)
-        self.tell_news()
-
-    def failed(self, error: Error) -> None:
-        """Tells of a failure that nobody waits for. The next flush() raises it."""
-        _log.error("%s", error)
-        self._unread.append(error)
-
-    def flush_soon(self) -> None:
-        """Sends everything without waiting for linger.ms, together with what else is sent in this turn of the loop."""
-        if not self._flushes:
-            self._flushes = True
-            self.loop.call_soon(self._flush_now)
-
-    def _flush_now(self) -> None:
-        self._flushes = False
-        for outbox in self._outboxes:
-            outbox._native.flush()
-
-    def is_full(self) -> bool:
-        return bool(self._line)
-
-    async def has_room(self) -> None:
-        """Lets others have their turn, and waits until no record waits for room."""
-        await asyncio.sleep(0)
-        while self._line:
-            await self.wait_for_news(None)
-
-    async def wait_for_news(self, end: Optional[float]) -> None:
-        """Waits until results were handed out. It looks again by itself, because other calls hand out some, too, and tell nobody."""
-        if self._news is None or self._news.done():
-            self._news = self.loop.create_future()
-        await asyncio.wait({self._news}, timeout=_LOOK_S if end is None else min(_LOOK_S, max(0.0, end - self.loop.time())))
-
-    async def _flush(self, timeout: Optional[float] = None) -> None:
-        end = None if timeout is None else self.loop.time() + timeout
-        # It waits only for what was sent before. Others may go on sending.
-        last_in_line = self._passed + len(self._line)
-        generation: Optional[int] = None
-        self.flush_soon()
-        while self._made_outbox is not None:
-            if generation is None and self._passed >= last_in_line:
-                generation = self._made_outbox._native.close_generation()
-            if generation is not None and self._made_outbox._native.is_over(generation):
-                break
-            if end is not None and self.loop.time() >= end:
-                raise overdue("not all records were acknowledged", timeout)
-            await self.wait_for_news(end)
-            self.flush_soon()
-        if self._unread:
-            first = self._unread[0]
-            self._unread.clear()
-            raise first
-        super().flush()
-
-    def flush(self, timeout: Optional[float] = None) -> None:
-        """Sends the records that still wait when the interpreter exits. The event loop has ended by then."""
-        self._send_line()
-        super().flush(timeout)
-
-    def _flush_last(self, timeout: Optional[float]) -> None:
-        if timeout is None and not self.loop.is_running():
-            self._send_line()
-        elif self._line:  # it belongs to the thread of the event loop
-            _log.error("the process ends with %d records that are not sent yet; they may not be stored", len(self._line))
-        super()._flush_last(timeout)
-
-    def _send_line(self) -> None:
-        end = time.monotonic() + self._patience_s
-        while self._line:
-            try:
-                self._line[0][1]()
-            except Exception as error:
-                if isinstance(error, TimedOutError) and time.monotonic() < end:
-                    time.sleep(_AGAIN_S)
-                    continue
-                _log.error("%s", error)
-            self._line.popleft()
-
-    def _end(self) -> None:
-        _with_line.discard(self)
-        if not self.loop.is_closed():
-            for outbox in list(self._outboxes):
-                self.forget_outbox(outbox)
-            self.loop.remove_reader(self.answers.descriptor())
-            for question in self._questions.values():
-                if not question.done():
-                    question.set_exception(ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True))
-                    question.exception()  # some have nobody who waits
-        super()._end()
-
-
-class LoopProducer(TransactionalProducer):
-    def __init__(self, connection: LoopConnection, name: str) -> None:
-        super().__init__(connection, name)
-        self._connection = connection
-
-    def _make_outbox(self, connection: Connection) -> Outbox:
-        assert isinstance(connection, LoopConnection)
-        outbox = LoopTransactionOutbox(connection, self._name)
-        connection.watch_outbox(outbox)
-        return outbox
-
-    async def _outcome(self, outbox: Outbox, wait_ms: int) -> Optional[int]:
-        loop = self._connection.loop
-        end = None if wait_ms < 0 else loop.time() + wait_ms / 1000
-        while True:
-            code = outbox._native.outcome(0)
-            if code is not None or (end is not None and loop.time() >= end):
-                return code
-            if outbox._closed:
-                raise ClosedError(ErrorCode.CLOSED, f"the producer {self._name} was closed", fatal=True)
-            await self._connection.wait_for_news(end)
-
-    def close(self) -> None:
-        if self._outbox is not None:
-            self._connection.forget_outbox(self._outbox)
-        super().close()
-        self._connection.tell_news()
-
-
-class News:
-    """Tells when there is a reason to ask a member of a group for more."""
-
-    def __init__(self, connection: LoopConnection, native: _native.Consumer) -> None:
-        self._connection = connection
-        self._native = native
-        self._coming: Optional[asyncio.Future[Any]] = None  # outlives a wait that is cancelled
-
-    async def came(self, wait_ms: int) -> bool:
-        if self._coming is None:
-            self._coming = asyncio.ensure_future(self._connection.ask(self._connection.answers.announce_group, self._native))
-        await asyncio.wait({self._coming}, timeout=wait_ms / 1000)
-        if not self._coming.done():
-            return False
-        self._coming = None
-        return True
-
-    def cancel(self) -> None:
-        if self._coming is not None:
-            self._coming.cancel()
-
-
-class LoopConsumer(Consumer[Any, Any]):
-    def __init__(self, connection: LoopConnection, group: Optional[str], key: CodecSpec, value: CodecSpec, by_hand: bool) -> None:
-        super().__init__(connection, group, key, value, by_hand)
-        self._loop_connection = connection
-        self._answers = connection.answers
-        self._news = News(connection, self._native)
-        self._beside: set[asyncio.Future[None]] = set()  # questions for whose answers nobody waits
-
-    async def _take(self, wait_ms: int) -> list[tuple[int, Partition]]:
-        changes = await super()._take(0)
-        if changes or self._waiting or not await self._news.came(wait_ms):
-            return changes
-        return await super()._take(0)
-
-    async def _call(self, listener: Listener, partitions: Collection[Partition]) -> None:
-        told = listener(partitions)
-        if inspect.isawaitable(told):
-            await told
-
-    async def _end(self) -> None:
-        self._news.cancel()
-        await self._ask(self._answers.close)
-
-    async def _ask(self, start: Callable[..., None], *arguments: Any) -> str:
-        code, text = await self._loop_connection.ask(start, self._native, *arguments)
+    async def run_checked(self, operation: Callable[..., None], *args: Any) -> str:
+        code, text = await self.run(operation, *args)
         if code:
             raise error_with(code, text)
         return text
 
-    def _ask_beside(self, start: Callable[..., None], *arguments: Any) -> None:
-        async def ask() -> None:
+    def _on_completions(self) -> None:
+        for tag, code, text in self.completions.poll():
+            future = self._pending.get(tag)
+            if future is not None and not future.done():
+                future.set_result((code, text))
+
+    async def _send_request(self, api: str, body: str, to: str, timeout_ms: int) -> tuple[int, str]:
+        return await self.run(self.completions.request, self._client, api, body, to, timeout_ms)
+
+    async def _poll_reader(self, reader: _native.Reader, topic: TopicSerdes) -> list[Record[Any, Any]] | None:
+        while (records := reader.poll(Record, topic, 0)) is None and not reader.at_end():
+            await self.run(self.completions.notify_reader_readable, reader)
+        return records
+
+    async def _sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    # --- Producing
+
+    def watch_producer(self, producer: Producer) -> None:
+        self._producer_fds[producer] = producer._native.fd()
+        self.loop.add_reader(self._producer_fds[producer], self._on_delivery_reports, producer)
+
+    def unwatch_producer(self, producer: Producer) -> None:
+        fd = self._producer_fds.pop(producer, None)
+        if fd is not None and not self.loop.is_closed():
+            self.loop.remove_reader(fd)
+
+    def _on_delivery_reports(self, producer: Producer) -> None:
+        producer.poll(0)
+        self.notify_progress()
+
+    def notify_progress(self) -> None:
+        if self._progress is not None and not self._progress.done():
+            self._progress.set_result(None)
+
+    def send(
+        self, producer: Producer, send: Callable[[], Delivery], on_sent: Callable[[Delivery | None, Error | None], None]
+    ) -> None:
+        """Calls `send` once the producer has buffer space, and passes its result on. Records keep their order."""
+        deadline = self.loop.time() + self._max_block_s
+        if not self._backlog:
             try:
-                await self._ask(start, *arguments)
+                return on_sent(send(), None)
+            except TimedOutError:
+                self._drain_when_writable(producer, deadline)
+        self._backlog.append(_PendingSend(producer, send, on_sent, deadline))
+        _with_backlog.add(self)
+
+    def _drain_when_writable(self, producer: Producer, deadline: float) -> None:
+        """Drains the backlog when there is buffer space, and at the deadline in any case."""
+        tag = next(self._tags)
+        writable = self._pending[tag] = self.loop.create_future()
+        timer = self.loop.call_at(deadline, writable.cancel)
+
+        def drain(_: Any) -> None:
+            timer.cancel()
+            del self._pending[tag]
+            self._drain_backlog()
+
+        writable.add_done_callback(drain)
+        self.completions.notify_writable(producer._native, tag)
+
+    def _drain_backlog(self) -> None:
+        while self._backlog:
+            producer, send, on_sent, deadline = self._backlog[0]
+            delivery, failure = None, None
+            try:
+                delivery = send()
+            except Error as error:
+                if type(error) is TimedOutError and self.loop.time() < deadline:
+                    self._drain_when_writable(producer, deadline)
+                    break
+                failure = error
+            except Exception as error:  # it must not block the records behind this one
+                failure = Error(ErrorCode.INVALID_ARGUMENT, f"the record is not stored: {error}")
+            self._backlog.popleft()
+            self._dequeued_count += 1
+            on_sent(delivery, failure)
+        if not self._backlog:
+            _with_backlog.discard(self)
+        self.notify_progress()
+
+    def report_failure(self, error: Error) -> None:
+        """Logs a failure that nobody awaits. The next flush() raises it."""
+        _log.error("%s", error)
+        self._unseen_errors.append(error)
+
+    def flush_soon(self) -> None:
+        """Sends everything without waiting for linger.ms, with whatever else is sent in this iteration of the loop."""
+        if not self._is_flush_scheduled:
+            self._is_flush_scheduled = True
+            self.loop.call_soon(self._flush_now)
+
+    def _flush_now(self) -> None:
+        self._is_flush_scheduled = False
+        for producer in self._producer_fds:
+            producer._native.flush()
+
+    def has_backlog(self) -> bool:
+        return bool(self._backlog)
+
+    async def wait_for_backlog(self) -> None:
+        """Yields to other tasks, and waits until the backlog is empty."""
+        await asyncio.sleep(0)
+        while self._backlog:
+            await self.wait_for_progress(None)
+
+    async def wait_for_progress(self, deadline: float | None) -> None:
+        """Waits until deliveries complete, but not for long: other calls complete some without a notification."""
+        if self._progress is None or self._progress.done():
+            self._progress = self.loop.create_future()
+        timeout = _RECHECK_S if deadline is None else min(_RECHECK_S, max(0.0, deadline - self.loop.time()))
+        await asyncio.wait({self._progress}, timeout=timeout)
+
+    async def _flush(self, timeout: float | None = None) -> None:
+        deadline = None if timeout is None else self.loop.time() + timeout
+        # It waits only for what was sent before. Other tasks may keep sending.
+        backlog_end = self._dequeued_count + len(self._backlog)
+        generation: int | None = None
+        self.flush_soon()
+        while self._created_producer is not None:
+            if generation is None and self._dequeued_count >= backlog_end:
+                generation = self._created_producer._native.close_generation()
+            if generation is not None and self._created_producer._native.is_complete(generation):
+                break
+            if deadline is not None and self.loop.time() >= deadline:
+                raise timed_out("not all records were acknowledged", timeout)
+            await self.wait_for_progress(deadline)
+            self.flush_soon()
+        if self._unseen_errors:
+            first = self._unseen_errors[0]
+            self._unseen_errors.clear()
+            raise first
+        super().flush()
+
+    def flush(self, timeout: float | None = None) -> None:
+        """Sends the backlog when the interpreter exits. The event loop has ended by then."""
+        self._send_backlog_blocking()
+        super().flush(timeout)
+
+    def _flush_at_exit(self, timeout: float | None) -> None:
+        if timeout is None and not self.loop.is_running():
+            self._send_backlog_blocking()
+        elif self._backlog:  # it belongs to the thread of the event loop
+            _log.error(
+                "the process ends with %d records that are not sent yet; they may not be stored", len(self._backlog)
+            )
+        super()._flush_at_exit(timeout)
+
+    def _send_backlog_blocking(self) -> None:
+        deadline = time.monotonic() + self._max_block_s
+        while self._backlog:
+            try:
+                self._backlog[0].send()
+            except Exception as error:
+                if isinstance(error, TimedOutError) and time.monotonic() < deadline:
+                    time.sleep(_RETRY_BACKOFF_S)
+                    continue
+                _log.error("%s", error)
+            self._backlog.popleft()
+
+    def _release(self) -> None:
+        _with_backlog.discard(self)
+        if not self.loop.is_closed():
+            for producer in list(self._producer_fds):
+                self.unwatch_producer(producer)
+            self.loop.remove_reader(self.completions.fd())
+            for future in self._pending.values():
+                if not future.done():
+                    future.set_exception(ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True))
+                    future.exception()  # marks it as retrieved, because some are never awaited
+        super()._release()
+
+
+class LoopTransactionalProducer(TransactionalProducer):
+    def __init__(self, connection: LoopConnection, transactional_id: str) -> None:
+        super().__init__(connection, transactional_id)
+        self._connection = connection
+
+    def _create_producer(self, connection: BaseConnection) -> Producer:
+        assert isinstance(connection, LoopConnection)
+        producer = _QuietLoopProducer(connection._client, connection._block_ms, self._id)
+        connection.watch_producer(producer)
+        return producer
+
+    async def _wait_for_result(self, producer: Producer, wait_ms: int) -> int | None:
+        loop = self._connection.loop
+        deadline = None if wait_ms < 0 else loop.time() + wait_ms / 1000
+        while True:
+            code = producer._native.wait_for_result(0)
+            if code is not None or (deadline is not None and loop.time() >= deadline):
+                return code
+            if producer._closed:
+                raise ClosedError(ErrorCode.CLOSED, f"the producer {self._id} was closed", fatal=True)
+            await self._connection.wait_for_progress(deadline)
+
+    def close(self) -> None:
+        if self._producer is not None:
+            self._connection.unwatch_producer(self._producer)
+        super().close()
+        self._connection.notify_progress()
+
+
+class _Readiness:
+    """Waits until a consumer should be polled again."""
+
+    def __init__(self, connection: LoopConnection, consumer: _native.Consumer) -> None:
+        self._connection = connection
+        self._consumer = consumer
+        self._notification: asyncio.Future[Any] | None = None  # outlives a wait that is cancelled
+
+    async def wait(self, wait_ms: int) -> bool:
+        if self._notification is None:
+            operation = self._connection.completions.notify_consumer_readable
+            self._notification = asyncio.ensure_future(self._connection.run(operation, self._consumer))
+        await asyncio.wait({self._notification}, timeout=wait_ms / 1000)
+        if not self._notification.done():
+            return False
+        self._notification = None
+        return True
+
+    def cancel(self) -> None:
+        if self._notification is not None:
+            self._notification.cancel()
+
+
+class LoopConsumer(Consumer[Any, Any]):
+    _connection: LoopConnection
+
+    def __init__(
+        self, connection: LoopConnection, group: str | None, key: SerdeSpec, value: SerdeSpec, auto_ack: bool
+    ) -> None:
+        super().__init__(connection, group, key, value, auto_ack)
+        self._completions = connection.completions
+        self._readiness = _Readiness(connection, self._native)
+        self._background: set[asyncio.Future[None]] = set()  # operations that nobody awaits
+
+    async def _fetch(self, wait_ms: int) -> list[tuple[int, TopicPartition]]:
+        changes = await super()._fetch(0)
+        if changes or self._buffered or not await self._readiness.wait(wait_ms):
+            return changes
+        return await super()._fetch(0)
+
+    async def _call_listener(self, listener: RebalanceListener, partitions: Collection[TopicPartition]) -> None:
+        result = listener(partitions)
+        if inspect.isawaitable(result):
+            await result
+
+    async def _close_native(self) -> None:
+        self._readiness.cancel()
+        await self._run(self._completions.close)
+
+    async def _run(self, operation: Callable[..., None], *args: Any) -> str:
+        return await self._connection.run_checked(operation, self._native, *args)
+
+    def _start(self, operation: Callable[..., None], *args: Any) -> None:
+        async def run() -> None:
+            try:
+                await self._run(operation, *args)
             except Error as error:
                 _log.error("%s", error)
 
-        asking = asyncio.ensure_future(ask())
-        self._beside.add(asking)
-        asking.add_done_callback(self._beside.discard)
+        task = asyncio.ensure_future(run())
+        self._background.add(task)
+        task.add_done_callback(self._background.discard)
 
 
 class LoopConsumption(Consumption[Any, Any]):
-    def __init__(self, connection: LoopConnection, topic: Any, group: str, follow: bool, by_hand: bool) -> None:
-        super().__init__(topic, group, follow, by_hand)
-        self._connection = connection
-        self._news = News(connection, self._native)
+    _connection: LoopConnection
 
-    async def _take(self, wait_ms: int) -> bool:
-        await self._tell()
-        return await self._news.came(wait_ms) and await super()._take(0)
+    def __init__(
+        self, connection: LoopConnection, topic: TopicSerdes, group: str, follow: bool, auto_ack: bool
+    ) -> None:
+        super().__init__(connection, topic, group, follow, auto_ack)
+        self._readiness = _Readiness(connection, self._native)
+
+    async def _fetch(self, wait_ms: int) -> bool:
+        await self._store_offsets()
+        return await self._readiness.wait(wait_ms) and await super()._fetch(0)
 
     async def _commit(self, wait_ms: int) -> None:
-        await self._tell()
-        await self._do(self._connection.answers.commit)
+        await self._store_offsets()
+        await self._connection.run_checked(self._connection.completions.commit, self._native)
 
-    async def _leave(self) -> None:
-        await self._tell()
-        self._news.cancel()
-        await self._do(self._connection.answers.close)
-
-    async def _do(self, start: Callable[..., None]) -> None:
-        code, text = await self._connection.ask(start, self._native)
-        if code:
-            raise error_with(code, text)
-
-
-def overdue(why: str, timeout: Optional[float]) -> TimedOutError:
-    return TimedOutError(ErrorCode.TIMED_OUT, f"{why} within {timeout} s; it may still be stored", retriable=True)
+    async def _leave_group(self) -> None:
+        await self._store_offsets()
+        self._readiness.cancel()
+        await self._connection.run_checked(self._connection.completions.close, self._native)

@@ -1,4 +1,4 @@
-"""Names that people know from other clients, and what to write here."""
+"""Error messages that map names from other clients to the ones used here."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_INSTEAD = {
+_HINTS = {
     "num_partitions": "it is called partitions",
     "group_id": "it is called group",
-    "enable_auto_commit": "by_hand=True commits only what you say",
+    "enable_auto_commit": "auto_ack=False commits only what you acknowledge",
     "on_assign": "it is called on_assigned",
     "on_revoke": "it is called on_revoked",
     "headers": "send() takes the headers of one record",
@@ -25,28 +25,31 @@ _INSTEAD = {
 }
 
 
-class Guessed:
-    """Says what to write in place of an attribute that it lacks. That slows all others down, so records and topics do without it."""
+class AttributeHints:
+    """Adds a hint to an AttributeError. That slows down all attribute access, so records and topics do without it."""
 
     __slots__ = ()
 
-    if not TYPE_CHECKING:  # which would allow every name then
+    if not TYPE_CHECKING:  # a type checker would accept every attribute
 
         def __getattr__(self, name):
-            raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}" + (f"; {_INSTEAD[name]}" if name in _INSTEAD else ""))
+            raise AttributeError(
+                f"{type(self).__name__!r} object has no attribute {name!r}"
+                + (f"; {_HINTS[name]}" if name in _HINTS else "")
+            )
 
 
-def guessed(method: F) -> F:
-    """Says what to write in place of a keyword that the method lacks."""
+def keyword_hints(method: F) -> F:
+    """Adds a hint to the TypeError for an unknown keyword argument."""
     code = method.__code__
     known = code.co_varnames[1 : code.co_argcount + code.co_kwonlyargcount]
 
     @functools.wraps(method)
-    def call(*arguments: Any, **named: Any) -> Any:
-        for name in named:
+    def call(*args: Any, **kwargs: Any) -> Any:
+        for name in kwargs:
             if name not in known:
-                instead = _INSTEAD.get(name, f"it takes {', '.join(known)}. A client's settings go to ottla.connect()")
-                raise TypeError(f"{method.__name__}() has no argument {name}; {instead}")
-        return method(*arguments, **named)
+                hint = _HINTS.get(name, f"it takes {', '.join(known)}. A client's settings go to ottla.connect()")
+                raise TypeError(f"{method.__name__}() has no argument {name}; {hint}")
+        return method(*args, **kwargs)
 
     return cast(F, call)

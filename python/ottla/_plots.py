@@ -4,10 +4,18 @@ from __future__ import annotations
 
 import importlib
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
-if TYPE_CHECKING:
-    from ottla._table import Table
+
+class Table(Protocol):
+    """What the plots need of an `ottla.Table`."""
+
+    @property
+    def columns(self) -> list[str]: ...
+    def where(self, **values: Any) -> Table: ...
+    def __getitem__(self, column: str) -> list[Any]: ...
+    def __iter__(self) -> Iterator[Any]: ...
+
 
 # These can be told apart by people who do not see all colours, and on paper.
 COLOURS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#56B4E9", "#D55E00", "#8C6D31", "#4B4B4B", "#999999")
@@ -18,7 +26,9 @@ def plot(table: Table, columns: Sequence[str], axes: Any) -> Any:
     """Draws a history, or these columns of it, and returns the axes, for those who want to add something."""
     draw = next((draw for column, draw in _PLOTS.items() if column in table.columns), None)
     if draw is None:
-        raise TypeError(f"there is no plot of a table with the columns {', '.join(table.columns)}; there is one of each history")
+        raise TypeError(
+            f"there is no plot of a table with the columns {', '.join(table.columns)}; there is one of each history"
+        )
     if axes is None:
         _, axes = importlib.import_module("matplotlib.pyplot").subplots(figsize=(9, 4.8), layout="constrained")
     if columns:
@@ -45,35 +55,72 @@ def _steps(rows: list[Any], value: Callable[[Any], Any]) -> tuple[list[float], l
 
 
 def _topic(table: Table, axes: Any) -> None:
-    """The log end offset of each replica as steps, with the high watermark beneath them. Records that a node truncated are a hollow box."""
+    """The log end offset of each replica as steps, with the high watermark beneath them.
+
+    Records that a node truncated are a hollow box.
+    """
     nodes = sorted(set(table["node"]))
     for node in nodes:
         rows = list(table.where(node=node))
         colour = COLOURS[(node - 1) % len(COLOURS)]
         ends = [row.log_end if row.alive else float("nan") for row in rows]
-        axes.step([row.ms for row in rows], ends, where="post", color=colour, linewidth=1.6 * (len(nodes) - nodes.index(node)), label=f"node {node}", zorder=3)
+        axes.step(
+            [row.ms for row in rows],
+            ends,
+            where="post",
+            color=colour,
+            linewidth=1.6 * (len(nodes) - nodes.index(node)),
+            label=f"node {node}",
+            zorder=3,
+        )
         for before, after in zip(rows, rows[1:]):
             if before.alive and not after.alive:
                 axes.axvline(after.ms, color=RED, linewidth=1.4, zorder=1)
-                axes.annotate(f" node {node} dies", (after.ms, 1), xycoords=("data", "axes fraction"), color=RED, va="top")
+                axes.annotate(
+                    f" node {node} dies", (after.ms, 1), xycoords=("data", "axes fraction"), color=RED, va="top"
+                )
         for start, end, low, high in _truncated_tails(table, rows):
-            axes.fill_between([start, end], low, high, facecolor="none", edgecolor=colour, linestyle="--", linewidth=1.3, zorder=2)
+            axes.fill_between(
+                [start, end], low, high, facecolor="none", edgecolor=colour, linestyle="--", linewidth=1.3, zorder=2
+            )
             place = (start, (low + high) / 2)  # further to the right, the new leader's line crosses the box
-            axes.annotate(f"truncated: {high - low}", place, (6, 0), textcoords="offset points", color=colour, va="center", weight="bold", zorder=4)
+            axes.annotate(
+                f"truncated: {high - low}",
+                place,
+                (6, 0),
+                textcoords="offset points",
+                color=colour,
+                va="center",
+                weight="bold",
+                zorder=4,
+            )
     times, marks = _high_watermark(table)
-    axes.step(times, marks, where="post", color=GREY, linewidth=2 * len(nodes) + 7, solid_capstyle="butt", label="high watermark", zorder=1)
+    axes.step(
+        times,
+        marks,
+        where="post",
+        color=GREY,
+        linewidth=2 * len(nodes) + 7,
+        solid_capstyle="butt",
+        label="high watermark",
+        zorder=1,
+    )
     axes.set_ylabel("offset")
     axes.legend(frameon=False, loc="best")
 
 
 def _truncated_tails(table: Table, rows: list[Any]) -> Iterator[tuple[float, float, int, int]]:
-    """What a node had from an old leader epoch, beyond the offset where the next one began: from when to when, and which offsets."""
+    """What a node had from an old leader epoch, beyond the offset where the next one began: from when to when, and
+    which offsets.
+    """
     begins = {row.epoch: row for row in reversed(list(table)) if row.role == "leader"}
     ended = None
     for before, after in zip(rows, rows[1:]):
         if before.alive and not after.alive:
             ended = after.ms
-        next_leads = min((row for epoch, row in begins.items() if epoch > before.epoch), key=lambda row: row.epoch, default=None)
+        next_leads = min(
+            (row for epoch, row in begins.items() if epoch > before.epoch), key=lambda row: row.epoch, default=None
+        )
         if after.epoch > before.epoch and next_leads is not None and next_leads.log_end < before.log_end:
             until = next((row.ms for row in rows if row.ms > after.ms and row.log_end != before.log_end), after.ms)
             yield ended or next_leads.ms, until, next_leads.log_end, before.log_end
@@ -100,7 +147,14 @@ def _group(table: Table, axes: Any) -> None:
         rows = list(table.where(topic=topic, partition=partition))
         for row, following in zip(rows, rows[1:]):
             if row.member is not None and following.ms > row.ms:
-                axes.barh(place, following.ms - row.ms, left=row.ms, height=0.62, color=COLOURS[members.index(row.member) % len(COLOURS)], linewidth=0)
+                axes.barh(
+                    place,
+                    following.ms - row.ms,
+                    left=row.ms,
+                    height=0.62,
+                    color=COLOURS[members.index(row.member) % len(COLOURS)],
+                    linewidth=0,
+                )
     for member in members:
         axes.barh(0, 0, color=COLOURS[members.index(member) % len(COLOURS)], label=member)
     axes.set_yticks(range(len(partitions)), [f"{topic}-{partition}" for topic, partition in partitions])
@@ -123,4 +177,8 @@ def _transaction(table: Table, axes: Any) -> None:
 
 
 # By a column that only this kind of history has.
-_PLOTS: dict[str, Callable[[Any, Any], None]] = {"log_start": _topic, "member": _group, "last_stable_offset": _transaction}
+_PLOTS: dict[str, Callable[[Any, Any], None]] = {
+    "log_start": _topic,
+    "member": _group,
+    "last_stable_offset": _transaction,
+}

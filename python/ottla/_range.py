@@ -1,4 +1,4 @@
-"""A range of records, which can be read as often as one likes."""
+"""A range of offsets in a topic, which can be read any number of times."""
 
 from __future__ import annotations
 
@@ -7,62 +7,83 @@ import heapq
 import re
 import warnings
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, Generic, Optional, TypeVar, Union
+from typing import Any, Generic, TypeVar, Union
 
 from ottla import _native
-from ottla.guesses import Guessed
-from ottla.record import Record
-from ottla.waiting import finish
-
-if TYPE_CHECKING:
-    from ottla.topic import Topic
+from ottla._base_connection import BaseConnection, Disconnected
+from ottla._hints import AttributeHints
+from ottla._record import Record, TopicSerdes
+from ottla._sync import run_blocking
 
 K = TypeVar("K")
 V = TypeVar("V")
 
-Place = Union[int, str, datetime.datetime, datetime.timedelta, None]
+Position = Union[int, str, datetime.datetime, datetime.timedelta, None]  # an offset or a time
 
-EARLIEST, LATEST = -2, -1  # as ListOffsets counts
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
 
 
-def timestamp_of(place: Place, what: str) -> int:
-    """Turns a moment into milliseconds since 1970: a datetime, a timedelta or "-1h" from now, or "2026-01-31T12:00:00+00:00".
+def timestamp_of(time: Position, what: str) -> int:
+    """Converts a time to milliseconds since 1970: a datetime, a timedelta or "-1h" before now, or ISO 8601 text.
 
-    No record is older than 1970, and ListOffsets gives negative numbers other meanings. So a place to read from is at least 0.
+    No record is older than 1970, and negative timestamps have special meanings in ListOffsets. So a timestamp to read
+    from is at least 0.
     """
-    is_stored = what == "timestamp"
-    number = "milliseconds" if is_stored else "an offset"
-    if isinstance(place, str):
-        ago = re.fullmatch(r"-(\d+)([smhdw])", place)
+    is_for_record = what == "timestamp"
+    number = "milliseconds" if is_for_record else "an offset"
+    if isinstance(time, str):
+        ago = re.fullmatch(r"-(\d+)([smhdw])", time)
         if ago:
-            place = datetime.timedelta(**{_UNITS[ago[2]]: int(ago[1])})
+            time = datetime.timedelta(**{_UNITS[ago[2]]: int(ago[1])})
         else:
             try:
-                place = datetime.datetime.fromisoformat(place)
+                time = datetime.datetime.fromisoformat(time)
             except ValueError:
-                raise ValueError(f'{what}: expects {number}, a datetime, "-1h" (s, m, h, d, w) or "2026-01-31T12:00:00+00:00", not {place!r}') from None
-    if isinstance(place, datetime.timedelta):
-        place = datetime.datetime.now(datetime.timezone.utc) - abs(place)
-    elif is_stored and isinstance(place, datetime.datetime) and (place.microsecond % 1000 or getattr(place, "nanosecond", 0)):
+                forms = f'{number}, a datetime, "-1h" (s, m, h, d, w) or "2026-01-31T12:00:00+00:00"'
+                raise ValueError(f"{what}: expects {forms}, not {time!r}") from None
+    if isinstance(time, datetime.timedelta):
+        time = datetime.datetime.now(datetime.timezone.utc) - abs(time)
+    elif (
+        is_for_record
+        and isinstance(time, datetime.datetime)
+        and (time.microsecond % 1000 or getattr(time, "nanosecond", 0))
+    ):
         warnings.warn("timestamp: a record keeps whole milliseconds, so a finer time is rounded down", stacklevel=4)
-    if isinstance(place, datetime.datetime):
-        ms = round(place.replace(microsecond=0).timestamp()) * 1000 + place.microsecond // 1000  # a float would lose some
-        return ms if is_stored else max(ms, 0)
-    raise TypeError(f"{what}: expects {number}, a datetime, a timedelta or a text, not {type(place).__name__}")
+    if isinstance(time, datetime.datetime):
+        ms = round(time.replace(microsecond=0).timestamp()) * 1000 + time.microsecond // 1000  # a float is inexact
+        return ms if is_for_record else max(ms, 0)
+    raise TypeError(f"{what}: expects {number}, a datetime, a timedelta or a text, not {type(time).__name__}")
 
 
-class Range(Generic[K, V], Guessed):
-    """Records of a topic from a start to an end, which were fixed when the range was made. Each loop reads the same records.
+class Range(Generic[K, V], AttributeHints):
+    """The records of a topic between fixed start and end offsets; `Topic.read` creates it.
 
-    With `follow` there is no end, and the loop waits for new records.
+    Each loop reads the same records. With `follow` there is no end, and the loop waits for new records.
 
-    A range is a table, too, for every tool that reads Arrow: duckdb.sql("select key, count(*) from recent group by key") and
-    polars.DataFrame(recent). Its columns are partition, offset, timestamp, key, value and headers. Keys and values that are str or json
-    are text, and others bytes.
+    A range is also a table for every tool that reads Arrow: polars.DataFrame(recent), or
+    duckdb.sql("select key, count(*) from recent group by key"). Its columns are partition, offset, timestamp, key,
+    value and headers. Keys and values with the serde str or json are text, and others are bytes.
+
+    >>> numbers = kafka.topic("numbers", value="int")
+    >>> numbers.send_many([1, 2])
+    2
+    >>> recent = numbers.read()
+    >>> numbers.send_many([3])
+    1
+    >>> [record.value for record in recent]
+    [1, 2]
     """
 
-    def __init__(self, topic: Topic[K, V], starts: dict[int, int], ends: dict[int, int], last: Optional[int], follow: bool) -> None:
+    def __init__(
+        self,
+        connection: BaseConnection,
+        topic: TopicSerdes,
+        starts: dict[int, int],
+        ends: dict[int, int],
+        last: int | None,
+        follow: bool,
+    ) -> None:
+        self._connection = connection
         self._topic = topic
         self._starts = starts
         self._ends = ends
@@ -72,7 +93,7 @@ class Range(Generic[K, V], Guessed):
     def __iter__(self) -> Iterator[Record[K, V]]:
         if self._last is None:
             return self._read(self._starts, self._follow)
-        return iter(finish(self._newest(self._last)))
+        return iter(run_blocking(self._newest(self._last)))
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         return self._export(self._table_starts())
@@ -81,61 +102,64 @@ class Range(Generic[K, V], Guessed):
         return _native.schema_of_stream(self._export({}))
 
     def _export(self, starts: dict[int, int]) -> Any:
-        topic = self._topic
-        return self._open(starts, False).export(*(codec.name in ("str", "json") for codec in (topic._key, topic._value)))
+        are_text = (serde.name in ("str", "json") for serde in (self._topic._key, self._topic._value))
+        return self._open_reader(starts, False).export(*are_text)
 
     def _table_starts(self) -> dict[int, int]:
         if self._follow:
             raise ValueError(f"{self!r} has no end, so it is no table")
         if self._last is None:
             return self._starts
-        chosen = list(self)
-        starts = {partition: min((record.offset for record in chosen if record.partition == partition), default=self._ends[partition]) for partition in self._starts}
-        if sum(1 for _ in self._read(starts)) != len(chosen):
-            raise ValueError(f"timestamps go back in topic {self._topic.name}, so its last {self._last} records are no range; name a start instead")
+        newest = list(self)
+        starts = {
+            partition: min((one.offset for one in newest if one.partition == partition), default=self._ends[partition])
+            for partition in self._starts
+        }
+        if sum(1 for _ in self._read(starts)) != len(newest):
+            raise ValueError(
+                f"timestamps are out of order in topic {self._topic.name}, so its last {self._last} records are not "
+                "contiguous; pass a start instead"
+            )
         return starts
 
-    def _open(self, starts: dict[int, int], follow: bool) -> Any:
-        reader = _native.Reader(self._topic.connection._client, follow)
+    def _open_reader(self, starts: dict[int, int], follow: bool) -> Any:
+        reader = _native.Reader(self._connection._client, follow)
         for partition, start in starts.items():
             reader.add(self._topic.name, partition, start, -1 if follow else self._ends[partition])
         return reader
 
     def _read(self, starts: dict[int, int], follow: bool = False) -> Iterator[Record[K, V]]:
         topic = self._topic
-        reader = self._open(starts, follow)
+        reader = self._open_reader(starts, follow)
         while True:
-            records = reader.take(Record, topic, -1)
+            records = reader.poll(Record, topic, -1)
             if records is None:
                 return
             yield from records
 
     async def _newest(self, count: int) -> list[Record[K, V]]:
-        """Begins near the end, and earlier if too many of the offsets there have no record (markers, compaction)."""
+        """Starts near the end, and earlier if too many offsets there have no record (markers, compaction)."""
         window = count
         while True:
-            starts = {partition: max(start, self._ends[partition] - window) for partition, start in self._starts.items()}
+            starts = {
+                partition: max(start, self._ends[partition] - window) for partition, start in self._starts.items()
+            }
             found: list[Record[K, V]] = []
-            reader = self._open(starts, False)
-            while (records := await self._topic.connection._take(reader, self._topic)) is not None:
-                found = heapq.nlargest(count, [*found, *records], key=lambda record: (record.timestamp_ms, record.partition, record.offset))
+            reader = self._open_reader(starts, False)
+            while (records := await self._connection._poll_reader(reader, self._topic)) is not None:
+                found = heapq.nlargest(
+                    count, [*found, *records], key=lambda one: (one.timestamp_ms, one.partition, one.offset)
+                )
             if len(found) == count or starts == self._starts:
                 return found[::-1]
             window *= 8
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Range, (Disconnected(), self._topic, self._starts, self._ends, self._last, self._follow)
+
     def __repr__(self) -> str:
-        said = ", ".join(f"{partition}: {start} to {'...' if self._follow else self._ends[partition]}" for partition, start in self._starts.items())
-        return f"<ottla.Range of {self._topic.name}, offsets {said}>"
-
-
-async def list_offsets(connection: Any, topic: str, leaders: dict[int, int], timestamp: int, timeout: float = 30) -> dict[int, int]:
-    """The offsets of a moment, by partition; -1 where no record is so young. Asks each leader once."""
-    found = {}
-    for leader in sorted(set(leaders.values())):
-        partitions = [{"partitionIndex": partition, "currentLeaderEpoch": -1, "timestamp": timestamp} for partition, led in leaders.items() if led == leader]
-        body = {"replicaId": -1, "isolationLevel": 1, "topics": [{"name": topic, "partitions": partitions}]}
-        answer = await connection._request("ListOffsets", body, to=f"broker {leader}", timeout=timeout)
-        for one in answer["topics"][0]["partitions"]:
-            connection._check(one["errorCode"], f"topic {topic}, partition {one['partitionIndex']}")
-            found[one["partitionIndex"]] = one["offset"]
-    return found
+        offsets = ", ".join(
+            f"{partition}: {start} to {'...' if self._follow else self._ends[partition]}"
+            for partition, start in self._starts.items()
+        )
+        return f"<ottla.Range of {self._topic.name}, offsets {offsets}>"

@@ -1,16 +1,15 @@
-"""A record that was read."""
+"""A record that was fetched, and the serdes that decode it."""
 
 from __future__ import annotations
 
 import datetime
-from typing import TYPE_CHECKING, Any, Generic, Optional, TypeVar
+from typing import Any, Generic, TypeVar
 
 from ottla import _native
-from ottla.codes import ErrorCode
+from ottla._error_codes import ErrorCode
+from ottla._serdes import SerdeSpec, serde_of
+from ottla._validation import check_name
 from ottla.errors import DecodeError
-
-if TYPE_CHECKING:
-    from ottla.topic import Topic
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -18,19 +17,40 @@ V = TypeVar("V")
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 
 
+class TopicSerdes:
+    """The name of a topic, with the serdes of its keys and values. All records of the topic share one."""
+
+    def __init__(self, name: str, key: SerdeSpec, value: SerdeSpec) -> None:
+        check_name("topic", name)
+        self.name = name
+        self._key = serde_of(key, "key")
+        self._value = serde_of(value, "value")
+        self._specs = (key, value)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return TopicSerdes, (self.name, *self._specs)
+
+
 class Record(_native.Record, Generic[K, V]):
     """A record of a topic.
 
-    key, value               decoded when they are looked at, as the topic says; None is a null. A DecodeError names the record
-    key_bytes, value_bytes   what lies in the topic
-    partition, offset        where it lies
-    timestamp_ms, timestamp  when it was written, as its producer or the broker says
+    key, value               decoded on access, by the topic's serdes; None is a null. A DecodeError names the record
+    key_bytes, value_bytes   the serialized key and value
+    partition, offset        its position in the topic
+    timestamp_ms, timestamp  its create time or log append time
     headers                  pairs of a name and bytes or None
+
+    >>> orders = kafka.topic("orders", value="json")
+    >>> _ = orders.send({"id": 1}, key="eu", headers={"source": b"shop"})
+    >>> [record] = orders.read()
+    >>> record.key, record.value, record.value_bytes
+    ('eu', {'id': 1}, b'{"id":1}')
+    >>> record.partition, record.offset, record.headers
+    (0, 0, [('source', b'shop')])
     """
 
     __slots__ = ()
-
-    _topic: Topic[K, V]
+    _topic: TopicSerdes
 
     @property
     def topic(self) -> str:
@@ -41,30 +61,32 @@ class Record(_native.Record, Generic[K, V]):
         return _EPOCH + datetime.timedelta(milliseconds=self.timestamp_ms)
 
     @property
-    def key(self) -> Optional[K]:
+    def key(self) -> K | None:
         return None if self.key_bytes is None else self._decode_key(self.key_bytes)
 
     @property
-    def value(self) -> Optional[V]:
+    def value(self) -> V | None:
         if self.value_bytes is None:
             return None
         try:
             return self._topic._value.decode(self.value_bytes)  # type: ignore[no-any-return]
         except self._topic._value.failures as error:
-            raise self._undecodable("value", error) from error
+            raise self._decode_error("value", error) from error
 
     def _decode_key(self, data: bytes) -> Any:
         try:
             return self._topic._key.decode(data)
         except self._topic._key.failures as error:
-            raise self._undecodable("key", error) from error
+            raise self._decode_error("key", error) from error
 
-    def _undecodable(self, what: str, error: Exception) -> DecodeError:
-        text = f"topic {self.topic}, partition {self.partition}, offset {self.offset}: cannot decode the {what}: {error}"
-        return DecodeError(ErrorCode.MALFORMED, text)
+    def _decode_error(self, what: str, error: Exception) -> DecodeError:
+        position = f"topic {self.topic}, partition {self.partition}, offset {self.offset}"
+        return DecodeError(ErrorCode.MALFORMED, f"{position}: cannot decode the {what}: {error}")
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _native.make_record, (type(self), self._topic, self.partition, self.offset, self.timestamp_ms, self.key_bytes, self.value_bytes, self.headers)
+        position = (self._topic, self.partition, self.offset, self.timestamp_ms)
+        return _native.make_record, (type(self), *position, self.key_bytes, self.value_bytes, self.headers)
 
     def __repr__(self) -> str:
-        return f"<ottla.Record {self.topic}/{self.partition}@{self.offset} key={self.key_bytes!r} value={self.value_bytes!r}>"
+        position = f"{self.topic}/{self.partition}@{self.offset}"
+        return f"<ottla.Record {position} key={self.key_bytes!r} value={self.value_bytes!r}>"

@@ -1,4 +1,4 @@
-"""How keys and values become bytes, and bytes become keys and values."""
+"""The serdes, which convert keys and values to bytes and back."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ from typing import Any, NamedTuple, TypeVar, Union
 
 T = TypeVar("T")
 
-CodecPair = tuple[Callable[[Any], bytes], Callable[[bytes], T]]
-CodecSpec = Union[str, CodecPair[Any]]
+SerdePair = tuple[Callable[[Any], bytes], Callable[[bytes], T]]
+SerdeSpec = Union[str, SerdePair[Any]]
 
 
-class Codec(NamedTuple):
+class Serde(NamedTuple):
     name: str
     encode: Callable[[Any], bytes]
     decode: Callable[[bytes], Any]
-    # What `decode` raises when the bytes are wrong. Anything else comes from a signal handler, and goes to the caller as it is.
+    # What `decode` raises when the bytes are wrong. Anything else comes from a signal handler, and is not wrapped.
     failures: tuple[type[Exception], ...] = (ValueError, struct.error, RecursionError)
 
 
-# Java's Long and Double: eight bytes, the highest first.
+# Java's Long and Double: eight bytes, big-endian.
 _long, _double = struct.Struct(">q"), struct.Struct(">d")
 
 
@@ -33,14 +33,16 @@ class _HasDecimal(Exception):
     """The module json cannot write all digits of a Decimal."""
 
 
-def _plain(value: Any) -> Any:
-    """What JSON has no form for, in the form that `Topic.send_many` gives to the columns of a table."""
+def _json_default(value: Any) -> Any:
+    """Converts a value that JSON lacks, as `Topic.send_many` converts the columns of a table."""
     if isinstance(value, datetime.datetime):
         if value != value:
             raise ValueError(f"JSON has no form for {value!r}; None becomes null")
         utc = value if value.tzinfo is None else value.astimezone(datetime.timezone.utc).replace(tzinfo=None)
         is_fine = value.microsecond % 1000 or getattr(value, "nanosecond", 0)  # pandas has nanoseconds
-        return utc.isoformat(timespec="auto" if is_fine else "milliseconds" if value.microsecond else "seconds") + ("" if value.tzinfo is None else "Z")
+        return utc.isoformat(timespec="auto" if is_fine else "milliseconds" if value.microsecond else "seconds") + (
+            "" if value.tzinfo is None else "Z"
+        )
     if isinstance(value, (datetime.date, datetime.time)):
         return value.isoformat()
     if isinstance(value, decimal.Decimal):
@@ -48,7 +50,7 @@ def _plain(value: Any) -> Any:
     raise TypeError(f"JSON has no form for {value!r:.50}, which is a {type(value).__name__}")
 
 
-_json_text = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False, default=_plain).encode
+_json_text = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False, default=_json_default).encode
 # The module json turns keys that are numbers, booleans or None into text. Without a match it has not done so.
 _find_changed_key = re.compile(r'"(?:[-0-9][-+.e0-9]*|true|false|null)":').search
 
@@ -61,7 +63,9 @@ def _exact_text(value: Any) -> str:
     if isinstance(value, dict):
         for name in value:
             if not isinstance(name, str):
-                raise TypeError(f"JSON has no form for the key {name!r:.50}, which is a {type(name).__name__}; its keys are str")
+                raise TypeError(
+                    f"JSON has no form for the key {name!r:.50}, which is a {type(name).__name__}; its keys are str"
+                )
         return "{" + ",".join(f"{_json_text(name)}:{_exact_text(part)}" for name, part in value.items()) + "}"
     if isinstance(value, (list, tuple)):
         return "[" + ",".join(map(_exact_text, value)) + "]"
@@ -78,27 +82,29 @@ def _json_bytes(value: Any) -> bytes:
     return _exact_text(value).encode()
 
 
-def _codecs(what: str) -> dict[str, Codec]:
-    def refuse(expected: str, value: Any) -> TypeError:
+def _built_in_serdes(what: str) -> dict[str, Serde]:
+    def type_error(expected: str, value: Any) -> TypeError:
         other = type(value).__name__ if type(value) in (str, bytes) else "json"
-        return TypeError(f'{what}: expects {expected}, not {value!r:.50}; topic(..., {what}="{other}") takes other values')
+        return TypeError(
+            f'{what}: expects {expected}, not {value!r:.50}; topic(..., {what}="{other}") takes other values'
+        )
 
     def bytes_of(value: Any) -> bytes:
         if isinstance(value, (bytes, bytearray, memoryview)):
             return bytes(value)
-        raise refuse("bytes", value)
+        raise type_error("bytes", value)
 
     def text_bytes(value: Any) -> bytes:
         if isinstance(value, str):
             return value.encode()
-        raise refuse("a str", value)
+        raise type_error("a str", value)
 
     def packed(form: struct.Struct, expected: str) -> Callable[[Any], bytes]:
         def pack(value: Any) -> bytes:
             try:
                 return form.pack(value)
             except struct.error:
-                raise refuse(expected, value) from None
+                raise type_error(expected, value) from None
 
         return pack
 
@@ -112,23 +118,23 @@ def _codecs(what: str) -> dict[str, Codec]:
                 raise ValueError(f"{what}: a float cannot hold {value!r:.50} exactly; float(...) rounds it")
         return data
 
-    codecs = (
-        Codec("bytes", bytes_of, bytes),
-        Codec("str", text_bytes, bytes.decode),
-        Codec("json", _json_bytes, json.loads),
-        Codec("int", packed(_long, "an int of at most 8 bytes"), lambda data: _long.unpack(data)[0]),
-        Codec("float", double_bytes, lambda data: _double.unpack(data)[0]),
+    serdes = (
+        Serde("bytes", bytes_of, bytes),
+        Serde("str", text_bytes, bytes.decode),
+        Serde("json", _json_bytes, json.loads),
+        Serde("int", packed(_long, "an int of at most 8 bytes"), lambda data: _long.unpack(data)[0]),
+        Serde("float", double_bytes, lambda data: _double.unpack(data)[0]),
     )
-    return {codec.name: codec for codec in codecs}
+    return {serde.name: serde for serde in serdes}
 
 
-CODECS = {what: _codecs(what) for what in ("key", "value")}
+SERDES = {what: _built_in_serdes(what) for what in ("key", "value")}
 
 
-def codec_of(spec: CodecSpec, what: str) -> Codec:
-    """Returns the codec for a name, or for a pair of functions."""
-    if isinstance(spec, str) and spec in CODECS[what]:
-        return CODECS[what][spec]
+def serde_of(spec: SerdeSpec, what: str) -> Serde:
+    """Returns the serde for a name, or for a pair of functions."""
+    if isinstance(spec, str) and spec in SERDES[what]:
+        return SERDES[what][spec]
     if isinstance(spec, tuple) and len(spec) == 2 and all(callable(part) for part in spec):
-        return Codec("custom", *spec, failures=(Exception,))
-    raise ValueError(f"{what}: expects {', '.join(CODECS[what])} or a pair of functions (encode, decode), not {spec!r}")
+        return Serde("custom", *spec, failures=(Exception,))
+    raise ValueError(f"{what}: expects {', '.join(SERDES[what])} or a pair of functions (encode, decode), not {spec!r}")

@@ -27,11 +27,20 @@ def text_of(name: str, value: object) -> str:
             return path
     elif isinstance(value, Iterable) and not isinstance(value, (bytes, bytearray, Mapping)):
         return ",".join(text_of(name, part) for part in value)
-    raise TypeError(f"{name}: the value must be a str, a number, a bool, a path or a list of these, not {type(value).__name__}")
+    raise TypeError(
+        f"{name}: the value must be a str, a number, a bool, a path or a list of these, not {type(value).__name__}"
+    )
 
 
-def pairs_of(path: str | os.PathLike[str] | None, settings: Mapping[str, SettingValue] | None, keywords: Mapping[str, SettingValue]) -> Iterator[tuple[str, str]]:
-    """Yields all settings by Kafka's names. None means the default and is left out. A setting that is given twice is an error."""
+def pairs_of(
+    path: str | os.PathLike[str] | None,
+    settings: Mapping[str, SettingValue] | None,
+    keywords: Mapping[str, SettingValue],
+) -> Iterator[tuple[str, str]]:
+    """Yields all settings by Kafka's names.
+
+    None means the default and is left out. A setting that is given twice is an error.
+    """
     if path is not None and not isinstance(path, (str, os.PathLike)):
         raise TypeError(f"path must be a str or a path, not {type(path).__name__}")
     if settings is not None and not isinstance(settings, Mapping):
@@ -40,27 +49,31 @@ def pairs_of(path: str | os.PathLike[str] | None, settings: Mapping[str, Setting
         raise ValueError(f"path: {path} has a comma, which would split it into several directories")
     if path is not None and text_of("path", path) != text_of("path", path).strip():
         raise ValueError(f"path: {text_of('path', path)!r} begins or ends with blanks, which a setting cannot keep")
-    told: list[tuple[str, SettingValue]] = [("log.dirs", path), *(settings or {}).items()]
-    told += [(name_of(keyword), value) for keyword, value in keywords.items()]
-    said = set()
-    for name, value in told:
+    given: list[tuple[str, SettingValue]] = [("log.dirs", path), *(settings or {}).items()]
+    given += [(name_of(keyword), value) for keyword, value in keywords.items()]
+    seen = set()
+    for name, value in given:
         if not isinstance(name, str):
             raise TypeError(f"the name of a setting must be a str, not {type(name).__name__}")
         if value is None:
             continue
-        if name in said:
+        if name in seen:
             raise TypeError(f"{name} is given twice")
         if name == "log.dir" and path is not None:
             raise TypeError("log.dir is given twice, because path sets it too")
-        said.add(name)
+        seen.add(name)
         yield name, text_of(name, value)
 
 
 def read_properties(file: str | os.PathLike[str]) -> dict[str, str]:
-    """The settings in a file of Kafka's clients: name=value on each line. A backslash at its end lets a line go on."""
+    """Reads a Java properties file: name=value on each line. A backslash at its end continues a line."""
 
     def unescaped(escape: re.Match[str]) -> str:
-        return chr(int(escape[1][1:], 16)) if len(escape[1]) > 1 else {"n": "\n", "t": "\t", "r": "\r"}.get(escape[1], escape[1])
+        return (
+            chr(int(escape[1][1:], 16))
+            if len(escape[1]) > 1
+            else {"n": "\n", "t": "\t", "r": "\r"}.get(escape[1], escape[1])
+        )
 
     found = {}
     lines = enumerate(map(str.strip, pathlib.Path(file).read_text(encoding="utf-8").splitlines()), 1)
@@ -74,3 +87,17 @@ def read_properties(file: str | os.PathLike[str]) -> dict[str, str]:
             raise ValueError(f"config: {file}: line {number}: expects name=value")
         found[name.strip()] = re.sub(r"\\(u[0-9a-fA-F]{4}|.)", unescaped, value.strip())
     return found
+
+
+def client_settings(
+    servers: object,
+    config: str | os.PathLike[str] | None,
+    settings: Mapping[str, SettingValue] | None,
+    keywords: Mapping[str, SettingValue],
+) -> list[tuple[str, str]]:
+    """Merges the arguments of `connect`. Later pairs override earlier ones."""
+    from_file = {} if config is None else read_properties(config)
+    text = from_file.get("bootstrap.servers") if servers is None else text_of("bootstrap_servers", servers)
+    if not text:
+        raise ValueError('bootstrap_servers: expects the address of a broker, as in "broker:9092"')
+    return [*from_file.items(), ("bootstrap.servers", text), *pairs_of(None, settings, keywords)]

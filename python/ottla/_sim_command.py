@@ -1,5 +1,6 @@
 """`ottla sim`: a simulated cluster in the terminal, with one line for each event.
 
+Examples:
     ottla sim --seed 7 --nodes 3                            a leader dies while a client writes
     ottla sim "topic orders" "writer orders" "run 60" "explain orders"
     ottla sim --workload groups --nodes 3 --seed 4711       repeats a run of the simulator's own tests
@@ -12,25 +13,56 @@ import signal
 import sys
 from collections.abc import Sequence
 
+from ottla._table import Table
 from ottla.errors import Error
 from ottla.simulation import Simulation
-from ottla._table import Table
 
-TABLES = {"history", "deliveries", "handled", "log", "lost", "duplicates", "steps", "clients"}  # the commands that return a table
-EXAMPLE = ("topic orders", "writer orders", "run 60", "explain orders", "kill leader=orders", "run 200", "explain orders", "lost")
+# The commands that return a table.
+TABLES = {
+    "history",
+    "deliveries",
+    "handled",
+    "log",
+    "lost",
+    "duplicates",
+    "steps",
+    "clients",
+}
+EXAMPLE = (
+    "topic orders",
+    "writer orders",
+    "run 60",
+    "explain orders",
+    "kill leader=orders",
+    "run 200",
+    "explain orders",
+    "lost",
+)
 
 
 def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(
         prog="ottla sim",
-        description="Runs a simulated cluster and prints a line for each event. Without lines it shows what happens when a leader dies. "
+        description="Runs a simulated cluster and prints a line for each event. "
+        "Without lines it shows what happens when a leader dies. "
         "core/sim/lab/README.md in the sources lists all commands.",
     )
-    parser.add_argument("lines", nargs="*", metavar="LINE", help='a step or a query: "topic orders", "run 60", "kill 1", "explain orders"; - reads lines from standard input')
+    parser.add_argument(
+        "lines",
+        nargs="*",
+        metavar="LINE",
+        help=(
+            'a step or a query: "topic orders", "run 60", "kill 1", "explain orders"; - reads lines from standard input'
+        ),
+    )
     parser.add_argument("--seed", type=int, default=1, help="decides everything random (%(default)s)")
     parser.add_argument("--nodes", type=int, default=3, help="how many nodes there are (%(default)s)")
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of the nodes")
-    parser.add_argument("--workload", choices=["records", "groups", "transactions", "cluster"], help="repeat a run of the simulator's own tests with this workload")
+    parser.add_argument(
+        "--workload",
+        choices=["records", "groups", "transactions", "cluster"],
+        help="repeat a run of the simulator's own tests with this workload",
+    )
     parser.add_argument("--replication-factor", type=int, help="the replication factor of that run")
     parser.add_argument("--all", action="store_true", help="print every message, too")
     options = parser.parse_args(arguments)
@@ -40,7 +72,13 @@ def main(arguments: Sequence[str]) -> int:
     for number in (signal.SIGPIPE, signal.SIGINT):  # `| head` and Ctrl-C end it at once, and there is nothing to save
         signal.signal(number, signal.SIG_DFL)
     try:
-        sim = Simulation(seed=options.seed, nodes=options.nodes, workload=options.workload, replication_factor=options.replication_factor, settings=dict(one.split("=", 1) for one in options.set))
+        sim = Simulation(
+            seed=options.seed,
+            nodes=options.nodes,
+            workload=options.workload,
+            replication_factor=options.replication_factor,
+            settings=dict(one.split("=", 1) for one in options.set),
+        )
         if options.workload is not None:
             _print_events(sim.events(all=options.all), 0)
             print(sim.explain())

@@ -1,8 +1,9 @@
-"""How one text serves both APIs.
+"""Lets the blocking client and the asyncio client share one implementation.
 
-Methods that ask the cluster something are coroutines. They wait only through four methods of their connection: `_call`, `_pause`,
-`_take` and `_flush`. Those of `ottla.Connection` block. So its coroutines never suspend, and `blocking` makes usual methods of them.
-`ottla.aio` has a connection that lets its event loop run meanwhile, and awaits the same coroutines.
+Methods that send requests are coroutines. They wait only through four methods of their connection: `_send_request`,
+`_sleep`, `_poll_reader` and `_flush`. Those of `ottla.Connection` block. So its coroutines never suspend, and
+`blocking` turns them into ordinary methods. The connection of `ottla.aio` yields to its event loop instead, and awaits
+the same coroutines.
 """
 
 from __future__ import annotations
@@ -19,8 +20,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-def finish(coroutine: Coroutine[Any, Any, T]) -> T:
-    """Runs a coroutine that blocks where it waits."""
+def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Runs a coroutine that never suspends."""
     try:
         coroutine.send(None)
     except StopIteration as end:
@@ -31,28 +32,35 @@ def finish(coroutine: Coroutine[Any, Any, T]) -> T:
 
 def blocking(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
     @functools.wraps(method)
-    def call(*arguments: P.args, **named: P.kwargs) -> T:
-        return finish(method(*arguments, **named))
+    def call(*args: P.args, **kwargs: P.kwargs) -> T:
+        return run_blocking(method(*args, **kwargs))
 
     return call
 
 
-def passed(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
-    """A method that waits for nothing, for objects of `ottla.aio`, which have the synchronous one in `_plain`."""
+def _without_examples(method: Callable[..., Any]) -> str:
+    """The docstring for `ottla.aio`, where the examples of the blocking client would be wrong."""
+    return (method.__doc__ or "").partition(">>>")[0].rstrip()
+
+
+def delegated(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
+    """A method of `ottla.aio` that never waits. It calls `method` on the wrapped object, `_inner`."""
 
     @functools.wraps(method)
-    def call(self: Any, /, *arguments: P.args, **named: P.kwargs) -> T:
-        return method(self._plain, *arguments, **named)
+    def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return method(self._inner, *args, **kwargs)
 
+    call.__doc__ = _without_examples(method)
     return call
 
 
 def awaited(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
-    """The same method of `ottla.aio`, whose objects have the synchronous one in `_plain`."""
+    """A method of `ottla.aio` that awaits the coroutine behind a `blocking` method of the wrapped object, `_inner`."""
     coroutine: Any = method.__wrapped__  # type: ignore[attr-defined]
 
     @functools.wraps(method)
-    async def call(self: Any, /, *arguments: P.args, **named: P.kwargs) -> T:
-        return await coroutine(self._plain, *arguments, **named)  # type: ignore[no-any-return]
+    async def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await coroutine(self._inner, *args, **kwargs)  # type: ignore[no-any-return]
 
+    call.__doc__ = _without_examples(method)
     return call

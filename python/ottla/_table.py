@@ -1,4 +1,4 @@
-"""Tables: answers with named columns."""
+"""Tables with named columns, which a simulation returns."""
 
 from __future__ import annotations
 
@@ -7,18 +7,24 @@ from collections.abc import Iterator
 from typing import Any
 
 from ottla import _native
-from ottla.display import Grid, Page, Shown, count, heights
+from ottla._display import Displayable, Grid, Page, count, heights
 
 Column = tuple[str, str, list[Any]]  # its name, its format in Arrow, and its values
 
 
-class Table(Shown):
-    """A table with named columns. Every tool that reads Arrow takes it: polars.DataFrame(table), duckdb.sql("select * from table").
+class Table(Displayable):
+    """A table with named columns. Every tool that reads Arrow accepts it: polars.DataFrame(table).
 
-        history["high_watermark"]  # a column, as a list
-        history.where(node=3)      # the rows with these values
-        for row in history: ...    # row.ms, row.node
-        history.plot()             # its picture, which needs matplotlib; history.plot("log_end") draws one column
+    >>> sim = ottla.Simulation(nodes=3)
+    >>> sim.create_topic("orders")
+    >>> sim.run(ms=5)
+    >>> history = sim.history("orders")
+    >>> history.columns[:2]
+    ['ms', 'node']
+    >>> set(history.where(node=3)["node"])  # the rows with these values, and a column as a list
+    {3}
+    >>> max(row.log_end for row in history)
+    0
     """
 
     def __init__(self, columns: list[Column]) -> None:
@@ -48,16 +54,21 @@ class Table(Shown):
         return Table([(name, kind, [column[at] for at in kept]) for name, kind, column in self._columns])
 
     def plot(self, *columns: str, ax: Any = None) -> Any:
-        """Draws a history, or only these columns of it, and returns matplotlib's axes. `ax` says on which to draw."""
-        from ottla._plots import plot  # only now, because few need it
+        """Plots a history, or only these columns of it, and returns matplotlib's axes. `ax` are the axes to use."""
+        from ottla._plots import plot  # imported late, because few programs need it
 
         return plot(self, columns, ax)
 
     def _page(self) -> Page:
-        # Under its name, each column of numbers has a picture of how they go.
-        numbers = [column if all(type(value) in (int, float) for value in column) else [] for _, _, column in self._columns]
-        pictures = [heights([value - min(column) for value in column], 8) for column in numbers]
-        return Page(count(len(self), "row"), [Grid(self.columns, [tuple(row) for row in self], pictures if any(pictures) else None)])
+        # Each numeric column has a sparkline under its name.
+        numbers = [
+            column if all(type(value) in (int, float) for value in column) else [] for _, _, column in self._columns
+        ]
+        sparklines = [heights([value - min(column) for value in column], 8) for column in numbers]
+        return Page(
+            count(len(self), "row"),
+            [Grid(self.columns, [tuple(row) for row in self], sparklines if any(sparklines) else None)],
+        )
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Table) and self._columns == other._columns

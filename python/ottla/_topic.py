@@ -4,244 +4,306 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, Optional, TypeVar, Union
+from typing import Any, Generic, NamedTuple, Optional, TypeVar, Union
 
-from ottla.checks import check_key, check_name, check_values, check_whole, header_list
-from ottla.codecs import CodecSpec, codec_of
-from ottla.codes import ErrorCode
-from ottla.consuming import Consumption
-from ottla.delivery import Delivery
-from ottla.display import Page, Shown
-from ottla.errors import DeliveryError, Error, UnknownTopicError
-from ottla.guesses import guessed
-from ottla.pages import topic_page
-from ottla.reading import EARLIEST, LATEST, Place, Range, list_offsets, timestamp_of
-from ottla.waiting import blocking, finish
-
-if TYPE_CHECKING:
-    from ottla.connection import Connection
+from ottla._base_connection import EARLIEST, LATEST, BaseConnection, Disconnected, OffsetBounds
+from ottla._consumer import Consumption
+from ottla._display import Displayable, Page
+from ottla._error_codes import ErrorCode
+from ottla._hints import keyword_hints
+from ottla._producer import Delivery
+from ottla._range import Position, Range, timestamp_of
+from ottla._record import TopicSerdes
+from ottla._serdes import SerdeSpec
+from ottla._summaries import topic_page
+from ottla._sync import blocking, run_blocking
+from ottla._validation import check_int, check_key, check_name, check_values, header_list
+from ottla.errors import DeliveryError
 
 K = TypeVar("K")
 V = TypeVar("V")
 
-_MOMENTS = range(1_500_000_000_000, 4_000_000_000_000)  # milliseconds of the years 2017 to 2096
+_LIKELY_TIMESTAMPS = range(1_500_000_000_000, 4_000_000_000_000)  # milliseconds of the years 2017 to 2096
+
 Headers = Union[Mapping[str, Optional[bytes]], Iterable[tuple[str, Optional[bytes]]]]
 
 
 class PartitionState(NamedTuple):
-    """Which nodes have a partition, and which offsets it has. `end` lies behind the last committed record.
+    """The leader, replicas, ISR and offsets of a partition.
 
-    A partition without a leader has None for `leader`, `first` and `end`.
+    `start_offset` is the log start offset, and `end_offset` the last stable offset. Without a leader, both are None,
+    like `leader`.
+
+    >>> kafka.topic("orders").send_many([b"tea", b"milk"])
+    2
+    >>> kafka.topic("orders").partitions()
+    [PartitionState(partition=0, leader=1, replicas=[1], isr=[1], start_offset=0, end_offset=2)]
     """
 
     partition: int
-    leader: Optional[int]
-    copies: list[int]
-    in_sync: list[int]
-    first: Optional[int]
-    end: Optional[int]
+    leader: int | None
+    replicas: list[int]
+    isr: list[int]
+    start_offset: int | None
+    end_offset: int | None
 
 
 def _check_microseconds(frame: Any) -> None:
-    """The rows of a polars frame have Python's times, which end at microseconds."""
+    """The rows of a polars frame have Python's times, whose resolution is a microsecond."""
     for name, kind in frame.schema.items():
-        if re.search(r"'ns'|(^|[( ])Time\b", str(kind)) and (kind.is_nested() or (frame[name].to_physical() % 1000 != 0).any()):
-            raise ValueError(f"column {name} has nanoseconds, which its rows would lose in Python; cast it to microseconds or to text")
+        if re.search(r"'ns'|(^|[( ])Time\b", str(kind)) and (
+            kind.is_nested() or (frame[name].to_physical() % 1000 != 0).any()
+        ):
+            raise ValueError(
+                f"column {name} has nanoseconds, which its rows would lose in Python; "
+                "cast it to microseconds or to text"
+            )
 
 
-def _checked(headers: Optional[Headers], partition: Optional[int], timestamp: Any) -> tuple[Any, ...]:
-    """The options of a record, as the native part wants them."""
-    check_whole("partition", partition, 0)
+def _record_options(headers: Headers | None, partition: int | None, timestamp: Any) -> tuple[Any, ...]:
+    """Validates the options of a record, and converts them for the extension."""
+    check_int("partition", partition, 0)
     if partition is not None and partition >= 2**31:
         raise ValueError(f"partition: no topic has a partition {partition}")
     ms = timestamp if timestamp is None or type(timestamp) is int else timestamp_of(timestamp, "timestamp")
     if ms is not None and not 0 <= ms < 2**63:
-        raise ValueError(f"timestamp: expects a time from 1970 on, whose milliseconds fit in 8 bytes, not {timestamp!r}")
+        raise ValueError(
+            f"timestamp: expects a time from 1970 on, whose milliseconds fit in 8 bytes, not {timestamp!r}"
+        )
     return None if headers is None else header_list(headers), partition, ms
 
 
-def _rows_of(values: Any) -> Iterable[Any]:
-    if not hasattr(values, "__arrow_c_stream__") or isinstance(values, Range):
+def _is_table(values: Any) -> bool:
+    return hasattr(values, "__arrow_c_stream__") and not isinstance(values, Range)
+
+
+def rows_of(values: Any) -> Iterable[Any]:
+    if not _is_table(values):
         return values  # type: ignore[no-any-return]
     if hasattr(values, "iter_rows"):
         _check_microseconds(values)
         return values.iter_rows(named=True)  # type: ignore[no-any-return]
     if hasattr(values, "to_batches"):
         return (row for batch in values.to_batches() for row in batch.to_pylist())
-    raise TypeError(f"cannot tell the rows of a {type(values).__name__}; polars.DataFrame(...) of it has them")
+    raise TypeError(f"cannot iterate over the rows of a {type(values).__name__}; wrap it in polars.DataFrame(...)")
 
 
-def _as_it_is(encoded: Any) -> Any:
+def _identity(encoded: Any) -> Any:
     return encoded
 
 
-class _Gone:
-    """In place of the connection of a topic that was pickled."""
+class Topic(TopicSerdes, Generic[K, V], Displayable):
+    """A topic, with the serdes of its keys and values; `Connection.topic` creates it.
 
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("__"):
-            raise AttributeError(name)
-        raise Error(ErrorCode.INVALID_STATE, "what was pickled has no connection; open one and ask it for the topic")
+    name         its name
+    connection   the `Connection` that it uses
 
+    >>> orders = kafka.topic("orders", value="json")
+    >>> _ = orders.send({"id": 1}, key="eu")
+    >>> [(record.key, record.value) for record in orders.read()]
+    [('eu', {'id': 1})]
+    """
 
-class Topic(Generic[K, V], Shown):
-    """A topic, with how its keys and values become bytes. `Connection.topic` makes it."""
+    def __init__(self, connection: Any, name: str, key: SerdeSpec, value: SerdeSpec) -> None:
+        super().__init__(name, key, value)
+        self.connection = connection
+        self._connection: BaseConnection = connection
+        self._encoding = (name, self._value.encode, self._key.encode, self._value.name == "bytes")  # for the extension
 
-    def __init__(self, connection: Any, name: str, key: CodecSpec, value: CodecSpec) -> None:
-        check_name("topic", name)
-        self.connection: Connection = connection
-        self.name = name
-        self._key = codec_of(key, "key")
-        self._value = codec_of(value, "value")
-        self._specs = (key, value)
-        self._writing = (name, self._value.encode, self._key.encode, self._value.name == "bytes")  # as the native part wants it
-
-    def send(self, value: Optional[V], *, key: Optional[K] = None, headers: Optional[Headers] = None, partition: Optional[int] = None, timestamp: Place = None) -> Delivery:
+    def send(
+        self,
+        value: V | None,
+        *,
+        key: K | None = None,
+        headers: Headers | None = None,
+        partition: int | None = None,
+        timestamp: Position = None,
+    ) -> Delivery:
         """Sends a record in the background, and returns its delivery.
 
-        Records with the same key go to the same partition, as those of Kafka's Java clients do. A `value` of None is a null, which
-        deletes the key in a compacted topic. If the buffer is full, this waits for up to max.block.ms.
+        Keys are partitioned as by Kafka's Java producer. A `value` of None is a null: a tombstone in a compacted
+        topic. If the buffer is full, this blocks for up to max.block.ms.
 
-        timestamp   milliseconds since 1970, or a datetime from then on; a naive one is local time. Less than a millisecond is dropped,
-                    with a warning
+        timestamp   milliseconds since 1970, or a datetime from then on; a naive one is local time. Fractions of a
+                    millisecond are dropped, with a warning
+
+        >>> kafka.topic("orders", value="str").send("tea", key="eu", headers={"source": b"shop"}).result()
+        RecordMetadata(topic='orders', partition=0, offset=0)
         """
-        outbox = self.connection._live_outbox or self.connection._outbox
+        producer = self._connection._cached_producer or self._connection._producer
         if headers is None and partition is None and timestamp is None:
-            return outbox.send(outbox, self._writing, value, key, None, None, None)
-        return outbox.send(outbox, self._writing, value, key, *_checked(headers, partition, timestamp))
+            return producer.send(producer, self._encoding, value, key, None, None, None)
+        return producer.send(producer, self._encoding, value, key, *_record_options(headers, partition, timestamp))
 
-    def _prepare(self, value: Any, key: Any, headers: Optional[Headers], partition: Optional[int], timestamp: Place) -> Callable[[], Delivery]:
-        """Encodes a record now, because its caller may change the value before the returned function sends it."""
-        record = (None if value is None else self._value.encode(value), None if key is None else self._key.encode(key), *_checked(headers, partition, timestamp))
+    def _prepare(
+        self, value: Any, key: Any, headers: Headers | None, partition: int | None, timestamp: Position
+    ) -> Callable[[], Delivery]:
+        """Encodes a record now, because the caller may change the value before the returned function sends it."""
+        record = (
+            None if value is None else self._value.encode(value),
+            None if key is None else self._key.encode(key),
+            *_record_options(headers, partition, timestamp),
+        )
 
         def send() -> Delivery:
-            outbox = self.connection._live_outbox or self.connection._outbox
-            return outbox.send(outbox, (self.name, _as_it_is, _as_it_is, True), *record)
+            producer = self._connection._cached_producer or self._connection._producer
+            return producer.send(producer, (self.name, _identity, _identity, True), *record)
 
         return send
 
-    @guessed
-    def send_many(self, values: Iterable[Optional[V]], *, key: Union[str, Callable[[Any], Optional[K]], None] = None, timestamp: Optional[str] = None) -> int:
-        """Sends all values, and returns their number when all are stored. A data frame, or anything else that speaks Arrow, is one value
-        for each row: an object with its columns. Moments become ISO 8601, and NaN is an error.
+    @keyword_hints
+    def send_many(
+        self,
+        values: Iterable[V | None],
+        *,
+        key: str | Callable[[Any], K | None] | None = None,
+        timestamp: str | None = None,
+    ) -> int:
+        """Sends all values, and returns their number when all are stored.
+
+        A data frame, or any other Arrow table, gives one value for each row: an object with its columns. Timestamps
+        become ISO 8601, and NaN is an error.
 
         key         a function that returns the key of a value, or the name of the field that holds it
-        timestamp   the column of a table that has the records' times; without it, or for a null, they are written now. They are
-                    rounded down to milliseconds, and a column without a time zone is UTC
+        timestamp   the column of a table that has the records' timestamps; without it, or for a null, they are now.
+                    They are rounded down to milliseconds, and a column without a time zone is UTC
 
-        Raises a DeliveryError if a record is not stored; its `stored` says how many are, from the first on without a gap.
+        Raises a DeliveryError if a record is not stored; its `stored` is the number of records before that one.
+
+        >>> orders = kafka.topic("orders", value="json")
+        >>> orders.send_many([{"id": 1, "country": "de"}, {"id": 2, "country": "fr"}], key="country")
+        2
         """
         check_values(values)
         check_key(key)
-        outbox = self.connection._outbox
-        if hasattr(values, "__arrow_c_stream__") and not isinstance(values, Range) and self._value.name == "json" and self._key.name == "str" and not callable(key):
-            count, failed, code = outbox.send_table(self._writing, values.__arrow_c_stream__(), key or "", timestamp or "")
+        producer = self._connection._producer
+        if _is_table(values) and self._value.name == "json" and self._key.name == "str" and not callable(key):
+            stream = values.__arrow_c_stream__()  # type: ignore[attr-defined]
+            count, failed, code = producer.send_table(self._encoding, stream, key or "", timestamp or "")
         elif timestamp is not None:
-            raise ValueError("timestamp: only a table with JSON values has a column for it; send() takes the time of one record")
+            raise ValueError(
+                "timestamp: only a table with JSON values has a column for it; send() takes the time of one record"
+            )
         else:
             key_of = (lambda value: value[key]) if isinstance(key, str) else key
-            count, failed, code = outbox.send_many(self._writing, _rows_of(values), key_of)
+            count, failed, code = producer.send_many(self._encoding, rows_of(values), key_of)
         if code:
-            name = ErrorCode(code).name
-            raise DeliveryError(ErrorCode(code), f"topic {self.name}: record {failed} of send_many is not stored: {name}", stored=failed)
+            text = f"topic {self.name}: record {failed} of send_many is not stored: {ErrorCode(code).name}"
+            raise DeliveryError(ErrorCode(code), text, stored=failed)
         return count
 
     @blocking
     async def read(
-        self, *, start: Place = None, end: Place = None, last: Optional[int] = None, partition: Optional[int] = None, follow: bool = False
+        self,
+        *,
+        start: Position = None,
+        end: Position = None,
+        last: int | None = None,
+        partition: int | None = None,
+        follow: bool = False,
     ) -> Range[K, V]:
-        """Returns the committed records that are in the topic now, those included that this connection has sent.
+        """Returns the committed records that are in the topic now, including those that this connection has sent.
 
-        start, end   an offset, a datetime, "-1h" for an hour ago, or "2026-01-31T12:00:00+00:00"; the end is exclusive
-        last         only so many records, the newest ones
+        start, end   an offset, "earliest", "latest", a datetime, "-1h" for an hour ago, or
+                     "2026-01-31T12:00:00+00:00"; the end is exclusive
+        last         only this many records, the newest ones
         partition    only this partition
-        follow       go on with new records for ever
+        follow       keep waiting for new records
+
+        >>> numbers = kafka.topic("numbers", value="int")
+        >>> numbers.send_many(range(10))
+        10
+        >>> [record.value for record in numbers.read(start=2, end=5)]
+        [2, 3, 4]
+        >>> [record.value for record in numbers.read(last=2)]
+        [8, 9]
         """
-        check_whole("last", last, 1)
-        check_whole("partition", partition, 0)
+        check_int("last", last, 1)
+        check_int("partition", partition, 0)
         if last is not None and (follow or start is not None):
             raise ValueError("last: expects a number of records, at least 1, without start and follow")
         if follow and end is not None:
             raise ValueError("follow: a range that has an end cannot follow")
-        await self.connection._flush()
+        await self._connection._flush()
 
-        async def ask() -> Range[K, V]:
-            leaders, first, stable = await self._bounds(partition)
-            starts = await self._offsets(start, leaders, first, first, stable, "start")
-            return Range(self, starts, await self._offsets(end, leaders, stable, first, stable, "end"), last, follow)
+        async def attempt() -> Range[K, V]:
+            bounds = await self._connection._try_offset_bounds(self.name, partition)
+            starts = await self._offsets("earliest" if start is None else start, bounds, "start")
+            ends = await self._offsets("latest" if end is None else end, bounds, "end")
+            return Range(self._connection, self, starts, ends, last, follow)
 
-        return await self.connection._insist(ask)
+        return await self._connection._retry(attempt)
 
-    @guessed
-    def consume(self, group: str, *, follow: bool = True, by_hand: bool = False) -> Consumption[K, V]:
-        """Joins a consumer group, and returns the records that the group gives to this member. A new group begins at the start.
+    @keyword_hints
+    def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
+        """Joins a consumer group, and returns the records of this member. A new group starts at the earliest offset.
 
-        follow     False: the loop ends when it has read what was there when it got its partitions
-        by_hand    True: a record is done when `done(record)` says so, from any thread, and not when the loop asks for the next one
+        follow     False: the loop ends at the end offsets that the partitions had when they were assigned
+        auto_ack   False: only `ack(record)` acknowledges a record, from any thread; the loop's next iteration does not
+
+        >>> orders = kafka.topic("orders", value="str")
+        >>> orders.send_many(["tea", "milk"])
+        2
+        >>> with orders.consume(group="billing", follow=False) as records:
+        ...     [record.value for record in records]
+        ['tea', 'milk']
         """
         check_name("group", group)
-        finish(self.connection._find_or_create(self.name))
+        run_blocking(self._connection._find_or_create(self.name))
         if not follow:
-            self.connection.flush()  # what this connection has sent is there, too
-        return Consumption(self, group, follow, by_hand)
+            self._connection.flush()  # so the loop includes what this connection has sent
+        return Consumption(self._connection, self, group, follow, auto_ack)
 
     @blocking
     async def partitions(self) -> list[PartitionState]:
-        """The partitions in their order: who leads each, which copies are in sync, and where it begins and ends."""
+        """The leader, replicas, ISR and offsets of each partition, in order.
 
-        async def ask() -> list[PartitionState]:
-            told = {one["partitionIndex"]: one for one in (await self.connection._describe(self.name))["partitions"]}
-            leaders = {index: one["leaderId"] for index, one in told.items() if one["leaderId"] >= 0}
-            first = await list_offsets(self.connection, self.name, leaders, EARLIEST)
-            end = await list_offsets(self.connection, self.name, leaders, LATEST)
+        >>> kafka.create_topic("orders", partitions=2)
+        >>> [(one.partition, one.isr) for one in kafka.topic("orders").partitions()]
+        [(0, [1]), (1, [1])]
+        """
+        connection = self._connection
+
+        async def attempt() -> list[PartitionState]:
+            metadata = await connection._describe_topic(self.name)
+            partitions = {one["partitionIndex"]: one for one in metadata["partitions"]}
+            leaders = {index: one["leaderId"] for index, one in partitions.items() if one["leaderId"] >= 0}
+            starts = await connection._list_offsets(self.name, leaders, EARLIEST)
+            ends = await connection._list_offsets(self.name, leaders, LATEST)
             return [
-                PartitionState(index, leaders.get(index), one["replicaNodes"], one["isrNodes"], first.get(index), end.get(index))
-                for index, one in sorted(told.items())
+                PartitionState(
+                    index, leaders.get(index), one["replicaNodes"], one["isrNodes"], starts.get(index), ends.get(index)
+                )
+                for index, one in sorted(partitions.items())
             ]
 
-        return await self.connection._insist(ask)
+        return await connection._retry(attempt)
 
-    async def _offsets(self, place: Place, leaders: dict[int, int], default: dict[int, int], first: dict[int, int], stable: dict[int, int], what: str) -> dict[int, int]:
-        if place is None:
-            return default
-        if place in ("earliest", "latest"):  # as Kafka's users say
-            return first if place == "earliest" else stable
-        if isinstance(place, int):
-            if place < 0:
-                raise ValueError(f'{what}: expects an offset from 0 on, not {place}; there are "earliest", "latest" and last=10')
-            if place in _MOMENTS and place > max(stable.values()):
-                raise ValueError(f"{what}: a number is an offset, and {place} looks like a moment; give that as a datetime")
-            return {partition: min(max(place, first[partition]), stable[partition]) for partition in leaders}
-        found = await list_offsets(self.connection, self.name, leaders, timestamp_of(place, what))
-        return {partition: stable[partition] if offset < 0 else min(offset, stable[partition]) for partition, offset in found.items()}
-
-    # A new leader may refuse both for a moment, so `Connection._insist` asks.
-
-    async def _leaders(self, only: Optional[int] = None) -> dict[int, int]:
-        """The node that leads each partition."""
-        partitions = (await self.connection._describe(self.name))["partitions"]
-        if only is not None and not 0 <= only < len(partitions):
-            text = f"topic {self.name} has no partition {only}; it has {len(partitions)}, counted from 0"
-            raise UnknownTopicError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
-        wanted = [one for one in partitions if only is None or one["partitionIndex"] == only]
-        for one in wanted:
-            if one["leaderId"] < 0:
-                down = ", ".join(map(str, one.get("offlineReplicas", [])))
-                text = f"topic {self.name}: partition {one['partitionIndex']} has no leader" + (f"; its copies are on nodes that are down: {down}" if down else "")
-                raise Error(ErrorCode.LEADER_NOT_AVAILABLE, text, retriable=True)
-        return {one["partitionIndex"]: one["leaderId"] for one in wanted}
-
-    async def _bounds(self, only: Optional[int] = None) -> tuple[dict[int, int], dict[int, int], dict[int, int]]:
-        """By partition: the leader, the first offset, and the end of what is committed."""
-        leaders = await self._leaders(only)
-        first = await list_offsets(self.connection, self.name, leaders, EARLIEST)
-        return leaders, first, await list_offsets(self.connection, self.name, leaders, LATEST)
+    async def _offsets(self, position: Position, bounds: OffsetBounds, what: str) -> dict[int, int]:
+        leaders, starts, ends = bounds
+        if position in ("earliest", "latest"):
+            return starts if position == "earliest" else ends
+        if isinstance(position, int):
+            if position < 0:
+                raise ValueError(
+                    f'{what}: expects an offset from 0 on, not {position}; there are "earliest", "latest" and last=10'
+                )
+            if position in _LIKELY_TIMESTAMPS and position > max(ends.values()):
+                raise ValueError(
+                    f"{what}: a number is an offset, and {position} looks like a timestamp; give that as a datetime"
+                )
+            return {partition: min(max(position, starts[partition]), ends[partition]) for partition in leaders}
+        found = await self._connection._list_offsets(self.name, leaders, timestamp_of(position, what))
+        return {
+            partition: ends[partition] if offset < 0 else min(offset, ends[partition])
+            for partition, offset in found.items()
+        }
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Topic, (_Gone(), self.name, *self._specs)  # for its records, which another process may decode
+        return Topic, (Disconnected(), self.name, *self._specs)  # for its records, which another process may decode
 
     def _page(self) -> Page:
-        return finish(topic_page(self.connection, self.name))
+        return run_blocking(topic_page(self._connection, self.name))
 
     def __repr__(self) -> str:
         return f"<ottla.Topic {self.name}, key={self._key.name}, value={self._value.name}>"

@@ -1,4 +1,4 @@
-"""Records that count together or not at all."""
+"""The transactional producer."""
 
 from __future__ import annotations
 
@@ -6,106 +6,156 @@ import contextlib
 import logging
 from collections.abc import Callable, Iterable, Iterator
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Optional, Union
+from typing import Any
 
-from ottla.codes import ErrorCode
-from ottla.consuming import Outcome
-from ottla.delivery import Delivery, Outbox
+from ottla._base_connection import BaseConnection
+from ottla._consumer import Consumption, TransactionOutcome
+from ottla._error_codes import ErrorCode
+from ottla._producer import Delivery, Producer
+from ottla._sync import run_blocking
+from ottla._topic import Topic
 from ottla.errors import ClosedError, FencedError, TimedOutError, error_with
-from ottla.topic import Topic
-from ottla.waiting import finish
-
-if TYPE_CHECKING:
-    from ottla.connection import Connection
-    from ottla.consuming import Consumption
 
 _log = logging.getLogger("ottla")
-_LAST_WAIT_MS = 30  # for the end of a transaction, after Ctrl-C
+
+_GRACE_MS = 30  # how long to wait for the end of a transaction after Ctrl-C
 
 
-class TransactionOutbox(Outbox):
-    def failed(self, delivery: Delivery) -> None:
-        """The end of the transaction tells of it."""
+class QuietProducer(Producer):
+    def report_failure(self, delivery: Delivery) -> None:
+        """The commit of the transaction reports it."""
 
 
-class _Writing:
-    """What a topic needs of a connection in order to send."""
+class _SendOnlyConnection:
+    """The part of a connection that a topic needs in order to send."""
 
-    def __init__(self, outbox: Outbox) -> None:
-        self._live_outbox = self._outbox = outbox
+    def __init__(self, producer: Producer) -> None:
+        self._cached_producer = self._producer = producer
 
 
 class Transaction:
-    """A transaction that is open. Its records are seen when it has been committed, all at once; those who read committed records see
-    nothing of one that was aborted."""
+    """An open transaction. `read_committed` consumers see its records once it is committed, and none if it is aborted.
 
-    def __init__(self, outbox: Outbox) -> None:
-        self._writing = _Writing(outbox)
+    >>> invoices = kafka.topic("invoices", value="str")
+    >>> with kafka.transactional("billing-1") as producer, producer.transaction() as out:
+    ...     out.send_many(invoices, ["invoice 1", "invoice 2"])
+    ...     list(invoices.read())  # not committed yet
+    2
+    []
+    """
+
+    def __init__(self, producer: Producer) -> None:
+        self._connection = _SendOnlyConnection(producer)
         self._topics: dict[Any, Topic[Any, Any]] = {}
 
-    def _topic(self, topic: Union[str, Topic[Any, Any]]) -> Topic[Any, Any]:
+    def _topic(self, topic: str | Topic[Any, Any]) -> Topic[Any, Any]:
         found = self._topics.get(topic)
         if found is None:
             name, specs = (topic, ("str", "bytes")) if isinstance(topic, str) else (topic.name, topic._specs)
-            found = self._topics[topic] = Topic(self._writing, name, *specs)
+            found = self._topics[topic] = Topic(self._connection, name, *specs)
         return found
 
-    def send(self, topic: Union[str, Topic[Any, Any]], value: Any, **options: Any) -> Delivery:
+    def send(self, topic: str | Topic[Any, Any], value: Any, **options: Any) -> Delivery:
         """Sends a record as `Topic.send` does. `topic` is a topic, or the name of one whose values are bytes."""
         return self._topic(topic).send(value, **options)
 
-    def send_many(self, topic: Union[str, Topic[Any, Any]], values: Iterable[Any], *, key: Union[str, Callable[[Any], Any], None] = None) -> int:
+    def send_many(
+        self, topic: str | Topic[Any, Any], values: Iterable[Any], *, key: str | Callable[[Any], Any] | None = None
+    ) -> int:
         """Sends all values as `Topic.send_many` does."""
         return self._topic(topic).send_many(values, key=key)
 
 
 class TransactionalProducer:
-    """A producer of transactions; `Connection.transactional` makes it. One thread at a time may use it."""
+    """A transactional producer; `Connection.transactional` creates it. One thread at a time may use it.
 
-    def __init__(self, connection: Connection, name: str) -> None:
-        self._name = name
-        self._outbox: Optional[Outbox] = self._make_outbox(connection)
-        connection._producers.add(self)
+    >>> with kafka.transactional("billing-1") as producer, producer.transaction() as out:
+    ...     _ = out.send("invoices", b"invoice 1").result()
+    ...     raise KeyError("this aborts")
+    Traceback (most recent call last):
+    KeyError: 'this aborts'
+    >>> list(kafka.topic("invoices").read())
+    []
+    """
 
-    # What waits. `ottla.aio` has other ways (ottla/_sync.py).
+    def __init__(self, connection: BaseConnection, transactional_id: str) -> None:
+        self._id = transactional_id
+        self._producer: Producer | None = self._create_producer(connection)
+        connection._transactional_producers.add(self)
 
-    def _make_outbox(self, connection: Connection) -> Outbox:
-        return TransactionOutbox(connection, self._name)
+    @contextlib.contextmanager
+    def transaction(self, records: Consumption[Any, Any] | None = None) -> Iterator[Transaction]:
+        """Begins a transaction. The end of the `with` block commits it, and an exception aborts it.
 
-    async def _outcome(self, outbox: Outbox, wait_ms: int) -> Optional[int]:
-        """The code with which the opening or the end of a transaction came out; None if the time is over."""
-        return outbox._native.outcome(wait_ms)
+        records    what `Topic.consume` returns. The transaction commits the offsets of its current records, and after
+                   an abort they are redelivered
 
-    async def _open(self, wait_ms: int) -> None:
-        """Waits until older producers of this name are fenced."""
-        code = await self._outcome(self._live(), wait_ms)
-        if code is None:
-            raise TimedOutError(ErrorCode.TIMED_OUT, f"the coordinator of {self._name} did not answer within max.block.ms", retriable=True)
-        if code:
-            raise error_with(code, f"transactional id {self._name}")
-
-    async def _end(self, commits: bool, moves_group: bool = False) -> tuple[int, Optional[BaseException]]:
-        """Ends the transaction. An exception of a signal handler does not end the wait, since the transaction ends all the same. It comes
-        back with the code.
-
-        Ctrl-C does end the wait, and the producer with it. A commit that moves a group needs it twice: a member that left now could
-        commit an older offset behind the transaction's.
+        >>> orders = kafka.topic("orders")
+        >>> orders.send_many([b"tea", b"milk"])
+        2
+        >>> with kafka.transactional("billing-1") as producer, orders.consume("billing", follow=False) as records:
+        ...     for batch in records.batches(1_000):
+        ...         with producer.transaction(records) as out:
+        ...             _ = out.send_many("invoices", [b"invoice for " + record.value for record in batch])
+        >>> kafka.group("billing").offsets()
+        {('orders', 0): 2}
         """
-        outbox = self._live()
-        outbox._native.start_end(commits)
-        interruption: Optional[BaseException] = None
+        out = self._begin(records)
+        try:
+            yield out
+        except BaseException as error:
+            run_blocking(self._abort(records, error))
+            raise
+        run_blocking(self._commit(records))
+
+    def close(self) -> None:
+        """Closes the producer. An open transaction is aborted."""
+        if self._producer is not None:
+            self._producer.close()
+            self._producer = None
+
+    # --- `ottla.aio` overrides these two (see _sync.py).
+
+    def _create_producer(self, connection: BaseConnection) -> Producer:
+        return QuietProducer(connection._client, connection._block_ms, self._id)
+
+    async def _wait_for_result(self, producer: Producer, wait_ms: int) -> int | None:
+        """The error code of the initialization, commit or abort in progress; None after `wait_ms`."""
+        return producer._native.wait_for_result(wait_ms)
+
+    # --- Internals
+
+    async def _init_transactions(self, wait_ms: int) -> None:
+        """Waits until older producers with this id are fenced."""
+        code = await self._wait_for_result(self._open_producer(), wait_ms)
+        if code is None:
+            text = f"the coordinator of {self._id} did not respond within max.block.ms"
+            raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
+        if code:
+            raise error_with(code, f"transactional id {self._id}")
+
+    async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
+        """Ends the transaction. Returns the error code, and the exception of a signal handler if one has raised.
+
+        Such an exception does not end the wait, since the transaction ends anyway. Ctrl-C does, and closes the
+        producer. A commit with offsets needs a second Ctrl-C: a member that left now could overwrite the transaction's
+        offsets with older ones.
+        """
+        producer = self._open_producer()
+        producer._native.end_transaction(commit)
+        interruption: BaseException | None = None
         wait_ms = -1
         while True:
             try:
-                code = await self._outcome(outbox, wait_ms)
+                code = await self._wait_for_result(producer, wait_ms)
             except ClosedError:
                 raise
             except BaseException as error:
                 if isinstance(error, KeyboardInterrupt):
-                    if moves_group and not isinstance(interruption, KeyboardInterrupt):
-                        _log.warning("the transaction of %s is being committed; another Ctrl-C ends the wait", self._name)
+                    if has_offsets and not isinstance(interruption, KeyboardInterrupt):
+                        _log.warning("the transaction of %s is being committed; another Ctrl-C ends the wait", self._id)
                     else:
-                        wait_ms = _LAST_WAIT_MS
+                        wait_ms = _GRACE_MS
                 interruption = error
             else:
                 if code is not None:
@@ -114,82 +164,60 @@ class TransactionalProducer:
                     self.close()
                     return ErrorCode.CLOSED, interruption
 
-    def _begin(self, records: Optional[Consumption[Any, Any]]) -> Transaction:
-        outbox = self._live()
+    def _begin(self, records: Consumption[Any, Any] | None) -> Transaction:
+        producer = self._open_producer()
         if records is not None:
-            records._join()
+            records._begin_transaction()
         try:
-            outbox._native.begin()
+            producer._native.begin_transaction()
         except BaseException:
             if records is not None:
-                records._part(Outcome.ABORTED)
+                records._end_transaction(TransactionOutcome.ABORTED)
             raise
-        return Transaction(outbox)
+        return Transaction(producer)
 
-    async def _commit(self, records: Optional[Consumption[Any, Any]]) -> None:
+    async def _commit(self, records: Consumption[Any, Any] | None) -> None:
         try:
             if records is not None:
-                records._hand_over(self._live()._native)
-            code, interruption = await self._end(True, moves_group=records is not None)
+                records._send_offsets_to_transaction(self._open_producer()._native)
+            code, interruption = await self._end(True, has_offsets=records is not None)
             if code:
-                raise interruption or error_with(code, f"the transaction of {self._name} is not committed")
+                raise interruption or error_with(code, f"the transaction of {self._id} is not committed")
         except BaseException as error:
             await self._abort(records, error)
             raise
         if records is not None:
-            records._part(Outcome.COMMITTED)
+            records._end_transaction(TransactionOutcome.COMMITTED)
         if interruption is not None:
             raise interruption
 
-    async def _abort(self, records: Optional[Consumption[Any, Any]], why: BaseException) -> None:
+    async def _abort(self, records: Consumption[Any, Any] | None, cause: BaseException) -> None:
         try:
             code, interruption = await self._end(False)
         except ClosedError:
             code, interruption = int(ErrorCode.CLOSED), None
-        if code and not isinstance(why, (FencedError, ClosedError)):
-            _log.error("the transaction of %s could not be aborted: %s", self._name, ErrorCode(code).name)
+        if code and not isinstance(cause, (FencedError, ClosedError)):
+            _log.error("the transaction of %s could not be aborted: %s", self._id, ErrorCode(code).name)
         if records is not None:
-            records._part(Outcome.UNKNOWN if code else Outcome.ABORTED)
+            records._end_transaction(TransactionOutcome.UNKNOWN if code else TransactionOutcome.ABORTED)
             if code:
-                await records._quit()
+                # Only the committed offsets show how the transaction has ended. The next member starts from them.
+                await records._close()
         if interruption is not None:
             raise interruption
 
-    @contextlib.contextmanager
-    def transaction(self, records: Optional[Consumption[Any, Any]] = None) -> Iterator[Transaction]:
-        """Opens a transaction. The end of the `with` block commits it, and an exception aborts it.
-
-            for batch in records.batches(1_000):
-                with producer.transaction(records) as out:
-                    out.send_many("invoices", map(bill, batch))
-
-        records    what `Topic.consume` returns. The transaction commits that its group is done with the records in hand, and an abort
-                   brings them again
-        """
-        out = self._begin(records)
-        try:
-            yield out
-        except BaseException as error:
-            finish(self._abort(records, error))
-            raise
-        finish(self._commit(records))
-
-    def _live(self) -> Outbox:
-        if self._outbox is None:
-            raise ClosedError(ErrorCode.CLOSED, f"the producer {self._name} was closed", fatal=True)
-        return self._outbox
-
-    def close(self) -> None:
-        """Ends the producer. What is open is aborted."""
-        if self._outbox is not None:
-            self._outbox.close()
-            self._outbox = None
+    def _open_producer(self) -> Producer:
+        if self._producer is None:
+            raise ClosedError(ErrorCode.CLOSED, f"the producer {self._id} was closed", fatal=True)
+        return self._producer
 
     def __enter__(self) -> TransactionalProducer:
         return self
 
-    def __exit__(self, kind: Optional[type[BaseException]], error: Optional[BaseException], trace: Optional[TracebackType]) -> None:
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
         self.close()
 
     def __repr__(self) -> str:
-        return f"<ottla.{type(self).__name__} {self._name}{', closed' if self._outbox is None else ''}>"
+        return f"<ottla.{type(self).__name__} {self._id}{', closed' if self._producer is None else ''}>"

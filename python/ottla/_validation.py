@@ -1,9 +1,9 @@
-"""Errors for values of a wrong type, which name the argument."""
+"""Validates arguments. The errors name the argument."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Optional
+from typing import Any
 
 
 def milliseconds(seconds: Any, what: str = "timeout") -> int:
@@ -12,10 +12,12 @@ def milliseconds(seconds: Any, what: str = "timeout") -> int:
     raise TypeError(f"{what}: expects a number of seconds, not {type(seconds).__name__}")
 
 
-def check_whole(what: str, value: Any, least: int) -> None:
+def check_int(what: str, value: Any, minimum: int) -> None:
     """Accepts None, too."""
-    if value is not None and (not isinstance(value, int) or value < least):
-        raise (ValueError if isinstance(value, int) else TypeError)(f"{what}: expects a whole number from {least} on, not {value!r}")
+    if value is not None and (not isinstance(value, int) or value < minimum):
+        raise (ValueError if isinstance(value, int) else TypeError)(
+            f"{what}: expects a whole number from {minimum} on, not {value!r}"
+        )
 
 
 def check_name(what: str, name: Any) -> None:
@@ -25,11 +27,22 @@ def check_name(what: str, name: Any) -> None:
         raise ValueError(f"{what}: a name cannot have a null character, as {name!r} has")
 
 
-def header_list(headers: Any) -> list[tuple[str, Optional[bytes]]]:
-    found = list(headers.items() if isinstance(headers, Mapping) else headers) if hasattr(headers, "__iter__") else [headers]
+def header_list(headers: Any) -> list[tuple[str, bytes | None]]:
+    found = (
+        list(headers.items() if isinstance(headers, Mapping) else headers)
+        if hasattr(headers, "__iter__")
+        else [headers]
+    )
     for one in found:
-        if not (isinstance(one, tuple) and len(one) == 2 and isinstance(one[0], str) and (one[1] is None or isinstance(one[1], bytes))):
-            raise TypeError(f'headers: expects a dictionary or pairs of a name and bytes, as in {{"source": b"shop"}}, not {one!r}')
+        if not (
+            isinstance(one, tuple)
+            and len(one) == 2
+            and isinstance(one[0], str)
+            and (one[1] is None or isinstance(one[1], bytes))
+        ):
+            raise TypeError(
+                f'headers: expects a dictionary or pairs of a name and bytes, as in {{"source": b"shop"}}, not {one!r}'
+            )
         if one[0]:
             check_name("headers", one[0])
     return found
@@ -40,8 +53,13 @@ def check_values(values: Any) -> None:
         raise TypeError(f"send_many expects several values, not a single {type(values).__name__}; send() takes one")
     if type(values).__name__ == "LazyFrame":
         raise TypeError("send_many expects rows, and a LazyFrame has none yet; collect() it first")
-    if hasattr(values, "columns") and hasattr(values, "iloc") and not hasattr(values, "__arrow_c_stream__"):  # pandas before 2.2
-        raise TypeError('send_many expects rows, and a loop over this data frame gives the names of its columns; to_dict("records") has the rows')
+    if (
+        hasattr(values, "columns") and hasattr(values, "iloc") and not hasattr(values, "__arrow_c_stream__")
+    ):  # pandas before 2.2
+        raise TypeError(
+            "send_many expects rows, and a loop over this data frame gives the names of its columns; "
+            'to_dict("records") has the rows'
+        )
 
 
 def check_key(key: Any) -> None:

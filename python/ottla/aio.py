@@ -1,12 +1,16 @@
-"""The same client for asyncio: every name of `ottla.connect` and what it returns, with `await`, `async for` and `async with`.
+"""The client for asyncio. It has the names of the blocking client, with `await`, `async for` and `async with`.
 
-    async with ottla.aio.connect("broker:9092") as kafka:
-        orders = kafka.topic("orders", value="json")
-        stored = await orders.send({"id": 1}, key="eu")
-        async for record in orders.read(last=10):
-            print(record.value)
+All objects belong to the event loop in which they were created. Cancelling a wait does not recall a record that was
+sent. The examples need top-level `await`, as in a notebook or `python -m asyncio`. In those of the classes, `kafka` is
+a connection to an empty cluster.
 
-All objects belong to the event loop in which they were made. Cancelling a wait does not recall a record that was sent.
+>>> with ottla.Cluster() as cluster:
+...     async with ottla.aio.connect(cluster.bootstrap_servers) as kafka:
+...         orders = kafka.topic("orders", value="json")
+...         metadata = await orders.send({"id": 1}, key="eu")
+...         async for record in orders.read(last=10):
+...             print(record.value)
+{'id': 1}
 """
 
 from __future__ import annotations
@@ -16,381 +20,531 @@ import collections
 import contextlib
 import datetime
 import functools
+import logging
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping
-from typing import Any, Generic, Literal, Optional, TypeVar, Union, overload
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
-import ottla
-from ottla.checks import check_key, check_name, check_values, check_whole
-from ottla.codecs import CodecPair, CodecSpec
-from ottla.connection import client_settings
-from ottla.delivery import QUIET_SECONDS, Stored, tell_of_slow_close
+from ottla import _consumer, _group, _producer, _range, _topic, _transactions
+from ottla._error_codes import ErrorCode
+from ottla._event_loop import LoopConnection, LoopConsumer, LoopConsumption, LoopTransactionalProducer
+from ottla._producer import SLOW_CLOSE_SECONDS, RecordMetadata, timed_out, warn_of_slow_close
+from ottla._range import Position
+from ottla._record import Record
+from ottla._serdes import SerdePair, SerdeSpec
+from ottla._settings import SettingValue, client_settings
+from ottla._sync import awaited, delegated
+from ottla._topic import Headers, rows_of
+from ottla._validation import check_int, check_key, check_name, check_values
+from ottla.connection import ClientApi
 from ottla.errors import DeliveryError, Error
-from ottla.looping import LoopConnection, LoopConsumer, LoopConsumption, LoopProducer, overdue
-from ottla.opening import Closing, Each, Opened
-from ottla.reading import Place
-from ottla.record import Record
-from ottla.settings import SettingValue
-from ottla.topic import Headers, _rows_of
-from ottla.waiting import awaited, passed
 
-__all__ = ["Connection", "Consumer", "Consumption", "Delivery", "Group", "Range", "Topic", "TransactionalProducer", "connect"]
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+__all__ = [
+    "Connection",
+    "Consumer",
+    "Consumption",
+    "Delivery",
+    "Group",
+    "Range",
+    "Topic",
+    "Transaction",
+    "TransactionalProducer",
+    "connect",
+]
 
 K = TypeVar("K")
 V = TypeVar("V")
+T = TypeVar("T")
 
-_TURN = 1000  # records that send_many() sends before others have their turn
+_log = logging.getLogger("ottla")
+
+_YIELD_EVERY = 1000  # records that send_many() sends before it yields to other tasks
 
 
-def _time_of_row(moment: Any) -> Any:
-    """As `ottla.Topic.send_many` reads the column of a table: in whole milliseconds, and in UTC if it has no time zone."""
-    if not isinstance(moment, datetime.datetime):
-        return moment
-    return moment.replace(microsecond=moment.microsecond // 1000 * 1000, tzinfo=moment.tzinfo or datetime.timezone.utc)
+class _Openable(Generic[T]):
+    """Wraps an object that is opened by `await`."""
+
+    def __init__(self, open: Callable[[], Coroutine[Any, Any, T]]) -> None:
+        self._open = open
+        self._opened: T | None = None
+
+    @property
+    def _inner(self) -> T:
+        if self._opened is None:
+            text = f"this {type(self).__name__} is not open yet: await it, or use `async with`"
+            raise Error(ErrorCode.INVALID_STATE, text)
+        return self._opened
+
+    async def _ensure_open(self: Self) -> Self:
+        if self._opened is None:
+            self._opened = await self._open()
+        return self
+
+    def __await__(self: Self) -> Generator[Any, None, Self]:
+        return self._ensure_open().__await__()
+
+
+class _Closeable(_Openable[T]):
+    """Wraps an object that `async with` opens and closes."""
+
+    async def close(self) -> None:
+        raise NotImplementedError
+
+    async def __aenter__(self: Self) -> Self:
+        return await self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        try:
+            await self.close()
+        except Error as close_error:
+            if error is None:
+                raise
+            _log.error("%s", close_error)  # it must not hide the error that ends the block
+
+
+class _Iterator(Generic[T]):
+    """Calls `next` until it returns nothing. Unlike an async generator, it survives a wait that was cancelled."""
+
+    def __init__(self, next: Callable[[], Coroutine[Any, Any, T | None]]) -> None:
+        self._next = next
+
+    def __aiter__(self) -> _Iterator[T]:
+        return self
+
+    async def __anext__(self) -> T:
+        item = await self._next()
+        if not item:
+            raise StopAsyncIteration
+        return item
+
+
+def _row_timestamp(value: Any) -> Any:
+    """As `ottla.Topic.send_many` reads a table's column: in whole milliseconds, and in UTC if it has no time zone."""
+    if not isinstance(value, datetime.datetime):
+        return value
+    return value.replace(microsecond=value.microsecond // 1000 * 1000, tzinfo=value.tzinfo or datetime.timezone.utc)
 
 
 class Delivery:
-    """A record on its way. `await` it to learn where it is stored. It is sent in the background, also if nobody waits for it."""
+    """The future result of a record that is sent. The record is sent in the background, even if nobody awaits it.
 
-    __slots__ = ("_callbacks", "_connection", "_plain", "_refusal", "topic")
+    >>> await kafka.topic("orders").send(b"tea")
+    RecordMetadata(topic='orders', partition=0, offset=0)
+    """
+
+    __slots__ = ("_callbacks", "_connection", "_inner", "_send_error", "topic")
 
     def __init__(self, connection: LoopConnection, topic: str) -> None:
         self._connection = connection
         self.topic = topic
-        self._plain: Optional[ottla.Delivery] = None  # none while there is no room for the record
-        self._refusal: Optional[Error] = None
+        self._inner: _producer.Delivery | None = None  # None while the record waits for buffer space
+        self._send_error: Error | None = None
         self._callbacks: list[Callable[[Delivery], Any]] = []
 
-    def _take(self, plain: Optional[ottla.Delivery], refusal: Optional[Error]) -> None:
-        self._plain, self._refusal = plain, refusal
-        if refusal is not None and not self._callbacks:
-            self._connection.failed(refusal)
+    def _on_sent(self, inner: _producer.Delivery | None, error: Error | None) -> None:
+        self._inner, self._send_error = inner, error
+        if error is not None and not self._callbacks:
+            self._connection.report_failure(error)
         callbacks, self._callbacks = self._callbacks, []
         for callback in callbacks:
             self.add_done_callback(callback)
             self._connection.flush_soon()
 
     def done(self) -> bool:
-        """Whether it is stored or has failed."""
-        return self._refusal is not None or (self._plain is not None and self._plain.done())
+        """Whether the record is stored or has failed."""
+        return self._send_error is not None or (self._inner is not None and self._inner.done())
 
-    async def result(self, timeout: Optional[float] = None) -> Stored:
-        """Waits until the record is stored, and says where. The record is sent at once, without waiting for linger.ms."""
+    async def result(self, timeout: float | None = None) -> RecordMetadata:
+        """Waits until the record is stored, and returns where. It is sent at once, without waiting for linger.ms."""
         error = await self.exception(timeout)
-        if error is not None or self._plain is None:
+        if error is not None or self._inner is None:
             raise error or AssertionError
-        return self._plain.result(0)
+        return self._inner.result(0)
 
-    def _error(self) -> Optional[Error]:
-        return self._refusal if self._plain is None else self._plain.exception(0)
+    def _error(self) -> Error | None:
+        return self._send_error if self._inner is None else self._inner.exception(0)
 
-    async def exception(self, timeout: Optional[float] = None) -> Optional[Error]:
+    async def exception(self, timeout: float | None = None) -> Error | None:
         """Waits like `result`, and returns the error; None if the record is stored."""
         if not self.done():
-            settled = self._connection.loop.create_future()
+            completed = self._connection.loop.create_future()
 
-            def settle(_: Delivery) -> None:
-                if not settled.done():
-                    settled.set_result(None)
-                elif (error := self._error()) is not None:  # whoever waited has gone
-                    self._connection.failed(error)
+            def complete(_: Delivery) -> None:
+                if not completed.done():
+                    completed.set_result(None)
+                elif (error := self._error()) is not None:  # the wait was cancelled or has timed out
+                    self._connection.report_failure(error)
 
-            self.add_done_callback(settle)
+            self.add_done_callback(complete)
             self._connection.flush_soon()
             try:
-                await asyncio.wait({settled}, timeout=timeout)
+                await asyncio.wait({completed}, timeout=timeout)
             finally:
-                settled.cancel()
-            if settled.cancelled():
-                raise overdue("the record was not acknowledged", timeout)
+                completed.cancel()
+            if completed.cancelled():
+                raise timed_out("the record was not acknowledged", timeout)
         return self._error()
 
     def add_done_callback(self, callback: Callable[[Delivery], Any]) -> None:
         """The event loop calls callback(delivery) when it is done. If it is done already, this calls it at once."""
-        if self._plain is not None:
-            self._plain.add_done_callback(lambda _: callback(self))
-        elif self._refusal is not None:
+        if self._inner is not None:
+            self._inner.add_done_callback(lambda _: callback(self))
+        elif self._send_error is not None:
             callback(self)
         else:
             self._callbacks.append(callback)
 
-    def future(self) -> asyncio.Future[Stored]:
-        """The same as a future of the event loop, for `asyncio.wait` and its like."""
+    def future(self) -> asyncio.Future[RecordMetadata]:
+        """The delivery as a future of the event loop, for functions such as `asyncio.wait`."""
         return self._connection.loop.create_task(self.result())
 
-    def __await__(self) -> Generator[Any, None, Stored]:
+    def __await__(self) -> Generator[Any, None, RecordMetadata]:
         return self.result().__await__()
 
 
-class Range(Opened["ottla.Range[K, V]"], Generic[K, V]):
-    """Records of a topic. The first loop fixes their start and end, or `await` does; then each loop reads the same records.
+class Range(_Openable[_range.Range[K, V]], Generic[K, V]):
+    """Records of a topic. `await` or the first loop fixes their start and end; then each loop reads the same records.
 
-    Once it is awaited, it is also a table like `ottla.Range`: polars.DataFrame(await orders.read()). The event loop waits meanwhile.
+    Once it is awaited, it is also a table like `ottla.Range`: polars.DataFrame(await orders.read()). That blocks the
+    event loop.
+
+    >>> numbers = kafka.topic("numbers", value="int")
+    >>> await numbers.send_many(range(5))
+    5
+    >>> [record.value async for record in numbers.read(start=3)]
+    [3, 4]
     """
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
-        return Each(_Reading(self).next)
+        return _Iterator(_RangeCursor(self).next)
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
-        return self._plain.__arrow_c_stream__(requested_schema)
+        return self._inner.__arrow_c_stream__(requested_schema)
 
     def __arrow_c_schema__(self) -> Any:
-        return self._plain.__arrow_c_schema__()
+        return self._inner.__arrow_c_schema__()
 
 
-class _Reading(Generic[K, V]):
-    """One loop over a range."""
+class _RangeCursor(Generic[K, V]):
+    """The state of one loop over a range."""
 
     def __init__(self, records: Range[K, V]) -> None:
         self._records = records
         self._reader: Any = None
-        self._waiting: Iterator[Record[K, V]] = iter(())
+        self._buffered: Iterator[Record[K, V]] = iter(())
 
-    async def next(self) -> Optional[Record[K, V]]:
+    async def next(self) -> Record[K, V] | None:
         while True:
-            for record in self._waiting:
+            for record in self._buffered:
                 return record
-            found = await self._more()
-            if found is None:
+            fetched = await self._fetch()
+            if fetched is None:
                 return None
-            self._waiting = iter(found)
+            self._buffered = iter(fetched)
 
-    async def _more(self) -> Optional[Iterable[Record[K, V]]]:
-        plain = (await self._records)._plain
-        if plain._last is None:
-            self._reader = self._reader or plain._open(plain._starts, plain._follow)
-            return await plain._topic.connection._take(self._reader, plain._topic)
+    async def _fetch(self) -> Iterable[Record[K, V]] | None:
+        inner = (await self._records)._inner
+        if inner._last is None:
+            self._reader = self._reader or inner._open_reader(inner._starts, inner._follow)
+            return await inner._connection._poll_reader(self._reader, inner._topic)
         if self._reader is not None:
             return None
-        newest = await plain._newest(plain._last)
-        self._reader = newest  # there is nothing behind them
+        newest = await inner._newest(inner._last)
+        self._reader = newest  # no records follow these
         return newest
 
 
-class Consumption(Closing[LoopConsumption], Generic[K, V]):
-    """The records that a group gives to this member, as `ottla.Consumption` has them.
+class Consumption(_Closeable[LoopConsumption], Generic[K, V]):
+    """The records of one member of a consumer group, like `ottla.Consumption`.
 
-        async with orders.consume(group="billing") as records:
-            async for record in records:
-                await handle(record)
+    >>> orders = kafka.topic("orders", value="str")
+    >>> await orders.send_many(["tea", "milk"])
+    2
+    >>> async with orders.consume(group="billing", follow=False) as records:
+    ...     async for record in records:
+    ...         print(record.value)
+    tea
+    milk
     """
 
-    def stop(self) -> None:
-        """Ends the loop before its next record."""
-        self._plain.stop()
+    stop = delegated(_consumer.Consumption.stop)
+    commit = awaited(_consumer.Consumption.commit)
 
-    def done(self, record: Record[K, V]) -> None:
-        """Says that a record is done, with `by_hand=True`."""
-        self._plain.done(record)
-
-    commit = awaited(ottla.Consumption.commit)
+    def ack(self, record: Record[K, V]) -> None:
+        """Acknowledges a record, with `auto_ack=False`."""
+        self._inner.ack(record)
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
-        self._plain._begin_again()
-        return Each(self._plain._next)
+        self._inner._restart_loop()
+        return _Iterator(self._inner._next)
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Record[K, V]]]:
-        """Hands out up to `size` records at once, and waits up to `timeout` seconds to fill a batch. A batch is done when the loop
-        asks for the next one."""
-        check_whole("size", size, 1)
-        self._plain._begin_again()
-        return Each(functools.partial(self._plain._batch, size, timeout))
+        """Yields up to `size` records at once, and waits up to `timeout` seconds to fill a batch.
+
+        A batch is acknowledged when the loop asks for the next one.
+        """
+        check_int("size", size, 1)
+        self._inner._restart_loop()
+        return _Iterator(functools.partial(self._inner._next_batch, size, timeout))
 
     async def close(self) -> None:
-        """Commits what is done, and leaves the group."""
-        if self._found is not None:
-            await _close(self)
+        """Commits the acknowledged records, and leaves the group."""
+        if self._opened is not None:
+            await self._opened._close()
 
 
-class Consumer(Closing[LoopConsumer], Generic[K, V]):
-    """Reads partitions as its caller steers it, as `ottla.Consumer` does. The listeners may be coroutines.
+class Consumer(_Closeable[LoopConsumer], Generic[K, V]):
+    """A consumer like `ottla.Consumer`. Its rebalance listeners may be coroutines.
 
-        async with kafka.consumer("billing") as consumer:
-            consumer.subscribe(["orders", "refunds"])
-            for record in await consumer.poll():
-                await handle(record)
+    >>> _ = await kafka.topic("orders").send(b"tea")
+    >>> async with kafka.consumer("billing") as consumer:
+    ...     consumer.subscribe(["orders"])
+    ...     for record in await consumer.poll(timeout=30):
+    ...         print(record.value)
+    b'tea'
     """
 
-    subscribe = passed(ottla.Consumer.subscribe)
-    assign = passed(ottla.Consumer.assign)
-    assignment = passed(ottla.Consumer.assignment)
-    poll = awaited(ottla.Consumer.poll)
-    seek = passed(ottla.Consumer.seek)
-    pause = passed(ottla.Consumer.pause)
-    resume = passed(ottla.Consumer.resume)
-    position = awaited(ottla.Consumer.position)
-    lag = awaited(ottla.Consumer.lag)
-    commit = awaited(ottla.Consumer.commit)
-    committed = awaited(ottla.Consumer.committed)
+    subscribe = delegated(_consumer.Consumer.subscribe)
+    assign = delegated(_consumer.Consumer.assign)
+    assignment = delegated(_consumer.Consumer.assignment)
+    poll = awaited(_consumer.Consumer.poll)
+    seek = delegated(_consumer.Consumer.seek)
+    pause = delegated(_consumer.Consumer.pause)
+    resume = delegated(_consumer.Consumer.resume)
+    position = awaited(_consumer.Consumer.position)
+    lag = awaited(_consumer.Consumer.lag)
+    commit = awaited(_consumer.Consumer.commit)
+    committed = awaited(_consumer.Consumer.committed)
 
     async def close(self) -> None:
-        """Commits what is done, and leaves the group."""
-        if self._found is not None:
-            await _close(self)
+        """Commits the acknowledged records, and leaves the group."""
+        if self._opened is not None:
+            await self._opened._close()
 
 
 class Topic(Generic[K, V]):
-    """A topic, with how its keys and values become bytes. `Connection.topic` makes it."""
+    """A topic, with the serdes of its keys and values; `Connection.topic` creates it.
 
-    def __init__(self, connection: Connection, plain: ottla.Topic[K, V]) -> None:
+    >>> orders = kafka.topic("orders", value="json")
+    >>> _ = await orders.send({"id": 1}, key="eu")
+    >>> [(record.key, record.value) async for record in orders.read()]
+    [('eu', {'id': 1})]
+    """
+
+    def __init__(self, connection: Connection, inner: _topic.Topic[K, V]) -> None:
         self.connection = connection
-        self._plain = plain
-        self.name = plain.name
+        self._inner = inner
+        self.name = inner.name
 
-    def send(self, value: Optional[V], *, key: Optional[K] = None, headers: Optional[Headers] = None, partition: Optional[int] = None, timestamp: Place = None) -> Delivery:
+    def send(
+        self,
+        value: V | None,
+        *,
+        key: K | None = None,
+        headers: Headers | None = None,
+        partition: int | None = None,
+        timestamp: Position = None,
+    ) -> Delivery:
         """Sends a record in the background, and returns its delivery, which can be awaited.
 
-        If the buffer is full, the record waits for up to max.block.ms. Who awaits some deliveries before sending more never fills it.
+        If the buffer is full, the record waits for up to max.block.ms. For backpressure, await some deliveries before
+        you send more.
         """
-        connection = self.connection._plain
+        connection = self.connection._inner
         delivery = Delivery(connection, self.name)
-        send = self._plain._prepare(value, key, headers, partition, timestamp)
-        connection.send(self._plain.connection._live_outbox or self._plain.connection._outbox, send, delivery._take)
+        send = self._inner._prepare(value, key, headers, partition, timestamp)
+        producer = self._inner._connection._cached_producer or self._inner._connection._producer
+        connection.send(producer, send, delivery._on_sent)
         return delivery
 
-    async def send_many(self, values: Iterable[Optional[V]], *, key: Union[str, Callable[[Any], Optional[K]], None] = None, timestamp: Optional[str] = None) -> int:
+    async def send_many(
+        self,
+        values: Iterable[V | None],
+        *,
+        key: str | Callable[[Any], K | None] | None = None,
+        timestamp: str | None = None,
+    ) -> int:
         """Sends all values like `ottla.Topic.send_many`, and returns their number when all are stored."""
-        key_of: Callable[[Any], Any] = (lambda _: None) if key is None else (lambda value: value[key]) if isinstance(key, str) else key
+        key_of: Callable[[Any], Any] = (
+            (lambda _: None) if key is None else (lambda value: value[key]) if isinstance(key, str) else key
+        )
         check_values(values)
         check_key(key)
-        connection, outbox = self.connection._plain, self._plain.connection._outbox
-        under_way: collections.deque[ottla.Delivery] = collections.deque()  # in their order
-        settled = 0
-        failed: Optional[tuple[int, Error]] = None  # the first
+        connection, producer = self.connection._inner, self._inner._connection._producer
+        in_flight: collections.deque[_producer.Delivery] = collections.deque()  # in the order of sending
+        completed = 0
+        first_failure: tuple[int, Error] | None = None
 
         def fail(index: int, error: Error) -> None:
-            nonlocal failed
-            if failed is None or index < failed[0]:
-                failed = index, error
+            nonlocal first_failure
+            if first_failure is None or index < first_failure[0]:
+                first_failure = index, error
 
-        def take(delivery: Optional[ottla.Delivery], refusal: Optional[Error]) -> None:
+        def on_sent(delivery: _producer.Delivery | None, error: Error | None) -> None:
             if delivery is not None:
-                delivery._seen = True  # look() tells of a failure
-                under_way.append(delivery)
-            elif refusal is not None:
-                fail(settled + len(under_way), refusal)
+                delivery._seen = True  # collect_results() reports a failure
+                in_flight.append(delivery)
+            elif error is not None:
+                fail(completed + len(in_flight), error)
 
-        def look() -> None:
-            nonlocal settled
-            while under_way and under_way[0]._code is not None:
-                error = under_way.popleft().exception(0)
+        def collect_results() -> None:
+            nonlocal completed
+            while in_flight and in_flight[0]._code is not None:
+                error = in_flight.popleft().exception(0)
                 if error is not None:
-                    fail(settled, error)
-                settled += 1
+                    fail(completed, error)
+                completed += 1
 
-        for count, value in enumerate(_rows_of(values), 1):
-            send = self._plain._prepare(value, key_of(value), None, None, None if timestamp is None else _time_of_row(value[timestamp]))
-            connection.send(outbox, send, take)
-            if count % _TURN == 0 or connection.is_full():
-                await connection.has_room()
-                look()
-            if failed is not None:
+        for count, value in enumerate(rows_of(values), 1):
+            send = self._inner._prepare(
+                value, key_of(value), None, None, None if timestamp is None else _row_timestamp(value[timestamp])
+            )
+            connection.send(producer, send, on_sent)
+            if count % _YIELD_EVERY == 0 or connection.has_backlog():
+                await connection.wait_for_backlog()
+                collect_results()
+            if first_failure is not None:
                 break
-        look()
-        while under_way:
+        collect_results()
+        while in_flight:
             connection.flush_soon()
-            await connection.wait_for_news(None)
-            look()
-        if failed is not None:
-            index, error = failed
-            raise DeliveryError(error.code, f"topic {self.name}: record {index} of send_many is not stored: {error.name}", stored=index)
-        return settled
+            await connection.wait_for_progress(None)
+            collect_results()
+        if first_failure is not None:
+            index, error = first_failure
+            text = f"topic {self.name}: record {index} of send_many is not stored: {error.name}"
+            raise DeliveryError(error.code, text, stored=index)
+        return completed
 
     def read(
-        self, *, start: Place = None, end: Place = None, last: Optional[int] = None, partition: Optional[int] = None, follow: bool = False
+        self,
+        *,
+        start: Position = None,
+        end: Position = None,
+        last: int | None = None,
+        partition: int | None = None,
+        follow: bool = False,
     ) -> Range[K, V]:
         """Returns the committed records that are in the topic, as `ottla.Topic.read` does."""
         return Range(lambda: _read(self, start=start, end=end, last=last, partition=partition, follow=follow))
 
-    def consume(self, group: str, *, follow: bool = True, by_hand: bool = False) -> Consumption[K, V]:
-        """Joins a consumer group, and returns the records that the group gives to this member. A new group begins at the start."""
-
+    def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
+        """Joins a consumer group, and returns the records of this member, as `ottla.Topic.consume` does."""
         check_name("group", group)
 
         async def join() -> LoopConsumption:
-            await self.connection._plain._find_or_create(self.name)
+            await self.connection._inner._find_or_create(self.name)
             if not follow:
-                await self.connection._plain._flush()
-            return LoopConsumption(self.connection._plain, self._plain, group, follow, by_hand)
+                await self.connection._inner._flush()
+            return LoopConsumption(self.connection._inner, self._inner, group, follow, auto_ack)
 
         return Consumption(join)
 
-    partitions = awaited(ottla.Topic.partitions)
+    partitions = awaited(_topic.Topic.partitions)
 
     def __repr__(self) -> str:
-        return f"<ottla.aio.Topic {self.name}, key={self._plain._key.name}, value={self._plain._value.name}>"
+        return f"<ottla.aio.Topic {self.name}, key={self._inner._key.name}, value={self._inner._value.name}>"
 
 
-_read = awaited(ottla.Topic.read)
-_close = awaited(ottla.Consumption.close)
+_read = awaited(_topic.Topic.read)
 
 
 class Group:
-    """A consumer group of any client; `Connection.group` makes it."""
+    """A consumer group of any client; `Connection.group` creates it.
 
-    def __init__(self, plain: ottla.Group) -> None:
-        self._plain = plain
-        self.name = plain.name
+    >>> _ = await kafka.topic("orders").send(b"tea")
+    >>> await kafka.group("billing").lag("orders")
+    1
+    """
 
-    members = awaited(ottla.Group.members)
-    offsets = awaited(ottla.Group.offsets)
-    lag = awaited(ottla.Group.lag)
-    wait_until_caught_up = awaited(ottla.Group.wait_until_caught_up)
+    def __init__(self, inner: _group.Group) -> None:
+        self._inner = inner
+        self.name = inner.name
+
+    members = awaited(_group.Group.members)
+    offsets = awaited(_group.Group.offsets)
+    lag = awaited(_group.Group.lag)
+    wait_until_caught_up = awaited(_group.Group.wait_until_caught_up)
 
     def __repr__(self) -> str:
         return f"<ottla.aio.Group {self.name}>"
 
 
 class Transaction:
-    """A transaction that is open, as `ottla.transactions.Transaction` is."""
+    """An open transaction, like `ottla.Transaction`.
 
-    def __init__(self, connection: Connection, plain: ottla.transactions.Transaction) -> None:
+    >>> async with kafka.transactional("billing-1") as producer, producer.transaction() as out:
+    ...     await out.send_many("invoices", [b"invoice 1", b"invoice 2"])
+    2
+    """
+
+    def __init__(self, connection: Connection, inner: _transactions.Transaction) -> None:
         self._connection = connection
-        self._plain = plain
+        self._inner = inner
 
-    def _topic(self, topic: Union[str, Topic[Any, Any]]) -> Topic[Any, Any]:
-        return Topic(self._connection, self._plain._topic(topic._plain if isinstance(topic, Topic) else topic))
+    def _topic(self, topic: str | Topic[Any, Any]) -> Topic[Any, Any]:
+        return Topic(self._connection, self._inner._topic(topic._inner if isinstance(topic, Topic) else topic))
 
-    def send(self, topic: Union[str, Topic[Any, Any]], value: Any, **options: Any) -> Delivery:
+    def send(self, topic: str | Topic[Any, Any], value: Any, **options: Any) -> Delivery:
         """Sends a record as `Topic.send` does. `topic` is a topic, or the name of one whose values are bytes."""
         return self._topic(topic).send(value, **options)
 
-    async def send_many(self, topic: Union[str, Topic[Any, Any]], values: Iterable[Any], *, key: Union[str, Callable[[Any], Any], None] = None) -> int:
+    async def send_many(
+        self, topic: str | Topic[Any, Any], values: Iterable[Any], *, key: str | Callable[[Any], Any] | None = None
+    ) -> int:
         """Sends all values as `Topic.send_many` does."""
         return await self._topic(topic).send_many(values, key=key)
 
 
-class TransactionalProducer(Closing[LoopProducer]):
-    """A producer of transactions; `Connection.transactional` makes it."""
+class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
+    """A transactional producer; `Connection.transactional` creates it.
 
-    def __init__(self, connection: Connection, open: Callable[[], Coroutine[Any, Any, LoopProducer]]) -> None:
+    >>> async with kafka.transactional("billing-1") as producer:
+    ...     async with producer.transaction() as out:
+    ...         _ = await out.send("invoices", b"invoice 1")
+    """
+
+    def __init__(
+        self, connection: Connection, open: Callable[[], Coroutine[Any, Any, LoopTransactionalProducer]]
+    ) -> None:
         super().__init__(open)
         self._connection = connection
 
     @contextlib.asynccontextmanager
-    async def transaction(self, records: Optional[Consumption[Any, Any]] = None) -> AsyncIterator[Transaction]:
-        """Opens a transaction. The end of the `async with` block commits it, and an exception aborts it.
+    async def transaction(self, records: Consumption[Any, Any] | None = None) -> AsyncIterator[Transaction]:
+        """Begins a transaction. The end of the `async with` block commits it, and an exception aborts it.
 
-        records    what `Topic.consume` returns. The transaction commits that its group is done with the records in hand, and an abort
-                   brings them again
+        records    what `Topic.consume` returns. The transaction commits the offsets of its current records, and after
+                   an abort they are redelivered
         """
-        plain, taken = self._plain, None if records is None else records._plain
-        out = plain._begin(taken)
+        inner, consumption = self._inner, None if records is None else records._inner
+        out = inner._begin(consumption)
         try:
             yield Transaction(self._connection, out)
         except BaseException as error:
-            await plain._abort(taken, error)
+            await inner._abort(consumption, error)
             raise
-        await plain._commit(taken)
+        await inner._commit(consumption)
 
     async def close(self) -> None:
-        """Ends the producer. What is open is aborted."""
-        if self._found is not None:
-            self._found.close()
+        """Closes the producer. An open transaction is aborted."""
+        if self._opened is not None:
+            self._opened.close()
 
 
-class Connection(Closing[LoopConnection]):
-    """A connection to a cluster; `ottla.aio.connect` makes it."""
+class Connection(_Closeable[LoopConnection]):
+    """A connection to a cluster; `ottla.aio.connect` creates it.
+
+    >>> await kafka.create_topic("orders", partitions=3)
+    >>> await kafka.topics()
+    ['orders']
+    """
 
     @overload
     def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["bytes"] = ...) -> Topic[str, bytes]: ...
@@ -401,32 +555,32 @@ class Connection(Closing[LoopConnection]):
     @overload
     def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["float"]) -> Topic[str, float]: ...
     @overload
-    def topic(self, name: str, *, key: Literal["str"] = ..., value: CodecPair[V]) -> Topic[str, V]: ...
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: SerdePair[V]) -> Topic[str, V]: ...
     @overload
-    def topic(self, name: str, *, key: Literal["str"] = ..., value: CodecSpec) -> Topic[str, Any]: ...
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: SerdeSpec) -> Topic[str, Any]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec, value: Literal["bytes"] = ...) -> Topic[Any, bytes]: ...
+    def topic(self, name: str, *, key: SerdeSpec, value: Literal["bytes"] = ...) -> Topic[Any, bytes]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec, value: Literal["str"]) -> Topic[Any, str]: ...
+    def topic(self, name: str, *, key: SerdeSpec, value: Literal["str"]) -> Topic[Any, str]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec, value: Literal["int"]) -> Topic[Any, int]: ...
+    def topic(self, name: str, *, key: SerdeSpec, value: Literal["int"]) -> Topic[Any, int]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec, value: Literal["float"]) -> Topic[Any, float]: ...
+    def topic(self, name: str, *, key: SerdeSpec, value: Literal["float"]) -> Topic[Any, float]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec, value: CodecPair[V]) -> Topic[Any, V]: ...
+    def topic(self, name: str, *, key: SerdeSpec, value: SerdePair[V]) -> Topic[Any, V]: ...
     @overload
-    def topic(self, name: str, *, key: CodecSpec, value: CodecSpec) -> Topic[Any, Any]: ...
-    def topic(self, name: str, *, key: CodecSpec = "str", value: CodecSpec = "bytes") -> Topic[Any, Any]:
+    def topic(self, name: str, *, key: SerdeSpec, value: SerdeSpec) -> Topic[Any, Any]: ...
+    def topic(self, name: str, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes") -> Topic[Any, Any]:
         """Returns a topic to send to and to read from, as `ottla.Connection.topic` does."""
-        return Topic(self, ottla.Topic(self._plain, name, key, value))
+        return Topic(self, _topic.Topic(self._inner, name, key, value))
 
-    def transactional(self, name: str) -> TransactionalProducer:
-        """Returns a producer of transactions, once it is awaited or entered. It fences an older one of this name."""
+    def transactional(self, transactional_id: str) -> TransactionalProducer:
+        """Returns a transactional producer, once it is awaited or entered. It fences older ones with this id."""
 
-        async def open() -> LoopProducer:
-            producer = LoopProducer(self._plain, name)
+        async def open() -> LoopTransactionalProducer:
+            producer = LoopTransactionalProducer(self._inner, transactional_id)
             try:
-                await producer._open(int(self._plain._patience_s * 1000))
+                await producer._init_transactions(int(self._inner._max_block_s * 1000))
             except BaseException:
                 producer.close()
                 raise
@@ -434,52 +588,62 @@ class Connection(Closing[LoopConnection]):
 
         return TransactionalProducer(self, open)
 
-    def consumer(self, group: Optional[str] = None, *, key: CodecSpec = "str", value: CodecSpec = "bytes", by_hand: bool = False) -> Consumer[Any, Any]:
-        """Returns a consumer that you steer, once it is awaited or entered."""
+    def consumer(
+        self, group: str | None = None, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes", auto_ack: bool = True
+    ) -> Consumer[Any, Any]:
+        """Returns a consumer as `ottla.Connection.consumer` does, once it is awaited or entered."""
 
         async def open() -> LoopConsumer:
-            return LoopConsumer(self._plain, group, key, value, by_hand)
+            return LoopConsumer(self._inner, group, key, value, auto_ack)
 
         return Consumer(open)
 
-    create_topic = awaited(ottla.Connection.create_topic)
-    delete_topic = awaited(ottla.Connection.delete_topic)
-    topics = awaited(ottla.Connection.topics)
-    groups = awaited(ottla.Connection.groups)
-    request = awaited(ottla.Connection.request)
+    create_topic = awaited(ClientApi.create_topic)
+    delete_topic = awaited(ClientApi.delete_topic)
+    topics = awaited(ClientApi.topics)
+    groups = awaited(ClientApi.groups)
+    request = awaited(ClientApi.request)
 
     def group(self, name: str) -> Group:
-        """Returns a consumer group, to ask how far it has read."""
-        return Group(self._plain.group(name))
+        """Returns a consumer group, to query its members, committed offsets and lag."""
+        return Group(self._inner.group(name))
 
-    async def flush(self, timeout: Optional[float] = None) -> None:
-        """Waits until all records that were sent are stored. Raises an error if some are not and nobody has looked at them."""
-        await self._plain._flush(timeout)
+    async def flush(self, timeout: float | None = None) -> None:
+        """Waits until all records that were sent are stored, as `ottla.Connection.flush` does."""
+        await self._inner._flush(timeout)
 
-    async def close(self, timeout: Optional[float] = None) -> None:
-        """Waits for the records that are under way, and ends the connection, as `ottla.Connection.close` does."""
-        if self._found is None or self._found._closed:
+    async def close(self, timeout: float | None = None) -> None:
+        """Waits for the records in flight, and closes the connection, as `ottla.Connection.close` does."""
+        if self._opened is None or self._opened._closed:
             return
-        telling = self._found.loop.call_later(QUIET_SECONDS, tell_of_slow_close)
+        warning = self._opened.loop.call_later(SLOW_CLOSE_SECONDS, warn_of_slow_close)
         try:
             await self.flush(timeout)
         finally:
-            telling.cancel()
-            self._found._end()
+            warning.cancel()
+            self._opened._release()
 
     def __repr__(self) -> str:
-        return "<ottla.aio.Connection, not open yet>" if self._found is None else repr(self._found).replace("ottla.", "ottla.aio.", 1)
+        if self._opened is None:
+            return "<ottla.aio.Connection, not open yet>"
+        return repr(self._opened).replace("ottla.", "ottla.aio.", 1)
 
 
 def connect(
-    bootstrap_servers: Union[str, list[str], None] = None,
+    bootstrap_servers: str | list[str] | None = None,
     *,
-    config: Union[str, os.PathLike[str], None] = None,
+    config: str | os.PathLike[str] | None = None,
     timeout: float = 10,
-    settings: Optional[Mapping[str, SettingValue]] = None,
+    settings: Mapping[str, SettingValue] | None = None,
     **keywords: SettingValue,
 ) -> Connection:
-    """Connects to a cluster when it is awaited or entered. The arguments are those of `ottla.connect`."""
+    """Connects to a cluster when it is awaited or entered. The arguments are those of `ottla.connect`.
+
+    >>> with ottla.Cluster() as cluster:
+    ...     async with ottla.aio.connect(cluster.bootstrap_servers, linger_ms=5) as kafka:
+    ...         await kafka.topics()
+    []
+    """
     pairs = client_settings(bootstrap_servers, config, settings, keywords)
 
     async def open() -> LoopConnection:
@@ -488,7 +652,7 @@ def connect(
             if timeout:
                 await connection.connect(timeout)
         except BaseException:
-            connection._end()
+            connection._release()
             raise
         return connection
 

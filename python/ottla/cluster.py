@@ -14,14 +14,17 @@ from types import TracebackType
 from typing import Any
 
 from ottla import _native
-from ottla.checks import milliseconds
-from ottla.codes import ErrorCode
-from ottla.connection import Connection, Topics, close_connections, connect
-from ottla.display import Page, Shown, count
+from ottla._base_connection import close_connections
+from ottla._display import Displayable, Page, count
+from ottla._error_codes import ErrorCode
+from ottla._settings import SettingValue, pairs_of
+from ottla._summaries import cluster_page
+from ottla._sync import run_blocking
+from ottla._validation import milliseconds
+from ottla.connection import ClientApi, Connection, connect
 from ottla.errors import Error, InUseError
-from ottla.pages import cluster_page
-from ottla.settings import SettingValue, pairs_of
-from ottla.waiting import finish
+
+__all__ = ["Cluster", "LogCallback", "NetworkPartition", "Node"]
 
 LogCallback = Callable[[int, str], Any]
 
@@ -29,7 +32,17 @@ _open: weakref.WeakSet[Cluster] = weakref.WeakSet()
 
 
 class Node:
-    """One node of a cluster in this process. `number` counts from 1."""
+    """One node of a cluster in this process. `number` counts from 1.
+
+    >>> with ottla.Cluster(nodes=3) as cluster:
+    ...     node = cluster.nodes[2]
+    ...     node.kill()
+    ...     print(node.state)
+    ...     node.restart()
+    ...     print(node.state)
+    killed
+    running
+    """
 
     def __init__(self, cluster: Cluster, number: int) -> None:
         self._cluster = cluster
@@ -44,17 +57,17 @@ class Node:
         self._cluster._native.start_node(self.number)
 
     def pause(self) -> None:
-        """Lets the node stand still, as a process that was stopped: it keeps its connections, and does nothing."""
+        """Pauses the node, as SIGSTOP pauses a process: it keeps its connections, and does nothing."""
         self._cluster._native.pause_node(self.number)
 
     def resume(self) -> None:
-        """Lets a paused node go on. It does not notice that it stood still, but the others may have gone on without it."""
+        """Resumes a paused node. It does not notice the pause, but the others may have fenced it meanwhile."""
         self._cluster._native.resume_node(self.number)
 
     @property
     def state(self) -> str:
-        """What was done to it: "runs", "paused" or "killed"."""
-        return ("runs", "paused", "killed")[self._cluster._native.node_state(self.number) - 1]
+        """One of "running", "paused" and "killed"."""
+        return ("running", "paused", "killed")[self._cluster._native.node_state(self.number) - 1]
 
     @property
     def alive(self) -> bool:
@@ -71,8 +84,8 @@ class Node:
         return f"<ottla.Node {self.number}>"
 
 
-class Cut:
-    """Links between nodes that are cut; `Cluster.cut` makes it."""
+class NetworkPartition:
+    """A network partition between nodes; `Cluster.cut` creates it."""
 
     def __init__(self, cluster: Cluster, links: list[tuple[int, int]]) -> None:
         self._cluster = cluster
@@ -86,45 +99,51 @@ class Cut:
             raise
 
     def heal(self) -> None:
-        """Ends the cut. A second call does nothing."""
+        """Restores the links. A second call does nothing."""
         while self._links:
             self._cluster._native.heal_link(*self._links.pop())
 
-    def __enter__(self) -> Cut:
+    def __enter__(self) -> NetworkPartition:
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
         if not self._cluster.closed:
             self.heal()
 
 
-class Cluster(Topics, Shown):
-    """A Kafka-compatible cluster inside this process, open until it is closed.
+class Cluster(ClientApi, Displayable):
+    """A Kafka-compatible cluster inside this process. It also has every method of a `Connection`.
 
-        with ottla.Cluster() as cluster:
-            producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap_servers})
-            cluster.topic("orders", value="json").send({"id": 1})  # it has every method of a connection, too
+    By default it listens on a free port of 127.0.0.1 and keeps its data in a temporary directory, which is removed when
+    it closes. If the process is killed, the next cluster removes that directory. With a `path`, the data stay there.
 
-    By default it listens on a free port of 127.0.0.1 and keeps its data in a temporary directory, which is removed when it
-    closes. If the process is killed, the next cluster removes that directory. With a `path`, the data stay there.
-
-    nodes      how many nodes the cluster has, from 1 to 9. All of them run in this process, and clients see as many brokers. A
-               `path` has a folder for each
-    secure     True: clients need TLS and a login, and access rules hold, as with `ottla node --secure`. `config` has the admin's login
-    path       the directory for the data (the setting log.dirs); it is created if only its last part is missing
-    settings   settings by Kafka's names: {"log.retention.ms": 1000}. A value is a str, a number, a bool, a path, or a list
-               of these. None means the default. core/model/SETTINGS.md in the sources lists all settings
-    log        a callable that gets each line of the log as (level, line). The level is that of the module `logging`, so
-               you can pass logging.getLogger("ottla").log. The cluster waits for the callable, which runs on one of its
-               threads: keep it brief, and do not close the cluster in it. The setting ottla.log.level (default: info) is
-               the lowest level that is logged
+    nodes      the number of nodes, from 1 to 9. All of them run in this process, and each is a broker. A `path` has a
+               subdirectory for each
+    secure     True: clients need TLS and SASL, and ACLs apply, as with `ottla node --secure`. `config` has the admin's
+               credentials
+    path       the log directory (the setting log.dirs); it is created if only its last part is missing
+    settings   settings by Kafka's names: {"log.retention.ms": 1000}. A value is a str, a number, a bool, a path, or a
+               list of these. None means the default. core/model/SETTINGS.md in the sources lists all settings
+    log        a callable that gets each log line as (level, line). The level is that of the module `logging`, so you
+               can pass logging.getLogger("ottla").log. The cluster waits for the callable, which runs on one of its
+               threads: keep it brief, and do not close the cluster in it. The setting ottla.log.level (default: info)
+               is the lowest level that is logged
     keywords   more settings, with underscores in place of dots: log_retention_ms=1000
 
     Raises ottla.Error: a SettingError for a wrong setting, and an InUseError if the path or an address is in use.
 
-    Any thread may use a cluster. It belongs to the process that opened it: in a forked child every call fails, and leaving a
+    It is thread-safe. It belongs to the process that opened it: in a forked child every call fails, and leaving a
     `with` block there does nothing. An open cluster that is garbage-collected closes with a ResourceWarning. When the
-    interpreter ends, it closes all open clusters.
+    interpreter exits, it closes all open clusters.
+
+    >>> with ottla.Cluster(num_partitions=3) as cluster:
+    ...     print(cluster.bootstrap_servers)  # for any Kafka client
+    ...     cluster.create_topic("orders")
+    ...     len(cluster.topic("orders").partitions())
+    127.0.0.1:...
+    3
     """
 
     def __init__(
@@ -142,18 +161,31 @@ class Cluster(Topics, Shown):
         if not isinstance(nodes, int):
             raise TypeError(f"nodes must be an int, not {type(nodes).__name__}")
         pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}))
-        self._folders: set[str] = {os.path.realpath(one) for name, value in pairs if name in ("log.dirs", "log.dir") for one in value.split(",")}
+        self._log_dirs: set[str] = {
+            os.path.realpath(one)
+            for name, value in pairs
+            if name in ("log.dirs", "log.dir")
+            for one in value.split(",")
+        }
         self._log = log
-        self._owner = os.getpid()
-        # The library keeps a reference to the callable. A weak reference to the cluster lets it be collected all the same.
+        self._pid = os.getpid()
+        # The library keeps a reference to the callable. A weak reference to the cluster lets it be collected all the
+        # same.
         self._node_count = nodes
         try:
-            self._native = _native.Cluster(pairs, None if log is None else functools.partial(_tell, weakref.ref(self)), nodes)
+            self._native = _native.Cluster(
+                pairs, None if log is None else functools.partial(_forward_log, weakref.ref(self)), nodes
+            )
         except InUseError as error:
-            if error.code != ErrorCode.DIRECTORY_IN_USE or not any(self._folders & other._folders for other in list(_open)):
+            if error.code != ErrorCode.DIRECTORY_IN_USE or not any(
+                self._log_dirs & other._log_dirs for other in list(_open)
+            ):
                 raise
-            advice = "a cluster of this very process has it open; call its close() first, as in cluster.close(), or restart the notebook's kernel"
-            raise InUseError(error.code, f"{', '.join(sorted(self._folders))} is in use: {advice}") from None
+            advice = (
+                "a cluster of this very process has it open; call its close() first, as in cluster.close(), "
+                "or restart the notebook's kernel"
+            )
+            raise InUseError(error.code, f"{', '.join(sorted(self._log_dirs))} is in use: {advice}") from None
         self._closed = False
         self._connection: Connection | None = None
         self._connections: dict[int, Connection] = {}  # the same, for an atomic setdefault()
@@ -161,7 +193,10 @@ class Cluster(Topics, Shown):
 
     @property
     def bootstrap_servers(self) -> str:
-        """The value for the clients' setting bootstrap.servers: "127.0.0.1:40123". Several nodes are separated by commas."""
+        """The value for the clients' setting bootstrap.servers: "127.0.0.1:40123".
+
+        Several nodes are separated by commas.
+        """
         return self._native.bootstrap_servers()
 
     @property
@@ -171,7 +206,7 @@ class Cluster(Topics, Shown):
 
     @property
     def config(self) -> pathlib.Path | None:
-        """The file with which the admin of a secure cluster logs in, for `ottla.connect` and Java's clients; None if it is not secure."""
+        """The admin's client properties file, for `ottla.connect` and Java's clients; None unless it is secure."""
         file = self.data_directory / "ottla.secure/admin.properties"
         return file if file.exists() else None
 
@@ -182,33 +217,47 @@ class Cluster(Topics, Shown):
 
     @property
     def nodes(self) -> list[Node]:
-        """The nodes, those included that were killed."""
+        """The nodes, including those that were killed."""
         return [Node(self, number) for number in range(1, self._node_count + 1)]
 
     def leader(self, topic: str, partition: int = 0) -> Node:
-        """The node that leads a partition.
+        """The leader of a partition.
 
-            cluster.leader("orders").kill()
+        >>> with ottla.Cluster(nodes=3) as cluster:
+        ...     cluster.create_topic("orders", replication_factor=3)
+        ...     cluster.leader("orders").kill()
+        ...     cluster.topic("orders").send(b"tea").result().offset  # a new leader has taken over
+        0
         """
-        leaders, _, _ = finish(self._connect()._insist(lambda: self.topic(topic)._bounds(partition)))
+        leaders = run_blocking(self._connect()._offset_bounds(topic, partition)).leaders
         return Node(self, leaders[partition] if self._node_count > 1 else 1)
 
-    def cut(self, node: Node | int, *others: Node | int) -> Cut:
-        """Cuts the links between a node and others, or all others. Clients still reach it.
+    def cut(self, node: Node | int, *others: Node | int) -> NetworkPartition:
+        """Creates a network partition between a node and others, or all others. Clients still reach it.
 
-            with cluster.cut(1, 3):
-                ...  # nothing that node 1 says reaches node 3
-            link = cluster.cut(1)
-            link.heal()
+        >>> with ottla.Cluster(nodes=3) as cluster:
+        ...     with cluster.cut(1, 3):
+        ...         pass  # no message passes between nodes 1 and 3
+        ...     isolation = cluster.cut(1)
+        ...     isolation.heal()
         """
         first, *rest = (one.number if isinstance(one, Node) else one for one in (node, *others))
         for number in (first, *rest):
             if not isinstance(number, int):
                 raise TypeError(f"cut: expects nodes or their numbers, not {number!r}")
-        return Cut(self, [(first, other) for other in rest or (one.number for one in self.nodes if one.number != first)])
+        return NetworkPartition(
+            self, [(first, other) for other in rest or (one.number for one in self.nodes if one.number != first)]
+        )
 
     def wait(self, timeout: float = 30) -> None:
-        """Waits until all copies of all partitions are in sync. The TimedOutError names a partition that lacks one, and says why."""
+        """Waits until all replicas are in sync. The TimedOutError names an under-replicated partition and the reason.
+
+        >>> with ottla.Cluster(nodes=3) as cluster:
+        ...     cluster.create_topic("orders", replication_factor=3)
+        ...     cluster.wait()
+        ...     sorted(cluster.topic("orders").partitions()[0].isr)
+        [1, 2, 3]
+        """
         self._native.wait(milliseconds(timeout))
 
     def flush(self, timeout: float | None = None) -> None:
@@ -227,11 +276,11 @@ class Cluster(Topics, Shown):
     def close(self) -> None:
         """Stops the cluster. When this returns, the port is free.
 
-        A cluster with a `path` first answers the requests it has begun, and syncs its files. Others remove their directory.
-        A second close waits for the first one and succeeds. A KeyboardInterrupt ends the wait but not the closing. If the
-        cluster's own log callable calls this, it raises an Error with the code INVALID_STATE.
+        A cluster with a `path` first completes the requests in progress, and syncs its files. Others remove their
+        directory. A second close waits for the first one and succeeds. A KeyboardInterrupt ends the wait but not the
+        shutdown. If the cluster's own log callable calls this, it raises an Error with the code INVALID_STATE.
         """
-        if self._owner != os.getpid():
+        if self._pid != os.getpid():
             self._native.close()  # raises an error that names the owner
             return
         if self._connection is not None:
@@ -243,12 +292,14 @@ class Cluster(Topics, Shown):
         try:
             self._native.close()
         except Error as error:
-            if error.code == ErrorCode.INVALID_STATE and self._serves():  # the close was refused, so it is still open
+            if (
+                error.code == ErrorCode.INVALID_STATE and self._is_serving()
+            ):  # the close was rejected, so it is still open
                 self._closed = False
                 _open.add(self)
             raise
 
-    def _serves(self) -> bool:
+    def _is_serving(self) -> bool:
         try:
             self._native.bootstrap_servers()
         except Error:
@@ -259,13 +310,15 @@ class Cluster(Topics, Shown):
         self._native.bootstrap_servers()  # raises if it is closed or belongs to another process
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        if self._owner == os.getpid():
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if self._pid == os.getpid():
             self.close()
 
     def __del__(self) -> None:
         # An object without _closed never opened a cluster.
-        if getattr(self, "_closed", True) or self._owner != os.getpid():
+        if getattr(self, "_closed", True) or self._pid != os.getpid():
             return
         warnings.warn(f"unclosed {self!r}", ResourceWarning, stacklevel=2, source=self)
         try:
@@ -279,7 +332,9 @@ class Cluster(Topics, Shown):
         at = self.bootstrap_servers
         # The only node of a cluster may have any id.
         states = {node.number: node.state for node in self.nodes} if self._node_count > 1 else None
-        return finish(cluster_page(self._connect(), f"Cluster of {count(self._node_count, 'node')} at {at}", states))
+        return run_blocking(
+            cluster_page(self._connect(), f"Cluster of {count(self._node_count, 'node')} at {at}", states)
+        )
 
     def __repr__(self) -> str:
         if self._closed:
@@ -293,7 +348,7 @@ class Cluster(Topics, Shown):
         raise TypeError("a cluster belongs to its process and cannot be pickled; pass its bootstrap_servers")
 
 
-def _tell(reference: weakref.ref[Cluster], level: int, line: str) -> None:
+def _forward_log(reference: weakref.ref[Cluster], level: int, line: str) -> None:
     cluster = reference()
     if cluster is not None and cluster._log is not None:
         cluster._log(level, line)
@@ -301,21 +356,26 @@ def _tell(reference: weakref.ref[Cluster], level: int, line: str) -> None:
 
 @atexit.register
 def _close_all() -> None:
-    """Closes all clusters while Python's threads still run, because a closing cluster may log. Connections to them go first."""
+    """Closes all clusters while Python's threads still run, because a closing cluster may log.
+
+    Connections to them go first.
+    """
     close_connections()
     for cluster in list(_open):
-        if cluster._owner == os.getpid():
+        if cluster._pid == os.getpid():
             try:
                 cluster.close()
             except Error as error:
-                warnings.warn(f"cannot close {cluster!r} at the end of the interpreter: {error}", ResourceWarning, stacklevel=1)
-    while _native.unattended():
+                warnings.warn(
+                    f"cannot close {cluster!r} at the end of the interpreter: {error}", ResourceWarning, stacklevel=1
+                )
+    while _native.detached_call_count():
         time.sleep(0.01)
 
 
-def _in_child() -> None:
+def _after_fork() -> None:
     _open.clear()
-    _native.forget_unattended()
+    _native.forget_detached_calls()
 
 
-os.register_at_fork(after_in_child=_in_child)
+os.register_at_fork(after_in_child=_after_fork)

@@ -5,7 +5,22 @@ from __future__ import annotations
 from typing import Any
 
 from ottla import _native
-from ottla.codes import ErrorCode
+from ottla._error_codes import ErrorCode
+
+__all__ = [
+    "ClosedError",
+    "DecodeError",
+    "DeliveryError",
+    "Error",
+    "ErrorCode",
+    "FencedError",
+    "InUseError",
+    "NotConnectedError",
+    "SettingError",
+    "TimedOutError",
+    "TopicExistsError",
+    "UnknownTopicError",
+]
 
 
 class Error(Exception):
@@ -15,10 +30,18 @@ class Error(Exception):
     message    a text for people: what went wrong, where, and what would be right
     retriable  the same call may succeed later
     fatal      the object that raised it can no longer be used: open another
-    abortable  the running transaction must be aborted; the producer can be used again after that
+    abortable  the open transaction must be aborted; the producer can be used again after that
+
+    >>> try:
+    ...     kafka.topic("missing").read()
+    ... except ottla.Error as error:
+    ...     print(error.code == ottla.ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, error.message)
+    True there is no topic missing
     """
 
-    def __init__(self, code: ErrorCode, message: str, retriable: bool = False, fatal: bool = False, abortable: bool = False) -> None:
+    def __init__(
+        self, code: ErrorCode, message: str, retriable: bool = False, fatal: bool = False, abortable: bool = False
+    ) -> None:
         super().__init__(code, message, retriable, fatal, abortable)  # all arguments, so that it can be pickled
         self.code = code
         self.message = message
@@ -35,56 +58,122 @@ class Error(Exception):
         return f"{self.name}: {self.message}"
 
     def __repr__(self) -> str:
-        said = [word for word in ("retriable", "fatal", "abortable") if getattr(self, word)]
-        return f"<ottla.{type(self).__name__} {self.name} ({int(self.code)}){', ' if said else ''}{', '.join(said)}: {self.message}>"
+        flags = [word for word in ("retriable", "fatal", "abortable") if getattr(self, word)]
+        return (
+            f"<ottla.{type(self).__name__} {self.name} ({int(self.code)}){', ' if flags else ''}{', '.join(flags)}: "
+            f"{self.message}>"
+        )
 
 
 class SettingError(Error, ValueError):
-    """A setting does not exist, does not accept the value, or asks for something that Ottla does not support."""
+    """A setting does not exist, does not accept the value, or is not supported by Ottla.
+
+    >>> ottla.Cluster(num_partitions="many")
+    Traceback (most recent call last):
+    ottla.errors.SettingError: BAD_SETTING: ...
+    """
 
 
 class InUseError(Error):
-    """The directory or the address is in use."""
+    """The directory or the address is in use.
+
+    >>> with ottla.Cluster() as cluster:
+    ...     ottla.Cluster(listeners=f"PLAINTEXT://{cluster.bootstrap_servers}")
+    Traceback (most recent call last):
+    ottla.errors.InUseError: ADDRESS_IN_USE: ...
+    """
 
 
 class ClosedError(Error):
-    """The object is closed."""
+    """The object is closed.
+
+    >>> kafka.close()
+    >>> kafka.topics()
+    Traceback (most recent call last):
+    ottla.errors.ClosedError: CLOSED: the connection was closed
+    """
 
 
 class TimedOutError(Error, TimeoutError):
-    """The time that the caller or a setting allows was over."""
+    """The caller's timeout, or that of a setting, has expired.
+
+    >>> kafka.group("billing").wait_until_caught_up(timeout=0)
+    Traceback (most recent call last):
+    ottla.errors.TimedOutError: TIMED_OUT: group billing has not caught up ...
+    """
 
 
 class NotConnectedError(Error, ConnectionError):
-    """The cluster cannot be reached."""
+    """The cluster cannot be reached.
+
+    >>> ottla.connect("127.0.0.1:1", timeout=0.05)
+    Traceback (most recent call last):
+    ottla.errors.NotConnectedError: ...
+    """
 
 
 class UnknownTopicError(Error, LookupError):
-    """There is no such topic or partition."""
+    """There is no such topic or partition.
+
+    >>> kafka.topic("missing").read()
+    Traceback (most recent call last):
+    ottla.errors.UnknownTopicError: UNKNOWN_TOPIC_OR_PARTITION: there is no topic missing
+    """
 
 
 class TopicExistsError(Error):
-    """There is a topic with this name."""
+    """A topic with this name exists already.
+
+    >>> kafka.create_topic("orders")
+    >>> kafka.create_topic("orders")
+    Traceback (most recent call last):
+    ottla.errors.TopicExistsError: TOPIC_ALREADY_EXISTS: ...
+    """
 
 
 class DeliveryError(Error):
     """Records are not stored.
 
-    stored    of send_many(): how many are stored, from the first on without a gap
+    stored    for send_many(): the number of records before the first one that failed
+
+    >>> kafka.create_topic("small", settings={"max.message.bytes": 1000})
+    >>> kafka.topic("small").send_many([bytes(2000)])
+    Traceback (most recent call last):
+    ottla.errors.DeliveryError: MESSAGE_TOO_LARGE: topic small: record 0 of send_many is not stored: ...
     """
 
-    def __init__(self, code: ErrorCode, message: str, retriable: bool = False, fatal: bool = False, abortable: bool = False, stored: int = 0) -> None:
+    def __init__(
+        self,
+        code: ErrorCode,
+        message: str,
+        retriable: bool = False,
+        fatal: bool = False,
+        abortable: bool = False,
+        stored: int = 0,
+    ) -> None:
         super().__init__(code, message, retriable, fatal, abortable)
         self.args = (*self.args, stored)
         self.stored = stored
 
 
 class DecodeError(Error, ValueError):
-    """A key or value cannot be decoded. The loop that reads the records can go on."""
+    """A key or value cannot be decoded. The loop that reads the records can continue.
+
+    >>> _ = kafka.topic("orders").send(b"not JSON")
+    >>> [record.value for record in kafka.topic("orders", value="json").read()]
+    Traceback (most recent call last):
+    ottla.errors.DecodeError: MALFORMED: topic orders, partition 0, offset 0: cannot decode the value: ...
+    """
 
 
 class FencedError(Error):
-    """Another producer with the same transactional id, or another member of the group, has taken over."""
+    """A newer producer with the same transactional id, or a newer member of the group, has fenced this one.
+
+    >>> with kafka.transactional("billing-1") as old, kafka.transactional("billing-1"), old.transaction() as out:
+    ...     _ = out.send("invoices", b"invoice 1")
+    Traceback (most recent call last):
+    ottla.errors.FencedError: ...
+    """
 
 
 _CLASSES: dict[ErrorCode, type[Error]] = {

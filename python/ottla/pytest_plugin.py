@@ -1,10 +1,10 @@
 """Fixtures for tests that need a Kafka cluster. pytest finds them in every environment that has ottla installed.
 
-ottla_cluster   an open `ottla.Cluster`. By default the whole session shares one, which is fast, and enough if each test has its own
-                topics. The ini option ottla_scope changes that (session, package, module, class, function). The ini option
-                ottla_settings holds its settings by Kafka's names, one on each line (log.retention.ms=1000), and ottla_nodes the
-                number of its nodes. If the tests of one folder need another cluster, define a fixture of this name in the folder's
-                conftest.py
+ottla_cluster   an open `ottla.Cluster`. By default the whole session shares one, which is fast, and enough if each test
+                has its own topics. The ini option ottla_scope changes that (session, package, module, class, function).
+                The ini option ottla_settings holds its settings by Kafka's names, one on each line
+                (log.retention.ms=1000), and ottla_nodes the number of its nodes. If the tests of one folder need
+                another cluster, define a fixture of this name in the folder's conftest.py
 ottla_topic     the name of a new topic on that cluster, one for each test. A mark sets its options:
                 @pytest.mark.ottla_topic(partitions=3, settings={"cleanup.policy": "compact"})
 """
@@ -14,25 +14,32 @@ from __future__ import annotations
 import re
 import secrets
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
-if TYPE_CHECKING:
-    from ottla import Cluster
+from ottla.cluster import Cluster
 
 SCOPES = ("session", "package", "module", "class", "function")
 NAME_MAX = 200  # a topic's name may have 249 characters, and a random suffix follows
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addini("ottla_settings", "settings of the cluster that the fixture ottla_cluster opens, one on each line: log.retention.ms=1000", type="linelist", default=[])
+    parser.addini(
+        "ottla_settings",
+        "settings of the cluster that the fixture ottla_cluster opens, one on each line: log.retention.ms=1000",
+        type="linelist",
+        default=[],
+    )
     parser.addini("ottla_nodes", "how many nodes the cluster of the fixture ottla_cluster has", default="1")
     parser.addini("ottla_scope", f"the scope of the fixture ottla_cluster: {', '.join(SCOPES)}", default="session")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "ottla_topic(partitions=None, settings=None): options of the topic that the fixture ottla_topic creates")
+    config.addinivalue_line(
+        "markers",
+        "ottla_topic(partitions=None, settings=None): options of the topic that the fixture ottla_topic creates",
+    )
 
 
 def _scope(fixture_name: str, config: pytest.Config) -> Any:
@@ -62,21 +69,22 @@ def _nodes(config: pytest.Config) -> int:
 @pytest.fixture(scope=_scope)
 def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     """An open ottla.Cluster. Clients connect to its bootstrap_servers."""
-    from ottla import Cluster  # imported only if a test needs it
-
     with Cluster(settings=_settings(pytestconfig), nodes=_nodes(pytestconfig)) as cluster:
         yield cluster
 
 
 @pytest.fixture
 def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Iterator[str]:
-    """The name of a new topic for this test. It is deleted afterwards, so no group takes its offsets into the next test."""
+    """The name of a new topic for this test.
+
+    It is deleted afterwards, so no group keeps its offsets for the next test.
+    """
     mark = request.node.get_closest_marker("ottla_topic")
     if mark is not None and mark.args:
         raise pytest.UsageError("the mark ottla_topic takes keyword arguments only: partitions=3")
-    said = re.sub(r"[^a-zA-Z0-9._-]+", "-", request.node.name).strip("-")[:NAME_MAX]
-    name = f"{said}-{secrets.token_hex(4)}"
+    prefix = re.sub(r"[^a-zA-Z0-9._-]+", "-", request.node.name).strip("-")[:NAME_MAX]
+    name = f"{prefix}-{secrets.token_hex(4)}"
     ottla_cluster.create_topic(name, **(mark.kwargs if mark else {}))
     yield name
-    if not ottla_cluster.closed and all(node.state == "runs" for node in ottla_cluster.nodes):
+    if not ottla_cluster.closed and all(node.state == "running" for node in ottla_cluster.nodes):
         ottla_cluster.delete_topic(name, missing_ok=True)

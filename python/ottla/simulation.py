@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from types import TracebackType
-from typing import Any, Literal, Optional, Union
+from typing import Any, Literal, Union
 
 from ottla import _native
 from ottla._settings import SettingValue, pairs_of
@@ -33,7 +33,10 @@ def _text(what: str, value: object, unwanted: str = " ") -> str:
 
 def _subject(command: str, about: object, group: str | None, transaction: str | None) -> list[object]:
     if sum(one is not None for one in (about, group, transaction)) != 1:
-        raise TypeError(f"{command}: expects one of a topic{' or a client' if command == 'explain' else ''}, group=... and transaction=...")
+        raise TypeError(
+            f"{command}: expects one of a topic{' or a client' if command == 'explain' else ''}, group=... "
+            "and transaction=..."
+        )
     return [] if about is None else [about]
 
 
@@ -46,7 +49,7 @@ class SimulatedNode:
 
     @property
     def state(self) -> str:
-        """"running", "paused", "killed" or "powered off"."""
+        """One of "running", "paused", "killed" and "powered off"."""
         return self._simulation._do("state", self.number)
 
     @property
@@ -168,7 +171,10 @@ class Worker(Member):
         self._simulation._do("kill", self.name, before=before)
 
     def restart(self) -> None:
-        """Starts a new process in its place, also while it is paused. resume() then wakes the former one as a zombie."""
+        """Starts a new process in its place, also while it is paused.
+
+        resume() then wakes the former one as a zombie.
+        """
         super().restart()
 
     @property
@@ -194,29 +200,35 @@ class Cut:
     def __enter__(self) -> Cut:
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
         self.heal()
 
 
 class Simulation:
     """A cluster whose time, network and disks are simulated: the same brokers, but time passes only when you say so.
 
-        sim = ottla.Simulation(seed=7, nodes=3)
-        sim.create_topic("orders", replication_factor=3)
-        writer = sim.writer("orders", acks="all", every_ms=1)
-        sim.run(ms=60)
-        sim.leader("orders").kill()
-        sim.run(ms=200)
-        print(sim.explain("orders"))
-
-    The same seed and the same steps give the same history, byte for byte. What you set up before the first `run` happens at
-    0 ms. Queries change nothing.
+    The same seed and the same steps give the same history, byte for byte. What you set up before the first `run`
+    happens at 0 ms. Queries change nothing.
 
     seed       decides everything random: how long messages and disks take, and what a power cut takes
     nodes      from 1 to 9
-    settings   of the nodes, as for ottla.Cluster; keywords, too: min_insync_replicas=2. One that has no effect raises a SettingError
-    workload   repeats a run of the simulator's own tests, with its faults; explain() says how it ended, and events() what
-               happened. `replication_factor` is that of its partitions
+    settings   of the nodes, as for ottla.Cluster; keywords, too: min_insync_replicas=2. One that has no effect raises a
+               SettingError
+    workload   repeats a run of the simulator's own tests, with its faults; explain() says how it ended, and events()
+               what happened. `replication_factor` is that of its partitions
+
+    >>> sim = ottla.Simulation(seed=7, nodes=3)
+    >>> sim.create_topic("orders", replication_factor=3)
+    >>> writer = sim.writer("orders", acks="all", every_ms=1)
+    >>> sim.run(ms=60)
+    >>> sim.leader("orders").kill()
+    >>> sim.run(ms=200)
+    >>> print(sim.explain("orders"))
+    The high watermark ...
+    >>> len(sim.lost())
+    0
     """
 
     _workload_result: str | None  # how the run of a workload ended
@@ -261,8 +273,15 @@ class Simulation:
     def at(self, ms: float) -> Simulation:
         """Another simulation that replayed the same steps and stopped at this time. This one stays where it is.
 
-        A step that you took at exactly this time is not yet taken there. So `sim.at(ms=60)` is the moment before the kill at 60 ms.
-        What nodes and clients did at this time has happened: `sim.at(ms=row.ms)` has that row of a history.
+        A step that you took at exactly this time is not yet taken there. So `sim.at(ms=60)` is the moment before the
+        kill at 60 ms. What nodes and clients did at this time has happened: `sim.at(ms=row.ms)` has that row of a
+        history.
+
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders")
+        >>> sim.run(ms=100)
+        >>> sim.at(ms=60).ms, sim.ms
+        (60.0, 100.0)
         """
         then = object.__new__(Simulation)
         then._set(self._native.rewind(round(ms * 1000)), self.seed, len(self.nodes))
@@ -275,21 +294,37 @@ class Simulation:
         return self.nodes[number - 1]
 
     def leader(self, topic: str, partition: int = 0) -> SimulatedNode:
-        """The node that leads a partition, as far as the cluster knows. Raises an Error that says why if there is none."""
+        """The node that leads a partition, as far as the cluster knows.
+
+        Raises an Error that says why if there is none.
+        """
         return self.nodes[int(self._do("leader", topic, partition=partition)) - 1]
 
     def cut(self, node: int, *others: int) -> Cut:
         """Cuts the links between a node and others, or all others. Clients still reach it.
 
-            with sim.cut(1, 3):
-                sim.run(ms=50)
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders")
+        >>> with sim.cut(1, 3):
+        ...     sim.run(ms=50)
         """
-        return Cut(self, [(node, other) for other in others or (one.number for one in self.nodes if one.number != node)])
+        return Cut(
+            self, [(node, other) for other in others or (one.number for one in self.nodes if one.number != node)]
+        )
 
     def create_topic(
-        self, name: str, *, partitions: int = 1, replication_factor: int | None = None, settings: Mapping[str, SettingValue] | None = None, **keywords: SettingValue
+        self,
+        name: str,
+        *,
+        partitions: int = 1,
+        replication_factor: int | None = None,
+        settings: Mapping[str, SettingValue] | None = None,
+        **keywords: SettingValue,
     ) -> None:
-        """Creates a topic, and returns when all its replicas are in sync. The default replication factor is 3, if there are as many nodes."""
+        """Creates a topic, and returns when all its replicas are in sync.
+
+        The default replication factor is 3, if there are as many nodes.
+        """
         named = dict(pairs_of(None, settings, keywords))
         self._do("topic", name, partitions=partitions, replication_factor=replication_factor, **named)
 
@@ -314,12 +349,33 @@ class Simulation:
         linger_ms    how long it waits for more records before it sends a batch
         idempotent   a record that is sent again is stored once; by default with acks="all"
         retries      it sends again what got no response
+
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders")
+        >>> writer = sim.writer("orders", every_ms=10)
+        >>> sim.run(ms=25)
+        >>> writer.deliveries["record"]
+        ['order 1', 'order 2', 'order 3']
         """
-        named = {"acks": acks, "every_ms": every_ms, "records": records, "linger_ms": linger_ms, "idempotent": idempotent, "retries": retries}
+        named = {
+            "acks": acks,
+            "every_ms": every_ms,
+            "records": records,
+            "linger_ms": linger_ms,
+            "idempotent": idempotent,
+            "retries": retries,
+        }
         return Writer(self, self._do("writer", topic, **named))
 
     def reader(
-        self, topic: str, *, group: str = "readers", protocol: Literal["consumer", "classic"] = "consumer", record_ms: float = 0, commit_ms: float = 100, poll_ms: float = 5000
+        self,
+        topic: str,
+        *,
+        group: str = "readers",
+        protocol: Literal["consumer", "classic"] = "consumer",
+        record_ms: float = 0,
+        commit_ms: float = 100,
+        poll_ms: float = 5000,
     ) -> Reader:
         """A member of a group.
 
@@ -330,8 +386,21 @@ class Simulation:
 
         A member that sends no heartbeats is removed after the session timeout: 1 s, unless the simulation sets
         group.consumer.session.timeout.ms.
+
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders")
+        >>> writer, reader = sim.writer("orders"), sim.reader("orders", group="billing")
+        >>> sim.run(ms=1000)
+        >>> reader.handled["record"][0]
+        'order 1'
         """
-        named = {"group": group, "protocol": protocol, "record_ms": record_ms, "commit_ms": commit_ms, "poll_ms": poll_ms}
+        named = {
+            "group": group,
+            "protocol": protocol,
+            "record_ms": record_ms,
+            "commit_ms": commit_ms,
+            "poll_ms": poll_ms,
+        }
         return Reader(self, self._do("reader", topic, **named))
 
     def worker(
@@ -350,8 +419,22 @@ class Simulation:
         exactly_once   it writes and commits in a transaction; otherwise first the one, and then the other
         batch          how many records it deals with at a time
         every_ms       the time between two of its steps: read, write, commit
+
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders")
+        >>> sim.create_topic("invoices")
+        >>> writer, worker = sim.writer("orders", every_ms=10), sim.worker("orders", "invoices")
+        >>> sim.run(ms=1000)
+        >>> sim.log("invoices").where(state="committed")["record"][0]
+        'invoice for order 1'
         """
-        named = {"group": group, "exactly_once": exactly_once, "batch": batch, "every_ms": every_ms, "protocol": protocol}
+        named = {
+            "group": group,
+            "exactly_once": exactly_once,
+            "batch": batch,
+            "every_ms": every_ms,
+            "protocol": protocol,
+        }
         return Worker(self, self._do("worker", source, target, **named))
 
     @property
@@ -368,36 +451,74 @@ class Simulation:
 
     # --- Queries
 
-    def explain(self, about: str | Writer | Member | None = None, *, partition: int | None = None, group: str | None = None, transaction: str | None = None) -> str:
-        """Explains where the high watermark of a topic is, why it has no leader, what a client waits for or does, who reads what in
-        a group, what holds back readers of a transaction. For a workload it says whether every invariant held.
+    def explain(
+        self,
+        about: str | Writer | Member | None = None,
+        *,
+        partition: int | None = None,
+        group: str | None = None,
+        transaction: str | None = None,
+    ) -> str:
+        """Explains where the high watermark of a topic is, why it has no leader, what a client waits for or does, who
+        reads what in a group, what holds back readers of a transaction. For a workload it says whether every invariant
+        held.
         """
         if self._workload_result is not None:
             return self._workload_result
-        return self._do("explain", *_subject("explain", about, group, transaction), partition=partition, group=group, transaction=transaction)
+        return self._do(
+            "explain",
+            *_subject("explain", about, group, transaction),
+            partition=partition,
+            group=group,
+            transaction=transaction,
+        )
 
-    def history(self, topic: str | None = None, *, partition: int | None = None, group: str | None = None, transaction: str | None = None) -> Table:
-        """What happened to a partition, a group or a producer's transactions. There is a row for each change, which holds until the next
-        one, and last rows for now.
+    def history(
+        self,
+        topic: str | None = None,
+        *,
+        partition: int | None = None,
+        group: str | None = None,
+        transaction: str | None = None,
+    ) -> Table:
+        """What happened to a partition, a group or a producer's transactions. There is a row for each change, which
+        holds until the next one, and last rows for now.
 
-        topic        a row for each node: ms, node, alive, role, epoch, log_start, log_end, synced_end, high_watermark, in_isr. A node
-                     that does not run keeps the offsets that it had last. `role` is the node's own view
-        group        a row for each partition: ms, topic, partition, member, committed, end, lag. `member` is None while nobody reads it
-        transaction  a row for each partition to which the producer of that name writes: ms, state, topic, partition, first_offset, log_end,
-                     high_watermark, last_stable_offset. `first_offset` is that of the transaction that is open there.
-                     read_committed consumers stop at `last_stable_offset`
+        topic        a row for each node: ms, node, alive, role, epoch, log_start, log_end, synced_end, high_watermark,
+                     in_isr. A node that does not run keeps the offsets that it had last. `role` is the node's own view
+        group        a row for each partition: ms, topic, partition, member, committed, end, lag. `member` is None while
+                     nobody reads it
+        transaction  a row for each partition to which the producer of that name writes: ms, state, topic, partition,
+                     first_offset, log_end, high_watermark, last_stable_offset. `first_offset` is that of the
+                     transaction that is open there. read_committed consumers stop at `last_stable_offset`
+
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders")
+        >>> sim.run(ms=10)
+        >>> sorted({row.role for row in sim.history("orders")} & {"leader", "follower"})
+        ['follower', 'leader']
         """
-        return self._table("history", *_subject("history", topic, group, transaction), partition=partition, group=group, transaction=transaction)
+        return self._table(
+            "history",
+            *_subject("history", topic, group, transaction),
+            partition=partition,
+            group=group,
+            transaction=transaction,
+        )
 
     def log(self, topic: str, *, partition: int = 0, node: int | None = None) -> Table:
-        """The records in the log of a node (by default the leader): offset, kind, record, producer, producer_epoch, state."""
+        """The records in the log of a node (by default the leader): offset, kind, record, producer, producer_epoch,
+        state.
+        """
         return self._table("log", topic, partition=partition, node=node)
 
-    def lost(self, topic: Optional[str] = None) -> Table:
-        """Records that were acknowledged and that no reader will get: record, topic, partition, offset, acknowledged_ms."""
+    def lost(self, topic: str | None = None) -> Table:
+        """Records that were acknowledged and that no reader will get: record, topic, partition, offset,
+        acknowledged_ms.
+        """
         return self._table("lost", *([topic] if topic is not None else []))
 
-    def duplicates(self, topic: Optional[str] = None) -> Table:
+    def duplicates(self, topic: str | None = None) -> Table:
         """Records that readers get again at a later offset: record, topic, partition, offset, first_offset."""
         return self._table("duplicates", *([topic] if topic is not None else []))
 

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "python/src/log_target.h"
 #include "python/src/gil_release.h"
-#include "python/src/record.h"
 #include "python/src/interruptible_call.h"
+#include "python/src/log_target.h"
+#include "python/src/record.h"
 
 namespace py = pybind11;
 
@@ -28,23 +28,23 @@ Options options_of(const std::vector<std::pair<std::string, std::string>>& setti
 
 class RangeReader {
  public:
-  RangeReader(const PythonClient& client, bool follows)
-      : client_(client.client()), reader_(std::make_unique<Reader>(*client_, follows)) {}
+  RangeReader(const PythonClient& client, bool follow)
+      : client_(client.client()), reader_(std::make_unique<Reader>(*client_, follow)) {}
   ~RangeReader() {
-    const OthersRun others_run;
+    const GilRelease gil_release;
     reader_.reset();
   }
   RangeReader(const RangeReader&) = delete;
   RangeReader& operator=(const RangeReader&) = delete;
 
   void add(const std::string& topic, int32_t partition, int64_t start, int64_t end) const {
-    const OthersRun others_run;
+    const GilRelease gil_release;
     reader_->add(topic, partition, start, end);
   }
-  [[nodiscard]] py::object take(const py::object& type, const py::object& topic, int64_t wait_ms) const {
-    return take_records(*reader_, type, topic, wait_ms);
+  [[nodiscard]] py::object poll(const py::object& type, const py::object& topic, int64_t wait_ms) const {
+    return poll_records(*reader_, type, topic, wait_ms);
   }
-  [[nodiscard]] bool done() const { return reader_->done(); }
+  [[nodiscard]] bool at_end() const { return reader_->at_end(); }
   [[nodiscard]] const Reader& reader() const { return *reader_; }
   // The reader as an Arrow stream in a capsule, as __arrow_c_stream__ returns it. This object is empty afterwards.
   [[nodiscard]] py::capsule export_stream(bool text_keys, bool text_values) {
@@ -53,7 +53,7 @@ class RangeReader {
     const auto release = [](PyObject* capsule) {
       auto* owned = static_cast<ArrowArrayStream*>(PyCapsule_GetPointer(capsule, "arrow_array_stream"));
       if (owned->release != nullptr) {
-        const OthersRun others_run;
+        const GilRelease gil_release;
         owned->release(owned);
       }
       delete owned;
@@ -69,70 +69,71 @@ class RangeReader {
 class GroupConsumer {
  public:
   GroupConsumer(const PythonClient& client, const std::string& group, const std::vector<std::string>& topics,
-                bool follows)
-      : client_(client.client()), consumer_(std::make_shared<Consumer>(*client_, group, topics, follows)) {}
-  // One for a caller that steers it.
-  GroupConsumer(const PythonClient& client, const std::optional<std::string>& group, bool commits)
-      : client_(client.client()), consumer_(std::make_shared<Consumer>(Consumer::create(*client_, group, commits))) {}
+                bool follow)
+      : client_(client.client()), consumer_(std::make_shared<Consumer>(*client_, group, topics, follow)) {}
+  // One for subscribe() or assign().
+  GroupConsumer(const PythonClient& client, const std::optional<std::string>& group, bool auto_commit)
+      : client_(client.client()),
+        consumer_(std::make_shared<Consumer>(Consumer::create(*client_, group, auto_commit))) {}
   ~GroupConsumer() {
-    const OthersRun others_run;
+    const GilRelease gil_release;
     consumer_.reset();
   }
   GroupConsumer(const GroupConsumer&) = delete;
   GroupConsumer& operator=(const GroupConsumer&) = delete;
 
-  // Appends the next records to `into`, and returns in which stay in the group they came; 0 if none came. They must be
-  // there before a signal handler can raise, or they would be lost.
-  [[nodiscard]] int64_t take(const py::object& type, const py::object& topic, int64_t wait_ms,
+  // Appends the next records to `into`, and returns the member's incarnation in which they came; 0 if none came. They
+  // must be there before a signal handler can raise, or they would be lost.
+  [[nodiscard]] int64_t poll(const py::object& type, const py::object& topic, int64_t wait_ms,
                              const py::object& into) const {
-    int64_t stay = 0;
-    const py::object records = take_records(*consumer_, type, topic, wait_ms, &stay);
+    int64_t incarnation = 0;
+    const py::object records = poll_records(*consumer_, type, topic, wait_ms, &incarnation);
     if (records.is_none()) return 0;
     into.attr("extend")(records);
-    return stay;
+    return incarnation;
   }
-  // For a caller that steers: the same, and each record says `topics[its topic]`. Returns what the group has changed,
-  // as tuples of a number and a partition. Returns early if there is something.
-  [[nodiscard]] py::list poll(const py::object& type, const py::object& topics, int64_t wait_ms,
-                              const py::object& into) const {
+  // The same for subscribe() and assign(): each record refers to `topics[its topic]`. Returns the assignment changes,
+  // as tuples of a kind and a partition, and returns early if there are any.
+  [[nodiscard]] py::list poll_with_rebalance(const py::object& type, const py::object& topics, int64_t wait_ms,
+                                             const py::object& into) const {
     Batch batch;
     Events changes;
     wait_in_steps(wait_ms, [&](int64_t now) {
-      batch = consumer_->take(now);
-      if (batch.size() == 0) changes = consumer_->take_changes();
+      batch = consumer_->poll(now);
+      if (batch.size() == 0) changes = consumer_->poll_rebalance();
       return batch.size() > 0 || changes.size() > 0;
     });
     if (batch.size() > 0) into.attr("extend")(records_of(batch, type, topics[py::str(std::string(batch.topic()))]));
-    py::list told;
+    py::list rebalance;
     for (size_t i = 0; i < changes.size(); ++i) {
-      told.append(py::make_tuple(changes.tag(i), py::make_tuple(changes.text(i), changes.partition(i))));
+      rebalance.append(py::make_tuple(changes.tag(i), py::make_tuple(changes.text(i), changes.partition(i))));
     }
-    return told;
+    return rebalance;
   }
   void subscribe(const std::vector<std::string>& topics) const { consumer_->subscribe(topics); }
-  void subscribe_matching(const std::string& expression) const { consumer_->subscribe_matching(expression); }
+  void subscribe_pattern(const std::string& pattern) const { consumer_->subscribe_pattern(pattern); }
   void assign(const std::vector<std::pair<std::string, int32_t>>& partitions) const { consumer_->assign(partitions); }
   void seek(const std::string& topic, int32_t partition, int64_t offset) const {
     consumer_->seek(topic, partition, offset);
   }
-  void seek_to_time(const std::string& topic, int32_t partition, int64_t timestamp) const {
-    consumer_->seek_to_time(topic, partition, timestamp);
+  void seek_to_timestamp(const std::string& topic, int32_t partition, int64_t timestamp) const {
+    consumer_->seek_to_timestamp(topic, partition, timestamp);
   }
   void pause(const std::string& topic, int32_t partition) const { consumer_->pause(topic, partition); }
   void resume(const std::string& topic, int32_t partition) const { consumer_->resume(topic, partition); }
-  [[nodiscard]] bool done() const { return consumer_->done(); }
-  void handled(const std::string& topic, int32_t partition, int64_t next) const {
-    consumer_->done(topic, partition, next);
+  [[nodiscard]] bool at_end() const { return consumer_->at_end(); }
+  void store_offset(const std::string& topic, int32_t partition, int64_t next_offset) const {
+    consumer_->store_offset(topic, partition, next_offset);
   }
-  void finished(const std::string& topic, int32_t partition, int64_t offset) const {
-    consumer_->finish(topic, partition, offset);
+  void ack(const std::string& topic, int32_t partition, int64_t offset) const {
+    consumer_->ack(topic, partition, offset);
   }
-  [[nodiscard]] bool keeps() const { return consumer_->keeps(); }
-  // A transaction has committed that.
-  void committed(const std::string& topic, int32_t partition, int64_t next) const {
-    consumer_->committed(topic, partition, next);
+  [[nodiscard]] bool is_assignment_valid() const { return consumer_->is_assignment_valid(); }
+  // A transaction has committed this offset.
+  void mark_committed(const std::string& topic, int32_t partition, int64_t next_offset) const {
+    consumer_->mark_committed(topic, partition, next_offset);
   }
-  // For Writer.add_offset.
+  // For Producer.send_offset_to_transaction.
   [[nodiscard]] py::capsule handle() const { return py::capsule(consumer_->handle(), kConsumerHandle); }
   void commit(int64_t wait_ms) const {
     wait_for([consumer = consumer_, wait_ms] { consumer->commit(wait_ms); });
@@ -155,36 +156,36 @@ const Consumer& consumer_in(const py::handle& object) { return object.cast<const
 PythonClient::PythonClient(const std::vector<std::pair<std::string, std::string>>& settings, const py::object& log) {
   Options options = options_of(settings);
   const auto target = std::make_shared<LogTarget>(log);
-  options.set_log([target](LogLevel level, std::string_view line) { target->tell(level, line); });
+  options.set_log([target](LogLevel level, std::string_view line) { target->write(level, line); });
   client_ = std::make_shared<Client>(options);
 }
 
 PythonClient::~PythonClient() {
-  const OthersRun others_run;
+  const GilRelease gil_release;
   client_.reset();
 }
 
 void PythonClient::connect(int64_t wait_ms) const {
-  std::optional<Error> why;
+  std::optional<Error> failure;
   const bool connected = wait_in_steps(wait_ms, [&](int64_t now) {
     try {
       client_->connect(now);
       return true;
     } catch (const Error& error) {
-      why = error;
+      failure = error;
       return false;
     }
   });
-  if (!connected) throw Error(*why);
+  if (!connected) throw Error(*failure);
 }
 
-std::pair<int32_t, std::string> PythonClient::call(const std::string& api, const std::string& body,
-                                                   const std::string& to, int64_t timeout_ms) const {
+std::pair<int32_t, std::string> PythonClient::request(const std::string& api, const std::string& body,
+                                                      const std::string& to, int64_t timeout_ms) const {
   const auto queue = std::make_shared<Queue>(1);
-  client_->call(api, body, to, timeout_ms, *queue, 0);
+  client_->request(api, body, to, timeout_ms, *queue, 0);
   Events events;
   wait_in_steps(-1, [&](int64_t now) {
-    events = queue->take(now);
+    events = queue->poll(now);
     return events.size() > 0;
   });
   return {events.code(0), std::string(events.text(0))};
@@ -195,32 +196,35 @@ void add_client(py::module_& module) {
       .def(py::init<const std::vector<std::pair<std::string, std::string>>&, const py::object&>(), py::arg("settings"),
            py::arg("log"))
       .def("connect", &PythonClient::connect, py::arg("wait_ms"))
-      .def("call", &PythonClient::call, py::arg("api"), py::arg("body"), py::arg("to"), py::arg("timeout_ms"));
+      .def("request", &PythonClient::request, py::arg("api"), py::arg("body"), py::arg("to"), py::arg("timeout_ms"));
   py::class_<RangeReader>(module, "Reader")
-      .def(py::init<const PythonClient&, bool>(), py::arg("client"), py::arg("follows"))
+      .def(py::init<const PythonClient&, bool>(), py::arg("client"), py::arg("follow"))
       .def("add", &RangeReader::add, py::arg("topic"), py::arg("partition"), py::arg("start"), py::arg("end"))
-      .def("take", &RangeReader::take, py::arg("type"), py::arg("topic"), py::arg("wait_ms"))
-      .def("done", &RangeReader::done)
+      .def("poll", &RangeReader::poll, py::arg("type"), py::arg("topic"), py::arg("wait_ms"))
+      .def("at_end", &RangeReader::at_end)
       .def("export", &RangeReader::export_stream, py::arg("text_keys"), py::arg("text_values"));
   py::class_<GroupConsumer>(module, "Consumer")
       .def(py::init<const PythonClient&, const std::string&, const std::vector<std::string>&, bool>(),
-           py::arg("client"), py::arg("group"), py::arg("topics"), py::arg("follows"))
+           py::arg("client"), py::arg("group"), py::arg("topics"), py::arg("follow"))
       .def(py::init<const PythonClient&, const std::optional<std::string>&, bool>(), py::arg("client"),
-           py::arg("group"), py::arg("commits"))
-      .def("poll", &GroupConsumer::poll, py::arg("type"), py::arg("topics"), py::arg("wait_ms"), py::arg("into"))
+           py::arg("group"), py::arg("auto_commit"))
+      .def("poll_with_rebalance", &GroupConsumer::poll_with_rebalance, py::arg("type"), py::arg("topics"),
+           py::arg("wait_ms"), py::arg("into"))
       .def("subscribe", &GroupConsumer::subscribe, py::arg("topics"))
-      .def("subscribe_matching", &GroupConsumer::subscribe_matching, py::arg("expression"))
+      .def("subscribe_pattern", &GroupConsumer::subscribe_pattern, py::arg("pattern"))
       .def("assign", &GroupConsumer::assign, py::arg("partitions"))
       .def("seek", &GroupConsumer::seek, py::arg("topic"), py::arg("partition"), py::arg("offset"))
-      .def("seek_to_time", &GroupConsumer::seek_to_time, py::arg("topic"), py::arg("partition"), py::arg("timestamp"))
+      .def("seek_to_timestamp", &GroupConsumer::seek_to_timestamp, py::arg("topic"), py::arg("partition"),
+           py::arg("timestamp"))
       .def("pause", &GroupConsumer::pause, py::arg("topic"), py::arg("partition"))
       .def("resume", &GroupConsumer::resume, py::arg("topic"), py::arg("partition"))
-      .def("take", &GroupConsumer::take, py::arg("type"), py::arg("topic"), py::arg("wait_ms"), py::arg("into"))
-      .def("done", &GroupConsumer::done)
-      .def("handled", &GroupConsumer::handled, py::arg("topic"), py::arg("partition"), py::arg("next"))
-      .def("finished", &GroupConsumer::finished, py::arg("topic"), py::arg("partition"), py::arg("offset"))
-      .def("keeps", &GroupConsumer::keeps)
-      .def("committed", &GroupConsumer::committed, py::arg("topic"), py::arg("partition"), py::arg("next"))
+      .def("poll", &GroupConsumer::poll, py::arg("type"), py::arg("topic"), py::arg("wait_ms"), py::arg("into"))
+      .def("at_end", &GroupConsumer::at_end)
+      .def("store_offset", &GroupConsumer::store_offset, py::arg("topic"), py::arg("partition"), py::arg("next_offset"))
+      .def("ack", &GroupConsumer::ack, py::arg("topic"), py::arg("partition"), py::arg("offset"))
+      .def("is_assignment_valid", &GroupConsumer::is_assignment_valid)
+      .def("mark_committed", &GroupConsumer::mark_committed, py::arg("topic"), py::arg("partition"),
+           py::arg("next_offset"))
       .def("handle", &GroupConsumer::handle)
       .def("commit", &GroupConsumer::commit, py::arg("wait_ms"))
       .def("close", &GroupConsumer::close);

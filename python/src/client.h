@@ -1,4 +1,4 @@
-// The client of the module: requests, and reading. producer.h has the writing.
+// The client of the module: requests, readers and consumers. producer.h has the producer.
 #pragma once
 
 #include <pybind11/pybind11.h>
@@ -14,37 +14,37 @@
 
 namespace ottla::python {
 
-constexpr int64_t kLookMs = 50;                            // how long it may take until Ctrl-C is noticed
+constexpr int64_t kSignalCheckMs = 50;                     // how long it may take until Ctrl-C is noticed
 constexpr const char* kConsumerHandle = "ottla_consumer";  // the name of its capsule
 
 // Calls step(wait_ms) until it returns true or the time is over; -1 waits for ever. False: the time is over.
 template <class Step>
 bool wait_in_steps(int64_t wait_ms, Step&& step) {
-  for (int64_t left = wait_ms;; left -= kLookMs) {
-    const int64_t now = wait_ms < 0 ? kLookMs : std::clamp<int64_t>(left, 0, kLookMs);
+  for (int64_t left = wait_ms;; left -= kSignalCheckMs) {
+    const int64_t now = wait_ms < 0 ? kSignalCheckMs : std::clamp<int64_t>(left, 0, kSignalCheckMs);
     bool done = false;
     {
-      const OthersRun others_run;
+      const GilRelease gil_release;
       done = step(now);
     }
     if (done) return true;
     if (PyErr_CheckSignals() != 0) throw pybind11::error_already_set();
-    if (wait_ms >= 0 && left <= kLookMs) return false;
+    if (wait_ms >= 0 && left <= kSignalCheckMs) return false;
   }
 }
 
 class PythonClient {
  public:
-  // `log` gets the level and the text of a warning that no call would tell.
+  // `log` gets the level and the text of a warning that no call can return.
   PythonClient(const std::vector<std::pair<std::string, std::string>>& settings, const pybind11::object& log);
   ~PythonClient();
   PythonClient(const PythonClient&) = delete;
   PythonClient& operator=(const PythonClient&) = delete;
 
   void connect(int64_t wait_ms) const;
-  // The code and the text of the answer.
-  [[nodiscard]] std::pair<int32_t, std::string> call(const std::string& api, const std::string& body,
-                                                     const std::string& to, int64_t timeout_ms) const;
+  // The code and the text of the response.
+  [[nodiscard]] std::pair<int32_t, std::string> request(const std::string& api, const std::string& body,
+                                                        const std::string& to, int64_t timeout_ms) const;
   [[nodiscard]] const std::shared_ptr<Client>& client() const { return client_; }
 
  private:

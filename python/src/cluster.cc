@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "python/src/log_target.h"
 #include "python/src/gil_release.h"
 #include "python/src/interruptible_call.h"
+#include "python/src/log_target.h"
 
 namespace py = pybind11;
 
@@ -19,13 +19,13 @@ namespace {
 
 using Settings = std::vector<std::pair<std::string, std::string>>;
 
-Options options_of(const Settings& settings, const py::object& log, int32_t nodes) {
+Options cluster_options(const Settings& settings, const py::object& log, int32_t nodes) {
   Options options;
   options.set_node_count(nodes);
   for (const auto& [name, value] : settings) options.set(name, value);
   if (log.is_none()) return options;
   const auto target = std::make_shared<LogTarget>(log);
-  options.set_log([target](LogLevel level, std::string_view line) { target->tell(level, line); });
+  options.set_log([target](LogLevel level, std::string_view line) { target->write(level, line); });
   return options;
 }
 
@@ -33,26 +33,26 @@ Options options_of(const Settings& settings, const py::object& log, int32_t node
 class SharedCluster {
  public:
   SharedCluster(const Settings& settings, const py::object& log, int32_t nodes) {
-    auto place = std::make_shared<std::shared_ptr<Cluster>>();
+    auto slot = std::make_shared<std::shared_ptr<Cluster>>();
     try {
-      wait_for([place, options = options_of(settings, log, nodes)] { *place = std::make_shared<Cluster>(options); });
+      wait_for([slot, options = cluster_options(settings, log, nodes)] { *slot = std::make_shared<Cluster>(options); });
     } catch (const py::error_already_set&) {
-      // The wait was interrupted, but the call goes on and destroys the cluster once it is open. If it has finished just
-      // now, the reset here destroys the cluster.
-      const OthersRun others_run;
-      place.reset();
+      // The wait was interrupted, but the call continues and destroys the cluster once it is open. If it has finished
+      // just now, the reset here destroys the cluster.
+      const GilRelease gil_release;
+      slot.reset();
       throw;
     }
-    cluster_ = std::move(*place);
+    cluster_ = std::move(*slot);
   }
-  // Closing may log, and the log callback needs the interpreter's lock. So release it here.
+  // Closing may log, and the log callback needs the GIL. So release it here.
   ~SharedCluster() {
-    const OthersRun others_run;
+    const GilRelease gil_release;
     // The cluster's own log callback may be the last to release it. It cannot close the cluster, which waits for it.
-    if (LogTarget::is_telling()) {
+    if (LogTarget::is_in_callback()) {
       // If there is no thread left, the cluster stays open until the process ends.
       auto* left = new std::shared_ptr<Cluster>(std::move(cluster_));
-      run_beside([left] { delete left; });
+      run_detached([left] { delete left; });
     }
     cluster_.reset();
   }
@@ -60,11 +60,11 @@ class SharedCluster {
   SharedCluster& operator=(const SharedCluster&) = delete;
 
   [[nodiscard]] std::string bootstrap_servers() const {
-    const OthersRun others_run;
+    const GilRelease gil_release;
     return cluster_->bootstrap_servers();
   }
   [[nodiscard]] std::string data_directory() const {
-    const OthersRun others_run;
+    const GilRelease gil_release;
     return cluster_->data_directory();
   }
   void kill_node(int32_t number) const {

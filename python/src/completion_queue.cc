@@ -12,45 +12,53 @@ namespace py = pybind11;
 namespace ottla::python {
 namespace {
 
-constexpr size_t kAnswersMax = 1'000'000;
+constexpr size_t kCompletionsMax = 1'000'000;
 
-class Answers {
+class CompletionQueue {
  public:
-  Answers() : queue_(kAnswersMax) {}
+  CompletionQueue() : queue_(kCompletionsMax) {}
 
-  void call(const PythonClient& client, const std::string& api, const std::string& body, const std::string& to,
-            int64_t timeout_ms, uint64_t tag) const {
-    client.client()->call(api, body, to, timeout_ms, queue_, tag);
+  void request(const PythonClient& client, const std::string& api, const std::string& body, const std::string& to,
+               int64_t timeout_ms, uint64_t tag) const {
+    client.client()->request(api, body, to, timeout_ms, queue_, tag);
   }
-  void announce_connection(const PythonClient& client, uint64_t tag) const { client.client()->announce(queue_, tag); }
-  void announce_room(const py::object& writer, uint64_t tag) const { producer_in(writer).announce(queue_, tag); }
-  void announce(const py::object& reader, uint64_t tag) const { reader_in(reader).announce(queue_, tag); }
-  void announce_group(const py::object& consumer, uint64_t tag) const { consumer_in(consumer).announce(queue_, tag); }
-  void commit(const py::object& consumer, uint64_t tag) const { consumer_in(consumer).begin_commit(queue_, tag); }
+  void notify_connected(const PythonClient& client, uint64_t tag) const {
+    client.client()->notify_connected(queue_, tag);
+  }
+  void notify_writable(const py::object& producer, uint64_t tag) const {
+    producer_in(producer).notify_writable(queue_, tag);
+  }
+  void notify_reader_readable(const py::object& reader, uint64_t tag) const {
+    reader_in(reader).notify_readable(queue_, tag);
+  }
+  void notify_consumer_readable(const py::object& consumer, uint64_t tag) const {
+    consumer_in(consumer).notify_readable(queue_, tag);
+  }
+  void commit(const py::object& consumer, uint64_t tag) const { consumer_in(consumer).commit_async(queue_, tag); }
   void position(const py::object& consumer, const std::string& topic, int32_t partition, uint64_t tag) const {
     consumer_in(consumer).position(topic, partition, queue_, tag);
   }
-  void commit_offset(const py::object& consumer, const std::string& topic, int32_t partition, int64_t next,
+  void commit_offset(const py::object& consumer, const std::string& topic, int32_t partition, int64_t next_offset,
                      uint64_t tag) const {
-    consumer_in(consumer).commit_offset(topic, partition, next, queue_, tag);
+    consumer_in(consumer).commit_offset(topic, partition, next_offset, queue_, tag);
   }
-  void close(const py::object& consumer, uint64_t tag) const { consumer_in(consumer).begin_close(queue_, tag); }
+  void close(const py::object& consumer, uint64_t tag) const { consumer_in(consumer).close_async(queue_, tag); }
 
-  // Tuples of (tag, code, text). If the answer is an offset, that is the text.
-  [[nodiscard]] py::list take(int64_t wait_ms) const {
+  // Tuples of (tag, code, text). If the result is an offset, that is the text.
+  [[nodiscard]] py::list poll(int64_t wait_ms) const {
     Events events;
     wait_in_steps(wait_ms, [&](int64_t now) {
-      events = queue_.take(now);
+      events = queue_.poll(now);
       return events.size() > 0;
     });
-    py::list answers;
+    py::list completions;
     for (size_t i = 0; i < events.size(); ++i) {
       const std::string offset = events.offset(i) < 0 ? "" : std::to_string(events.offset(i));
-      answers.append(py::make_tuple(events.tag(i), events.code(i), offset.empty() ? events.text(i) : offset));
+      completions.append(py::make_tuple(events.tag(i), events.code(i), offset.empty() ? events.text(i) : offset));
     }
-    return answers;
+    return completions;
   }
-  [[nodiscard]] int32_t descriptor() const { return queue_.descriptor(); }
+  [[nodiscard]] int32_t fd() const { return queue_.fd(); }
 
  private:
   Queue queue_;
@@ -58,22 +66,23 @@ class Answers {
 
 }  // namespace
 
-void add_answers(py::module_& module) {
-  py::class_<Answers>(module, "Answers")
+void add_completion_queue(py::module_& module) {
+  py::class_<CompletionQueue>(module, "CompletionQueue")
       .def(py::init<>())
-      .def("call", &Answers::call, py::arg("client"), py::arg("api"), py::arg("body"), py::arg("to"),
+      .def("request", &CompletionQueue::request, py::arg("client"), py::arg("api"), py::arg("body"), py::arg("to"),
            py::arg("timeout_ms"), py::arg("tag"))
-      .def("announce_connection", &Answers::announce_connection, py::arg("client"), py::arg("tag"))
-      .def("announce_room", &Answers::announce_room, py::arg("writer"), py::arg("tag"))
-      .def("announce", &Answers::announce, py::arg("reader"), py::arg("tag"))
-      .def("announce_group", &Answers::announce_group, py::arg("consumer"), py::arg("tag"))
-      .def("commit", &Answers::commit, py::arg("consumer"), py::arg("tag"))
-      .def("position", &Answers::position, py::arg("consumer"), py::arg("topic"), py::arg("partition"), py::arg("tag"))
-      .def("commit_offset", &Answers::commit_offset, py::arg("consumer"), py::arg("topic"), py::arg("partition"),
-           py::arg("next"), py::arg("tag"))
-      .def("close", &Answers::close, py::arg("consumer"), py::arg("tag"))
-      .def("take", &Answers::take, py::arg("wait_ms") = 0)
-      .def("descriptor", &Answers::descriptor);
+      .def("notify_connected", &CompletionQueue::notify_connected, py::arg("client"), py::arg("tag"))
+      .def("notify_writable", &CompletionQueue::notify_writable, py::arg("producer"), py::arg("tag"))
+      .def("notify_reader_readable", &CompletionQueue::notify_reader_readable, py::arg("reader"), py::arg("tag"))
+      .def("notify_consumer_readable", &CompletionQueue::notify_consumer_readable, py::arg("consumer"), py::arg("tag"))
+      .def("commit", &CompletionQueue::commit, py::arg("consumer"), py::arg("tag"))
+      .def("position", &CompletionQueue::position, py::arg("consumer"), py::arg("topic"), py::arg("partition"),
+           py::arg("tag"))
+      .def("commit_offset", &CompletionQueue::commit_offset, py::arg("consumer"), py::arg("topic"),
+           py::arg("partition"), py::arg("next_offset"), py::arg("tag"))
+      .def("close", &CompletionQueue::close, py::arg("consumer"), py::arg("tag"))
+      .def("poll", &CompletionQueue::poll, py::arg("wait_ms") = 0)
+      .def("fd", &CompletionQueue::fd);
 }
 
 }  // namespace ottla::python

@@ -7,14 +7,14 @@ namespace {
 
 PyObject* code_of(PyObject* self, void* /*unused*/) {
   const int32_t code = reinterpret_cast<DeliveryObject*>(self)->code;
-  if (code == kUnderWay) Py_RETURN_NONE;
+  if (code == kInFlight) Py_RETURN_NONE;
   return PyLong_FromLong(code);
 }
 
 // Keeps a callback until the result is there. False if it is there already.
 PyObject* call_later(PyObject* self, PyObject* callback) {
   auto* delivery = reinterpret_cast<DeliveryObject*>(self);
-  if (delivery->code != kUnderWay) Py_RETURN_FALSE;
+  if (delivery->code != kInFlight) Py_RETURN_FALSE;
   if (delivery->callbacks == nullptr) delivery->callbacks = PyList_New(0);
   if (delivery->callbacks == nullptr || PyList_Append(delivery->callbacks, callback) != 0) return nullptr;
   Py_RETURN_TRUE;
@@ -23,7 +23,7 @@ PyObject* call_later(PyObject* self, PyObject* callback) {
 }  // namespace
 
 void add_delivery(py::module_& module) {
-  static PyMemberDef members[] = {{"_outbox", T_OBJECT_EX, offsetof(DeliveryObject, outbox), READONLY, nullptr},
+  static PyMemberDef members[] = {{"_producer", T_OBJECT_EX, offsetof(DeliveryObject, producer), READONLY, nullptr},
                                   {"topic", T_OBJECT_EX, offsetof(DeliveryObject, topic), READONLY, nullptr},
                                   {"_callbacks", T_OBJECT, offsetof(DeliveryObject, callbacks), 0, nullptr},
                                   {"_partition", T_INT, offsetof(DeliveryObject, partition), READONLY, nullptr},

@@ -1,4 +1,4 @@
-// What becomes of records that are sent: one object for each, or one for a whole send_many().
+// The results of records that are sent: one object for each, or one for a whole send_many().
 #pragma once
 
 #include <pybind11/pybind11.h>
@@ -11,37 +11,37 @@
 
 namespace ottla::python {
 
-constexpr int32_t kUnderWay = INT32_MIN;  // in place of a code
+constexpr int32_t kInFlight = INT32_MIN;  // in place of a code
 
-// What becomes of one record. ottla.Delivery inherits from it.
+// The result of one record. ottla.Delivery inherits from it.
 struct DeliveryObject {
-  PyObject_HEAD PyObject* outbox;
+  PyObject_HEAD PyObject* producer;
   PyObject* topic;
   PyObject* callbacks;  // a list, once there are some
   long long offset;
   uint64_t generation;  // see in_flight.h
   int32_t partition;
   int32_t code;
-  char is_seen;  // somebody has looked at the result, so a failure need not be reported
+  char is_seen;  // the program has checked the result, so a failure need not be reported
 
   void clear() {
-    Py_CLEAR(outbox);
+    Py_CLEAR(producer);
     Py_CLEAR(topic);
     Py_CLEAR(callbacks);
   }
 };
 
-// The results of one send_many(), or of something else that has a number.
-struct Many {
+// The results of one send_many(), or of one transaction operation.
+struct BulkResult {
   uint64_t sent = 0;
-  uint64_t settled = 0;
+  uint64_t completed = 0;
   int64_t first_failed = -1;
   int32_t code = 0;                                        // of the first that failed
-  bool is_awaited = true;                                  // somebody will look at this
+  bool is_awaited = true;                                  // a caller will check the result
   std::vector<std::pair<uint64_t, uint64_t>> generations;  // the first index of each, and its number
 
-  void settle(int64_t index, int32_t its_code) {
-    ++settled;
+  void complete(int64_t index, int32_t its_code) {
+    ++completed;
     if (its_code == 0 || (code != 0 && index > first_failed)) return;
     first_failed = index;
     code = its_code;

@@ -25,17 +25,17 @@ inline const char* text_of(PyObject* object) {
   return text;
 }
 
-// How a topic is written: a tuple of its name, the functions that encode values and keys, and whether a value that is
-// bytes needs no encoding. Nulls are not encoded.
-struct Writing {
-  explicit Writing(PyObject* tuple)
+// How a topic's records are serialized: a tuple of its name, the functions that encode values and keys, and whether a
+// value that is bytes needs no encoding. Nulls are not encoded.
+struct TopicEncoding {
+  explicit TopicEncoding(PyObject* tuple)
       : topic(PyTuple_GET_ITEM(tuple, 0)),
         value(PyTuple_GET_ITEM(tuple, 1)),
         key(PyTuple_GET_ITEM(tuple, 2)),
-        takes_bytes(PyTuple_GET_ITEM(tuple, 3) == Py_True) {}
+        passes_bytes(PyTuple_GET_ITEM(tuple, 3) == Py_True) {}
 
   [[nodiscard]] pybind11::object encode_value(PyObject* object) const {
-    if (takes_bytes && PyBytes_CheckExact(object)) return pybind11::reinterpret_borrow<pybind11::object>(object);
+    if (passes_bytes && PyBytes_CheckExact(object)) return pybind11::reinterpret_borrow<pybind11::object>(object);
     return encode(value, object);
   }
   static pybind11::object encode(PyObject* with, PyObject* object) {
@@ -48,7 +48,7 @@ struct Writing {
   PyObject* topic;
   PyObject* value;
   PyObject* key;
-  bool takes_bytes;
+  bool passes_bytes;
 };
 
 struct Headers {

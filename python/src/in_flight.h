@@ -1,8 +1,8 @@
-// Counts the records that are under way, so that a flush can wait for those that were sent before it. It must not wait for
-// what other threads send meanwhile, or it might never end.
+// Counts the records that are in flight, so that a flush can wait for those that were sent before it. It must not wait
+// for what other threads send meanwhile, or it might never end.
 //
-//   const uint64_t last = under_way.close();     whatever is sent from now on belongs to the next generation
-//   wait_until([&] { return under_way.is_over(last); });
+//   const uint64_t last = in_flight.close();     whatever is sent from now on belongs to the next generation
+//   wait_until([&] { return in_flight.is_complete(last); });
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace ottla::python {
 
-class UnderWay {
+class InFlight {
  public:
   // The generation of what is sent now.
   [[nodiscard]] uint64_t generation() const { return first_ + counts_.size() - 1; }
@@ -25,8 +25,8 @@ class UnderWay {
     remove(first_, 0);
     return closed;
   }
-  // Whether nothing of this generation or an earlier one is under way.
-  [[nodiscard]] bool is_over(uint64_t generation) const { return generation < first_; }
+  // Whether nothing of this generation or an earlier one is in flight.
+  [[nodiscard]] bool is_complete(uint64_t generation) const { return generation < first_; }
 
  private:
   std::deque<uint64_t> counts_{0};  // by generation, from first_ on

@@ -10,8 +10,8 @@
 #include <thread>
 #include <utility>
 
-#include "python/src/log_target.h"
 #include "python/src/gil_release.h"
+#include "python/src/log_target.h"
 
 namespace py = pybind11;
 
@@ -19,7 +19,7 @@ namespace ottla::python {
 namespace {
 
 // How long it may take until Ctrl-C is noticed.
-constexpr std::chrono::milliseconds kLook{20};
+constexpr std::chrono::milliseconds kSignalCheckInterval{20};
 
 // Atomic instead of guarded by a lock, because a fork could leave that lock locked in the child for ever.
 std::atomic<int> running{0};
@@ -33,7 +33,7 @@ struct Running {
 
 }  // namespace
 
-bool run_beside(std::function<void()> call) {
+bool run_detached(std::function<void()> call) {
   try {
     std::thread([counted = std::make_shared<Running>(), call = std::move(call)]() mutable {
       call();
@@ -48,29 +48,29 @@ bool run_beside(std::function<void()> call) {
 void wait_for(std::function<void()> call) {
   // A log callback's thread gets no signals. And the call must stay on this thread, because the library checks who
   // calls.
-  if (LogTarget::is_telling()) {
-    const OthersRun others_run;
+  if (LogTarget::is_in_callback()) {
+    const GilRelease gil_release;
     return call();
   }
   auto task = std::make_shared<std::packaged_task<void()>>(std::move(call));
   std::future<void> done = task->get_future();
-  if (!run_beside([task] { (*task)(); })) {
-    const OthersRun others_run;
+  if (!run_detached([task] { (*task)(); })) {
+    const GilRelease gil_release;
     (*task)();
   }
   task.reset();
   for (;;) {
     {
-      const OthersRun others_run;
-      if (done.wait_for(kLook) == std::future_status::ready) break;
+      const GilRelease gil_release;
+      if (done.wait_for(kSignalCheckInterval) == std::future_status::ready) break;
     }
     if (PyErr_CheckSignals() != 0) throw py::error_already_set();
   }
   done.get();
 }
 
-int unattended() { return running; }
+int detached_call_count() { return running; }
 
-void forget_unattended() { running = 0; }
+void forget_detached_calls() { running = 0; }
 
 }  // namespace ottla::python

@@ -1,7 +1,8 @@
 // Waits for calls that take time. Other Python threads run meanwhile, and Ctrl-C interrupts the wait.
 //
 // The library's calls cannot be interrupted. So each runs on a thread of its own. If a signal handler raises, the wait
-// ends, but the call goes on by itself. Therefore it must share everything that it needs, and the last owner cleans up.
+// ends, but the call continues in the background. Therefore it must share everything that it needs, and the last owner
+// cleans up.
 #pragma once
 
 #include <functional>
@@ -9,18 +10,18 @@
 namespace ottla::python {
 
 // Returns when `call` has returned, and throws what it threw. Returns earlier only with an exception of a signal
-// handler. The caller must hold the interpreter's lock, and `call` must not need it. If there is no thread left, Ctrl-C
+// handler. The caller must hold the GIL, and `call` must not need it. If there is no thread left, Ctrl-C
 // has to wait for the call.
 void wait_for(std::function<void()> call);
 
 // Runs `call`, which must not throw, on a thread of its own. Nobody waits for it except the end of the process. False
 // if there is no thread left.
-bool run_beside(std::function<void()> call);
+bool run_detached(std::function<void()> call);
 
 // The number of calls that still run although nobody waits for them. The process should not end before they do.
-int unattended();
+int detached_call_count();
 
 // For a forked child, where the running calls belong to the parent.
-void forget_unattended();
+void forget_detached_calls();
 
 }  // namespace ottla::python

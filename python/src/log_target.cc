@@ -5,8 +5,8 @@ namespace py = pybind11;
 namespace ottla::python {
 namespace {
 
-// A thread that asks an ending interpreter for its lock never gets it.
-bool is_ending() {
+// A thread that requests the GIL of a finalizing interpreter never gets it.
+bool is_finalizing() {
 #if PY_VERSION_HEX >= 0x030D0000
   return Py_IsFinalizing() != 0;
 #else
@@ -14,13 +14,13 @@ bool is_ending() {
 #endif
 }
 
-thread_local int told = 0;  // a count, because a log may open a cluster that has a log too
+thread_local int callback_depth = 0;  // a count, because a log may open a cluster that has a log too
 
-struct Telling {
-  Telling() { ++told; }
-  ~Telling() { --told; }
-  Telling(const Telling&) = delete;
-  Telling& operator=(const Telling&) = delete;
+struct CallbackScope {
+  CallbackScope() { ++callback_depth; }
+  ~CallbackScope() { --callback_depth; }
+  CallbackScope(const CallbackScope&) = delete;
+  CallbackScope& operator=(const CallbackScope&) = delete;
 };
 
 constexpr int kLevelStep = 10;  // logging.DEBUG is 10, INFO 20, WARNING 30, ERROR 40
@@ -28,7 +28,7 @@ constexpr int kLevelStep = 10;  // logging.DEBUG is 10, INFO 20, WARNING 30, ERR
 }  // namespace
 
 LogTarget::~LogTarget() {
-  if (is_ending()) {
+  if (is_finalizing()) {
     (void)callable_.release();
     return;
   }
@@ -36,11 +36,11 @@ LogTarget::~LogTarget() {
   callable_ = py::object();
 }
 
-bool LogTarget::is_telling() { return told > 0; }
+bool LogTarget::is_in_callback() { return callback_depth > 0; }
 
-void LogTarget::tell(LogLevel level, std::string_view line) const {
-  if (is_ending()) return;
-  const Telling telling;
+void LogTarget::write(LogLevel level, std::string_view line) const {
+  if (is_finalizing()) return;
+  const CallbackScope scope;
   const py::gil_scoped_acquire lock;
   try {
     callable_((static_cast<int>(level) + 1) * kLevelStep, py::str(line.data(), line.size()));

@@ -1,4 +1,4 @@
-// A Python callable that gets log lines. Any thread may call or destroy it, without holding the interpreter's lock.
+// A Python callable that gets log lines. Any thread may call or destroy it, without holding the GIL.
 #pragma once
 
 #include <pybind11/pybind11.h>
@@ -15,11 +15,11 @@ class LogTarget {
   LogTarget(const LogTarget&) = delete;
   LogTarget& operator=(const LogTarget&) = delete;
 
-  // Passes on a line, with the level as the module logging counts it. An exception of the callable goes to
-  // sys.unraisablehook. Does nothing once the interpreter is ending.
-  void tell(LogLevel level, std::string_view line) const;
+  // Passes on a line, with the level of Python's module logging. An exception of the callable goes to
+  // sys.unraisablehook. Does nothing once the interpreter is finalizing.
+  void write(LogLevel level, std::string_view line) const;
   // Whether this thread is inside such a callable now.
-  static bool is_telling();
+  static bool is_in_callback();
 
  private:
   pybind11::object callable_;

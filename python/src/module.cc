@@ -3,26 +3,26 @@
 #include <pybind11/pybind11.h>
 #include <ottla/ottla.hpp>
 
-#include "python/src/completion_queue.h"
 #include "python/src/client.h"
 #include "python/src/cluster.h"
+#include "python/src/completion_queue.h"
 #include "python/src/errors.h"
+#include "python/src/interruptible_call.h"
+#include "python/src/producer.h"
 #include "python/src/record.h"
 #include "python/src/sigterm.h"
 #include "python/src/simulation.h"
-#include "python/src/interruptible_call.h"
-#include "python/src/producer.h"
 
 PYBIND11_MODULE(_native, module) {
   ottla::python::add_errors(module);
   ottla::python::add_cluster(module);
   ottla::python::add_client(module);
-  ottla::python::add_answers(module);
+  ottla::python::add_completion_queue(module);
   ottla::python::add_record(module);
-  ottla::python::add_writer(module);
+  ottla::python::add_producer(module);
   ottla::python::add_simulation(module);
   module.def("version", &ottla::version);
-  module.def("defer_sigterm", &ottla::python::defer_sigterm, pybind11::arg("descriptor"), pybind11::arg("seconds"));
-  module.def("unattended", &ottla::python::unattended);
-  module.def("forget_unattended", &ottla::python::forget_unattended);
+  module.def("defer_sigterm", &ottla::python::defer_sigterm, pybind11::arg("fd"), pybind11::arg("seconds"));
+  module.def("detached_call_count", &ottla::python::detached_call_count);
+  module.def("forget_detached_calls", &ottla::python::forget_detached_calls);
 }

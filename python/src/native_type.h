@@ -1,8 +1,9 @@
-// Types of Python objects that exist once for each record. They are plain C types, because pybind11's objects take several
-// times as long to make. Python classes inherit from them and have the methods.
+// Types of Python objects that exist once for each record. They are plain C types, because pybind11's objects take
+// several times as long to make. Python classes inherit from them and have the methods.
 //
-// The garbage collector does not look at these objects. Otherwise it would visit a million of them, again and again, while a
-// million records are under way. They hold nothing that leads back to them, except callbacks until those are called.
+// The garbage collector does not look at these objects. Otherwise it would visit a million of them, again and again,
+// while a million records are in flight. They hold nothing that leads back to them, except callbacks until those are
+// called.
 #pragma once
 
 #include <pybind11/pybind11.h>

@@ -1,4 +1,4 @@
-// Sends records for ottla/_producer.py, and hands out their results.
+// Sends records for ottla/_producer.py, and dispatches their results.
 #pragma once
 
 #include <pybind11/pybind11.h>
@@ -7,9 +7,9 @@
 
 namespace ottla::python {
 
-void add_writer(pybind11::module_& module);
+void add_producer(pybind11::module_& module);
 
-// What is in an object of Python's class Writer.
+// What is in an object of Python's class Producer.
 const Producer& producer_in(const pybind11::handle& object);
 
 }  // namespace ottla::python

@@ -14,7 +14,7 @@ struct RecordObject {
   PyObject_HEAD PyObject* topic;
   PyObject* key;  // bytes; null for a null, like the value
   PyObject* value;
-  PyObject* headers;  // a list; null if there are none and nobody has asked
+  PyObject* headers;  // a list; null if there are none and nobody has accessed them
   long long offset;
   long long timestamp;
   int32_t partition;
@@ -62,7 +62,7 @@ PyObject* bytes_or_null(const py::object& value) {
   return value.is_none() ? nullptr : py::object(value).release().ptr();
 }
 
-// Makes one record, for who unpickles it.
+// Makes one record, for unpickling.
 py::object make_record(const py::object& type, const py::object& topic, int32_t partition, int64_t offset,
                        int64_t timestamp, const py::object& key, const py::object& value, const py::list& headers) {
   auto* record = make_object<RecordObject>(reinterpret_cast<PyTypeObject*>(type.ptr()));

@@ -11,20 +11,21 @@ namespace ottla::python {
 
 void add_record(pybind11::module_& module);
 
-// The records of a batch, in a list. `type` is the class ottla.Record, and `topic` what the records say of their topic.
+// The records of a batch, in a list. `type` is the class ottla.Record, and `topic` the object with their topic's name
+// and serdes.
 pybind11::list records_of(const Batch& batch, const pybind11::object& type, const pybind11::object& topic);
 
 // The next records of a Reader or Consumer. None when everything is read, or none came in time.
 template <class Source>
-pybind11::object take_records(Source& source, const pybind11::object& type, const pybind11::object& topic,
-                              int64_t wait_ms, int64_t* stay = nullptr) {
+pybind11::object poll_records(Source& source, const pybind11::object& type, const pybind11::object& topic,
+                              int64_t wait_ms, int64_t* incarnation = nullptr) {
   Batch batch;
   wait_in_steps(wait_ms, [&](int64_t now) {
-    batch = source.take(now);
-    return batch.size() > 0 || source.done();
+    batch = source.poll(now);
+    return batch.size() > 0 || source.at_end();
   });
   if (batch.size() == 0) return pybind11::none();
-  if (stay != nullptr) *stay = batch.stay();
+  if (incarnation != nullptr) *incarnation = batch.member_incarnation();
   return records_of(batch, type, topic);
 }
 

@@ -9,41 +9,41 @@
 #include <vector>
 
 #include "python/src/gil_release.h"
-#include "python/src/table.h"
 #include "python/src/interruptible_call.h"
+#include "python/src/table.h"
 
 namespace py = pybind11;
 
 namespace ottla::python {
 namespace {
 
-// Calls may take long, and then go on by themselves after Ctrl-C. So each shares the simulation.
+// Calls may take long, and continue in the background after Ctrl-C. So each shares the simulation.
 class SharedSimulation {
  public:
   SharedSimulation(const std::vector<std::pair<std::string, std::string>>& settings, int32_t nodes, uint64_t seed) {
     Options options;
     options.set_node_count(nodes);
     for (const auto& [name, value] : settings) options.set(name, value);
-    const OthersRun others_run;
+    const GilRelease gil_release;
     simulation_ = std::make_shared<Simulation>(options, seed);
   }
 
   [[nodiscard]] std::string call(const std::string& line) const {
-    const OthersRun others_run;
-    return simulation_->call(line);
+    const GilRelease gil_release;
+    return simulation_->execute(line);
   }
   void run(const std::string& line) const {
-    wait_for([simulation = simulation_, line] { (void)simulation->call(line); });
+    wait_for([simulation = simulation_, line] { (void)simulation->execute(line); });
   }
   [[nodiscard]] py::list table(const std::string& line) const {
     ArrowArrayStream stream = simulation_->table(line);
     return columns_of(stream);
   }
   [[nodiscard]] SharedSimulation rewind(int64_t to_us) const {
-    auto place = std::make_shared<std::shared_ptr<Simulation>>();
+    auto slot = std::make_shared<std::shared_ptr<Simulation>>();
     wait_for(
-        [place, simulation = simulation_, to_us] { *place = std::make_shared<Simulation>(simulation->rewind(to_us)); });
-    return SharedSimulation(std::move(*place));
+        [slot, simulation = simulation_, to_us] { *slot = std::make_shared<Simulation>(simulation->rewind(to_us)); });
+    return SharedSimulation(std::move(*slot));
   }
 
  private:

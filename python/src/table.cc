@@ -13,7 +13,7 @@ namespace {
 
 bool bit(const void* bits, int64_t at) { return (static_cast<const uint8_t*>(bits)[at / 8] >> at % 8 & 1) != 0; }
 
-// The formats that a simulation's tables have: whole numbers, numbers with a point, texts, and yes or no.
+// The formats that a simulation's tables have: integers, floats, strings and booleans.
 py::object cell(const ArrowArray& column, char format, int64_t row) {
   const void* const* buffers = column.buffers;
   if (buffers[0] != nullptr && !bit(buffers[0], row)) return py::none();
@@ -31,7 +31,7 @@ py::object cell(const ArrowArray& column, char format, int64_t row) {
 
 // --- From lists
 
-// One column, or the whole table with its columns as children. Whoever takes over a child owns it alone.
+// One column, or the whole table with its columns as children. A consumer that moves a child out owns it alone.
 struct Built {
   std::string name;
   std::string format;

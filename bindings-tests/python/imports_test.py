@@ -1,0 +1,62 @@
+"""The package has a few public modules, and no import cycle."""
+
+import ast
+import graphlib
+import pathlib
+
+import ottla
+import pytest
+
+PACKAGE = pathlib.Path(ottla.__file__).parent
+
+
+def import_graph(package):
+    """The modules that each module imports: also inside functions, for type checkers only, and in stubs."""
+    files = {file.stem: file for file in package.iterdir() if file.suffix in (".py", ".pyi")}
+    graph = {}
+    for module, file in files.items():
+        names = []
+        for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
+            if isinstance(node, ast.Import):
+                names += [alias.name for alias in node.names]
+            elif isinstance(node, ast.ImportFrom):
+                parent = ".".join(filter(None, ["ottla" if node.level else None, node.module]))
+                names += [f"{parent}.{alias.name}" for alias in node.names]
+        paths = [[*name.split("."), None] for name in names]
+        graph[module] = {path[1] if path[1] in files else "__init__" for path in paths if path[0] == "ottla"}
+    return graph
+
+
+def test_there_is_no_import_cycle():
+    graph = import_graph(PACKAGE)
+    assert "connection" in graph["cluster"]
+    graphlib.TopologicalSorter(graph).prepare()  # its CycleError lists the cycle
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "import ottla.first",
+        "from ottla import first",
+        "from .first import Name",
+        "from ottla import Name",
+        "def late():\n    from ottla.first import Name",
+        "if TYPE_CHECKING:\n    from ottla.first import Name",
+    ],
+)
+def test_a_cycle_is_found_however_it_is_written(tmp_path, text):
+    (tmp_path / "__init__.py").write_text("from ottla.first import Name")
+    (tmp_path / "first.py").write_text("from ottla import second")
+    (tmp_path / "second.py").write_text(text)
+    with pytest.raises(graphlib.CycleError):
+        graphlib.TopologicalSorter(import_graph(tmp_path)).prepare()
+
+
+def test_only_these_modules_are_public():
+    public = {module for module in import_graph(PACKAGE) if not module.startswith("_")}
+    assert public == {"aio", "cluster", "connection", "errors", "pytest_plugin", "simulation"}
+
+
+def test_importing_the_package_loads_no_slow_module(script):
+    slow = {"asyncio", "concurrent.futures", "matplotlib", "multiprocessing", "pytest"}
+    assert script(f"import sys, ottla; print(sorted({slow} & set(sys.modules)))").line() == "[]"

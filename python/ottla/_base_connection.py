@@ -1,0 +1,311 @@
+"""The lower half of a connection: its native client and producer, its shutdown, and the requests that others share.
+
+Topics, consumers and groups are built on it. `ottla.Connection` adds the methods that create them.
+"""
+
+from __future__ import annotations
+
+import atexit
+import json
+import os
+import threading
+import time
+import warnings
+import weakref
+from collections.abc import Callable, Coroutine, Mapping
+from typing import Any, NamedTuple, Protocol, TypeVar
+
+from ottla import _native
+from ottla._child_exit import flush_when_child_exits
+from ottla._error_codes import ErrorCode
+from ottla._producer import SLOW_CLOSE_SECONDS, Producer, warn_of_slow_close
+from ottla._record import Record, TopicSerdes
+from ottla._validation import check_name, milliseconds
+from ottla.errors import ClosedError, Error, UnknownTopicError, error_with
+
+T = TypeVar("T")
+
+EARLIEST, LATEST = -2, -1  # the special timestamps of ListOffsets
+
+_open: weakref.WeakSet[BaseConnection] = weakref.WeakSet()
+_lock = threading.RLock()  # two threads must not each create a connection's producer: only one would be flushed
+_is_exiting = False  # the interpreter has closed the connections, and will not do that again
+_inherited: list[Any] = []  # in a forked child, the objects that the parent still uses
+_orphans: list[Producer] = []  # of connections that were garbage-collected with records in flight
+
+
+class _Closeable(Protocol):
+    def close(self) -> None: ...
+
+
+class OffsetBounds(NamedTuple):
+    """By partition: the leader, the log start offset, and the last stable offset."""
+
+    leaders: dict[int, int]
+    starts: dict[int, int]
+    ends: dict[int, int]
+
+
+class Disconnected:
+    """Replaces the connection of an object that was pickled."""
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__"):
+            raise AttributeError(name)
+        raise Error(ErrorCode.INVALID_STATE, "what was pickled has no connection; open one and ask it for the topic")
+
+
+class BaseConnection:
+    def __init__(self, settings: list[tuple[str, str]], log: Callable[[int, str], Any]) -> None:
+        self._settings = settings
+        self._log = log
+        self._block_ms = int(dict(settings).get("max.block.ms", "60000"))
+        self._pid = -1
+        self._transactional_producers: weakref.WeakSet[_Closeable] = weakref.WeakSet()
+        self._closed = False
+        self._open_client()
+        with _lock:
+            _open.add(self)
+
+    def _open_client(self) -> None:
+        self._native: Any = _native.Client(self._settings, self._log)
+        self._created_producer: Producer | None = None
+        self._cached_producer: Producer | None = None  # the same, as long as it may be used without checks
+        self._pid = os.getpid()
+
+    @property
+    def _client(self) -> Any:
+        if self._closed:
+            raise ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True)
+        if self._pid != os.getpid():
+            with _lock:
+                if self._pid != os.getpid():
+                    _inherited.append((self._native, self._created_producer))  # their threads are the parent's
+                    self._open_client()
+        return self._native
+
+    @property
+    def _producer(self) -> Producer:
+        with _lock:
+            client = self._client  # raises if it is closed, and opens another one in a forked child
+            flush_when_child_exits(_flush_connections)
+            if self._created_producer is None:
+                self._created_producer = Producer(client, self._block_ms)
+            self._cached_producer = self._created_producer
+            return self._created_producer
+
+    # --- Shutdown
+
+    def flush(self, timeout: float | None = None) -> None:
+        """Waits until all records that were sent are stored.
+
+        Raises a DeliveryError if some have failed and nobody has checked their deliveries.
+
+        >>> delivery = kafka.topic("orders").send(b"tea")
+        >>> kafka.flush()
+        >>> delivery.done()
+        True
+        """
+        if self._created_producer is not None and self._pid == os.getpid() and not self._closed:
+            self._created_producer.flush(timeout)
+
+    def close(self, timeout: float | None = None) -> None:
+        """Waits for the records in flight, and closes the connection.
+
+        Without a `timeout` it waits until they are stored or have failed, which takes up to delivery.timeout.ms.
+        """
+        if self._closed:
+            return
+        try:
+            producer = self._cached_producer
+            if timeout is None and producer is not None and not producer.drains_within(SLOW_CLOSE_SECONDS):
+                warn_of_slow_close()
+            self.flush(timeout)
+            with _lock:
+                self._closed = True
+                producer, self._cached_producer = self._cached_producer, None
+            if producer is not None:
+                producer.flush(timeout)  # what callbacks and other threads have sent meanwhile
+        finally:
+            self._release()
+
+    def _flush_at_exit(self, timeout: float | None) -> None:
+        """Any thread may call this when the process exits."""
+        if self._created_producer is not None:
+            self._created_producer.flush_at_exit(timeout)
+
+    def _release(self) -> None:
+        """Closes the connection without a flush."""
+        _open.discard(self)
+        self._closed = True
+        if self._pid == os.getpid() and self._created_producer is not None:
+            self._created_producer.close()
+        for producer in list(self._transactional_producers):
+            producer.close()
+        self._created_producer = self._cached_producer = self._native = None
+
+    def __del__(self) -> None:
+        # An object without _closed never opened a connection.
+        if getattr(self, "_closed", True) or self._pid != os.getpid():
+            return
+        if _is_exiting:
+            self._flush_at_exit(None)
+        warnings.warn(f"unclosed {self!r}", ResourceWarning, stacklevel=2, source=self)
+        _orphans[:] = [producer for producer in _orphans if producer.is_busy()]
+        if self._created_producer is not None and self._created_producer.is_busy():
+            _orphans.append(self._created_producer)  # its records are still sent
+
+    # --- The methods that block. `ottla.aio` overrides them (see _sync.py).
+
+    async def _send_request(self, api: str, body: str, to: str, timeout_ms: int) -> tuple[int, str]:
+        return self._client.request(api, body, to, timeout_ms)  # type: ignore[no-any-return]
+
+    async def _sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+    async def _poll_reader(self, reader: _native.Reader, topic: TopicSerdes) -> list[Record[Any, Any]] | None:
+        return reader.poll(Record, topic, -1)
+
+    async def _flush(self) -> None:
+        self.flush()
+
+    # --- Requests
+
+    async def _request(self, api: str, body: Mapping[str, Any] | None, to: str = "", timeout: float = 30) -> Any:
+        code, text = await self._send_request(api, json.dumps(body or {}), to, milliseconds(timeout))
+        if code:
+            raise error_with(code, f"{api}: {text or ErrorCode(code).name.lower().replace('_', ' ')}")
+        return json.loads(text)
+
+    def _check(self, code: int, about: str, text: str | None = None) -> None:
+        if code:
+            raise error_with(code, f"{about}: {text or _descriptions()[code]}")
+
+    async def _retry(self, attempt: Callable[[], Coroutine[Any, Any, T]], timeout: float = 30) -> T:
+        """Retries after retriable errors, for instance during a leader election."""
+        deadline = time.monotonic() + timeout
+        while True:
+            try:
+                return await attempt()
+            except Error as error:
+                is_unknown = error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+                if not error.retriable or is_unknown or time.monotonic() >= deadline:
+                    raise
+            await self._sleep(0.02)
+
+    async def _topic_metadata(self, topic: str, *, auto_create: bool = False) -> Any:
+        body = {"topics": [{"name": topic}], "allowAutoTopicCreation": auto_create}
+        return (await self._request("Metadata", body))["topics"][0]
+
+    async def _describe_topic(self, topic: str) -> Any:
+        metadata = await self._topic_metadata(topic)
+        if metadata["errorCode"] == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+            raise UnknownTopicError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {topic}")
+        self._check(metadata["errorCode"], f"topic {topic}")
+        return metadata
+
+    async def _find_or_create(self, topic: str) -> None:
+        """Raises an UnknownTopicError if the topic does not exist and auto.create.topics.enable is false."""
+        try:
+            await self._describe_topic(topic)
+        except UnknownTopicError:
+            code = (await self._topic_metadata(topic, auto_create=True))["errorCode"]
+            if code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+                raise error_with(code, f"there is no topic {topic}, and this user may not create it") from None
+            await self._await_metadata(topic, exists=True, timeout=2)
+            await self._describe_topic(topic)
+
+    async def _await_metadata(self, topic: str, *, exists: bool, timeout: float = 10) -> None:
+        """Waits until the brokers' metadata show a topic's creation or deletion. Kafka's lag behind the response."""
+        deadline = time.monotonic() + timeout
+        while time.monotonic() < deadline:
+            try:
+                await self._describe_topic(topic)
+                is_known = True
+            except Error as error:
+                is_known = error.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+            if is_known == exists:
+                return
+            await self._sleep(0.02)
+
+    async def _leaders(self, topic: str, only: int | None) -> dict[int, int]:
+        """The leader of each partition, or of only one."""
+        partitions = (await self._describe_topic(topic))["partitions"]
+        if only is not None and not 0 <= only < len(partitions):
+            text = f"topic {topic} has no partition {only}; it has {len(partitions)}, counted from 0"
+            raise UnknownTopicError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
+        wanted = [one for one in partitions if only is None or one["partitionIndex"] == only]
+        for one in wanted:
+            if one["leaderId"] < 0:
+                text = f"topic {topic}: partition {one['partitionIndex']} has no leader"
+                if offline := ", ".join(map(str, one.get("offlineReplicas", []))):
+                    text += f"; its replicas are on nodes that are down: {offline}"
+                raise Error(ErrorCode.LEADER_NOT_AVAILABLE, text, retriable=True)
+        return {one["partitionIndex"]: one["leaderId"] for one in wanted}
+
+    async def _list_offsets(
+        self, topic: str, leaders: dict[int, int], timestamp: int, timeout: float = 30
+    ) -> dict[int, int]:
+        """The offsets for a timestamp, by partition; -1 where all records are older. Sends one request per leader."""
+        offsets = {}
+        for leader in sorted(set(leaders.values())):
+            partitions = [
+                {"partitionIndex": partition, "currentLeaderEpoch": -1, "timestamp": timestamp}
+                for partition, node in leaders.items()
+                if node == leader
+            ]
+            body = {"replicaId": -1, "isolationLevel": 1, "topics": [{"name": topic, "partitions": partitions}]}
+            response = await self._request("ListOffsets", body, to=f"broker {leader}", timeout=timeout)
+            for one in response["topics"][0]["partitions"]:
+                self._check(one["errorCode"], f"topic {topic}, partition {one['partitionIndex']}")
+                offsets[one["partitionIndex"]] = one["offset"]
+        return offsets
+
+    async def _try_offset_bounds(self, topic: str, only: int | None = None) -> OffsetBounds:
+        """A new leader may reject the requests for a moment, so the caller must retry."""
+        leaders = await self._leaders(topic, only)
+        starts = await self._list_offsets(topic, leaders, EARLIEST)
+        return OffsetBounds(leaders, starts, await self._list_offsets(topic, leaders, LATEST))
+
+    async def _offset_bounds(self, topic: str, only: int | None = None) -> OffsetBounds:
+        check_name("topic", topic)
+        return await self._retry(lambda: self._try_offset_bounds(topic, only))
+
+
+def _descriptions() -> dict[int, str]:
+    return {code: description for code, _, description, *_ in _native.codes()}
+
+
+@atexit.register
+def close_connections() -> None:
+    """Sends the buffered records when the interpreter exits."""
+    global _is_exiting
+    _is_exiting = True
+    for connection in list(_open):
+        if connection._pid == os.getpid():
+            try:
+                connection.close()
+            except Error:
+                pass  # it was logged
+    _flush_connections(None)
+
+
+def _flush_connections(timeout: float | None) -> None:
+    """Waits for the records of all connections. Failures are logged."""
+    deadline = time.monotonic() + (timeout or 0)
+    with _lock:
+        flushes = [connection._flush_at_exit for connection in list(_open) if connection._pid == os.getpid()]
+    for flush in (*flushes, *(producer.flush_at_exit for producer in _orphans)):
+        flush(None if timeout is None else max(0, deadline - time.monotonic()))
+
+
+def _after_fork() -> None:
+    global _lock
+    _lock = threading.RLock()  # a thread of the parent may have held it
+    for connection in _open:
+        connection._cached_producer = None
+    _inherited.extend(_orphans)
+    _orphans.clear()
+
+
+os.register_at_fork(after_in_child=_after_fork)
