@@ -51,7 +51,7 @@ def test_a_new_controller_does_not_bring_the_first_password_back(tmp_path):
             node.kill()
             node.restart()
         with ottla.connect(cluster.bootstrap_servers, config=admin) as kafka:
-            assert "Take its vote first" in kafka.request("UnregisterBroker", {"brokerId": 2})["errorMessage"]
+            assert "Remove the voter first" in kafka.request("UnregisterBroker", {"brokerId": 2})["errorMessage"]
 
 
 def test_a_log_directory_stays_secure(tmp_path):

@@ -222,7 +222,7 @@ Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateR
   if (!invitation || invitation.mapped().ends <= monotonic_now() || !members_.has(invitation.mapped().host)) {
     if (refused_invitations_.may_log(monotonic_now()))
       sink_.warn("refused a node whose invitation is not valid",
-                 {{"untold", refused_invitations_.take_suppressed_count()}});
+                 {{"suppressed", refused_invitations_.take_suppressed_count()}});
     return Failure(std::string(
         "the invitation was used already, is older than 30 minutes, or ended with a restart of the controller"));
   }
