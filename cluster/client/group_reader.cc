@@ -11,8 +11,8 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kAssignmentCheckInterval =
-    Duration::from_ms(50);  // how long it may take until a new assignment is noticed
+// How long it may take until a new assignment is noticed.
+constexpr Duration kAssignmentCheckInterval = Duration::from_ms(50);
 constexpr Duration kCommitMin = Duration::from_s(5);
 
 GroupConsumerOptions consumer_options(const GroupReader::Options& options, const ClientSettings& settings) {

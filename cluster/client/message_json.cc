@@ -39,7 +39,7 @@ struct JsonPath {
 }
 
 template <class T>
-void read_integer(const json& value, const JsonPath& at, void* to) {
+void read_json_integer(const json& value, const JsonPath& at, void* to) {
   constexpr auto kLeast = std::numeric_limits<T>::min();
   constexpr auto kMost = std::numeric_limits<T>::max();
   if (!value.is_number_integer()) refuse_type(at, "a whole number", value);
@@ -100,12 +100,12 @@ void read_one(const json& value, const Field& field, Version version, const Json
       if (!value.is_boolean()) refuse_type(at, "true or false", value);
       wire::set_value(to, value.get<bool>());
       return;
-    case Kind::int8: read_integer<int8_t>(value, at, to); return;
-    case Kind::int16: read_integer<int16_t>(value, at, to); return;
-    case Kind::uint16: read_integer<uint16_t>(value, at, to); return;
-    case Kind::int32: read_integer<int32_t>(value, at, to); return;
-    case Kind::uint32: read_integer<uint32_t>(value, at, to); return;
-    case Kind::int64: read_integer<int64_t>(value, at, to); return;
+    case Kind::int8: read_json_integer<int8_t>(value, at, to); return;
+    case Kind::int16: read_json_integer<int16_t>(value, at, to); return;
+    case Kind::uint16: read_json_integer<uint16_t>(value, at, to); return;
+    case Kind::int32: read_json_integer<int32_t>(value, at, to); return;
+    case Kind::uint32: read_json_integer<uint32_t>(value, at, to); return;
+    case Kind::int64: read_json_integer<int64_t>(value, at, to); return;
     case Kind::float64: read_double(value, at, to); return;
     case Kind::uuid: read_uuid(value, at, to); return;
     case Kind::string: read_string(value, at, arena, to); return;

@@ -151,12 +151,13 @@ Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, b
     return has_partition || options_.partitioning == Partitioning::batch_by_batch ||
            (options_.partitioning == Partitioning::by_key && !record.key);
   };
-  const size_t room = is_unkeyed(records.front()) ? std::min(options_.batch_size, options_.request_size_max) / 4 : 0;
+  const size_t run_size_max =
+      is_unkeyed(records.front()) ? std::min(options_.batch_size, options_.request_size_max) / 4 : 0;
   size_t size = BatchBuilder::record_size_max(records.front());
   size_t count = 1;
-  for (; size < room && count < records.size() && is_unkeyed(records[count]); ++count) {
+  for (; size < run_size_max && count < records.size() && is_unkeyed(records[count]); ++count) {
     const size_t next = BatchBuilder::record_size_max(records[count]);
-    if (size + next > room) break;
+    if (size + next > run_size_max) break;
     size += next;
   }
   return {records.first(count), size};
@@ -201,7 +202,7 @@ bool RecordWriter::can_retry_send() const {
   if (refused_.empty()) return true;
   const ClientTopic* known = metadata_->find(refused_);
   if (known == nullptr) return false;
-  if (!known->partitions.empty()) return producer_->has_room();
+  if (!known->partitions.empty()) return producer_->has_buffer_space();
   const auto route = routes_.find(refused_);
   if (known->error != ErrorCode::unknown_topic_or_partition || route == routes_.end())
     return !is_retriable(known->error);

@@ -7,11 +7,11 @@ namespace ottla {
 namespace {
 
 template <class T>
-void end(T& one, std::vector<std::unique_ptr<T>>& live, std::vector<std::unique_ptr<T>>& ended) {
-  const auto at = std::ranges::find(live, &one, &std::unique_ptr<T>::get);
-  OTTLA_ASSERT(at != live.end());
+void end(T& one, std::vector<std::unique_ptr<T>>& active, std::vector<std::unique_ptr<T>>& ended) {
+  const auto at = std::ranges::find(active, &one, &std::unique_ptr<T>::get);
+  OTTLA_ASSERT(at != active.end());
   ended.push_back(std::move(*at));
-  live.erase(at);
+  active.erase(at);
 }
 
 }  // namespace

@@ -218,8 +218,8 @@ void GroupConsumer::leave() {
 void GroupConsumer::check_poll_timeout() {
   if (member_state_ == MemberState::joined) {
     if (is_caller_waiting_) last_poll_ = network_.now();
-    if (manual_assignment() || *last_poll_ + options_.poll_interval_max > network_.now())
-      return;  // without a group it blocks nobody
+    // Without a group it blocks nobody.
+    if (manual_assignment() || *last_poll_ + options_.poll_interval_max > network_.now()) return;
     record_poll_timeout();
     member_state_ = MemberState::committing_before_leave;
     if (options_.auto_commit && !committing_) commit_next();

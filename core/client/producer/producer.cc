@@ -79,7 +79,7 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
     const ErrorCode failure = transactions_->failure();
     if (failure != ErrorCode::none) return is_authorization_error(failure) ? failure : ErrorCode::transaction_abortable;
   }
-  if (!has_room()) return ErrorCode::queue_full;
+  if (!has_buffer_space()) return ErrorCode::queue_full;
   if (recent_ == nullptr || recent_->partition != partition) {
     const auto [at, made] = queues_.try_emplace(partition);
     recent_ = &at->second;
@@ -241,8 +241,8 @@ Producer::Batch* Producer::next_to_send(PartitionQueue& queue) {
   // A batch that may be stored already is sent again alone. If it failed once more while later ones were stored, the
   // broker would no longer remember it, and nobody could tell whether it was stored.
   if (queue.in_flight_count > 0 && queue.batches.front().maybe_written) return nullptr;
-  Batch& batch =
-      queue.batches[queue.in_flight_count];  // the in-flight batches are the first ones, unless the queue is muted
+  // The in-flight batches are the first ones, unless the queue is muted.
+  Batch& batch = queue.batches[queue.in_flight_count];
   if (!options_.idempotent) return &batch;
   if (queue.in_flight_count > 0 && options_.first_batch_alone && !queue.first_batch_acked) return nullptr;
   if (transactions_ != nullptr && !transactions_->ensure_partition_added(queue.partition)) return nullptr;

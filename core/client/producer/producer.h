@@ -117,7 +117,7 @@ class Producer {
   void take_deliveries(std::vector<Delivery>& deliveries);
   [[nodiscard]] bool idle() const { return buffered_size_ == 0; }
   // Without it, append() returns queue_full.
-  [[nodiscard]] bool has_room() const { return buffered_size_ < options_.buffer_size_max; }
+  [[nodiscard]] bool has_buffer_space() const { return buffered_size_ < options_.buffer_size_max; }
   // The number of errors in responses to batches, those included that were followed by a retry.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 

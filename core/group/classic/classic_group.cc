@@ -33,8 +33,8 @@ ClassicGroup::ClassicGroup(std::string id, const ClassicGroupRecord& group, Inst
   generation = group.generation;
   if (!group.protocol_type.empty()) protocol_type = group.protocol_type;
   protocol = group.protocol;
-  if (!protocol && !group.members.empty())
-    protocol = "";  // no coordinator writes such a record, but one must not end the process
+  // No coordinator writes such a record, but one must not end the process.
+  if (!protocol && !group.members.empty()) protocol = "";
   since = group.since;
   for (const ClassicMemberRecord& written : group.members) {
     ClassicMember member;

@@ -11,8 +11,8 @@ namespace {
 constexpr wire::Version kOwnIdSince = 1;  // members choose their own ids
 // The heartbeat interval during a rebalance: other members wait for this one's revocations, or it waits for theirs.
 constexpr Duration kRebalanceHeartbeatInterval = Duration::from_ms(500);
-constexpr Duration kRecentChangeWindow =
-    Duration::from_s(30);  // a group that has just changed is likely to change again
+// A group that has just changed is likely to change again.
+constexpr Duration kRecentChangeWindow = Duration::from_s(30);
 
 bool includes(const Partitions& all, const Partitions& some) {
   return std::includes(all.begin(), all.end(), some.begin(), some.end());

@@ -3,14 +3,12 @@
 
 #include "core/group/tests/group_testing.h"
 
-namespace ottla {
+namespace ottla::group_testing {
 namespace {
-
-using namespace group_testing;
 
 // Members join, leave, time out and rejoin, and the coordinator fails over. Every request gets one response, and at
 // every batch a replay of the log gives exactly the coordinator's state.
-TEST(ClassicGroup, random_histories_leave_a_log_that_gives_the_live_state) {
+TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_state) {
   int stable_seen = 0;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE(seed);
@@ -99,11 +97,11 @@ TEST(ClassicGroup, random_histories_leave_a_log_that_gives_the_live_state) {
     fixture.pass(Duration::from_s(400));  // all sessions time out
     for (const ExchangePtr& exchange : exchanges) EXPECT_EQ(exchange->response_count, 1);
     EXPECT_EQ(fixture.groups().hard().dump(), "") << "all members have gone and all offsets have expired";
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
     if (testing::Test::HasFailure()) return;
   }
   EXPECT_GT(stable_seen, 2'500) << "of 30,000 steps";
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::group_testing

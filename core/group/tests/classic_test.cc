@@ -4,10 +4,9 @@
 #include "core/group/classic/embedded_protocol.h"
 #include "core/group/tests/group_testing.h"
 
-namespace ottla {
+namespace ottla::group_testing {
 namespace {
 
-using namespace group_testing;
 using Joined = wire::JoinGroupResponse;
 using Synced = wire::SyncGroupResponse;
 using Left = wire::LeaveGroupResponse;
@@ -41,7 +40,7 @@ TEST(ClassicGroup, members_of_a_new_group_join_together_and_the_leader_assigns_p
   EXPECT_EQ(assignment_of(waiting), "b");
   EXPECT_EQ(fixture.state_of("g"), "Stable");
   EXPECT_EQ(fixture.heartbeat(other), ErrorCode::none);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ClassicGroup, the_first_member_alone_waits_the_initial_delay) {
@@ -137,7 +136,7 @@ TEST(ClassicGroup, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_
   const auto next = fixture.join_new({});
   fixture.pass(kInitialDelay);
   EXPECT_EQ(member_of({}, next).generation, members[0].generation + 2) << "the empty group had a generation of its own";
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ClassicGroup, old_clients_join_without_member_id_required) {
@@ -251,7 +250,7 @@ TEST(StaticMember, gets_back_its_assignment_without_a_rebalance_when_it_returns)
   EXPECT_EQ(fixture.heartbeat(member), ErrorCode::fenced_instance_id);
   fixture.fail_over();
   EXPECT_EQ(fixture.heartbeat(again), ErrorCode::none) << "its new id was written";
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 // In a cooperative group a member first revokes what it loses, and then rejoins so that others get it. This one crashed
@@ -349,4 +348,4 @@ TEST(ClassicGroup, waiting_members_get_not_coordinator_when_the_coordinator_move
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::group_testing

@@ -5,10 +5,8 @@
 #include "core/base/tests/alloc_count_testing.h"
 #include "core/group/tests/group_testing.h"
 
-namespace ottla {
+namespace ottla::group_testing {
 namespace {
-
-using namespace group_testing;
 
 class NullReply final : public GroupReply {
  public:
@@ -67,4 +65,4 @@ TEST(CommitCost, a_turn_of_commits_is_one_batch_and_few_allocations) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::group_testing

@@ -3,10 +3,8 @@
 
 #include "core/group/tests/members_testing.h"
 
-namespace ottla {
+namespace ottla::group_testing {
 namespace {
-
-using namespace group_testing;
 
 TEST(ConsumerGroup, a_lone_member_gets_all_partitions_at_once) {
   GroupFixture fixture;
@@ -16,7 +14,7 @@ TEST(ConsumerGroup, a_lone_member_gets_all_partitions_at_once) {
   EXPECT_EQ(a.owned().size(), 8U);
   EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
   EXPECT_EQ(fixture.groups().list()[0].type, "Consumer");
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_revoked) {
@@ -39,7 +37,7 @@ TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_revoked)
   EXPECT_EQ(b.owned().size(), 2U);
   expect_no_shared_partitions({&a, &b});
   EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ConsumerGroup, the_heartbeat_interval_is_short_during_a_rebalance) {
@@ -185,7 +183,7 @@ TEST(ConsumerGroup, a_static_member_that_leaves_temporarily_gets_back_its_partit
   EXPECT_EQ(twin.owned(), had);
   EXPECT_EQ(b.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.heartbeat(), ErrorCode::fenced_instance_id);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ConsumerGroup, invalid_requests_are_refused) {
@@ -218,7 +216,7 @@ TEST(ConsumerGroup, a_group_has_one_protocol_and_may_change_it_when_it_is_empty)
   a.leave();
   EXPECT_EQ(error_of(fixture.join({})), ErrorCode::member_id_required);
   EXPECT_FALSE(fixture.groups().consumers().has("g"));
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ConsumerGroup, without_members_is_deleted_once_it_has_no_offsets) {
@@ -237,7 +235,7 @@ TEST(ConsumerGroup, without_members_is_deleted_once_it_has_no_offsets) {
   EXPECT_TRUE(fixture.groups().consumers().has("g")) << "it has an offset";
   fixture.pass(Duration::from_s(40));
   EXPECT_EQ(fixture.groups().hard().dump(), "");
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 
   EXPECT_EQ(a.join(), ErrorCode::none) << "the group is created again";
   EXPECT_EQ(a.leave(), ErrorCode::none);
@@ -306,9 +304,9 @@ TEST(ConsumerGroup, random_histories_never_give_a_partition_two_owners_and_settl
     for (const Consumer* one : alive) owned += one->owned().size();
     EXPECT_TRUE(owned == 4 || owned == 8) << owned;
     EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
   }
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::group_testing

@@ -26,7 +26,7 @@ std::unique_ptr<CoordinatorShard> GroupFixture::make(Timeline& timeline, Journal
   return std::make_unique<GroupCoordinator>(context, timeline, journal);
 }
 
-void GroupFixture::expect_every_prefix_equals_live() {
+void GroupFixture::expect_replay_matches_at_every_batch() {
   Timeline timeline;
   GroupState state(timeline);
   wire::Arena arena;

@@ -86,8 +86,8 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
   // The topics of the cluster become those of the image.
   void set_image(ImagePtr image);
   // Commits everything. Then, for each batch, compares the state of a coordinator that has read the log up to there
-  // with the state that the live one had at that point.
-  void expect_every_prefix_equals_live();
+  // with the state that the running one had at that point.
+  void expect_replay_matches_at_every_batch();
 
   ExchangePtr join(const JoinAs& as);
   // Gets a member id with member_id_required first, then joins with it.

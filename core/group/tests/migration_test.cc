@@ -5,10 +5,8 @@
 
 #include "core/group/tests/members_testing.h"
 
-namespace ottla {
+namespace ottla::group_testing {
 namespace {
-
-using namespace group_testing;
 
 // Lets every member act a few times, as its timers would make it do.
 void settle(GroupFixture& fixture, const std::vector<ClassicConsumer*>& classic,
@@ -66,7 +64,7 @@ TEST_P(Migration, a_group_is_upgraded_member_by_member) {
   settle(fixture, {}, {&c, &d});
   EXPECT_EQ(owned_by_all({}, {&c, &d}), 8U);
   EXPECT_EQ(c.owned().size(), 4U);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_protocol_leaves) {
@@ -90,7 +88,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
   fixture.fail_over();
   settle(fixture, {&a, &b}, {});
   EXPECT_EQ(owned_by_all({&a, &b}, {}), 4U);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_protocol_times_out) {
@@ -108,7 +106,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
   EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
   EXPECT_EQ(a.owned().size(), 4U);
   EXPECT_EQ(c.heartbeat(), ErrorCode::group_id_not_found);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 // A member of the consumer protocol joins at any moment of a classic rebalance.
@@ -158,7 +156,7 @@ TEST(MigrationPolicy, decides_whether_upgrade_and_downgrade_are_allowed) {
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::rebalance_in_progress);
   EXPECT_EQ(c.leave(), ErrorCode::none);
   EXPECT_EQ(fixture.groups().list()[0].type, "Consumer") << "although all its members are of the classic protocol";
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(MigrationPolicy, does_not_matter_to_groups_of_other_protocol_types) {
@@ -247,7 +245,7 @@ TEST(MixedGroup, a_static_member_changes_its_protocol_and_keeps_its_partitions) 
   back.join();
   EXPECT_EQ(back.owned(), had);
   EXPECT_EQ(next.heartbeat(), ErrorCode::fenced_instance_id);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 // Members of both protocols join, lag, leave and crash, and the coordinator fails over. Two members never own the same
@@ -331,11 +329,11 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
       owned_by_all(classic, consumers);
     }
     EXPECT_EQ(owned_by_all(classic, consumers), 8U);
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
     if (testing::Test::HasFailure()) return;
   }
   EXPECT_GT(changes, 40) << "changes of the protocol with members of both kinds";
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::group_testing

@@ -3,10 +3,8 @@
 #include "core/group/tests/group_testing.h"
 #include "core/record/control_records.h"
 
-namespace ottla {
+namespace ottla::group_testing {
 namespace {
-
-using namespace group_testing;
 
 const Member kStandalone{};  // not a member: a client that assigns its partitions manually
 
@@ -98,7 +96,7 @@ TEST(GroupOffsets, expire_some_time_after_the_last_member_left) {
   fixture.pass(Duration::from_s(40));
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
   EXPECT_EQ(fixture.state_of("g"), "Dead") << "the group goes with its last offset";
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(GroupOffsets, can_be_deleted_only_in_topics_that_no_member_subscribes_to) {
@@ -128,7 +126,7 @@ TEST(GroupOffsets, are_deleted_with_their_group_which_must_be_empty) {
   EXPECT_EQ(fixture.delete_group("g"), ErrorCode::none);
   EXPECT_EQ(fixture.groups().hard().dump(), "");
   EXPECT_EQ(fixture.state_of("g"), "Dead");
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(GroupOffsets, are_deleted_with_their_topic) {
@@ -170,7 +168,7 @@ TEST(GroupOffsets, in_a_transaction_are_visible_once_it_is_committed) {
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1, true), GroupFixture::kUnstable);
   end_transaction(fixture, 8, false);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1, true), std::nullopt);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
   fixture.fail_over();
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), 10);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1, true), std::nullopt);
@@ -205,7 +203,7 @@ TEST(GroupOffsets, in_two_transactions_are_unstable_until_both_have_ended) {
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 20);
   end_transaction(fixture, 7, true);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), 20) << "it was staged later";
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(GroupOffsets, that_were_deleted_do_not_come_back_when_a_transaction_ends) {
@@ -225,7 +223,7 @@ TEST(GroupOffsets, that_were_deleted_do_not_come_back_when_a_transaction_ends) {
   fixture.groups().topics_deleted({kTopicA});
   fixture.commit();
   EXPECT_EQ(fixture.groups().hard().dump(), "");
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(GroupOffsets, do_not_expire_while_an_open_transaction_has_an_offset_for_the_partition) {
@@ -246,7 +244,7 @@ TEST(GroupOffsets, do_not_expire_while_an_open_transaction_has_an_offset_for_the
   fixture.pass(Duration::from_s(20));
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
   EXPECT_EQ(fixture.state_of("g"), "Dead");
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 // KIP-447: newer producers name the member and its generation, which are checked. Older ones do not know them.
@@ -280,4 +278,4 @@ TEST(GroupOffsets, committed_after_those_of_a_transaction_were_staged_stay_when_
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::group_testing

@@ -4,10 +4,9 @@
 #include "core/group/tests/members_testing.h"
 #include "core/metadata/tests/image_testing.h"
 
-namespace ottla {
+namespace ottla::group_testing {
 namespace {
 
-using namespace group_testing;
 using metadata_testing::cluster_of;
 
 std::set<TopicId> topics_of(const Consumer& consumer) {
@@ -30,7 +29,7 @@ TEST(ConsumerPattern, a_member_reads_every_topic_that_matches) {
   }
   EXPECT_EQ(a.owned().size(), 8U) << "an expression has to match the whole name";
   EXPECT_TRUE(whole.owned().empty());
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ConsumerPattern, a_member_follows_topics_that_are_created_and_deleted) {
@@ -50,7 +49,7 @@ TEST(ConsumerPattern, a_member_follows_topics_that_are_created_and_deleted) {
   fixture.set_image(fixture.context.image);
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.epoch(), epoch) << "nothing that it reads has changed";
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ConsumerPattern, the_matching_topics_are_hard_state) {
@@ -68,7 +67,7 @@ TEST(ConsumerPattern, the_matching_topics_are_hard_state) {
   EXPECT_EQ(a.leave(), ErrorCode::none);
   EXPECT_EQ(fixture.groups().hard().dump().find("pattern \"g\""), std::string::npos)
       << "no member subscribes by it any more";
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ConsumerPattern, names_and_an_expression_add_up_and_both_may_change) {
@@ -83,7 +82,7 @@ TEST(ConsumerPattern, names_and_an_expression_add_up_and_both_may_change) {
   EXPECT_EQ(a.heartbeat(true), ErrorCode::none) << "an empty expression withdraws the previous one";
   a.heartbeat();
   EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(ConsumerPattern, an_invalid_expression_is_refused_with_the_reason) {
@@ -119,4 +118,4 @@ TEST(ConsumerPattern, offsets_in_a_matching_topic_do_not_expire) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::group_testing

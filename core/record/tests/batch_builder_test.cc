@@ -15,6 +15,7 @@ namespace {
 
 using record_testing::append_samples;
 using record_testing::bytes_of;
+using record_testing::kAllTypes;
 using record_testing::random_records;
 using record_testing::RawBatch;
 using record_testing::read_samples;

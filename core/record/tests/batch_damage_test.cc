@@ -11,6 +11,7 @@ namespace ottla {
 namespace {
 
 using record_testing::bytes_of;
+using record_testing::kAllTypes;
 using record_testing::RawBatch;
 
 Result<BatchFacts, BatchRefusal> try_append(const std::string& bytes) {

@@ -23,6 +23,7 @@ using record_testing::bytes_of;
 using record_testing::compress;
 using record_testing::encode_varint;
 using record_testing::from_hex;
+using record_testing::kAllTypes;
 using record_testing::RawBatch;
 
 // The heap of the whole process, including the codecs' own libraries.

@@ -8,10 +8,8 @@
 #include "core/base/prng.h"
 #include "core/transaction/tests/transaction_testing.h"
 
-namespace ottla {
+namespace ottla::transaction_testing {
 namespace {
-
-using namespace transaction_testing;
 
 struct Client {
   std::string id;
@@ -84,7 +82,7 @@ class History {
     for (const auto& [producer, partition] : acknowledged_) {
       EXPECT_EQ(fixture.markers.end_of(producer, partition), true) << partition.text();
     }
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
   }
   [[nodiscard]] size_t acknowledged_count() const { return acknowledged_.size(); }
 
@@ -161,4 +159,4 @@ TEST(TransactionHistories, keep_every_invariant) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transaction_testing

@@ -3,10 +3,9 @@
 
 #include "core/transaction/tests/transaction_testing.h"
 
-namespace ottla {
+namespace ottla::transaction_testing {
 namespace {
 
-using namespace transaction_testing;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
@@ -93,7 +92,7 @@ TEST(TransactionMarkers, are_requested_by_the_next_coordinator) {
     EXPECT_EQ(fixture.markers.requests().size(), 2U);
     EXPECT_EQ(fixture.markers.end_of(next, kB1), commits);
     EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
   }
 }
 
@@ -126,7 +125,7 @@ TEST(TransactionTimeouts, abort_the_transaction_and_fence_its_producer) {
     const bool v2 = level == kTransactionsV2;
     EXPECT_EQ(fixture.end("t", producer, true)->error(),
               v2 ? ErrorCode::invalid_txn_state : ErrorCode::producer_fenced);
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
   }
 }
 
@@ -177,4 +176,4 @@ TEST(TransactionTimeouts, abort_again_when_the_first_abort_is_lost) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transaction_testing

@@ -1,10 +1,8 @@
 // InitProducerId.
 #include "core/transaction/tests/transaction_testing.h"
 
-namespace ottla {
+namespace ottla::transaction_testing {
 namespace {
-
-using namespace transaction_testing;
 
 constexpr ProducerEpoch kLastGiven{INT16_MAX - 1};
 
@@ -19,7 +17,7 @@ TEST(TransactionalProducers, get_an_id_and_an_epoch_that_is_bumped_for_each_new_
   EXPECT_NE(fixture.init("u")->producer().producer, first.producer);
   fixture.fail_over();
   EXPECT_EQ(fixture.init("t")->producer(), bumped(first, 2));
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(TransactionalProducers, need_a_transactional_id_and_a_valid_timeout) {
@@ -50,7 +48,7 @@ TEST(TransactionalProducers, get_a_bumped_epoch_after_an_error_and_may_retry_the
   EXPECT_EQ(fixture.init("t", first)->producer(), bumped(first));
   EXPECT_EQ(fixture.init("t", bumped(first))->producer(), bumped(first, 2));
   EXPECT_EQ(fixture.init("t", first)->error(), ErrorCode::producer_fenced);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(TransactionalProducers, are_fenced_when_another_took_over_their_id) {
@@ -88,7 +86,7 @@ TEST(TransactionalProducers, get_a_new_id_when_the_epoch_is_exhausted) {
     } else {
       EXPECT_EQ(again->error(), ErrorCode::producer_fenced);
     }
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
   }
 }
 
@@ -111,7 +109,7 @@ TEST(TransactionalProducers, abort_the_open_transaction_of_the_producer_before_t
     EXPECT_EQ(fixture.init("t")->producer(), bumped(old, 2));
     EXPECT_EQ(fixture.add("t", old, {kA3})->error(), ErrorCode::producer_fenced);
     EXPECT_EQ(fixture.end("t", old, true)->error(), ErrorCode::producer_fenced);
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
   }
 }
 
@@ -154,8 +152,8 @@ TEST(TransactionalProducers, expire_unless_they_have_an_open_transaction) {
   EXPECT_EQ(fixture.status("open"), "CompleteCommit");
   fixture.pass(Duration::from_s(120));
   EXPECT_EQ(fixture.status("open"), "TRANSACTIONAL_ID_NOT_FOUND");
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transaction_testing

@@ -5,10 +5,8 @@
 #include "core/transaction/tests/transaction_testing.h"
 #include "core/transaction/transaction_records.h"
 
-namespace ottla {
+namespace ottla::transaction_testing {
 namespace {
-
-using namespace transaction_testing;
 
 const Transaction kFull{.producer = ProducerId(9),
                         .epoch = ProducerEpoch(3),
@@ -104,4 +102,4 @@ TEST(TransactionRecords, that_cannot_be_read_are_skipped) {
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transaction_testing

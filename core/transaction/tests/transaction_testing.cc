@@ -144,7 +144,7 @@ std::vector<Line> compacted(const std::vector<Line>& lines) {
 
 }  // namespace
 
-void TransactionFixture::expect_every_prefix_equals_live() {
+void TransactionFixture::expect_replay_matches_at_every_batch() {
   std::vector<Line> lines;
   DecompressionScratch scratch;
   const auto replay = [&](const BatchView& batch) {

@@ -78,9 +78,9 @@ class TransactionFixture final : public coordinator_testing::CoordinatorFixture,
 
   TransactionCoordinator& coordinator() { return static_cast<TransactionCoordinator&>(shard()); }
   void settle() override;  // commits what was written, and runs what is due now
-  // Expects that replaying the log up to any batch gives the state that the live coordinator had there, and that a
+  // Expects that replaying the log up to any batch gives the state that the running coordinator had there, and that a
   // compacted log gives the same.
-  void expect_every_prefix_equals_live();
+  void expect_replay_matches_at_every_batch();
 
   TestRequestPtr send_init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known = std::nullopt,
                            Duration timeout = Duration::from_s(60));

@@ -3,10 +3,9 @@
 
 #include "core/transaction/tests/transaction_testing.h"
 
-namespace ottla {
+namespace ottla::transaction_testing {
 namespace {
 
-using namespace transaction_testing;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
@@ -28,7 +27,7 @@ TEST(Transactions, have_a_partition_once_its_record_is_committed) {
   EXPECT_EQ(fixture.add("t", producer, {kA3})->error(), ErrorCode::none);
   EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kA0, kA3, kB1));
   EXPECT_EQ(fixture.find("t")->started_at, began);
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(Transactions, write_no_record_for_a_partition_that_they_have) {
@@ -82,7 +81,7 @@ TEST(Transactions, v2_bump_the_epoch_at_every_end) {
     EXPECT_EQ(fixture.add("t", next, {kA0, kB1})->error(), ErrorCode::none);
     producer = next;
   }
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(Transactions, v1_keep_the_epoch) {
@@ -96,7 +95,7 @@ TEST(Transactions, v1_keep_the_epoch) {
     EXPECT_EQ(fixture.end("t", producer, false)->producer(), producer);
     EXPECT_EQ(fixture.status("t"), "CompleteAbort");
     EXPECT_EQ(fixture.markers.end_of(producer, kB1), false);
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
   }
 }
 
@@ -185,7 +184,7 @@ TEST(Transactions, v2_let_the_next_end_retry_while_markers_are_written) {
     fixture.markers.take_waiting();
     fixture.settle();
     EXPECT_EQ(fixture.end("t", next, false)->producer(), bumped(next));
-    fixture.expect_every_prefix_equals_live();
+    fixture.expect_replay_matches_at_every_batch();
   }
 }
 
@@ -230,7 +229,7 @@ TEST(Transactions, v2_may_abort_when_they_are_empty) {
   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::invalid_txn_state);
   EXPECT_EQ(fixture.status("t"), "CompleteAbort");
   EXPECT_THAT(fixture.markers.requests(), IsEmpty());
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 TEST(Transactions, v2_get_a_new_producer_id_when_the_epoch_is_exhausted) {
@@ -250,7 +249,7 @@ TEST(Transactions, v2_get_a_new_producer_id_when_the_epoch_is_exhausted) {
   EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
   EXPECT_EQ(fixture.end("t", last, true)->error(), ErrorCode::producer_fenced);
   EXPECT_EQ(fixture.end("t", next, true)->producer(), bumped(next));
-  fixture.expect_every_prefix_equals_live();
+  fixture.expect_replay_matches_at_every_batch();
 }
 
 // The last epoch is reserved for fencing, so a producer that claims it is refused.
@@ -295,4 +294,4 @@ TEST(Transactions, take_no_more_partitions_than_fit_into_the_record_of_their_end
 }
 
 }  // namespace
-}  // namespace ottla
+}  // namespace ottla::transaction_testing
