@@ -1,5 +1,5 @@
 /* The codes of errors: Kafka's from -1 up, Ottla's own below. Made from the table in the code;
- * `OTTLA_UPDATE_PAGES=1 build/release/test/capi_test --gtest_filter='ErrorCodes.*'` writes it anew. */
+ * `OTTLA_UPDATE_PAGES=1 build/release/test/capi_test --gtest_filter='ErrorCodes.*'` regenerates it. */
 #ifndef OTTLA_ERROR_CODES_H
 #define OTTLA_ERROR_CODES_H
 
@@ -9,7 +9,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_UNKNOWN_SERVER_ERROR = -1,
   /* No error. */
   OTTLA_ERROR_NONE = 0,
-  /* The offset lies before the log start or after the end; the reader's reset policy decides what next. */
+  /* The offset lies before the log start or after the end; the consumer's reset policy decides what next. */
   OTTLA_ERROR_OFFSET_OUT_OF_RANGE = 1,
   /* A batch failed its checksum or breaks the format; it may have been damaged on the way. */
   OTTLA_ERROR_CORRUPT_MESSAGE = 2,
@@ -23,17 +23,17 @@ enum ottla_error_codes {
   OTTLA_ERROR_NOT_LEADER_OR_FOLLOWER = 6,
   /* The node stopped waiting before the request was done; it may still take effect. */
   OTTLA_ERROR_REQUEST_TIMED_OUT = 7,
-  /* The broker asked about is not in the cluster at the moment. */
+  /* The requested broker is not in the cluster at the moment. */
   OTTLA_ERROR_BROKER_NOT_AVAILABLE = 8,
   /* The node has no usable replica of the partition yet. */
   OTTLA_ERROR_REPLICA_NOT_AVAILABLE = 9,
   /* A batch is larger than max.message.bytes allows. */
   OTTLA_ERROR_MESSAGE_TOO_LARGE = 10,
-  /* The sender speaks for a controller that was replaced. */
+  /* The request comes from a controller that was replaced. */
   OTTLA_ERROR_STALE_CONTROLLER_EPOCH = 11,
   /* The metadata of a committed offset is longer than offset.metadata.max.bytes. */
   OTTLA_ERROR_OFFSET_METADATA_TOO_LARGE = 12,
-  /* The connection broke before the answer came; the request may have taken effect. */
+  /* The connection broke before the response came; the request may have taken effect. */
   OTTLA_ERROR_NETWORK_EXCEPTION = 13,
   /* The coordinator has taken over and is still reading its partition. */
   OTTLA_ERROR_COORDINATOR_LOAD_IN_PROGRESS = 14,
@@ -45,13 +45,13 @@ enum ottla_error_codes {
   OTTLA_ERROR_INVALID_TOPIC_EXCEPTION = 17,
   /* A batch does not fit in one segment of the log. */
   OTTLA_ERROR_RECORD_LIST_TOO_LARGE = 18,
-  /* The in-sync set is smaller than min.insync.replicas; nothing was written. */
+  /* The ISR is smaller than min.insync.replicas; nothing was written. */
   OTTLA_ERROR_NOT_ENOUGH_REPLICAS = 19,
-  /* The in-sync set shrank below min.insync.replicas after the records were written. */
+  /* The ISR shrank below min.insync.replicas after the records were written. */
   OTTLA_ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND = 20,
   /* acks must be 0, 1 or -1. */
   OTTLA_ERROR_INVALID_REQUIRED_ACKS = 21,
-  /* The member is in a generation of the group that is over. */
+  /* The member's generation is not the group's current one. */
   OTTLA_ERROR_ILLEGAL_GENERATION = 22,
   /* The member shares no assignment protocol with the group it wants to join. */
   OTTLA_ERROR_INCONSISTENT_GROUP_PROTOCOL = 23,
@@ -77,7 +77,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_UNSUPPORTED_SASL_MECHANISM = 33,
   /* The request does not belong at this point of the authentication. */
   OTTLA_ERROR_ILLEGAL_SASL_STATE = 34,
-  /* The node does not speak this version of the request. */
+  /* The node does not support this version of the request. */
   OTTLA_ERROR_UNSUPPORTED_VERSION = 35,
   /* A topic with this name exists already. */
   OTTLA_ERROR_TOPIC_ALREADY_EXISTS = 36,
@@ -93,7 +93,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_NOT_CONTROLLER = 41,
   /* The request contradicts itself or breaks the protocol. */
   OTTLA_ERROR_INVALID_REQUEST = 42,
-  /* The log's record format cannot do what was asked. */
+  /* The log's record format does not support the request. */
   OTTLA_ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT = 43,
   /* The cluster's policy forbids the request. */
   OTTLA_ERROR_POLICY_VIOLATION = 44,
@@ -115,7 +115,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_TRANSACTION_COORDINATOR_FENCED = 52,
   /* The principal may not use this transactional id. */
   OTTLA_ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED = 53,
-  /* The node has no authorizer, so it has no access rules. */
+  /* The node has no authorizer, so it has no ACLs. */
   OTTLA_ERROR_SECURITY_DISABLED = 54,
   /* This part was not attempted, because another part of the request failed. */
   OTTLA_ERROR_OPERATION_NOT_ATTEMPTED = 55,
@@ -127,7 +127,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_SASL_AUTHENTICATION_FAILED = 58,
   /* The partition does not remember this producer. */
   OTTLA_ERROR_UNKNOWN_PRODUCER_ID = 59,
-  /* The partition is being moved to other brokers. */
+  /* The partition is being reassigned. */
   OTTLA_ERROR_REASSIGNMENT_IN_PROGRESS = 60,
   /* Delegation tokens are not enabled. */
   OTTLA_ERROR_DELEGATION_TOKEN_AUTH_DISABLED = 61,
@@ -135,7 +135,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_DELEGATION_TOKEN_NOT_FOUND = 62,
   /* The principal neither owns the token nor may renew it. */
   OTTLA_ERROR_DELEGATION_TOKEN_OWNER_MISMATCH = 63,
-  /* Connections with this kind of login cannot get delegation tokens. */
+  /* Connections that authenticated in this way cannot get delegation tokens. */
   OTTLA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED = 64,
   /* The principal may not do this to the token. */
   OTTLA_ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED = 65,
@@ -151,7 +151,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_FETCH_SESSION_ID_NOT_FOUND = 70,
   /* The fetch is out of order in its session; start a new one. */
   OTTLA_ERROR_INVALID_FETCH_SESSION_EPOCH = 71,
-  /* The leader cannot be reached through the listener that was asked. */
+  /* The leader cannot be reached through the listener that got the request. */
   OTTLA_ERROR_LISTENER_NOT_FOUND = 72,
   /* delete.topic.enable is false. */
   OTTLA_ERROR_TOPIC_DELETION_DISABLED = 73,
@@ -175,7 +175,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_FENCED_INSTANCE_ID = 82,
   /* No replica may become the leader at the moment. */
   OTTLA_ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE = 83,
-  /* The partition already has the leader that was asked for. */
+  /* The partition already has the requested leader. */
   OTTLA_ERROR_ELECTION_NOT_NEEDED = 84,
   /* The partition is not being reassigned. */
   OTTLA_ERROR_NO_REASSIGNMENT_IN_PROGRESS = 85,
@@ -185,7 +185,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_INVALID_RECORD = 87,
   /* An offset commit is waiting for its transaction to end. */
   OTTLA_ERROR_UNSTABLE_OFFSET_COMMIT = 88,
-  /* The principal's quota is used up; wait as long as the answer says. */
+  /* The principal's quota is used up; wait for the throttle time in the response. */
   OTTLA_ERROR_THROTTLING_QUOTA_EXCEEDED = 89,
   /* A newer producer owns the transactional id. */
   OTTLA_ERROR_PRODUCER_FENCED = 90,
@@ -221,13 +221,13 @@ enum ottla_error_codes {
   OTTLA_ERROR_TRANSACTIONAL_ID_NOT_FOUND = 105,
   /* A fetch session mixes topic ids with topic names; start a new one. */
   OTTLA_ERROR_FETCH_SESSION_TOPIC_ID_ERROR = 106,
-  /* A replica proposed for the in-sync set is fenced or shutting down. */
+  /* A replica proposed for the ISR is fenced or shutting down. */
   OTTLA_ERROR_INELIGIBLE_REPLICA = 107,
   /* The change was made, and it gave the partition another leader. */
   OTTLA_ERROR_NEW_LEADER_ELECTED = 108,
   /* The offset is no longer on a local disk. */
   OTTLA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE = 109,
-  /* The member's epoch is not the group's; the member gives up its partitions and joins again. */
+  /* The member's epoch is not the group's; the member revokes its partitions and rejoins. */
   OTTLA_ERROR_FENCED_MEMBER_EPOCH = 110,
   /* Another member still holds this group.instance.id. */
   OTTLA_ERROR_UNRELEASED_INSTANCE_ID = 111,
@@ -275,9 +275,9 @@ enum ottla_error_codes {
   OTTLA_ERROR_STREAMS_TOPOLOGY_FENCED = 132,
   /* The node holds as many share sessions as it may. */
   OTTLA_ERROR_SHARE_SESSION_LIMIT_REACHED = 133,
-  /* The group could not be deleted; the answer's text says why. */
+  /* The group could not be deleted; the response's error message says why. */
   OTTLA_ERROR_GROUP_DELETION_FAILED = 134,
-  /* The description of the streams topology was not taken; the answer's text says why. */
+  /* The description of the streams topology was not taken; the response's error message says why. */
   OTTLA_ERROR_STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED = 135,
   /* No controller with this id is registered. */
   OTTLA_ERROR_CONTROLLER_ID_NOT_REGISTERED = 136,
@@ -297,7 +297,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_UNKNOWN_SETTING = -107,
   /* A setting's value cannot be read or lies outside its bounds. */
   OTTLA_ERROR_BAD_SETTING = -108,
-  /* Kafka has this setting, but Ottla would not do what it promises; the text says why. */
+  /* Kafka has this setting, but Ottla would not honour its value; the text says why. */
   OTTLA_ERROR_UNSUPPORTED_SETTING = -109,
   /* The bytes do not have the format that they should have. */
   OTTLA_ERROR_MALFORMED = -110,

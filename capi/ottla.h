@@ -25,8 +25,8 @@
  *    predicates.
  *
  * 4. STRINGS are UTF-8 and end in '\0'. The library copies the strings that it is given. A string that it returns
- *    belongs to the handle that returned it, and lives until that handle is destroyed. Bytes (keys, values, headers) are
- *    passed as data and size and may contain any byte. Data of NULL means null, which differs from empty.
+ *    belongs to the handle that returned it, and lives until that handle is destroyed. Bytes (keys, values, headers)
+ *    are passed as data and size and may contain any byte. Data of NULL means null, which differs from empty.
  *
  * 5. NUMBERS have fixed widths. Times are int64_t milliseconds since 1970. Time limits are int64_t milliseconds: 0 does
  *    not wait, -1 waits for ever. Sizes, counts and indexes in memory are size_t, and offsets are int64_t. No enum and
@@ -39,9 +39,11 @@
  *    take no limit: they wait only for this machine's disk and for the log callback.
  *
  * 7. COMPLETIONS. An operation that takes longer than a look-up does not call back. The caller starts it with a queue
- *    (ottla_queue) and a uint64_t tag, and its result arrives in that queue as exactly one event with that tag. The caller polls the queue whenever it likes, and gets all events at once. The queue has a file descriptor that is readable as
- *    long as events are in it, for use with poll, epoll or asyncio; the caller never reads from it and never closes it.
- *    A queue has a bound, and an operation that would exceed it fails at once with OTTLA_ERROR_QUEUE_FULL.
+ *    (ottla_queue) and a uint64_t tag, and its result arrives in that queue as exactly one event with that tag. The
+ *    caller polls the queue whenever it likes, and gets all events at once. The queue has a file descriptor that is
+ *    readable as long as events are in it, for use with poll, epoll or asyncio; the caller never reads from it and
+ *    never closes it. A queue has a bound, and an operation that would exceed it fails at once with
+ *    OTTLA_ERROR_QUEUE_FULL.
  *
  * 8. BATCHES. Records are read in batches (ottla_batch), never one call for each record. A batch is a table of columns
  *    (offsets, timestamps, keys, ...). One call returns one column as arrays that belong to the batch and are valid
@@ -65,9 +67,9 @@
  *    taken until the child ends or executes another program.
  *
  * 13. ABORTS. The library prints a line to standard error and ends the process in four cases: one of its own invariants
- *    is broken (a cluster that continued could lose acknowledged records); it cannot get memory; it notices a handle that
- *    was destroyed or never was one; a cluster's log callback destroys that cluster. Passing NULL for a handle or a
- *    string does not abort but returns OTTLA_ERROR_INVALID_ARGUMENT. Functions that read an error take NULL as "no
+ *    is broken (a cluster that continued could lose acknowledged records); it cannot get memory; it notices a handle
+ *    that was destroyed or never was one; a cluster's log callback destroys that cluster. Passing NULL for a handle or
+ *    a string does not abort but returns OTTLA_ERROR_INVALID_ARGUMENT. Functions that read an error take NULL as "no
  *    error".
  */
 #ifndef OTTLA_OTTLA_H
@@ -89,7 +91,7 @@ extern "C" {
 #define OTTLA_NOEXCEPT
 #endif
 
-/* ---- Arrow's C interfaces (arrow.apache.org/docs/format/CDataInterface.html), as every library declares them ------------ */
+/* ---- Arrow's C interfaces (arrow.apache.org/docs/format/CDataInterface.html), as every library declares them ---- */
 
 #ifndef ARROW_C_DATA_INTERFACE
 #define ARROW_C_DATA_INTERFACE
@@ -276,8 +278,8 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_bootstrap_servers(const ott
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster,
                                                                     const char** directory) OTTLA_NOEXCEPT;
 
-/* Ends one node as kill -9 ends a process. `number` counts from 1, and is the node's id in a cluster of several. Fails with
- * INVALID_STATE if the node does not run. (since 0.1) */
+/* Ends one node as kill -9 ends a process. `number` counts from 1, and is the node's id in a cluster of several. Fails
+ * with INVALID_STATE if the node does not run. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
 /* Restarts a node that was killed, with its data and at its port. Returns when it serves clients, or at once if most
@@ -525,8 +527,8 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_poll(ottla_reader* reader, i
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_notify_readable(ottla_reader* reader, ottla_queue* queue,
                                                                     uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Turns the reader into a stream of tables, which other libraries read without copying. The columns are partition, offset,
- * timestamp, key, value and headers. Keys and values are bytes, or optionally text; a record that is not UTF-8
+/* Turns the reader into a stream of tables, which other libraries read without copying. The columns are partition,
+ * offset, timestamp, key, value and headers. Keys and values are bytes, or optionally text; a record that is not UTF-8
  * then ends the stream with an error. The stream owns the reader from now on: release it instead of destroying the
  * reader. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_export(ottla_reader* reader, bool text_keys, bool text_values,
@@ -705,18 +707,17 @@ OTTLA_API void ottla_batch_destroy(ottla_batch* batch) OTTLA_NOEXCEPT;
 
 /* ---- A simulation ------------------------------------------------------------------------------------------------ */
 
-/* A cluster whose time, network and disks are simulated: the same brokers, but the caller decides when time passes and what
- * breaks. It is a function of its options, its seed and its commands, to the last byte.
+/* A cluster whose time, network and disks are simulated: the same brokers, but the caller decides when time passes and
+ * what breaks. It is a function of its options, its seed and its commands, to the last byte.
  *
  *   ottla_simulation_execute(simulation, "topic orders replication_factor=3", &result);
  *   ottla_simulation_execute(simulation, "writer orders acks=all every_ms=1", &result);   "writer-1"
  *   ottla_simulation_execute(simulation, "run 60", &result);
  *   ottla_simulation_execute(simulation, "kill 1", &result);
- *   ottla_simulation_execute(simulation, "explain orders", &result);                      "The high watermark is at ..."
+ *   ottla_simulation_execute(simulation, "explain orders", &result);   "The high watermark is at ..."
  *   ottla_simulation_export(simulation, "history orders", &stream);
  *
- * core/sim/lab/README.md in the sources lists all commands. An invalid line gets an error that says what is expected.
- * */
+ * core/sim/lab/README.md in the sources lists all commands. The error for an invalid one names the valid forms. */
 typedef struct ottla_simulation ottla_simulation;
 
 /* Starts a simulation, whose clock is at 0. Of the options, which may be NULL, it uses the settings and the number of
@@ -724,7 +725,7 @@ typedef struct ottla_simulation ottla_simulation;
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
                                                              ottla_simulation** simulation) OTTLA_NOEXCEPT;
 
-/* Executes a command or a query. `output` is "" if it has none. (since 0.1) */
+/* Executes a command or a query. `result` is "" if it has none. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line,
                                                                 const char** result) OTTLA_NOEXCEPT;
 

@@ -38,7 +38,7 @@ TEST(CProcess, a_cluster_does_not_change_signals) {
     Child child([](const auto& report) {
       ::setenv(kIsChild, "yes", 1);
       ::execl("/proc/self/exe", "keeps_its_signals", "--gtest_filter=CProcess.keeps_its_signals", nullptr);
-      report("cannot be run anew");
+      report("cannot be executed");
     });
     EXPECT_EQ(child.wait(), 0);
     return;

@@ -9,7 +9,7 @@ CLIENT = """
     import pytest
 
     def partitions(cluster, topic):
-        '''The number of partitions, asked with Metadata 1. None if the topic does not exist.'''
+        '''The number of partitions, from a Metadata request. None if the topic does not exist.'''
         host, port = cluster.bootstrap_servers.split(":")
         name = topic.encode()
         body = struct.pack(">hhihih", 3, 4, 0, -1, 1, len(name)) + name + bytes([0])

@@ -100,7 +100,7 @@ print("child", os.waitstatus_to_exitcode(status), cluster.bootstrap_servers == s
 cluster.close()
 """
 BODIES = {
-    "asks": (
+    "queries": (
         "try:\n        cluster.bootstrap_servers\n    except ottla.Error as error:\n"
         "        sys.exit(7 if error.code == ottla.ErrorCode.INVALID_STATE and 'fork' in error.message else 1)"
     ),
@@ -112,7 +112,7 @@ BODIES = {
     "forgets": "del cluster\n    sys.exit(7)",
     "leaves": "cluster.__exit__(None, None, None)\n    sys.exit(7 if not cluster.closed else 1)",
     "opens its own": "with ottla.Cluster() as own:\n        sys.exit(7 if own.bootstrap_servers != servers else 1)",
-    "says what it has": "sys.exit(7 if repr(cluster) == '<ottla.Cluster INVALID_STATE>' else 1)",
+    "has a repr": "sys.exit(7 if repr(cluster) == '<ottla.Cluster INVALID_STATE>' else 1)",
 }
 
 

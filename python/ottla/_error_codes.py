@@ -17,7 +17,7 @@ class ErrorCode(enum.IntEnum):
     UNKNOWN_SERVER_ERROR = -1
     # No error.
     NONE = 0
-    # The offset lies before the log start or after the end; the reader's reset policy decides what next.
+    # The offset lies before the log start or after the end; the consumer's reset policy decides what next.
     OFFSET_OUT_OF_RANGE = 1
     # A batch failed its checksum or breaks the format; it may have been damaged on the way.
     CORRUPT_MESSAGE = 2
@@ -31,17 +31,17 @@ class ErrorCode(enum.IntEnum):
     NOT_LEADER_OR_FOLLOWER = 6
     # The node stopped waiting before the request was done; it may still take effect.
     REQUEST_TIMED_OUT = 7
-    # The broker asked about is not in the cluster at the moment.
+    # The requested broker is not in the cluster at the moment.
     BROKER_NOT_AVAILABLE = 8
     # The node has no usable replica of the partition yet.
     REPLICA_NOT_AVAILABLE = 9
     # A batch is larger than max.message.bytes allows.
     MESSAGE_TOO_LARGE = 10
-    # The sender speaks for a controller that was replaced.
+    # The request comes from a controller that was replaced.
     STALE_CONTROLLER_EPOCH = 11
     # The metadata of a committed offset is longer than offset.metadata.max.bytes.
     OFFSET_METADATA_TOO_LARGE = 12
-    # The connection broke before the answer came; the request may have taken effect.
+    # The connection broke before the response came; the request may have taken effect.
     NETWORK_EXCEPTION = 13
     # The coordinator has taken over and is still reading its partition.
     COORDINATOR_LOAD_IN_PROGRESS = 14
@@ -53,13 +53,13 @@ class ErrorCode(enum.IntEnum):
     INVALID_TOPIC_EXCEPTION = 17
     # A batch does not fit in one segment of the log.
     RECORD_LIST_TOO_LARGE = 18
-    # The in-sync set is smaller than min.insync.replicas; nothing was written.
+    # The ISR is smaller than min.insync.replicas; nothing was written.
     NOT_ENOUGH_REPLICAS = 19
-    # The in-sync set shrank below min.insync.replicas after the records were written.
+    # The ISR shrank below min.insync.replicas after the records were written.
     NOT_ENOUGH_REPLICAS_AFTER_APPEND = 20
     # acks must be 0, 1 or -1.
     INVALID_REQUIRED_ACKS = 21
-    # The member is in a generation of the group that is over.
+    # The member's generation is not the group's current one.
     ILLEGAL_GENERATION = 22
     # The member shares no assignment protocol with the group it wants to join.
     INCONSISTENT_GROUP_PROTOCOL = 23
@@ -85,7 +85,7 @@ class ErrorCode(enum.IntEnum):
     UNSUPPORTED_SASL_MECHANISM = 33
     # The request does not belong at this point of the authentication.
     ILLEGAL_SASL_STATE = 34
-    # The node does not speak this version of the request.
+    # The node does not support this version of the request.
     UNSUPPORTED_VERSION = 35
     # A topic with this name exists already.
     TOPIC_ALREADY_EXISTS = 36
@@ -101,7 +101,7 @@ class ErrorCode(enum.IntEnum):
     NOT_CONTROLLER = 41
     # The request contradicts itself or breaks the protocol.
     INVALID_REQUEST = 42
-    # The log's record format cannot do what was asked.
+    # The log's record format does not support the request.
     UNSUPPORTED_FOR_MESSAGE_FORMAT = 43
     # The cluster's policy forbids the request.
     POLICY_VIOLATION = 44
@@ -123,7 +123,7 @@ class ErrorCode(enum.IntEnum):
     TRANSACTION_COORDINATOR_FENCED = 52
     # The principal may not use this transactional id.
     TRANSACTIONAL_ID_AUTHORIZATION_FAILED = 53
-    # The node has no authorizer, so it has no access rules.
+    # The node has no authorizer, so it has no ACLs.
     SECURITY_DISABLED = 54
     # This part was not attempted, because another part of the request failed.
     OPERATION_NOT_ATTEMPTED = 55
@@ -135,7 +135,7 @@ class ErrorCode(enum.IntEnum):
     SASL_AUTHENTICATION_FAILED = 58
     # The partition does not remember this producer.
     UNKNOWN_PRODUCER_ID = 59
-    # The partition is being moved to other brokers.
+    # The partition is being reassigned.
     REASSIGNMENT_IN_PROGRESS = 60
     # Delegation tokens are not enabled.
     DELEGATION_TOKEN_AUTH_DISABLED = 61
@@ -143,7 +143,7 @@ class ErrorCode(enum.IntEnum):
     DELEGATION_TOKEN_NOT_FOUND = 62
     # The principal neither owns the token nor may renew it.
     DELEGATION_TOKEN_OWNER_MISMATCH = 63
-    # Connections with this kind of login cannot get delegation tokens.
+    # Connections that authenticated in this way cannot get delegation tokens.
     DELEGATION_TOKEN_REQUEST_NOT_ALLOWED = 64
     # The principal may not do this to the token.
     DELEGATION_TOKEN_AUTHORIZATION_FAILED = 65
@@ -159,7 +159,7 @@ class ErrorCode(enum.IntEnum):
     FETCH_SESSION_ID_NOT_FOUND = 70
     # The fetch is out of order in its session; start a new one.
     INVALID_FETCH_SESSION_EPOCH = 71
-    # The leader cannot be reached through the listener that was asked.
+    # The leader cannot be reached through the listener that got the request.
     LISTENER_NOT_FOUND = 72
     # delete.topic.enable is false.
     TOPIC_DELETION_DISABLED = 73
@@ -183,7 +183,7 @@ class ErrorCode(enum.IntEnum):
     FENCED_INSTANCE_ID = 82
     # No replica may become the leader at the moment.
     ELIGIBLE_LEADERS_NOT_AVAILABLE = 83
-    # The partition already has the leader that was asked for.
+    # The partition already has the requested leader.
     ELECTION_NOT_NEEDED = 84
     # The partition is not being reassigned.
     NO_REASSIGNMENT_IN_PROGRESS = 85
@@ -193,7 +193,7 @@ class ErrorCode(enum.IntEnum):
     INVALID_RECORD = 87
     # An offset commit is waiting for its transaction to end.
     UNSTABLE_OFFSET_COMMIT = 88
-    # The principal's quota is used up; wait as long as the answer says.
+    # The principal's quota is used up; wait for the throttle time in the response.
     THROTTLING_QUOTA_EXCEEDED = 89
     # A newer producer owns the transactional id.
     PRODUCER_FENCED = 90
@@ -229,13 +229,13 @@ class ErrorCode(enum.IntEnum):
     TRANSACTIONAL_ID_NOT_FOUND = 105
     # A fetch session mixes topic ids with topic names; start a new one.
     FETCH_SESSION_TOPIC_ID_ERROR = 106
-    # A replica proposed for the in-sync set is fenced or shutting down.
+    # A replica proposed for the ISR is fenced or shutting down.
     INELIGIBLE_REPLICA = 107
     # The change was made, and it gave the partition another leader.
     NEW_LEADER_ELECTED = 108
     # The offset is no longer on a local disk.
     OFFSET_MOVED_TO_TIERED_STORAGE = 109
-    # The member's epoch is not the group's; the member gives up its partitions and joins again.
+    # The member's epoch is not the group's; the member revokes its partitions and rejoins.
     FENCED_MEMBER_EPOCH = 110
     # Another member still holds this group.instance.id.
     UNRELEASED_INSTANCE_ID = 111
@@ -283,9 +283,9 @@ class ErrorCode(enum.IntEnum):
     STREAMS_TOPOLOGY_FENCED = 132
     # The node holds as many share sessions as it may.
     SHARE_SESSION_LIMIT_REACHED = 133
-    # The group could not be deleted; the answer's text says why.
+    # The group could not be deleted; the response's error message says why.
     GROUP_DELETION_FAILED = 134
-    # The description of the streams topology was not taken; the answer's text says why.
+    # The description of the streams topology was not taken; the response's error message says why.
     STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED = 135
     # No controller with this id is registered.
     CONTROLLER_ID_NOT_REGISTERED = 136
@@ -305,7 +305,7 @@ class ErrorCode(enum.IntEnum):
     UNKNOWN_SETTING = -107
     # A setting's value cannot be read or lies outside its bounds.
     BAD_SETTING = -108
-    # Kafka has this setting, but Ottla would not do what it promises; the text says why.
+    # Kafka has this setting, but Ottla would not honour its value; the text says why.
     UNSUPPORTED_SETTING = -109
     # The bytes do not have the format that they should have.
     MALFORMED = -110
