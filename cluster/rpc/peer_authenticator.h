@@ -39,7 +39,7 @@ struct CertificateRequest {
 };
 
 struct CertificateResponse {
-  std::string refusal{};     // a sentence for people; empty: it is done
+  std::string refusal{};     // an error message; empty on success
   std::string controller{};  // to an invite, also a refused one: its "host:port"
   std::string node_certificate{};
   std::string server_certificate{};

@@ -574,7 +574,7 @@ void PeerLinks::connect_unlinked(const std::string& address, std::function<void(
     const auto outbound_count =
         std::ranges::count_if(unlinked_, [](const auto& each) { return each.second.failed != nullptr; });
     if (static_cast<size_t>(outbound_count) >= limits::kUnauthenticatedPeersMax / 2)
-      return failed("too many others are asked");
+      return failed("too many requests to other nodes are in flight");
     auto socket = connect_to(*found, kKeepaliveTimeout);
     if (!socket.ok()) return failed(std::strerror(socket.error()));
     PeerConnection& connection = open_connection(std::move(*socket), PeerStream::Side::caller);
@@ -673,7 +673,7 @@ kj::Promise<void> PeerLinks::on_enroll(PeerConnection& connection, EnrollContext
 
 // The broker receives the request as one of node -1, and its response goes to that node.
 kj::Promise<PeerMessage> PeerLinks::register_new_node(PeerMessage message) {
-  KJ_REQUIRE(listener_ != nullptr && enrollments_.size() < limits::kUnauthenticatedPeersMax, "ask again");
+  KJ_REQUIRE(listener_ != nullptr && enrollments_.size() < limits::kUnauthenticatedPeersMax, "retry later");
   auto pending = kj::newPromiseAndFulfiller<PeerMessage>();
   message.correlation_id = ++last_number_;
   enrollments_.emplace(last_number_, kj::mv(pending.fulfiller));

@@ -39,7 +39,7 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   [[nodiscard]] bool wants_handshake() const { return awaits_handshake_ && has_socket_event_; }
   Handshake advance_handshake();
   void start_messages();
-  // Why the connection has ended, for people; empty if the other side has only closed it.
+  // Why the connection has ended, as an error message; empty if the other side has only closed it.
   [[nodiscard]] std::string failure() const;
 
   // Takes messages of up to `message_size_max` bytes from now on, however many come.

@@ -49,7 +49,7 @@ std::vector<uint64_t> numbers_to(uint64_t last) {
 TEST_F(LinksTest, carry_messages_of_all_sizes_in_order) {
   const auto one = node(1);
   const auto two = node(2);
-  one->add_peer(*two);  // the other one learns the address when it is called
+  one->add_peer(*two);  // the other one learns the address from the connection
   constexpr size_t kSizes[] = {0, 100, limits::kPeerControlSizeMax, 3'000'000, 7, limits::kPeerControlSizeMax + 1};
   constexpr uint64_t kCount = 60;
   for (uint64_t number = 1; number <= kCount; ++number) one->send(2, number, kSizes[number % std::size(kSizes)]);
@@ -434,7 +434,7 @@ TEST_F(HostileLinks, accept_nodes_beside_idle_unauthenticated_connections) {
   settle();
 }
 
-// The first bytes of a real call, cut at every byte and with every bit flipped.
+// The first bytes of a real call, truncated at every byte and with every bit flipped.
 TEST_F(HostileLinks, survive_calls_that_are_truncated_or_damaged) {
   const auto listening = listen_at("127.0.0.1", 0, {});
   auto caller = node(1024, 9);
