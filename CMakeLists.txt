@@ -120,7 +120,7 @@ ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record 
 ottla_module(capi USES core/base core/model core/client core/record core/os core/sim/lab cluster/client cluster/embedded LINKS ottla_headers)
 
 if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing
-  target_link_options(sasl_fuzz PRIVATE LINKER:--wrap=_ZN5ottla16stretch_passwordENS_4Sha2ENS_9BytesViewES1_i)
+  target_link_options(sasl_fuzz PRIVATE LINKER:--wrap=_ZN5ottla6pbkdf2ENS_4Sha2ENS_9BytesViewES1_i)
 endif()
 
 if(OTTLA_LIBRARY)
