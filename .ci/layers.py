@@ -3,8 +3,8 @@
 
     .ci/layers.py --build build/release [--root .]
 
-CMakeLists.txt says what each module may use (ottla_module), and CMake writes that to BUILD/modules.txt. The tables below have the other
-rules. They bind libraries only, not tests, benchmarks and fuzzers.
+CMakeLists.txt says what each module may use (ottla_module), and CMake writes that to BUILD/modules.txt. The tables
+below have the other rules. They bind libraries only, not tests, benchmarks and fuzzers.
 """
 
 import argparse
@@ -18,104 +18,175 @@ NOT_LIBRARY = re.compile(r"/tests/")
 
 # ---- The tables -----------------------------------------------------------------------------------------------------
 
-# Standard headers that core may include: values, containers, algorithms. No clocks, threads, files, streams, exceptions.
-CORE_STANDARD = set("""
-    algorithm any array atomic bit bitset cassert cctype charconv cinttypes climits cmath compare concepts cstdarg cstddef
-    cstdint cstdio cstdlib cstring deque functional initializer_list iterator limits list map memory new numbers numeric
-    optional queue ranges ratio set source_location span stack string string_view tuple type_traits typeindex unordered_map
-    unordered_set utility variant vector version
-""".split())
+# Standard headers that core may include: values, containers, algorithms. No clocks, threads, files, streams,
+# exceptions.
+CORE_STANDARD = set(
+    """
+    algorithm any array atomic bit bitset cassert cctype charconv cinttypes climits cmath compare concepts cstdarg
+    cstddef cstdint cstdio cstdlib cstring deque functional initializer_list iterator limits list map memory new numbers
+    numeric optional queue ranges ratio set source_location span stack string string_view tuple type_traits typeindex
+    unordered_map unordered_set utility variant vector version
+""".split()
+)
 
 # Headers with a rule that only some modules may break. `modules` are prefixes of folders.
 ONLY_IN = [
-    (r"^(unordered_map|unordered_set)$", ["core/base/hash_map.h", "cluster", "capi"],
-     "iteration over a hash container is an order that depends on a hash: use core/base/hash_map.h, which has none"),
+    (
+        r"^(unordered_map|unordered_set)$",
+        ["core/base/hash_map.h", "cluster", "capi"],
+        "iteration over a hash container is an order that depends on a hash: use core/base/hash_map.h, which has none",
+    ),
     (r"^(immintrin|nmmintrin|wmmintrin|arm_acle|cpuid)\.h$", ["core/base"], "intrinsics only in core/base"),
     (r"^(sys/auxv|asm/hwcap)\.h$", ["core/base"], "only core/base asks what the CPU can do"),
     (r"^(zlib|lz4.*|zstd.*|snappy.*)\.h$", ["core/record"], "compression libraries only in core/record"),
-    (r"^(kj|capnp)/", ["cluster/net", "cluster/node", "cluster/rpc", "cluster/embedded"],
-     "KJ and Cap'n Proto only in the modules of cluster/ that have a loop"),
+    (
+        r"^(kj|capnp)/",
+        ["cluster/net", "cluster/node", "cluster/rpc", "cluster/embedded"],
+        "KJ and Cap'n Proto only in the modules of cluster/ that have a loop",
+    ),
     (r"^spdlog/", ["cluster/node"], "spdlog only in cluster/node; other modules log through LogSink"),
     (r"^(pybind11/|Python\.h$)", ["python"], "pybind11 only in python/"),
     (r"^(nlohmann/|CLI/)", ["cluster"], "nlohmann/json and CLI11 only in cluster/: CLI and admin output"),
-    (r"^(thread|mutex|shared_mutex|condition_variable|future|semaphore|barrier|latch|stop_token|pthread\.h)$",
-     ["cluster", "capi", "python"], "no threads below cluster/"),
-    (r"^(chrono|ctime|time\.h|sys/time\.h|random)$", ["cluster", "capi", "python", "core/os"],
-     "no clocks and no random device in core: callers pass instants, timestamps and Entropy"),
+    (
+        r"^(thread|mutex|shared_mutex|condition_variable|future|semaphore|barrier|latch|stop_token|pthread\.h)$",
+        ["cluster", "capi", "python"],
+        "no threads below cluster/",
+    ),
+    (
+        r"^(chrono|ctime|time\.h|sys/time\.h|random)$",
+        ["cluster", "capi", "python", "core/os"],
+        "no clocks and no random device in core: callers pass instants, timestamps and Entropy",
+    ),
     (r"^(exception|stdexcept)$", ["cluster", "capi", "python"], "no exceptions in core"),
-    (r"^(sys/socket\.h|sys/un\.h|netinet/.*|arpa/.*|netdb\.h|sys/epoll\.h|poll\.h|sys/select\.h)$", ["cluster/net"],
-     "sockets only in cluster/net"),
-    (r"^(unistd\.h|fcntl\.h|dirent\.h|signal\.h|csignal|errno\.h|cerrno|sys/.*|linux/.*|filesystem|fstream|iostream)$",
-     ["cluster", "capi", "python", "core/os"], "POSIX and files only in core/os, cluster/ and above"),
+    (
+        r"^(sys/socket\.h|sys/un\.h|netinet/.*|arpa/.*|netdb\.h|sys/epoll\.h|poll\.h|sys/select\.h)$",
+        ["cluster/net"],
+        "sockets only in cluster/net",
+    ),
+    (
+        r"^(unistd\.h|fcntl\.h|dirent\.h|signal\.h|csignal|errno\.h|cerrno|sys/.*|linux/.*|filesystem|fstream|iostream)$",
+        ["cluster", "capi", "python", "core/os"],
+        "POSIX and files only in core/os, cluster/ and above",
+    ),
 ]
 
 # Words that must not occur in core's code. Comments and strings do not count, macros do.
 CORE_WORDS = [
     (r"\bthrow\b|\btry\s*\{|\bcatch\s*\(", "no exceptions in core"),
-    (r"\bstd\s*::\s*(thread|jthread|mutex|recursive_mutex|shared_mutex|condition_variable|future|promise|async)\b|\bthread_local\b",
-     "no threads below cluster/"),
-    (r"\bstd\s*::\s*chrono\b|\bclock_gettime\b|\bgettimeofday\b|\b(__|__builtin_ia32_)rdtscp?\b|\b__builtin_readcyclecounter\b",
-     "no clocks in core: callers pass instants and timestamps"),
-    (r"\bstd\s*::\s*random_device\b|\bs?rand\s*\(|\bgetrandom\b|\b(_|__builtin_ia32_)rd(rand|seed)",
-     "no random device in core: Prng is seeded, ids come from Entropy"),
-    (r"\bunordered_(multi)?(map|set)\b|\b_Hashtable\b|\b__gnu_cxx\b",
-     "iteration over a hash container is an order that depends on a hash: use core/base/hash_map.h, which has none"),
-    (r"\bstd\s*::\s*((multi)?(map|set)|less|greater)\s*<\s*(const\s+)?[\w:]+(\s+const)?\s*\*|\bu?intptr_t\b",
-     "no order that depends on an address"),
+    (
+        r"\bstd\s*::\s*(thread|jthread|mutex|recursive_mutex|shared_mutex|condition_variable|future|promise|async)\b|\bthread_local\b",
+        "no threads below cluster/",
+    ),
+    (
+        r"\bstd\s*::\s*chrono\b|\bclock_gettime\b|\bgettimeofday\b|\b(__|__builtin_ia32_)rdtscp?\b|\b__builtin_readcyclecounter\b",
+        "no clocks in core: callers pass instants and timestamps",
+    ),
+    (
+        r"\bstd\s*::\s*random_device\b|\bs?rand\s*\(|\bgetrandom\b|\b(_|__builtin_ia32_)rd(rand|seed)",
+        "no random device in core: Prng is seeded, ids come from Entropy",
+    ),
+    (
+        r"\bunordered_(multi)?(map|set)\b|\b_Hashtable\b|\b__gnu_cxx\b",
+        "iteration over a hash container is an order that depends on a hash: use core/base/hash_map.h, which has none",
+    ),
+    (
+        r"\bstd\s*::\s*((multi)?(map|set)|less|greater)\s*<\s*(const\s+)?[\w:]+(\s+const)?\s*\*|\bu?intptr_t\b",
+        "no order that depends on an address",
+    ),
     (r"\bstd\s*::\s*(cout|cerr|clog|cin)\b", "core logs through LogSink"),
     (r"\b(asm|__asm|__asm__)\b", "no assembler in core: a system call there has no symbol that this check could find"),
-    (r"\busing\s+namespace\s+std\b|\bnamespace\s+\w+\s*=\s*(::\s*)?std\b", "write std:: out: these rules search for its names"),
+    (
+        r"\busing\s+namespace\s+std\b|\bnamespace\s+\w+\s*=\s*(::\s*)?std\b",
+        "write std:: out: these rules search for its names",
+    ),
 ]
 # Words that must not occur in the code of cluster.
 CLUSTER_WORDS = [
-    (r"\bco_(await|return|yield)\b", "no coroutines: GCC crashes on one that returns kj::Promise, and destroys twice inside co_await expressions"),
-    (r"\bkj\s*::\s*(setupAsyncIo|getCurrentThreadExecutor)\b", "use the loop of net/loop.h, which polls the system itself"),
+    (
+        r"\bco_(await|return|yield)\b",
+        "no coroutines: GCC crashes on one that returns kj::Promise, and destroys twice inside co_await expressions",
+    ),
+    (
+        r"\bkj\s*::\s*(setupAsyncIo|getCurrentThreadExecutor)\b",
+        "use the loop of net/loop.h, which polls the system itself",
+    ),
 ]
 # Handlers reach what a client names only through RequestAuthorizer, whose lookups require a permission.
 HANDLERS = ("core/broker/api/", "core/broker/fetch/fetch_read.")
 HANDLERS_EXEMPT = {"core/broker/api/internal_topics.cc": "it finds the coordinators' own topics only"}
-LOOK_UP = re.compile(r"(?:\.|->)\s*(?:find_topic|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*find\s*\(")
-WITH_PERMISSION = re.compile(r"\s*(?:AclOperation\s*::|Permission\s*::\s*on_cluster\b|(?:operation|permission|kPermission)\s*,|permission_for\s*\()")
+LOOK_UP = re.compile(
+    r"(?:\.|->)\s*(?:find_topic|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*find\s*\("
+)
+WITH_PERMISSION = re.compile(
+    r"\s*(?:AclOperation\s*::|Permission\s*::\s*on_cluster\b|(?:operation|permission|kPermission)\s*,|permission_for\s*\()"
+)
 CORE_WORDS_EXEMPT = {
     ("core/base/hash_map.h", "unordered_map"): "the wrapper itself",
 }
 
 # C functions that core's libraries may call. Any other is a system call or leads to one.
-CORE_C_SYMBOLS = re.compile(r"""^(
+CORE_C_SYMBOLS = re.compile(
+    r"""^(
     mem(cpy|move|cmp|set|chr|rchr|mem)|bcmp|str(len|cmp|ncmp|chr|nlen)|abort|
     __cxa_(pure_virtual|atexit|guard_(acquire|release|abort))|__dso_handle|__stack_chk_fail|_GLOBAL_OFFSET_TABLE_|
     __gxx_personality_v0|_Unwind_Resume|__libc_single_threaded|__tls_get_addr|__cpu_(model|indicator_init|features2)|getauxval|
     __(popcount|clz|ctz|u?div|u?mod|mul)[dst]i[23]|  # arithmetic that a plain CPU has no instruction for
     (f?(ceil|floor|round|abs|fmod|log2?|exp|pow)|log|sqrt|ldexp|nan)f?|
     __(asan|ubsan|tsan|sanitizer|sancov)_.*
-)$""", re.X)
+)$""",
+    re.X,
+)
 # More C functions for some modules, each with its reason.
 MODULE_C_SYMBOLS = [
     ("core/base", r"^(fprintf|stderr|__fprintf_chk)$", "the report of a failed assertion when no hook is set"),
-    ("core/record", r"^(crc32|adler32|(in|de)flate.*|LZ4.*|XXH.*|ZSTD.*|snappy_.*|malloc|free|calloc)$", "the compression libraries"),
+    (
+        "core/record",
+        r"^(crc32|adler32|(in|de)flate.*|LZ4.*|XXH.*|ZSTD.*|snappy_.*|malloc|free|calloc)$",
+        "the compression libraries",
+    ),
     ("core/os", r".*", "the one module with system calls"),
 ]
 # C++ symbols (demangled) that core's libraries may not need.
 CORE_CXX_FORBIDDEN = [
-    (r"std::chrono|std::thread|std::this_thread|std::mutex|std::condition_variable|std::__condvar|std::__future_base",
-     "no threads or clocks in core"),
+    (
+        r"std::chrono|std::thread|std::this_thread|std::mutex|std::condition_variable|std::__condvar|std::__future_base",
+        "no threads or clocks in core",
+    ),
     (r"std::random_device", "no random device in core"),
-    (r"std::filesystem|std::basic_(i|o|)fstream|std::basic_filebuf|std::ios_base|std::(basic_)?(i|o|io)stream|std::w?(cout|cerr|clog|cin)\b",
-     "no files or streams in core"),
-    (r"std::set_(new_handler|terminate)|std::pmr::set_default_resource|std::locale::global", "no process-wide mutable state in core"),
+    (
+        r"std::filesystem|std::basic_(i|o|)fstream|std::basic_filebuf|std::ios_base|std::(basic_)?(i|o|io)stream|std::w?(cout|cerr|clog|cin)\b",
+        "no files or streams in core",
+    ),
+    (
+        r"std::set_(new_handler|terminate)|std::pmr::set_default_resource|std::locale::global",
+        "no process-wide mutable state in core",
+    ),
     (r"__cxa_(throw|rethrow|begin_catch|allocate_exception)", "no exceptions in core"),
     (r"\bkj::|\bcapnp::|\bspdlog::|\bpybind11::", "KJ, Cap'n Proto, spdlog and pybind11 stay in their modules"),
 ]
-# The process-wide mutable state that core may have, by demangled name, with the reason. Nothing else may be in .data, .bss or a
-# custom section.
+# The process-wide mutable state that core may have, by demangled name, with the reason. Nothing else may be in .data,
+# .bss or a custom section.
 STATE_EXEMPT = {
     "ottla::(anonymous namespace)::crash_hook": "a crash has no object to ask",
     "ottla::crc32c_extend(unsigned int, ottla::BytesView)::kernel": "constant after the first call, which asks the CPU",
 }
-CONSTANT_SECTIONS = (".rodata", ".data.rel.ro", ".text", ".eh_frame", ".gcc_except_table", ".init_array", ".fini_array", ".debug", ".note", ".group", "*UND*")
+CONSTANT_SECTIONS = (
+    ".rodata",
+    ".data.rel.ro",
+    ".text",
+    ".eh_frame",
+    ".gcc_except_table",
+    ".init_array",
+    ".fini_array",
+    ".debug",
+    ".note",
+    ".group",
+    "*UND*",
+)
 
 
 # ---- Reading --------------------------------------------------------------------------------------------------------
+
 
 class Layers:
     def __init__(self, root, modules):
@@ -150,15 +221,21 @@ def read_modules(text):
 
 def joined(text):
     """Joins lines that a backslash continues, and adds empty lines after them to keep line numbers."""
-    return re.sub(r"(?:[^\n]*\\\n)+[^\n]*", lambda m: m.group(0).replace("\\\n", "") + "\n" * m.group(0).count("\\\n"), text)
+    return re.sub(
+        r"(?:[^\n]*\\\n)+[^\n]*", lambda m: m.group(0).replace("\\\n", "") + "\n" * m.group(0).count("\\\n"), text
+    )
 
 
 def without(text, starts):
     """Replaces comments or strings, whichever begin with `starts`, by blanks. Line numbers stay."""
+
     def blank(match):
         found = match.group(0)
         return re.sub(r"[^\n]", " ", found) if found.startswith(starts) else found
-    pattern = r'R"(?P<d>[^(\s]*)\(.*?\)(?P=d)"|//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|(?<![0-9a-zA-Z_])\'(?:\\.|[^\'\\\n])+\''
+
+    pattern = (
+        r'R"(?P<d>[^(\s]*)\(.*?\)(?P=d)"|//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|(?<![0-9a-zA-Z_])\'(?:\\.|[^\'\\\n])+\''
+    )
     return re.sub(pattern, blank, joined(text), flags=re.S)
 
 
@@ -172,6 +249,7 @@ def without_comments_and_strings(text):
 
 # ---- The checks -----------------------------------------------------------------------------------------------------
 
+
 def check_table(layers):
     """Modules are declared lowest first, so a module that uses itself or a later one makes a cycle."""
     seen = set()
@@ -180,7 +258,11 @@ def check_table(layers):
             if used not in layers.modules:
                 layers.find("CMakeLists.txt", f"ottla_module({module} USES {used})", f"there is no module {used}")
             elif used not in seen:
-                layers.find("CMakeLists.txt", f"ottla_module({module} USES {used})", "no cycles: a module uses only modules above its line")
+                layers.find(
+                    "CMakeLists.txt",
+                    f"ottla_module({module} USES {used})",
+                    "no cycles: a module uses only modules above its line",
+                )
             if module.startswith("core/") and not used.startswith("core/"):
                 layers.find("CMakeLists.txt", f"ottla_module({module} USES {used})", "core uses only core")
         seen.add(module)
@@ -206,7 +288,12 @@ def check_includes(layers):
 def check_own_include(layers, module, path, where, line, included, graph):
     target = layers.module_of(included)
     if target is None or not (layers.root / included).exists():
-        layers.find(where, line, 'a quoted include names an existing file of a module, from the repository\'s root; outside libraries take <>')
+        layers.find(
+            where,
+            line,
+            "a quoted include names an existing file of a module, from the repository's root; "
+            "outside libraries take <>",
+        )
         return
     if NOT_LIBRARY.search(included):
         layers.find(where, line, "a library does not include test support")
@@ -223,7 +310,11 @@ def check_outside_include(layers, module, path, where, line, included):
                 layers.find(where, line, rule)
             return
     if module.startswith("core/") and included not in CORE_STANDARD:
-        layers.find(where, line, "core includes only the standard headers listed in .ci/layers.py, and each outside library in its module")
+        layers.find(
+            where,
+            line,
+            "core includes only the standard headers listed in .ci/layers.py, and each outside library in its module",
+        )
 
 
 def check_include_cycles(layers, graph):
@@ -235,7 +326,7 @@ def check_include_cycles(layers, graph):
         path_now.append(file)
         for included, where, line in graph.get(file, []):
             if included in path_now:
-                layers.find(where, line, "no cycles: " + " -> ".join(path_now[path_now.index(included):] + [included]))
+                layers.find(where, line, "no cycles: " + " -> ".join(path_now[path_now.index(included) :] + [included]))
             else:
                 visit(included)
         path_now.pop()
@@ -276,24 +367,41 @@ def check_look_ups(layers):
 
         for match in LOOK_UP.finditer(code):
             if not WITH_PERMISSION.match(code, match.end()):
-                find(match, "a handler finds topics, groups and transactions through RequestAuthorizer (core/broker/auth/request_authorizer.h), and names the operation")
+                find(
+                    match,
+                    "a handler finds topics, groups and transactions through RequestAuthorizer "
+                    "(core/broker/auth/request_authorizer.h), and names the operation",
+                )
         for match in re.finditer(r"\bPermission\s*::\s*(none|On)\b", code):
-            find(match, "a handler looks nothing up without a permission: name an operation, or use Permission::on_cluster()")
+            find(
+                match,
+                "a handler looks nothing up without a permission: name an operation, or use Permission::on_cluster()",
+            )
 
 
 def check_test_files(layers):
     for _, path, _ in layers.sources():
         if re.search(r"_(test|testing|bench|fuzz)\.\w+$", path):
-            layers.find(path, "a test file among the library's sources", "tests, fixtures, benchmarks and fuzzers go into the module's tests/")
+            layers.find(
+                path,
+                "a test file among the library's sources",
+                "tests, fixtures, benchmarks and fuzzers go into the module's tests/",
+            )
 
 
 def check_properties(layers):
     """rapidcheck's check() only returns its result, so a test that ignores it cannot fail."""
     for module in layers.modules:
         for file in sorted((layers.root / module).rglob("*_test.cc")):
-            for number, line in enumerate(without_comments_and_strings(file.read_text(encoding="utf-8")).splitlines(), 1):
+            for number, line in enumerate(
+                without_comments_and_strings(file.read_text(encoding="utf-8")).splitlines(), 1
+            ):
                 if re.match(r"\s*rc::check\(", line):
-                    layers.find(f"{file.relative_to(layers.root).as_posix()}:{number}", line, "a test must check the result of a property: EXPECT_TRUE(rc::check(...))")
+                    layers.find(
+                        f"{file.relative_to(layers.root).as_posix()}:{number}",
+                        line,
+                        "a test must check the result of a property: EXPECT_TRUE(rc::check(...))",
+                    )
 
 
 def run(*command, text=None):
@@ -324,7 +432,11 @@ def check_symbols(layers, archive, module):
         elif re.match(r"__cxa_(throw|rethrow|begin_catch|allocate_exception)$", symbol) and module != "core/os":
             layers.find(where, f"needs {symbol}", "no exceptions in core")
         elif not CORE_C_SYMBOLS.match(symbol) and not any(r.match(symbol) for r in own_rules):
-            layers.find(where, f"calls {symbol}()", "no system calls in core outside core/os (the C functions allowed stand in .ci/layers.py)")
+            layers.find(
+                where,
+                f"calls {symbol}()",
+                "no system calls in core outside core/os (the C functions allowed stand in .ci/layers.py)",
+            )
     check_state(layers, archive)
 
 
@@ -334,9 +446,17 @@ def check_state(layers, archive):
         if not match or match.group(1).startswith(CONSTANT_SECTIONS):
             continue
         name = match.group(2)
-        if name.startswith((".", "guard variable for")) or name in STATE_EXEMPT or name.startswith(("__asan", "__odr_asan", ".L")):
+        if (
+            name.startswith((".", "guard variable for"))
+            or name in STATE_EXEMPT
+            or name.startswith(("__asan", "__odr_asan", ".L"))
+        ):
             continue
-        layers.find(archive.name, f"{name} in {match.group(1)}", "no process-wide mutable state in core (exemptions stand in .ci/layers.py)")
+        layers.find(
+            archive.name,
+            f"{name} in {match.group(1)}",
+            "no process-wide mutable state in core (exemptions stand in .ci/layers.py)",
+        )
 
 
 def unbuilt(layers, build):
@@ -382,7 +502,10 @@ def main():
     if missing:
         print(f"layers: {' '.join(missing)} not built: their symbols were not read")
         return 1
-    print(f"layers: {len(layers.modules)} modules, {files} files, {archives} libraries of core: {len(layers.findings)} broken rules")
+    print(
+        f"layers: {len(layers.modules)} modules, {files} files, {archives} libraries of core: "
+        f"{len(layers.findings)} broken rules"
+    )
     return 1 if layers.findings else 0
 
 

@@ -1,4 +1,6 @@
-"""Breaks each rule of the layer check once, in a small source tree made for the test, and expects the checker to notice."""
+"""Breaks each rule of the layer check once, in a small source tree made for the test, and expects the checker to
+notice.
+"""
 
 import pathlib
 import subprocess
@@ -9,7 +11,10 @@ import pytest
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 import layers  # noqa: E402
 
-MODULES = "core/base: \ncore/model: core/base\ncore/io: core/base\ncore/os: core/base core/io\ncore/broker: core/base\ncluster/net: core/base core/io\ncluster/node: core/base cluster/net\ncluster/cli: core/base cluster/node\n"
+MODULES = (
+    "core/base: \ncore/model: core/base\ncore/io: core/base\ncore/os: core/base core/io\ncore/broker: core/base\n"
+    "cluster/net: core/base core/io\ncluster/node: core/base cluster/net\ncluster/cli: core/base cluster/node\n"
+)
 
 
 class Tree:
@@ -246,7 +251,9 @@ def test_a_handler_that_looks_something_up_without_a_permission(tree, code, rule
 
 
 def test_a_handler_may_look_up_through_the_request_authorizer(tree):
-    tree.file("core/broker/api/99_new.cc", "auth.find_topic(\n    AclOperation::read, name); services.metrics->topic(name);\n")
+    tree.file(
+        "core/broker/api/99_new.cc", "auth.find_topic(\n    AclOperation::read, name); services.metrics->topic(name);\n"
+    )
     tree.file("core/broker/coordinators/markers.cc", "services.image->find_topic(name);\n")
     assert tree.findings() == []
 
@@ -257,7 +264,7 @@ def test_a_property_whose_result_is_ignored(tree):
 
 
 def test_a_system_call_outside_core_os(tree):
-    tree.library("core/io", '#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }')
+    tree.library("core/io", "#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }")
     found = only(tree.findings())
     assert "calls read()" in found and "outside core/os" in found
 
@@ -268,7 +275,7 @@ def test_a_system_call_that_no_include_shows(tree):
 
 
 def test_core_os_may_call_the_system(tree):
-    tree.library("core/os", '#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }')
+    tree.library("core/os", "#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }")
     assert tree.findings() == []
 
 
@@ -278,7 +285,9 @@ def test_a_thread_in_a_library_of_core(tree):
 
 
 def test_a_clock_in_a_library_of_core(tree):
-    tree.library("core/io", "#include <chrono>\nlong f() { return std::chrono::steady_clock::now().time_since_epoch().count(); }")
+    tree.library(
+        "core/io", "#include <chrono>\nlong f() { return std::chrono::steady_clock::now().time_since_epoch().count(); }"
+    )
     assert "no threads or clocks" in only(tree.findings())
 
 
@@ -299,9 +308,16 @@ def test_an_exception_in_a_library_of_core(tree):
     assert any("no exceptions" in found for found in tree.findings())
 
 
-@pytest.mark.parametrize("source", ["int count;", "static int count = 3; int next() { return ++count; }",
-                                    "int next() { static int count; return ++count; }", "thread_local int count = 1; int* at() { return &count; }",
-                                    '__attribute__((section("mine"))) int count = 3; int next() { return ++count; }'])
+@pytest.mark.parametrize(
+    "source",
+    [
+        "int count;",
+        "static int count = 3; int next() { return ++count; }",
+        "int next() { static int count; return ++count; }",
+        "thread_local int count = 1; int* at() { return &count; }",
+        '__attribute__((section("mine"))) int count = 3; int next() { return ++count; }',
+    ],
+)
 def test_process_wide_mutable_state(tree, source):
     tree.library("core/io", source)
     found = only(tree.findings())
@@ -314,7 +330,11 @@ def test_constant_tables_with_addresses_are_allowed(tree):
 
 
 def test_arithmetic_functions_of_the_compiler_are_allowed(tree):
-    tree.library("core/io", "int f(unsigned long n) { return __builtin_popcountl(n); }\n__int128 g(__int128 a, __int128 b) { return a / b; }")
+    tree.library(
+        "core/io",
+        "int f(unsigned long n) { return __builtin_popcountl(n); }\n__int128 g(__int128 a, "
+        "__int128 b) { return a / b; }",
+    )
     assert tree.findings() == []
 
 
@@ -322,13 +342,21 @@ def test_the_command_fails_and_names_line_and_rule(tree):
     tree.file("core/io/a.cc", '#include "core/model/b.h"\n')
     tree.file("core/model/b.h", "#pragma once\n")
     tree.library("core/base", "int twice(int n) { return 2 * n; }")
-    done = subprocess.run([sys.executable, layers.__file__, "--root", str(tree.root), "--build", str(tree.build)], capture_output=True, text=True)
+    done = subprocess.run(
+        [sys.executable, layers.__file__, "--root", str(tree.root), "--build", str(tree.build)],
+        capture_output=True,
+        text=True,
+    )
     assert done.returncode == 1
     assert 'core/io/a.cc:1: #include "core/model/b.h"' in done.stdout and "rule: core/io may use" in done.stdout
 
 
 def test_the_command_fails_where_nothing_was_built(tree):
-    done = subprocess.run([sys.executable, layers.__file__, "--root", str(tree.root), "--build", str(tree.build)], capture_output=True, text=True)
+    done = subprocess.run(
+        [sys.executable, layers.__file__, "--root", str(tree.root), "--build", str(tree.build)],
+        capture_output=True,
+        text=True,
+    )
     assert done.returncode == 1 and "is " in done.stdout
 
 

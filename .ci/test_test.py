@@ -2,7 +2,6 @@
 
 import importlib.machinery
 import importlib.util
-import os
 import pathlib
 import re
 import stat
@@ -26,9 +25,17 @@ def load_runner():
 
 runner = load_runner()
 
-ONE_PASSED = '{"testsuites": [{"testsuite": [{"classname": "A", "name": "b", "status": "RUN", "result": "COMPLETED"}]}]}'
-ONE_FAILED = '{"testsuites": [{"testsuite": [{"classname": "A", "name": "b", "status": "RUN", "result": "COMPLETED", "failures": [{"failure": "a.cc:7  wanted 1"}]}]}]}'
-ONE_DISABLED = '{"testsuites": [{"testsuite": [{"classname": "A", "name": "b", "status": "RUN", "result": "COMPLETED"}, {"classname": "A", "name": "DISABLED_c", "status": "NOTRUN", "result": "SUPPRESSED"}]}]}'
+ONE_PASSED = (
+    '{"testsuites": [{"testsuite": [{"classname": "A", "name": "b", "status": "RUN", "result": "COMPLETED"}]}]}'
+)
+ONE_FAILED = (
+    '{"testsuites": [{"testsuite": [{"classname": "A", "name": "b", "status": "RUN", "result": "COMPLETED", '
+    '"failures": [{"failure": "a.cc:7  wanted 1"}]}]}]}'
+)
+ONE_DISABLED = (
+    '{"testsuites": [{"testsuite": [{"classname": "A", "name": "b", "status": "RUN", "result": "COMPLETED"}, '
+    '{"classname": "A", "name": "DISABLED_c", "status": "NOTRUN", "result": "SUPPRESSED"}]}]}'
+)
 
 
 def program(build, script):
@@ -36,7 +43,7 @@ def program(build, script):
     (build / "test").mkdir()
     (build / "test-logs").mkdir()
     path = build / "test" / "some_test"
-    path.write_text('#!/bin/sh\nreport=${1#--gtest_output=json:}\n' + script)
+    path.write_text("#!/bin/sh\nreport=${1#--gtest_output=json:}\n" + script)
     path.chmod(path.stat().st_mode | stat.S_IXUSR)
     return runner.google_test(build, "unit", "some_test")
 
@@ -49,9 +56,15 @@ def pytest_file(build, source):
 
 
 def test_finds_the_table_of_clients_in_the_output_of_pytest():
-    table = "            kcat\nrecords   ok\n1 clients, 1 behaviours: 1 ran well, 0 failed, 0 skipped, 0 not offered by the client"
+    table = (
+        "            kcat\nrecords   ok\n1 clients, 1 behaviours: 1 ran well, 0 failed, 0 skipped, "
+        "0 not offered by the client"
+    )
     for after in ("1 passed in 0.10s", "====== short test summary info ======\nFAILED x\n1 failed in 0.10s"):
-        assert runner.matrix(f".\n====== clients x behaviours ======\n{table}\n{after}") == f"\nclients x behaviours\n{table}"
+        assert (
+            runner.matrix(f".\n====== clients x behaviours ======\n{table}\n{after}")
+            == f"\nclients x behaviours\n{table}"
+        )
     assert runner.matrix("1 passed in 0.10s") == ""
 
 
@@ -71,7 +84,15 @@ def test_a_program_that_passes(tmp_path):
         "echo '[1]' > $report\n",
         "echo '{\"testsuites\": []}' > $report\n",
     ],
-    ids=["crashes", "crashes after its tests", "fails after its tests", "reports nothing", "reports half", "reports nonsense", "runs no test"],
+    ids=[
+        "crashes",
+        "crashes after its tests",
+        "fails after its tests",
+        "reports nothing",
+        "reports half",
+        "reports nonsense",
+        "runs no test",
+    ],
 )
 def test_a_program_with_a_contradictory_report_fails(tmp_path, capsys, script):
     assert program(tmp_path, script).failed == 1
@@ -86,7 +107,9 @@ def test_ignores_the_report_of_an_earlier_run(tmp_path, capsys):
 
 
 def test_counts_disabled_tests_as_skipped(tmp_path):
-    assert program(tmp_path, f"echo '{ONE_DISABLED}' > $report\n").skipped == [("A.DISABLED_c", "disabled in the source")]
+    assert program(tmp_path, f"echo '{ONE_DISABLED}' > $report\n").skipped == [
+        ("A.DISABLED_c", "disabled in the source")
+    ]
 
 
 def test_ignores_gtest_filters_in_the_environment(tmp_path, monkeypatch):
@@ -95,7 +118,11 @@ def test_ignores_gtest_filters_in_the_environment(tmp_path, monkeypatch):
 
 
 def test_counts_every_skipped_case_of_a_python_test(tmp_path):
-    outcome = pytest_file(tmp_path, "import pytest\n@pytest.mark.parametrize('n', range(3))\ndef test_a(n):\n    pytest.skip('registry does not answer')\n")
+    outcome = pytest_file(
+        tmp_path,
+        "import pytest\n@pytest.mark.parametrize('n', range(3))\ndef test_a(n):\n"
+        "    pytest.skip('registry does not answer')\n",
+    )
     assert [reason for _, reason in outcome.skipped] == ["registry does not answer"] * 3
 
 
@@ -168,7 +195,12 @@ def test_a_needless_skip_fails_when_every_test_is_required(monkeypatch, capsys, 
 
 def test_prints_skips_with_the_same_reason_in_one_line(monkeypatch, capsys):
     monkeypatch.setenv("OTTLA_REQUIRE", "1")
-    outcome = runner.Outcome("some_test", "unit", passed=1, skipped=[("A.b", "no node here"), ("A.c", "no node here"), ("A.d", "no java here")])
+    outcome = runner.Outcome(
+        "some_test",
+        "unit",
+        passed=1,
+        skipped=[("A.b", "no node here"), ("A.c", "no node here"), ("A.d", "no java here")],
+    )
     assert runner.verdict([outcome], budgets_bind=True) == 1
     output = capsys.readouterr().out
     assert "skipped: some_test A.b and 1 more: no node here" in output

@@ -1,4 +1,4 @@
-"""Runs the commands of cluster/MANUAL.md as they are written there, in a network of their own where all ports are free."""
+"""Runs the commands of cluster/MANUAL.md as they are written, in a network of their own where all ports are free."""
 
 import os
 import re
@@ -9,7 +9,6 @@ import sys
 import time
 
 import pytest
-
 from readme_test import PROGRAM, ROOT, shown_blocks
 
 PAGE = "cluster/MANUAL.md"
@@ -25,7 +24,12 @@ class Network:
     def __init__(self, folder):
         self.folder = folder
         self.nodes = []
-        self.holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec sleep 1000"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.holder = subprocess.Popen(
+            ["unshare", "--net", "sh", "-c", "echo; exec sleep 1000"],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         if self.holder.stdout.readline() == "":
             pytest.skip("this machine cannot make a network of its own: " + self.holder.stderr.read().strip())
         self.run([sys.executable, "-c", LOOPBACK_UP])
@@ -35,7 +39,14 @@ class Network:
 
     def run(self, command):
         environment = {**os.environ, "PATH": f"{PROGRAM.parent}:{os.environ['PATH']}"}
-        done = subprocess.run(self.inside(command), cwd=self.folder, env=environment, capture_output=True, text=True, timeout=LONGEST_SECONDS)
+        done = subprocess.run(
+            self.inside(command),
+            cwd=self.folder,
+            env=environment,
+            capture_output=True,
+            text=True,
+            timeout=LONGEST_SECONDS,
+        )
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -44,7 +55,13 @@ class Network:
         words = command.split()
         assert words[:2] == ["ottla", "node"]
         log = open(self.folder / f"log-{len(self.nodes)}", "w")
-        node = subprocess.Popen(self.inside(["env", *variables, PROGRAM, *words[1:]]), cwd=self.folder, stdout=subprocess.PIPE, stderr=log, text=True)
+        node = subprocess.Popen(
+            self.inside(["env", *variables, PROGRAM, *words[1:]]),
+            cwd=self.folder,
+            stdout=subprocess.PIPE,
+            stderr=log,
+            text=True,
+        )
         self.nodes.append(node)
         assert "ready after" in node.stdout.readline(), (self.folder / log.name).read_text()
 
@@ -76,7 +93,11 @@ def check(network, command, output):
 
 
 def commands():
-    return [(command, output.strip("\n") + "\n" if output.strip() else "") for block in shown_blocks(PAGE) for command, output in block]
+    return [
+        (command, output.strip("\n") + "\n" if output.strip() else "")
+        for block in shown_blocks(PAGE)
+        for command, output in block
+    ]
 
 
 def test_three_nodes_on_one_machine(network):
@@ -113,7 +134,10 @@ def test_three_nodes_on_three_machines(network):
 
 
 def shell_lines():
-    return [shlex.split(line) for line in re.findall(r"```sh\n(ottla .*?)\n```", (ROOT / PAGE).read_text(encoding="utf-8"), re.S)]
+    return [
+        shlex.split(line)
+        for line in re.findall(r"```sh\n(ottla .*?)\n```", (ROOT / PAGE).read_text(encoding="utf-8"), re.S)
+    ]
 
 
 def test_a_secure_cluster(network):
@@ -134,7 +158,9 @@ def test_a_secure_cluster(network):
 def test_a_node_with_its_own_tls_and_sasl_settings(network):
     certificate = ROOT / "cluster/net/tests/testdata/localhost.pem"
     settings = settings_files()[1].replace("SASL_SSL://alpha", "SASL_SSL://127.0.0.1")
-    settings = settings.replace("/etc/ottla/alpha.pem", str(certificate)).replace("/var/lib/ottla", f"{network.folder}/data")
+    settings = settings.replace("/etc/ottla/alpha.pem", str(certificate)).replace(
+        "/var/lib/ottla", f"{network.folder}/data"
+    )
     (network.folder / "alpha.properties").write_text(settings)
     network.start("ottla node --config alpha.properties")
     network.run(["ottla", "topic", "create", "orders.eu"])

@@ -38,7 +38,9 @@ def environment():
 def node(environment, tmp_path):
     """Starts the node in the README, but on a free port."""
     command = ["ottla", "node", "--set", "listeners=PLAINTEXT://127.0.0.1:0"]
-    process = subprocess.Popen(command, env=environment, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    process = subprocess.Popen(
+        command, env=environment, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
+    )
     try:
         yield re.search(r"PLAINTEXT://([\w.:]+)", process.stdout.readline())[1]
         process.send_signal(signal.SIGTERM)
@@ -54,7 +56,9 @@ def check(command, output, environment):
     assert done.stdout == output
 
 
-@pytest.mark.parametrize("command, output", [shown for shown in shown_commands("README.md") if shown[0].startswith("ottla wire")])
+@pytest.mark.parametrize(
+    "command, output", [shown for shown in shown_commands("README.md") if shown[0].startswith("ottla wire")]
+)
 def test_a_command_prints_the_output_in_the_readme(command, output, environment):
     check(command, output, environment)
 
@@ -91,13 +95,17 @@ def shown_code(language):
 @pytest.fixture
 def python(tmp_path):
     """Runs Python code with the package and a Kafka client."""
-    pytest.importorskip("ottla", reason="what makes the wheel could not be fetched: the package registry does not answer")
+    pytest.importorskip(
+        "ottla", reason="what makes the wheel could not be fetched: the package registry does not answer"
+    )
     if not (CLIENTS / "confluent_kafka").is_dir():
         pytest.skip("confluent-kafka could not be fetched: the package registry does not answer")
 
     def run(*arguments):
         environment = {**os.environ, "PYTHONPATH": str(CLIENTS), "TMPDIR": str(tmp_path)}
-        done = subprocess.run([sys.executable, *arguments], cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=60)
+        done = subprocess.run(
+            [sys.executable, *arguments], cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=60
+        )
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
@@ -113,7 +121,12 @@ def test_the_first_example_has_ten_lines_and_prints_its_result(python):
 
 
 def test_the_settings_in_the_readme_exist(python, tmp_path):
-    python("-c", "import logging, ottla\nwith " + shown_code("python")[1].strip() + " as cluster:\n    cluster.bootstrap_servers")
+    python(
+        "-c",
+        "import logging, ottla\nwith "
+        + shown_code("python")[1].strip()
+        + " as cluster:\n    cluster.bootstrap_servers",
+    )
     assert (tmp_path / "data" / "meta.properties").exists()
 
 
@@ -127,31 +140,39 @@ def test_the_tables_in_the_readme_work(python):
     pytest.importorskip("duckdb", reason="duckdb could not be fetched: the package registry does not answer")
     pytest.importorskip("polars", reason="polars could not be fetched: the package registry does not answer")
     shown = textwrap.indent(shown_code("python")[3], "    ")
-    printed = python("-c", f"""import duckdb, ottla, polars
+    printed = python(
+        "-c",
+        f"""import duckdb, ottla, polars
 with ottla.Cluster() as kafka:
     orders = kafka.topic("orders", value="json")
     orders.send_many([{{"id": 1}}, {{"id": 2}}], key=lambda order: "eu")
 {shown}
-""")
+""",
+    )
     assert "eu" in printed and "shape: (2, 6)" in printed
 
 
 def test_the_group_in_the_readme_works(python):
     shown = textwrap.indent(shown_code("python")[4].replace('group="billing"', 'group="billing", follow=False'), "    ")
-    printed = python("-c", f"""import ottla
+    printed = python(
+        "-c",
+        f"""import ottla
 handle = lambda record: print(record.value)
 with ottla.Cluster() as kafka:
     orders = kafka.topic("orders", value="str")
     orders.send_many(["tea", "milk"])
 {shown}
     kafka.group("billing").wait_until_caught_up()
-""")
+""",
+    )
     assert printed == "tea\nmilk\n"
 
 
 def test_the_consumer_in_the_readme_works(python):
     shown = textwrap.indent(shown_code("python")[5], "    ")
-    printed = python("-c", f"""import ottla
+    printed = python(
+        "-c",
+        f"""import ottla
 seen = []
 running = lambda: len(seen) < 2
 handle = lambda record: seen.append(record.value)
@@ -161,26 +182,34 @@ with ottla.Cluster() as kafka:
     kafka.topic("orders", value="json").send(2).result()
 {shown}
     print(sorted(seen), [record.value_bytes for record in recent])
-""")
+""",
+    )
     assert printed.endswith("\n[('orders', 0), ('refunds', 0)]\n[1, 2] [b'2']\n")
 
 
 def test_the_transactions_in_the_readme_work(python):
     shown = textwrap.indent(shown_code("python")[6].replace('group="billing"', 'group="billing", follow=False'), "    ")
-    printed = python("-c", f"""import ottla
+    printed = python(
+        "-c",
+        f"""import ottla
 bill = lambda record: b"bill for " + record.value_bytes
 with ottla.Cluster() as kafka:
     orders = kafka.topic("orders", value="str")
     orders.send_many(["tea", "milk"])
 {shown}
     print([record.value for record in kafka.topic("invoices").read()], kafka.group("billing").lag())
-""")
+""",
+    )
     assert printed == "[b'bill for tea', b'bill for milk'] 0\n"
 
 
 def test_the_client_for_asyncio_in_the_readme_works(python):
     shown = textwrap.indent(shown_code("python")[7].replace('"localhost:9092"', "servers"), "    ")
-    printed = python("-c", f"import asyncio, ottla\nasync def main(servers):\n{shown}\nwith ottla.Cluster() as cluster:\n    asyncio.run(main(cluster.bootstrap_servers))")
+    printed = python(
+        "-c",
+        f"import asyncio, ottla\nasync def main(servers):\n{shown}\nwith ottla.Cluster() as cluster:\n"
+        "    asyncio.run(main(cluster.bootstrap_servers))",
+    )
     assert printed == "{'id': 5}\n"
 
 
@@ -202,8 +231,20 @@ def test_the_c_example_opens_a_cluster(tmp_path):
     """
     (tmp_path / "shown.c").write_text(textwrap.dedent(program) % shown_code("c")[0])
     build = PROGRAM.parents[1]
-    flags = ["-std=c11", "-Wall", "-Wextra", "-pedantic", "-Werror", f"-I{build}/include", f"-L{build}/lib", "-lottla", f"-Wl,-rpath,{build}/lib"]
-    subprocess.run([*os.environ.get("OTTLA_CC", "gcc").split(), "shown.c", *flags, "-o", "shown"], cwd=tmp_path, check=True)
+    flags = [
+        "-std=c11",
+        "-Wall",
+        "-Wextra",
+        "-pedantic",
+        "-Werror",
+        f"-I{build}/include",
+        f"-L{build}/lib",
+        "-lottla",
+        f"-Wl,-rpath,{build}/lib",
+    ]
+    subprocess.run(
+        [*os.environ.get("OTTLA_CC", "gcc").split(), "shown.c", *flags, "-o", "shown"], cwd=tmp_path, check=True
+    )
     printed = subprocess.run(["./shown"], cwd=tmp_path, capture_output=True, text=True, timeout=20)
     assert (printed.returncode, printed.stderr) == (0, "") and re.fullmatch(r"127\.0\.0\.1:\d+\n", printed.stdout)
 

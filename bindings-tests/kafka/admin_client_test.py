@@ -1,7 +1,6 @@
 """Every client manages topics, settings and records, describes the cluster, and gets Kafka's own errors."""
 
 import pytest
-
 from clients import Record, Refused
 from matrix import needs
 
@@ -22,7 +21,9 @@ def refused(driver, code, do, **words):
 @needs("cluster")
 def test_the_cluster_is_described(client, node):
     output = client.call("cluster")
-    properties = dict(line.split("=", 1) for line in (node.folder() / "meta.properties").read_text().splitlines() if "=" in line)
+    properties = dict(
+        line.split("=", 1) for line in (node.folder() / "meta.properties").read_text().splitlines() if "=" in line
+    )
     assert output.get("cluster", properties["cluster.id"]) == properties["cluster.id"]  # some clients do not tell it
     assert output["controller"] in node.brokers
     assert {one["id"]: one["address"] for one in output["nodes"]} == node.brokers
@@ -67,8 +68,18 @@ def test_partitions_are_added(client, referee, topic):
 def test_settings_are_described(client, referee, topic):
     referee.call("create", topic=topic, partitions=1, configs={"retention.ms": "77777", "cleanup.policy": "compact"})
     output = client.call("configs", topic=topic)["configs"]
-    assert (output["retention.ms"], output["cleanup.policy"], output["max.message.bytes"]) == ("77777", "compact", "1048588")
-    assert output.keys() >= {"segment.bytes", "min.insync.replicas", "compression.type", "message.timestamp.type", "flush.messages"}
+    assert (output["retention.ms"], output["cleanup.policy"], output["max.message.bytes"]) == (
+        "77777",
+        "compact",
+        "1048588",
+    )
+    assert output.keys() >= {
+        "segment.bytes",
+        "min.insync.replicas",
+        "compression.type",
+        "message.timestamp.type",
+        "flush.messages",
+    }
 
 
 @needs("alter")
@@ -108,7 +119,9 @@ def test_a_missing_topic_has_no_settings(client, topic):
 def test_records_are_deleted(client, referee, topic):
     referee.call("create", topic=topic, partitions=2, configs={})
     referee.produce(topic, [Record(b"%d" % i, partition=1) for i in range(10)])
-    assert client.call("delete_records", topic=topic, partition=1, before=4).get("low_watermark", 4) == 4  # some clients do not return it
+    assert (
+        client.call("delete_records", topic=topic, partition=1, before=4).get("low_watermark", 4) == 4
+    )  # some clients do not return it
     assert [r.value for r in referee.fetch(topic, 1, count=6)] == [b"%d" % i for i in range(4, 10)]
     refused(client, OFFSET_OUT_OF_RANGE, "delete_records", topic=topic, partition=1, before=11)
     client.call("delete_records", topic=topic, partition=1, before=-1)  # all records

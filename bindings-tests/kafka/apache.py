@@ -8,9 +8,16 @@ import time
 from node import reserved_port
 
 READY_SECONDS = 120
-JAVA = ["java", "-Xmx512M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp"]
+JAVA = [
+    "java",
+    "-Xmx512M",
+    "-XX:+UseSerialGC",
+    "-XX:TieredStopAtLevel=1",
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+    "-cp",
+]
 CLUSTER_ID = "AAECAwQFBgcICQoLDA0ODw"
-API_VERSIONS_REQUEST = bytes.fromhex("0000000a" "00120000" "00000001" "ffff")  # ApiVersions 0
+API_VERSIONS_REQUEST = bytes.fromhex("0000000a0012000000000001ffff")  # ApiVersions 0
 
 
 def is_up(address):
@@ -50,9 +57,15 @@ class ApacheKafka:
         properties, log = self.folder / "node.properties", self.folder / "node.log"
         properties.write_text("".join(f"{name}={value}\n" for name, value in self.settings.items()))
         if not (self.folder / "data" / "meta.properties").exists():
-            subprocess.run([*self.command, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", properties], check=True, capture_output=True)
+            subprocess.run(
+                [*self.command, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", properties],
+                check=True,
+                capture_output=True,
+            )
         with log.open("w") as out:
-            self.process = subprocess.Popen([*self.command, "kafka.Kafka", properties], stdin=subprocess.DEVNULL, stdout=out, stderr=out)
+            self.process = subprocess.Popen(
+                [*self.command, "kafka.Kafka", properties], stdin=subprocess.DEVNULL, stdout=out, stderr=out
+            )
         end = time.monotonic() + READY_SECONDS
         while not is_up(self.address):
             if self.process.poll() is not None or time.monotonic() > end:

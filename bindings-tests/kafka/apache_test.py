@@ -10,10 +10,21 @@ import pytest
 from apache import ApacheKafka
 
 TESTS = pathlib.Path(__file__).parents[1] / "python"
-FILES = [f"{name}_test.py" for name in ("connection", "table", "group", "consumer", "aio", "leaving", "wrong_values", "admin", "scenario")]
+FILES = [
+    f"{name}_test.py"
+    for name in ("connection", "table", "group", "consumer", "aio", "leaving", "wrong_values", "admin", "scenario")
+]
 SECONDS = 600
 # Otherwise members would hear of their partitions every five seconds, and partitions be shared out once a second.
-NEW = {f"group.consumer.{name}": 50 for name in ("heartbeat.interval.ms", "min.heartbeat.interval.ms", "assignment.interval.ms", "min.assignment.interval.ms")}
+NEW = {
+    f"group.consumer.{name}": 50
+    for name in (
+        "heartbeat.interval.ms",
+        "min.heartbeat.interval.ms",
+        "assignment.interval.ms",
+        "min.assignment.interval.ms",
+    )
+}
 
 
 @pytest.mark.parametrize("jars, settings", [("tools", NEW), ("old_broker", {})], ids=["4.3", "3.9"])
@@ -25,5 +36,7 @@ def test_our_client_works_with_apache_kafka(jars, settings, tmp_path):
         pytest.skip(str(missing))
     with ApacheKafka(folder, tmp_path / "kafka", settings) as address:
         command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *(TESTS / file for file in FILES)]
-        done = subprocess.run(command, env={**os.environ, "OTTLA_BOOTSTRAP": address}, capture_output=True, text=True, timeout=SECONDS)
+        done = subprocess.run(
+            command, env={**os.environ, "OTTLA_BOOTSTRAP": address}, capture_output=True, text=True, timeout=SECONDS
+        )
     assert done.returncode == 0, done.stdout[-10_000:] + done.stderr

@@ -1,4 +1,7 @@
-"""Sends a broker every case of authorization_cases.py as every principal. `python authorization.py` records Apache Kafka's responses anew."""
+"""Sends a broker every case of authorization_cases.py as every principal.
+
+`python authorization.py` records Apache Kafka's responses anew.
+"""
 
 import collections
 import contextlib
@@ -9,13 +12,16 @@ import tempfile
 
 import fetched
 from apache import ApacheKafka
+from authorization_cases import CASES
+from authorization_fixture import PREFIX, Admin, Fixture, acl, credential
 from node import reserved_port
 from protocol import ERRORS, SERVED, Connection, decode, encode
-from authorization_cases import CASES
-from authorization_fixture import PREFIX, Admin, Fixture, credential, acl
 
 RECORDING = pathlib.Path(__file__).parent / "testdata/authorization.txt"
-OPERATIONS = "unknown any all read write create delete alter describe cluster_action describe_configs alter_configs idempotent_write create_tokens describe_tokens two_phase_commit".split()
+OPERATIONS = (
+    "unknown any all read write create delete alter describe cluster_action describe_configs alter_configs "
+    "idempotent_write create_tokens describe_tokens two_phase_commit"
+).split()
 KINDS = {"topic": 2, "group": 3, "cluster": 4, "transaction": 5}
 PERMISSIONS = {
     "topic": "read write create delete alter describe describe_configs alter_configs",
@@ -52,7 +58,9 @@ SETTINGS = {
     "transaction.state.log.num.partitions": 1,
 }
 # These members carry what a refusal must hold back. A summary says whether they are filled.
-CONTENTS = set("records members configs acls matching_acls credential_infos replica_nodes current_voters log_dir".split())
+CONTENTS = set(
+    "records members configs acls matching_acls credential_infos replica_nodes current_voters log_dir".split()
+)
 POSITIONS = set("offset base_offset high_watermark end_offset low_watermark committed_offset".split())
 CHANGES_METADATA = re.compile("Metadata that|(Create|Delete)(Topics|Acls|Partitions)|(Incremental)?Alter")
 
@@ -64,7 +72,11 @@ def summary(message, words):
         if name.endswith("error_code"):
             output += [ERRORS[value]] if value else []
         elif name.endswith("authorized_operations"):
-            output += ["may=" + ",".join(word for bit, word in enumerate(OPERATIONS) if value >> bit & 1)] if value >= 0 else []
+            output += (
+                ["may=" + ",".join(word for bit, word in enumerate(OPERATIONS) if value >> bit & 1)]
+                if value >= 0
+                else []
+            )
         elif name in CONTENTS and value or name in POSITIONS and value > 0:
             output.append(name)
         elif name == "old_style_offsets" and value:
@@ -95,7 +107,14 @@ class Prober:
         self.admin, self.sasl_address, self.is_kafka = Admin(Connection(address)), sasl_address, is_kafka
         self.admin.do("AlterUserScramCredentials", 0, upsertions=[credential(user) for user in USERS])
         acls = [
-            acl(user, KINDS[kind], "kafka-cluster" if kind == "cluster" else PREFIX, OPERATIONS.index(operation), kind != "cluster", denied)
+            acl(
+                user,
+                KINDS[kind],
+                "kafka-cluster" if kind == "cluster" else PREFIX,
+                OPERATIONS.index(operation),
+                kind != "cluster",
+                denied,
+            )
             for user in USERS
             for kind, denied, operation in re.findall(r"(\w+)\.(not_)?(\w+)", user)
         ]
@@ -103,7 +122,10 @@ class Prober:
         for _ in range(2):  # Kafka applies the settings of one batch before its ACLs
             self.admin.await_metadata()
         self.connections = {}
-        self.listed = {api["api_key"]: range(api["min_version"], api["max_version"] + 1) for api in self.admin.do("ApiVersions", 0)["api_keys"]}
+        self.listed = {
+            api["api_key"]: range(api["min_version"], api["max_version"] + 1)
+            for api in self.admin.do("ApiVersions", 0)["api_keys"]
+        }
 
     def close(self):
         for connection in self.admin.connection, *self.connections.values():
@@ -111,7 +133,11 @@ class Prober:
 
     def versions(self, case):
         """Brokers list more versions of Produce than they take, and may not list the APIs of telemetry."""
-        return [version for version in self.listed.get(SERVED[case.api], [0]) if version in case.versions and (case.api != "Produce" or version >= 3)]
+        return [
+            version
+            for version in self.listed.get(SERVED[case.api], [0])
+            if version in case.versions and (case.api != "Produce" or version >= 3)
+        ]
 
     def exchange(self, who, frame):
         if who not in self.connections:
@@ -157,7 +183,9 @@ def write_case(title, by_version):
 def read_recording():
     """Title -> version -> principal -> response."""
     cases = collections.defaultdict(dict)
-    for title, first, last, lines in re.findall(r"^(.*), versions (\d+)-(\d+)\n((?:  .*\n)+)", RECORDING.read_text(), re.M):
+    for title, first, last, lines in re.findall(
+        r"^(.*), versions (\d+)-(\d+)\n((?:  .*\n)+)", RECORDING.read_text(), re.M
+    ):
         result = {who: output for names, output in re.findall(r"  (.*?): (.*)", lines) for who in names.split()}
         for version in range(int(first), int(last) + 1):
             cases[title][version] = {who: result.get(who, result["*"]) for who in PRINCIPALS}
@@ -166,7 +194,9 @@ def read_recording():
 
 def secured_kafka(jars, folder, sasl_address):
     own = {
-        "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+        "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": (
+            "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+        ),
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
         "connection.failed.authentication.delay.ms": 0,
         "controller.quorum.append.linger.ms": 0,
@@ -181,11 +211,22 @@ def record(jars):
     sasl_address = f"127.0.0.1:{reserved_port()}"
     release = next(jars.glob("kafka-clients-*.jar")).stem.rpartition("-")[2]
     with tempfile.TemporaryDirectory() as folder, secured_kafka(jars, pathlib.Path(folder), sasl_address) as address:
-        with contextlib.closing(Prober(address, sasl_address, is_kafka=True)) as prober, RECORDING.open("w", buffering=1) as out:
-            out.write(f"# What Apache Kafka {release} returns to each principal. `python authorization.py` writes this file.\n")
-            out.write("# A user's name lists its permissions, and * stands for all others. What the request has changed follows =>.\n")
+        with (
+            contextlib.closing(Prober(address, sasl_address, is_kafka=True)) as prober,
+            RECORDING.open("w", buffering=1) as out,
+        ):
+            out.write(
+                f"# What Apache Kafka {release} returns to each principal. "
+                "`python authorization.py` writes this file.\n"
+            )
+            out.write(
+                "# A user's name lists its permissions, and * stands for all others. "
+                "What the request has changed follows =>.\n"
+            )
             for case in CASES:
-                out.write(write_case(case.title, {version: prober.call(case, version) for version in prober.versions(case)}))
+                out.write(
+                    write_case(case.title, {version: prober.call(case, version) for version in prober.versions(case)})
+                )
 
 
 if __name__ == "__main__":

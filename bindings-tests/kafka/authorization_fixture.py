@@ -1,4 +1,7 @@
-"""The resources that a request of authorization_cases.py names. A super user makes each on first use, and watches what becomes of it."""
+"""The resources that a request of authorization_cases.py names.
+
+A super user makes each on first use, and watches what becomes of it.
+"""
 
 import itertools
 import time
@@ -24,7 +27,11 @@ def find(message, *names):
     if isinstance(message, list):
         return [value for item in message for value in find(item, *names)]
     if isinstance(message, dict):
-        message = {name: ERRORS[item] if name == "error_code" else item for name, item in message.items() if item or name != "error_code"}
+        message = {
+            name: ERRORS[item] if name == "error_code" else item
+            for name, item in message.items()
+            if item or name != "error_code"
+        }
         return [value for name, item in message.items() for value in ([item] if name in names else find(item, *names))]
     return []
 
@@ -34,11 +41,27 @@ def credential(user):
 
 
 def acl(user, kind=TOPIC, name="ruled", operation=3, prefixed=False, denied=False):
-    return dict(resource_type=kind, resource_name=name, resource_pattern_type=4 if prefixed else 3, principal=f"User:{user}", host="*", operation=operation, permission_type=2 if denied else 3)
+    return dict(
+        resource_type=kind,
+        resource_name=name,
+        resource_pattern_type=4 if prefixed else 3,
+        principal=f"User:{user}",
+        host="*",
+        operation=operation,
+        permission_type=2 if denied else 3,
+    )
 
 
 def acls_of(user):
-    return dict(resource_type_filter=1, resource_name_filter=None, pattern_type_filter=1, principal_filter=f"User:{user}", host_filter=None, operation=1, permission_type=1)
+    return dict(
+        resource_type_filter=1,
+        resource_name_filter=None,
+        pattern_type_filter=1,
+        principal_filter=f"User:{user}",
+        host_filter=None,
+        operation=1,
+        permission_type=1,
+    )
 
 
 def setting(kind, name, key, value):
@@ -46,11 +69,23 @@ def setting(kind, name, key, value):
 
 
 def joining(group):
-    return dict(group_id=group, session_timeout_ms=1_000_000, rebalance_timeout_ms=1_000_000, protocol_type="test", protocols=[dict(name="any", metadata=b"m")])
+    return dict(
+        group_id=group,
+        session_timeout_ms=1_000_000,
+        rebalance_timeout_ms=1_000_000,
+        protocol_type="test",
+        protocols=[dict(name="any", metadata=b"m")],
+    )
 
 
 def subscribing(group, topics):
-    return dict(group_id=group, member_id="member", rebalance_timeout_ms=1_000_000, subscribed_topic_names=topics, topic_partitions=[])
+    return dict(
+        group_id=group,
+        member_id="member",
+        rebalance_timeout_ms=1_000_000,
+        subscribed_topic_names=topics,
+        topic_partitions=[],
+    )
 
 
 class Admin:
@@ -62,11 +97,21 @@ class Admin:
 
     def do(self, api, version, **body):
         """Repeats the request until it succeeds."""
-        return until(lambda: not any(find(response := self.connection.call(api, version, **body), "error_code")) and response)
+        return until(
+            lambda: not any(find(response := self.connection.call(api, version, **body), "error_code")) and response
+        )
 
     def create_topic(self, name):
-        made = self.do("CreateTopics", 7, topics=[dict(name=name, num_partitions=1, replication_factor=1)], timeout_ms=30_000)
-        self.do("Produce", 9, acks=-1, timeout_ms=30_000, topic_data=[dict(name=name, partition_data=[dict(records=batch())])])
+        made = self.do(
+            "CreateTopics", 7, topics=[dict(name=name, num_partitions=1, replication_factor=1)], timeout_ms=30_000
+        )
+        self.do(
+            "Produce",
+            9,
+            acks=-1,
+            timeout_ms=30_000,
+            topic_data=[dict(name=name, partition_data=[dict(records=batch())])],
+        )
         return name, made["topics"][0]["topic_id"]
 
     def await_metadata(self):
@@ -78,7 +123,9 @@ class Admin:
 
 
 class Fixture:
-    """`variant` is "", "no topic" and the like if that thing does not exist, or "foreign" for a second topic without ACLs."""
+    """`variant` is "", "no topic" and the like if that thing does not exist, or "foreign" for a second topic without
+    ACLs.
+    """
 
     def __init__(self, admin, variant):
         self.admin, self.do, self.variant = admin, admin.do, variant
@@ -115,9 +162,23 @@ class Fixture:
         for word, (name, id) in topics.items():
             self.words.update({name: word, id: f"{word}-id"})
             if watch == "partitions":
-                self.watch(f"{word}-partitions", "partition_index", "Metadata", 9, topics=[dict(name=name)], allow_auto_topic_creation=False)
+                self.watch(
+                    f"{word}-partitions",
+                    "partition_index",
+                    "Metadata",
+                    9,
+                    topics=[dict(name=name)],
+                    allow_auto_topic_creation=False,
+                )
             elif watch:
-                self.watch(f"{word}-{watch}", "offset", "ListOffsets", 5, replica_id=-1, topics=[dict(name=name, partitions=[dict(timestamp={"end": -1, "start": -2}[watch])])])
+                self.watch(
+                    f"{word}-{watch}",
+                    "offset",
+                    "ListOffsets",
+                    5,
+                    replica_id=-1,
+                    topics=[dict(name=name, partitions=[dict(timestamp={"end": -1, "start": -2}[watch])])],
+                )
         return list(topics.values())
 
     def each(self, name="name", id=None, own=False, watch="", **rest):
@@ -128,14 +189,24 @@ class Fixture:
         return [] if self.variant == "no topic" else [name for name, _ in self.topics()]
 
     def watch_offsets(self, group):
-        self.watch("offsets", "committed_offset error_code", "OffsetFetch", 7, group_id=group, topics=self.each(partition_indexes=[0]), require_stable=True)
+        self.watch(
+            "offsets",
+            "committed_offset error_code",
+            "OffsetFetch",
+            7,
+            group_id=group,
+            topics=self.each(partition_indexes=[0]),
+            require_stable=True,
+        )
 
     @cached_property
     def group(self):
         """It has offsets and no members."""
         group = self.name("group")
         if self.variant != "no group":
-            topics = [dict(name=name, partitions=[dict(committed_offset=1)]) for name in self.known_topics() or ["clock"]]
+            topics = [
+                dict(name=name, partitions=[dict(committed_offset=1)]) for name in self.known_topics() or ["clock"]
+            ]
             self.do("OffsetCommit", 8, group_id=group, topics=topics)
         self.watch_offsets(group)
         return group
@@ -147,7 +218,12 @@ class Fixture:
     @cached_property
     def member(self):
         group = self.watched_group()
-        return dict(group_id=group, member_id="nobody" if self.variant == "no group" else self.do("JoinGroup", 3, **joining(group))["member_id"])
+        return dict(
+            group_id=group,
+            member_id="nobody"
+            if self.variant == "no group"
+            else self.do("JoinGroup", 3, **joining(group))["member_id"],
+        )
 
     def consumer_group(self, joined):
         group = self.name("group")
@@ -160,12 +236,23 @@ class Fixture:
         producer = dict(transactional_id=self.name("transaction"), producer_id=10**6 + self.number, producer_epoch=0)
         id = producer["transactional_id"]
         if self.variant != "no transaction":
-            producer["producer_id"] = self.do("InitProducerId", 4, transactional_id=id, transaction_timeout_ms=900_000)["producer_id"]
+            producer["producer_id"] = self.do("InitProducerId", 4, transactional_id=id, transaction_timeout_ms=900_000)[
+                "producer_id"
+            ]
             if open and self.known_topics():
-                self.do("AddPartitionsToTxn", 3, **{f"v3_and_below_{name}": value for name, value in {**producer, "topics": self.each(partitions=[0])}.items()})
+                self.do(
+                    "AddPartitionsToTxn",
+                    3,
+                    **{
+                        f"v3_and_below_{name}": value
+                        for name, value in {**producer, "topics": self.each(partitions=[0])}.items()
+                    },
+                )
             if group:
                 self.do("AddOffsetsToTxn", 3, **producer, group_id=group)
-        self.watch("transaction", "transaction_state producer_epoch topic", "DescribeTransactions", 0, transactional_ids=[id])
+        self.watch(
+            "transaction", "transaction_state producer_epoch topic", "DescribeTransactions", 0, transactional_ids=[id]
+        )
         return producer
 
     def user(self):

@@ -1,4 +1,5 @@
-"""Every API and version, sent by every kind of principal: Ottla returns and changes what Apache Kafka did (testdata/authorization.txt).
+"""Every API and version, sent by every kind of principal: Ottla returns and changes what Apache Kafka did
+(testdata/authorization.txt).
 
 A version that Kafka does not serve is compared with the nearest one that it does.
 """
@@ -8,25 +9,30 @@ import os
 import re
 
 import pytest
-
-from node import Node, reserved_port
-from protocol import CORE, SERVED
 from authorization import PRINCIPALS, SETTINGS, USERS, Prober, read_recording
 from authorization_cases import CASES
+from node import Node, reserved_port
+from protocol import CORE, SERVED
 
 KAFKA = read_recording()
 PAGE = CORE.parent / "cluster/ACLS.md"
-# Where Ottla differs on purpose: a pattern for "case vVERSION principal", a pattern in Kafka's response, and its replacement.
+# Where Ottla differs on purpose: a pattern for "case vVERSION principal", a pattern in Kafka's response, and its
+# replacement.
 DIFFERENCES = [
     # Ottla answers when the new topic has a leader. Kafka makes the client ask again.
-    (r"Metadata that may create \(no topic\)", r"UNKNOWN_TOPIC_OR_PARTITION topic(.*)\) =>", r"topic\1 (replica_nodes)) =>"),
+    (
+        r"Metadata that may create \(no topic\)",
+        r"UNKNOWN_TOPIC_OR_PARTITION topic(.*)\) =>",
+        r"topic\1 (replica_nodes)) =>",
+    ),
     # Kafka's refusal lists the partitions of the request as if they were being reassigned.
     (r"ListPartitionReassignments", r"(CLUSTER_AUTHORIZATION_FAILED) .*", r"\1"),
     # A client that has skipped the handshake gets an error code. It is still not authenticated.
     (r"SaslAuthenticate .* unauthenticated", r"closed", "ILLEGAL_SASL_STATE"),
     # Neither broker lists these APIs, since nothing receives the metrics. Kafka answers them all the same.
     (r"GetTelemetrySubscriptions|PushTelemetry", r"^(?!closed).+", "UNSUPPORTED_VERSION"),
-    # This version is newer than the recording, and names topics by id. An unknown id has no name that an ACL could match.
+    # This version is newer than the recording, and names topics by id. An unknown id has no name that an ACL could
+    # match.
     (r"TxnOffsetCommit .*v6 ", r"\((topic|foreign)", r"(\1-id"),
     (r"TxnOffsetCommit \(no topic\) v6 ", r"TOPIC_AUTHORIZATION_FAILED|UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID"),
 ]
@@ -54,7 +60,9 @@ def expected(case, version, who):
 def test_each_principal_gets_the_same_response_and_effect_as_with_kafka(prober, case):
     assert prober.versions(case)
     for version in prober.versions(case):
-        assert prober.call(case, version) == {who: expected(case, version, who) for who in PRINCIPALS}, f"version {version}"
+        assert prober.call(case, version) == {who: expected(case, version, who) for who in PRINCIPALS}, (
+            f"version {version}"
+        )
 
 
 def test_every_served_version_has_a_case(prober):
@@ -79,16 +87,26 @@ def needs(case):
         return "AUTHORIZATION_FAILED" in str(achieved(user))
 
     # A list is never refused; it leaves things out.
-    is_enough = (lambda user: not refused(user)) if refused("none") else (lambda user: achieved(user) == achieved("super"))
+    is_enough = (
+        (lambda user: not refused(user)) if refused("none") else (lambda user: achieved(user) == achieved("super"))
+    )
     enough = [user for user in USERS if user != "super" and ".all" not in user and is_enough(user)]
     least = [user for user in enough if not any(implied(other) < implied(user) for other in enough)]
-    text = re.sub(r"(\w+)\.(\w+)", lambda permission: f"{permission[2].upper()} on the {permission[1]}", ", or ".join(least))
+    text = re.sub(
+        r"(\w+)\.(\w+)", lambda permission: f"{permission[2].upper()} on the {permission[1]}", ", or ".join(least)
+    )
     return text.replace("+", " and ").replace("transaction", "transactional id").replace("none", "nothing")
 
 
 def test_the_acl_page_says_what_each_request_needs():
-    shown = [case for case in CASES if case.variant == ("no topic" if "may create" in case.title else "") and "Telemetry" not in case.api]
-    rows = [f"| {case.title.partition(' (')[0]} | {needs(case)} |\n" for case in sorted(shown, key=lambda case: case.title)]
+    shown = [
+        case
+        for case in CASES
+        if case.variant == ("no topic" if "may create" in case.title else "") and "Telemetry" not in case.api
+    ]
+    rows = [
+        f"| {case.title.partition(' (')[0]} | {needs(case)} |\n" for case in sorted(shown, key=lambda case: case.title)
+    ]
     introduction, line, _ = PAGE.read_text().partition("| --- | --- |\n")
     page = introduction + line + "".join(rows)
     if os.environ.get("OTTLA_UPDATE_PAGES"):

@@ -9,9 +9,8 @@ import struct
 import subprocess
 import types
 
-import pytest
-
 import fetched
+import pytest
 from keys import Certificate, openssl
 from node import PROGRAM
 from secured import TIMEOUT_SECONDS, SecuredNode, ottla, refused_start, topics_seen
@@ -45,7 +44,9 @@ def made(tmp_path_factory):
 
 def store(kind, file, type="PKCS12", password=PASSWORD):
     """The settings for a key store or a trust store."""
-    return {f"ssl.{kind}store.location": file, f"ssl.{kind}store.type": type} | ({} if type == "PEM" else {f"ssl.{kind}store.password": password})
+    return {f"ssl.{kind}store.location": file, f"ssl.{kind}store.type": type} | (
+        {} if type == "PEM" else {f"ssl.{kind}store.password": password}
+    )
 
 
 @contextlib.contextmanager
@@ -64,7 +65,11 @@ def secure(tmp_path_factory, made):
 
 def showing(node, certificate):
     """The settings of a client with this certificate, or with none."""
-    return {"security.protocol": "SSL"} | store("trust", node.trust, "PEM") | (store("key", certificate.both, "PEM") if certificate else {})
+    return (
+        {"security.protocol": "SSL"}
+        | store("trust", node.trust, "PEM")
+        | (store("key", certificate.both, "PEM") if certificate else {})
+    )
 
 
 def is_served(node, listener, certificate, version="TLSv1_3"):
@@ -76,7 +81,10 @@ def is_served(node, listener, certificate, version="TLSv1_3"):
         context.load_cert_chain(certificate.both)
     host, port = node.listener(listener).split(":")
     with socket.create_connection((host, int(port)), TIMEOUT_SECONDS) as plain:
-        with contextlib.suppress(ssl.SSLError, ConnectionError), context.wrap_socket(plain, server_hostname=host) as link:
+        with (
+            contextlib.suppress(ssl.SSLError, ConnectionError),
+            context.wrap_socket(plain, server_hostname=host) as link,
+        ):
             link.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))
             return link.recv(1) != b""
     return False
@@ -137,7 +145,14 @@ def test_our_own_program_says_why_it_is_refused(secure, made):
 def test_java_authenticates_with_a_certificate(jars, secure, made, tmp_path):
     file = tmp_path / "billing.properties"
     file.write_text("".join(f"{name}={value}\n" for name, value in showing(secure, made.billing).items()))
-    command = [*fetched.java(TOPICS), "--bootstrap-server", secure.listener("REQUIRED"), "--command-config", file, "--list"]
+    command = [
+        *fetched.java(TOPICS),
+        "--bootstrap-server",
+        secure.listener("REQUIRED"),
+        "--command-config",
+        file,
+        "--list",
+    ]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     assert done.stdout.split() == ["of-billing"], done.stderr
 
@@ -146,7 +161,19 @@ def test_java_needs_nothing_but_the_file_of_its_user(jars, tmp_path):
     file = tmp_path / "billing.properties"
     with contextlib.closing(SecuredNode(tmp_path / "data")) as node:
         node.give_topic("of-billing", "billing")
-        subprocess.run([PROGRAM, "user", "add", "billing", "--file", file, "--config", node.trust.with_name("admin.properties")], check=True)
+        subprocess.run(
+            [
+                PROGRAM,
+                "user",
+                "add",
+                "billing",
+                "--file",
+                file,
+                "--command-config",
+                node.trust.with_name("admin.properties"),
+            ],
+            check=True,
+        )
         assert str(tmp_path) not in file.read_text()
         command = [*fetched.java(TOPICS), "--bootstrap-server", node.address, "--command-config", file, "--list"]
         done = subprocess.run(command, capture_output=True, text=True, timeout=120)
@@ -154,8 +181,14 @@ def test_java_needs_nothing_but_the_file_of_its_user(jars, tmp_path):
 
 
 def test_librdkafka_authenticates_with_a_certificate(confluent, secure, made):
-    files = {"ssl.ca.location": secure.trust, "ssl.certificate.location": made.billing.public, "ssl.key.location": made.billing.key}
-    admin = confluent.admin.AdminClient({"bootstrap.servers": secure.listener("REQUIRED"), "security.protocol": "SSL"} | files)
+    files = {
+        "ssl.ca.location": secure.trust,
+        "ssl.certificate.location": made.billing.public,
+        "ssl.key.location": made.billing.key,
+    }
+    admin = confluent.admin.AdminClient(
+        {"bootstrap.servers": secure.listener("REQUIRED"), "security.protocol": "SSL"} | files
+    )
     assert set(admin.list_topics(timeout=TIMEOUT_SECONDS).topics) == {"of-billing"}
 
 
@@ -167,7 +200,11 @@ def test_a_node_asks_for_no_certificates_without_a_trust_store(tmp_path, how):
 
 @pytest.mark.parametrize("prefix, gets_in", [("", True), ("listener.name.sasl_ssl.", False)])
 def test_a_sasl_listener_requires_certificates_only_by_its_own_setting(tmp_path, made, prefix, gets_in):
-    settings = {f"{prefix}ssl.client.auth": "required", "ssl.truststore.type": "PEM", "ssl.truststore.location": made.authority.public}
+    settings = {
+        f"{prefix}ssl.client.auth": "required",
+        "ssl.truststore.type": "PEM",
+        "ssl.truststore.location": made.authority.public,
+    }
     with contextlib.closing(SecuredNode(tmp_path / "data", settings)) as node:
         done = ottla(node.address, node.credentials.settings(), "topic", "list")
         assert (done.returncode == 0) == gets_in, done.stderr
@@ -182,7 +219,9 @@ def keytool(*words, folder=None, typed=""):
     if not shutil.which("keytool"):
         pytest.skip("keytool is not installed")
     command = ["keytool", "-J-XX:TieredStopAtLevel=1", *words]
-    done = subprocess.run(command, cwd=folder, input=typed, capture_output=True, text=True, timeout=120, start_new_session=True)
+    done = subprocess.run(
+        command, cwd=folder, input=typed, capture_output=True, text=True, timeout=120, start_new_session=True
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -194,7 +233,9 @@ def pkcs12(file, pem, *options):
 def key_store_of_keytool(file, type):
     """Makes a key store whose certificate signs itself. Returns the file of that certificate."""
     where = ("-keystore", file, "-storetype", type, "-storepass", PASSWORD)
-    keytool("-genkeypair", *where, "-keypass", PASSWORD, "-keyalg", "EC", "-dname", "CN=node", "-ext", "san=ip:127.0.0.1")
+    keytool(
+        "-genkeypair", *where, "-keypass", PASSWORD, "-keyalg", "EC", "-dname", "CN=node", "-ext", "san=ip:127.0.0.1"
+    )
     keytool("-exportcert", *where, "-rfc", "-file", file.with_suffix(".crt"))
     return file.with_suffix(".crt")
 
@@ -202,7 +243,9 @@ def key_store_of_keytool(file, type):
 def test_node_and_client_read_the_stores_of_openssl(tmp_path, made):
     trusted = store("trust", pkcs12(tmp_path / "trust.p12", made.authority.public, "-nokeys"))
     chain = ("-certfile", made.authority.public)
-    with running(tmp_path, trusted | store("key", pkcs12(tmp_path / "node.p12", made.server.both, *chain)), made.authority.public) as node:
+    with running(
+        tmp_path, trusted | store("key", pkcs12(tmp_path / "node.p12", made.server.both, *chain)), made.authority.public
+    ) as node:
         own = store("key", pkcs12(tmp_path / "billing.p12", made.billing.both, *chain))
         assert topics_seen(node.listener("REQUIRED"), {"security.protocol": "SSL"} | trusted | own) == {"of-billing"}
         assert not is_served(node, "REQUIRED", made.impostor)
@@ -212,7 +255,20 @@ def test_node_and_client_read_the_stores_of_keytool(tmp_path, made):
     """The node needs one certificate of the trust store, and the client needs the other."""
     certificate = key_store_of_keytool(tmp_path / "node.p12", "PKCS12")
     for file in (certificate, made.authority.public):
-        keytool("-importcert", "-noprompt", "-alias", file.stem, "-file", file, "-keystore", tmp_path / "trust.p12", "-storetype", "PKCS12", "-storepass", PASSWORD)
+        keytool(
+            "-importcert",
+            "-noprompt",
+            "-alias",
+            file.stem,
+            "-file",
+            file,
+            "-keystore",
+            tmp_path / "trust.p12",
+            "-storetype",
+            "PKCS12",
+            "-storepass",
+            PASSWORD,
+        )
     trusted = store("trust", tmp_path / "trust.p12")
     with running(tmp_path, trusted | store("key", tmp_path / "node.p12"), certificate) as node:
         assert topics_seen(node.listener("REQUIRED"), showing(node, made.billing) | trusted) == {"of-billing"}
@@ -220,7 +276,9 @@ def test_node_and_client_read_the_stores_of_keytool(tmp_path, made):
 
 
 def test_a_wrong_store_password_is_reported(tmp_path, made):
-    output = refused_start(tmp_path / "data", store("key", pkcs12(tmp_path / "node.p12", made.server.both), password="my-guess"))
+    output = refused_start(
+        tmp_path / "data", store("key", pkcs12(tmp_path / "node.p12", made.server.both), password="my-guess")
+    )
     assert "is the store's password right?" in output
     assert "my-guess" not in output
 
@@ -236,8 +294,14 @@ def test_jks_is_refused_with_the_command_that_converts_it(tmp_path, made):
 
 
 def test_a_running_node_takes_new_stores(tmp_path, made):
-    own, trusted = pkcs12(tmp_path / "node.p12", made.server.both), pkcs12(tmp_path / "trust.p12", made.authority.public, "-nokeys")
-    new = {own: pkcs12(tmp_path / "next.p12", made.impostor.both), trusted: pkcs12(tmp_path / "foreign.p12", made.foreign.public, "-nokeys")}
+    own, trusted = (
+        pkcs12(tmp_path / "node.p12", made.server.both),
+        pkcs12(tmp_path / "trust.p12", made.authority.public, "-nokeys"),
+    )
+    new = {
+        own: pkcs12(tmp_path / "next.p12", made.impostor.both),
+        trusted: pkcs12(tmp_path / "foreign.p12", made.foreign.public, "-nokeys"),
+    }
     with running(tmp_path, store("key", own) | store("trust", trusted), made.authority.public) as node:
         assert is_served(node, "REQUIRED", made.billing)
         for file, successor in new.items():

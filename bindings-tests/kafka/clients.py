@@ -2,7 +2,8 @@
 
 A client is a driver: a small program in the client's language, under drivers/, that takes commands as lines of JSON and
 answers each with one line (drivers/README.md has the commands). The head of its source says `client: NAME`, what it
-`offers:`, and which program it `needs:` beyond its group. Every file with such a head is in the matrix; there is no list.
+`offers:`, and which program it `needs:` beyond its group. Every file with such a head is in the matrix; there is no
+list.
 """
 
 import base64
@@ -22,9 +23,18 @@ import threading
 import fetched
 import languages
 
-SOURCES = {"python": "python/*.py", "java": "java/*.java", "go": "go/*/*.go", "node": "node/*.mjs", "rust": "rust/src/*.rs"}
+SOURCES = {
+    "python": "python/*.py",
+    "java": "java/*.java",
+    "go": "go/*/*.go",
+    "node": "node/*.mjs",
+    "rust": "rust/src/*.rs",
+}
 RESPONSE_SECONDS = 60
-REFEREE, STAND_IN = "confluent-kafka", "kafka-python"  # the first checks what others write, the second writes what the first reads
+REFEREE, STAND_IN = (
+    "confluent-kafka",
+    "kafka-python",
+)  # the first checks what others write, the second writes what the first reads
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,7 +73,9 @@ def find_clients():
             for word, rest in re.findall(r"^(?://[!/]? )?(client|offers|needs): (.*)$", head, re.M):
                 output[word].append(rest.strip())
             for name in output["client"]:
-                clients[name] = Client(name, group, source, frozenset(" ".join(output["offers"]).split()), tuple(output["needs"]))
+                clients[name] = Client(
+                    name, group, source, frozenset(" ".join(output["offers"]).split()), tuple(output["needs"])
+                )
     return clients
 
 
@@ -118,7 +130,14 @@ class Driver:
             self.missing = f"{self.client.name}: {missing}"
             return
         environment |= self.credentials.environment() if self.credentials else {}
-        self.process = subprocess.Popen([*command, self.address], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment)
+        self.process = subprocess.Popen(
+            [*command, self.address],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            env=environment,
+        )
         self.responses, self.stderr_lines = queue.Queue(), collections.deque(maxlen=50)
         threading.Thread(target=self.read, args=(self.process, self.responses), daemon=True).start()
         self.listener = threading.Thread(target=self.listen, args=(self.process, self.stderr_lines), daemon=True)
@@ -172,22 +191,41 @@ class Driver:
             words = {"partition": record.partition, "key": text_of(record.key), "value": text_of(record.value)}
             words["headers"] = [[key, text_of(value)] for key, value in record.headers]
             sent.append(words | ({} if record.timestamp is None else {"timestamp": record.timestamp}))
-        response = self.call("produce", topic=topic, records=sent, **({"codec": "none", "acks": "all", "idempotent": False} | how))
+        response = self.call(
+            "produce", topic=topic, records=sent, **({"codec": "none", "acks": "all", "idempotent": False} | how)
+        )
         assert len(response["records"]) == len(records)
-        return [Refused(result["error"]["code"], result["error"]["message"]) if "error" in result else (result["partition"], result.get("offset")) for result in response["records"]]
+        return [
+            Refused(result["error"]["code"], result["error"]["message"])
+            if "error" in result
+            else (result["partition"], result.get("offset"))
+            for result in response["records"]
+        ]
 
     def fetch(self, topic, partition=0, start="start", count=1, timeout_ms=20_000):
         """At most `count` records from `start` on: "start", "end" (the last `count`), an offset, or {"time": ms}."""
-        response = self.call("fetch", topic=topic, partition=partition, **{"from": start}, count=count, timeout_ms=timeout_ms)
+        response = self.call(
+            "fetch", topic=topic, partition=partition, **{"from": start}, count=count, timeout_ms=timeout_ms
+        )
         return [
-            Record(bytes_of(r["value"]), bytes_of(r["key"]), tuple((key, bytes_of(value)) for key, value in r["headers"]), r["timestamp"], partition, r["offset"])
+            Record(
+                bytes_of(r["value"]),
+                bytes_of(r["key"]),
+                tuple((key, bytes_of(value)) for key, value in r["headers"]),
+                r["timestamp"],
+                partition,
+                r["offset"],
+            )
             for r in response["records"]
         ]
 
 
 @contextlib.contextmanager
 def started(address, credentials=None, names=CLIENTS):
-    """Name -> a driver connected to the node. Those in `names` start at once and in parallel, since a JVM is slow to start."""
+    """Name -> a driver connected to the node.
+
+    Those in `names` start at once and in parallel, since a JVM is slow to start.
+    """
     drivers = {name: Driver(client, address, credentials) for name, client in CLIENTS.items()}
     try:
         with concurrent.futures.ThreadPoolExecutor(len(drivers)) as pool:

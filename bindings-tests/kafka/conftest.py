@@ -4,16 +4,16 @@ import contextlib
 import os
 import sys
 
-import pytest
-
 import fetched
+import pytest
 from clients import CLIENTS, REFEREE, STAND_IN, Driver, started
 from matrix import Matrix
 from node import Node, Nodes
 from secured import SECURE, SecuredNode
 
 MATRIX = Matrix(CLIENTS)
-# How many nodes the cluster has. The clients' matrix passes with three, too, and so do the tests in which nodes are killed.
+# How many nodes the cluster has. The clients' matrix passes with three, too, and so do the tests in which nodes are
+# killed.
 NODES = int(os.environ.get("OTTLA_NODES", "1"))
 # `make test` runs the part "basic": librdkafka and Java in these files. `make test-all` adds the part "rest".
 PART = os.environ.get("OTTLA_PART")
@@ -34,7 +34,11 @@ class Embedded:
         self.address = addresses[0]
 
     def folder(self, topic=None, partition=0):
-        return self.data if NODES == 1 else self.data / f"node-{self.cluster.leader(topic, partition).number if topic else 1}"
+        return (
+            self.data
+            if NODES == 1
+            else self.data / f"node-{self.cluster.leader(topic, partition).number if topic else 1}"
+        )
 
 
 @pytest.fixture(scope="session")
@@ -48,7 +52,9 @@ def ottla_cluster():
 
 @pytest.fixture(scope="session")
 def node(request, tmp_path_factory):
-    """What clients speak to: the Python package's cluster, or `ottla node` if the package is not installed or the node is secure."""
+    """What clients speak to: the Python package's cluster, or `ottla node` if the package is not installed or the node
+    is secure.
+    """
     if request.config.pluginmanager.hasplugin("ottla") and not SECURE:
         cluster = request.getfixturevalue("ottla_cluster")
         yield Embedded(cluster)

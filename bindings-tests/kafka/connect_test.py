@@ -1,4 +1,6 @@
-"""Kafka Connect copies lines from a file to a topic, and from there to another file, while its worker and the nodes are killed."""
+"""Kafka Connect copies lines from a file to a topic, and from there to another file, while its worker and the nodes are
+killed.
+"""
 
 import contextlib
 import json
@@ -8,7 +10,6 @@ import urllib.error
 import urllib.request
 
 import pytest
-
 from programs import Program
 
 LINES = 100  # written before each fault
@@ -63,8 +64,16 @@ class Lines:
 
     def connectors(self):
         return {
-            "source": {"connector.class": f"{RUNTIME}.file.FileStreamSourceConnector", "file": str(self.source), "topic": TOPIC},
-            "sink": {"connector.class": f"{RUNTIME}.file.FileStreamSinkConnector", "file": str(self.sink), "topics": TOPIC},
+            "source": {
+                "connector.class": f"{RUNTIME}.file.FileStreamSourceConnector",
+                "file": str(self.source),
+                "topic": TOPIC,
+            },
+            "sink": {
+                "connector.class": f"{RUNTIME}.file.FileStreamSinkConnector",
+                "file": str(self.sink),
+                "topics": TOPIC,
+            },
         }
 
 
@@ -76,8 +85,18 @@ def lines(tmp_path):
 @contextlib.contextmanager
 def worker(folder, node, kind, settings, *connectors):
     properties = folder / "worker.properties"
-    properties.write_text("".join(f"{name}={value}\n" for name, value in {"bootstrap.servers": node.address, **WORKER, **settings}.items()))
-    program = Program(folder / "worker.log", f"{RUNTIME}.cli.Connect{kind}", properties, *connectors, verbose=[f"{RUNTIME}.runtime.rest.RestServer"])
+    properties.write_text(
+        "".join(
+            f"{name}={value}\n" for name, value in {"bootstrap.servers": node.address, **WORKER, **settings}.items()
+        )
+    )
+    program = Program(
+        folder / "worker.log",
+        f"{RUNTIME}.cli.Connect{kind}",
+        properties,
+        *connectors,
+        verbose=[f"{RUNTIME}.runtime.rest.RestServer"],
+    )
     try:
         yield program
     finally:
@@ -96,7 +115,9 @@ def test_a_standalone_worker_goes_on_where_it_stopped(tmp_path, standalone, stan
     for name, config in lines.connectors().items():
         files.append(tmp_path / f"{name}.json")
         files[-1].write_text(json.dumps({"name": name, "config": config}))
-    with worker(tmp_path, standalone, "Standalone", {"offset.storage.file.filename": tmp_path / "offsets"}, *files) as connect:
+    with worker(
+        tmp_path, standalone, "Standalone", {"offset.storage.file.filename": tmp_path / "offsets"}, *files
+    ) as connect:
         connect.wait_until("the first lines are through", lambda: lines.arrived() == lines.written)
         connect.restart()
         lines.write()
@@ -109,7 +130,12 @@ def configure(connect, name, config):
     url = re.search(r"REST server listening at (http://[\d.:]+)/.*REST resources initialized", connect.output(), re.S)
     if not url:
         return False
-    request = urllib.request.Request(f"{url[1]}/connectors/{name}/config", json.dumps(config).encode(), {"Content-Type": "application/json"}, method="PUT")
+    request = urllib.request.Request(
+        f"{url[1]}/connectors/{name}/config",
+        json.dumps(config).encode(),
+        {"Content-Type": "application/json"},
+        method="PUT",
+    )
     try:
         with urllib.request.urlopen(request, timeout=30) as response:
             return response.status == 201
@@ -118,7 +144,9 @@ def configure(connect, name, config):
         return False
 
 
-def test_a_distributed_worker_and_each_node_are_killed_and_no_line_is_in_the_topic_twice(tmp_path, standalone, standalone_referee, lines):
+def test_a_distributed_worker_and_each_node_are_killed_and_no_line_is_in_the_topic_twice(
+    tmp_path, standalone, standalone_referee, lines
+):
     with worker(tmp_path, standalone, "Distributed", DISTRIBUTED) as connect:
         for name, config in lines.connectors().items():
             connect.wait_until(f"it takes the {name}", lambda: configure(connect, name, config))

@@ -5,7 +5,6 @@ import shutil
 import subprocess
 
 import pytest
-
 from apache import ApacheKafka
 from node import PROGRAM, READY_SECONDS, Node
 
@@ -60,10 +59,22 @@ def test_a_node_stops_when_the_controller_refuses_it_for_a_feature(data):
 def test_kafka_may_run_on_the_directory_in_between(jars, tmp_path):
     def produce(address, numbers):
         lines = "".join(f"{number}\n" for number in numbers)
-        subprocess.run([PROGRAM, "produce", "t", "--bootstrap", address], input=lines, text=True, check=True, timeout=4 * READY_SECONDS)
+        subprocess.run(
+            [PROGRAM, "produce", "t", "--bootstrap", address],
+            input=lines,
+            text=True,
+            check=True,
+            timeout=4 * READY_SECONDS,
+        )
 
     def consume(address):
-        done = subprocess.run([PROGRAM, "consume", "t", "--bootstrap", address], capture_output=True, text=True, check=True, timeout=READY_SECONDS)
+        done = subprocess.run(
+            [PROGRAM, "consume", "t", "--bootstrap", address],
+            capture_output=True,
+            text=True,
+            check=True,
+            timeout=READY_SECONDS,
+        )
         return [int(line) for line in done.stdout.split()]
 
     with contextlib.closing(Node(tmp_path / "data", {"node.id": 1})) as node:

@@ -13,9 +13,8 @@ import re
 import shutil
 import subprocess
 
-import pytest
-
 import fetched
+import pytest
 from node import Nodes
 
 PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")).resolve()
@@ -72,12 +71,32 @@ def with_kafka_names(found, words):
     kind = found["type"]
     names = {}
     if kind == "batch":
-        names = {"isTransactional": "transactional", "isControl": "control", "compresscodec": "compression", "isvalid": "crcValid", found["timestampType"]: "maxTimestamp"}
-        found = found | {"magic": 2, "deleteHorizonMs": f"OptionalLong[{found['deleteHorizonMs']}]" if "deleteHorizonMs" in found else "OptionalLong.empty"}
+        names = {
+            "isTransactional": "transactional",
+            "isControl": "control",
+            "compresscodec": "compression",
+            "isvalid": "crcValid",
+            found["timestampType"]: "maxTimestamp",
+        }
+        found = found | {
+            "magic": 2,
+            "deleteHorizonMs": f"OptionalLong[{found['deleteHorizonMs']}]"
+            if "deleteHorizonMs" in found
+            else "OptionalLong.empty",
+        }
     elif kind == "record":
         names = {"CreateTime": "timestamp", "endTxnMarker": "controlType"}
         keys = ",".join(base64.b64decode(header["key"]).decode() for header in found["headers"])
-        found = {"sequence": -1} | found | {"keySize": size_of(found["key"]), "valueSize": size_of(found["value"]), "headerKeys": f"[{keys}]", "controlType": found.get("controlType", "").upper()}
+        found = (
+            {"sequence": -1}
+            | found
+            | {
+                "keySize": size_of(found["key"]),
+                "valueSize": size_of(found["value"]),
+                "headerKeys": f"[{keys}]",
+                "controlType": found.get("controlType", "").upper(),
+            }
+        )
         for name, ours in (("key", "key"), ("payload", "value")):
             if name in words:
                 found[name] = base64.b64decode(found[ours] or "").decode()
@@ -93,8 +112,8 @@ def with_kafka_names(found, words):
     return output
 
 
-# Kafka's tool also prints these for a producer's last batch. The first two follow from other values, and the last is lastTimestamp
-# unless a marker came later.
+# Kafka's tool also prints these for a producer's last batch. The first two follow from other values, and the last is
+# lastTimestamp unless a marker came later.
 NOT_OURS = {"firstSequence", "offsetDelta", "timestamp"}
 
 
@@ -104,7 +123,10 @@ def assert_same_dump(kafka, ours):
     for name, lines in kafka.items():
         assert len(lines) == len(ours[name]), name
         if name.endswith(".snapshot"):  # Kafka prints these in the order of a hash map
-            lines = sorted(({w: v for w, v in line.items() if w not in NOT_OURS} for line in lines), key=lambda line: int(line["producerId"]))
+            lines = sorted(
+                ({w: v for w, v in line.items() if w not in NOT_OURS} for line in lines),
+                key=lambda line: int(line["producerId"]),
+            )
         for words, found in zip(lines, ours[name]):
             assert with_kafka_names(found, words) == words, name
             compared += len(words)
@@ -124,7 +146,13 @@ def test_our_dump_agrees_with_kafkas_tool_about_kafkas_files():
 
 
 def test_our_dump_reads_kafkas_checkpoints():
-    names = ["leader-epoch-checkpoint", "partition.metadata", "recovery-point-offset-checkpoint", "log-start-offset-checkpoint", "replication-offset-checkpoint"]
+    names = [
+        "leader-epoch-checkpoint",
+        "partition.metadata",
+        "recovery-point-offset-checkpoint",
+        "log-start-offset-checkpoint",
+        "replication-offset-checkpoint",
+    ]
     output = our_dump([WRITTEN_BY_KAFKA / name for name in names])
     assert [(line["epoch"], line["startOffset"]) for line in output["leader-epoch-checkpoint"]] == [(0, 0), (2, 51)]
     assert len(output["partition.metadata"][0]["topicId"]) == 22
@@ -146,7 +174,9 @@ def kafka_tool(jars):
 def written_by_us(tmp_path_factory):
     folder = tmp_path_factory.mktemp("data")
     command = [LOG_TEST, "--gtest_filter=KafkaDirectory.*"]
-    done = subprocess.run(command, env=os.environ | {"OTTLA_KEEP_DIRECTORY": str(folder)}, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        command, env=os.environ | {"OTTLA_KEEP_DIRECTORY": str(folder)}, capture_output=True, text=True, timeout=60
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     return folder
 
@@ -177,7 +207,11 @@ def test_compacted_files_have_gaps_horizons_and_empty_batches(written_by_us):
 
 @pytest.mark.parametrize("partition", ["written-0", "compacted-0"])
 def test_our_indexes_pass_kafkas_sanity_check(kafka_tool, written_by_us, partition):
-    paths = [path for path in data_files(written_by_us / partition) if path.name.endswith("index") and not path.name.endswith("txnindex")]
+    paths = [
+        path
+        for path in data_files(written_by_us / partition)
+        if path.name.endswith("index") and not path.name.endswith("txnindex")
+    ]
     output = run_kafka_tool(kafka_tool, paths, "--index-sanity-check").splitlines()
     # A small segment may have no index entry, and then there is nothing to check.
     verdicts = [f"{path} passed sanity check." if path.stat().st_size else f"{path} is empty." for path in paths]
@@ -207,22 +241,44 @@ def test_kafkas_tool_reads_the_metadata_log_and_the_snapshots_of_a_cluster(kafka
     with contextlib.closing(Nodes(tmp_path, {"metadata.log.max.record.bytes.between.snapshots": 1000})) as nodes:
 
         def run(*words):
-            done = subprocess.run([PROGRAM, *words, "--bootstrap", nodes.address], capture_output=True, text=True, timeout=60)
+            done = subprocess.run(
+                [PROGRAM, *words, "--bootstrap", nodes.address], capture_output=True, text=True, timeout=60
+            )
             assert done.returncode == 0, done.stderr
 
         run("topic", "create", "orders", "--partitions", "30", "--set", "cleanup.policy=compact")
         nodes.restart()  # so that there are several epochs
         run("quorum", "remove", "3")
         run("topic", "delete", "orders")
-    paths = [path for suffix in ("log", "checkpoint") for path in sorted(tmp_path.glob(f"*/__cluster_metadata-0/*.{suffix}"))]
-    done = subprocess.run([*kafka_tool, "--cluster-metadata-decoder", "--files", ",".join(map(str, paths))], capture_output=True, text=True, timeout=120)
+    paths = [
+        path for suffix in ("log", "checkpoint") for path in sorted(tmp_path.glob(f"*/__cluster_metadata-0/*.{suffix}"))
+    ]
+    done = subprocess.run(
+        [*kafka_tool, "--cluster-metadata-decoder", "--files", ",".join(map(str, paths))],
+        capture_output=True,
+        text=True,
+        timeout=120,
+    )
     assert (done.returncode, done.stderr) == (0, "")
     records = [line for line in done.stdout.splitlines() if line.startswith("| offset: ")]
     counts = [int(count) for count in re.findall(r"^baseOffset: .* count: (\d+) .* isvalid: true$", done.stdout, re.M)]
     assert len(records) == sum(counts)
     # It names the type of each record that it can decode.
-    types = [re.search(r'payload: \{"type":"(\w+)"| (LeaderChange|KRaftVersion|KRaftVoters|SnapshotHeader|SnapshotFooter):? \{', line) for line in records]
+    types = [
+        re.search(
+            r'payload: \{"type":"(\w+)"| (LeaderChange|KRaftVersion|KRaftVoters|SnapshotHeader|SnapshotFooter):? \{',
+            line,
+        )
+        for line in records
+    ]
     assert [line for line, found in zip(records, types) if not found] == []
     seen = collections.Counter(found[1] or found[2] for found in types)
     assert seen["LeaderChange"] > len(nodes.nodes)
-    assert {"KRaftVersion", "KRaftVoters", "SnapshotHeader", "SnapshotFooter", "PARTITION_CHANGE_RECORD", "REMOVE_TOPIC_RECORD"} <= set(seen)
+    assert {
+        "KRaftVersion",
+        "KRaftVoters",
+        "SnapshotHeader",
+        "SnapshotFooter",
+        "PARTITION_CHANGE_RECORD",
+        "REMOVE_TOPIC_RECORD",
+    } <= set(seen)

@@ -6,7 +6,6 @@ import signal
 import time
 
 import pytest
-
 from transactors import TRANSACTORS, transactor
 
 PARTITIONS = 2
@@ -23,7 +22,9 @@ class Worker:
 
     def start(self):
         self.driver = transactor(self.name, self.address)
-        self.driver.process.stdin.write(json.dumps({"do": "work", "source": "in", "target": "out", "group": "workers", "id": "worker"}) + "\n")
+        self.driver.process.stdin.write(
+            json.dumps({"do": "work", "source": "in", "target": "out", "group": "workers", "id": "worker"}) + "\n"
+        )
         self.driver.process.stdin.flush()
 
     def restart_if_failed(self):
@@ -48,12 +49,20 @@ class Records:
     def add(self, count):
         self.client.call("begin", name="source")
         for partition in range(PARTITIONS):
-            self.client.call("send", name="source", topic="in", partition=partition, values=[str(i) for i in range(self.sent, self.sent + count)])
+            self.client.call(
+                "send",
+                name="source",
+                topic="in",
+                partition=partition,
+                values=[str(i) for i in range(self.sent, self.sent + count)],
+            )
         self.client.call("end", name="source", commit=True)
         self.sent += count
 
     def out(self, partition, count, timeout_ms=1000):
-        return self.client.call("read", topic="out", partition=partition, count=count, committed=True, timeout_ms=timeout_ms)["values"]
+        return self.client.call(
+            "read", topic="out", partition=partition, count=count, committed=True, timeout_ms=timeout_ms
+        )["values"]
 
     def awaited(self, worker, count):
         """The copied records, once there are `count` in each partition."""

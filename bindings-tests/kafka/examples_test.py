@@ -1,13 +1,15 @@
-"""The examples for other languages are tests that bring their own cluster. They pass with the library as users install it."""
+"""The examples for other languages are tests that bring their own cluster.
+
+They pass with the library as users install it.
+"""
 
 import os
 import pathlib
 import shutil
 import subprocess
 
-import pytest
-
 import languages
+import pytest
 from fetched import go_environment, need
 from fetching import CLIENTS, Missing, run
 
@@ -22,12 +24,18 @@ def installed(tmp_path_factory):
     program = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/release/bin/ottla")).resolve()
     prefix = tmp_path_factory.mktemp("installed")
     subprocess.run(["cmake", "--install", program.parents[1], "--prefix", prefix], check=True, capture_output=True)
-    return {name: next(prefix.rglob(file)).parent for name, file in (("LD_LIBRARY_PATH", "libottla.so"), ("PKG_CONFIG_PATH", "ottla.pc"))}
+    return {
+        name: next(prefix.rglob(file)).parent
+        for name, file in (("LD_LIBRARY_PATH", "libottla.so"), ("PKG_CONFIG_PATH", "ottla.pc"))
+    }
 
 
 @pytest.fixture
 def passes(installed, tmp_path):
-    """Runs an example's own test in a copy of its folder. What it needs is fetched first, so that an unreachable registry is no failure."""
+    """Runs an example's own test in a copy of its folder.
+
+    What it needs is fetched first, so that an unreachable registry is no failure.
+    """
 
     def check(name, environment, fetch, test):
         folder = tmp_path / name
@@ -48,12 +56,16 @@ def passes(installed, tmp_path):
 
 def test_an_example_keeps_the_libraries_of_an_unpacked_compiler(passes, installed):
     """A machine with a Rust of its own does not need them, and so does not show this."""
-    output = passes("rust", lambda: os.environ | {"LD_LIBRARY_PATH": "/unpacked/lib"}, ["true"], ["printenv", "LD_LIBRARY_PATH"])
+    output = passes(
+        "rust", lambda: os.environ | {"LD_LIBRARY_PATH": "/unpacked/lib"}, ["true"], ["printenv", "LD_LIBRARY_PATH"]
+    )
     assert output == f"{installed['LD_LIBRARY_PATH']}:/unpacked/lib\n"
 
 
 def test_go(passes):
-    assert "PASS: TestOrdersComeBack" in passes("go", go_environment, ["go", "mod", "download"], ["go", "test", "-v", "./..."])
+    assert "PASS: TestOrdersComeBack" in passes(
+        "go", go_environment, ["go", "mod", "download"], ["go", "test", "-v", "./..."]
+    )
 
 
 def test_rust(passes):
@@ -65,7 +77,9 @@ def test_rust(passes):
 
 def test_node(passes):
     install = ["npm", "ci", "--silent", "--no-audit", "--no-fund", "--ignore-scripts"]
-    assert "# pass 2" in passes("node", lambda: languages.environment("node"), install, ["node", "--test", "--test-reporter=tap"])
+    assert "# pass 2" in passes(
+        "node", lambda: languages.environment("node"), install, ["node", "--test", "--test-reporter=tap"]
+    )
 
 
 def test_java(passes):
@@ -75,5 +89,9 @@ def test_java(passes):
         return dict(os.environ)
 
     maven = ["mvn", "-B", "test"]
-    fetch = [*maven, "-Dtest=None", "-Dsurefire.failIfNoSpecifiedTests=false"]  # runs no test, but shows whether the registry answers
+    fetch = [
+        *maven,
+        "-Dtest=None",
+        "-Dsurefire.failIfNoSpecifiedTests=false",
+    ]  # runs no test, but shows whether the registry answers
     assert "Tests run: 2, Failures: 0, Errors: 0, Skipped: 0" in passes("java", environment, fetch, maven)

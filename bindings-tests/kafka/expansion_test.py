@@ -18,7 +18,8 @@ SETTINGS = {
 
 
 def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_path, monkeypatch):
-    # A client that knows only the first node is lost with it. By itself librdkafka looks for new ones every five minutes.
+    # A client that knows only the first node is lost with it. By itself librdkafka looks for new ones every five
+    # minutes.
     monkeypatch.setitem(FAST_RECONNECT, "topic.metadata.refresh.interval.ms", 1000)
     with contextlib.ExitStack() as stack:
         first = Node(tmp_path / "first", SETTINGS)
@@ -47,7 +48,10 @@ def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_pa
 
         def all_vote():
             result = first.metrics()
-            return result["ottla_quorum_voters"] == 3 and result["ottla_quorum_committed_offset"] == result["ottla_quorum_log_end_offset"]
+            return (
+                result["ottla_quorum_voters"] == 3
+                and result["ottla_quorum_committed_offset"] == result["ottla_quorum_log_end_offset"]
+            )
 
         await_true("the new nodes do not vote", all_vote)
         first.stop(signal.SIGKILL)

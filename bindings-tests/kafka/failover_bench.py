@@ -1,8 +1,11 @@
-"""Measures failover time: the longest pause between acknowledged writes while three nodes have faults. Run it by hand, on an idle machine:
+"""Measures failover time: the longest pause between acknowledged writes while three nodes have faults. Run it by hand,
+on an idle machine:
 
     make bench-failover ROUNDS=20
 
-One producer writes a record every 5 ms, with acks=all and idempotence. Its time-outs are short, because a client notices an unresponsive leader only by them. Each round has a new cluster. In the end every record must be there, once and in order.
+One producer writes a record every 5 ms, with acks=all and idempotence. Its time-outs are short, because a client
+notices an unresponsive leader only by them. Each round has a new cluster. In the end every record must be there, once
+and in order.
 """
 
 import contextlib
@@ -11,7 +14,6 @@ import signal
 import statistics
 
 import pytest
-
 from node import Nodes
 from writers import Ticker, Topic
 
@@ -54,4 +56,7 @@ def test_failover_time(confluent, tmp_path, fault):
             ticker.await_more(100)
             ticker.stop()
             pauses.append(ticker.longest_pause_ms())
-    print(f"\n{fault.__name__}: median {statistics.median(pauses):.0f} ms, worst {max(pauses):.0f} ms; all:", *(f"{pause:.0f}" for pause in pauses))
+    print(
+        f"\n{fault.__name__}: median {statistics.median(pauses):.0f} ms, worst {max(pauses):.0f} ms; all:",
+        *(f"{pause:.0f}" for pause in pauses),
+    )

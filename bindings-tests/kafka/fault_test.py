@@ -1,9 +1,10 @@
-"""Idempotent producers at full speed, and transactions beside them, while nodes have faults. Nothing may be lost, stored twice or
-reordered, and a group's offset never goes back.
+"""Idempotent producers at full speed, and transactions beside them, while nodes have faults. Nothing may be lost,
+stored twice or reordered, and a group's offset never goes back.
 
-Kafka stores records twice here: librdkafka takes the errors that come back for a new start, and repeats what was stored.
-OTTLA_KILL_ROUNDS says how often the leader is killed, and OTTLA_FAULT_SECONDS how long the other faults last.
-OTTLA_DISK_ROUNDS says how often each disk is replaced. OTTLA_PAUSE_MAX_MS limits the pauses in writes meanwhile, on an idle machine.
+Kafka stores records twice here: librdkafka takes the errors that come back for a new start, and repeats what was
+stored. OTTLA_KILL_ROUNDS says how often the leader is killed, and OTTLA_FAULT_SECONDS how long the other faults last.
+OTTLA_DISK_ROUNDS says how often each disk is replaced. OTTLA_PAUSE_MAX_MS limits the pauses in writes meanwhile, on an
+idle machine.
 """
 
 import contextlib
@@ -13,7 +14,6 @@ import signal
 import time
 
 import pytest
-
 from machines import machines
 from node import Nodes
 from writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, JavaCounter, Ticker, Topic, Transactor, others
@@ -53,7 +53,10 @@ def write_through(confluent, nodes, folder, faults):
                     assert not writer.failures[:5]
                     assert time.monotonic() < deadline, f"nothing of {type(writer).__name__} is acknowledged any more"
                     time.sleep(0.01)
-            print(f"{fault.__name__}: in sync after {in_sync - ended:.1f} s, all write after {time.monotonic() - ended:.1f} s")
+            print(
+                f"{fault.__name__}: in sync after {in_sync - ended:.1f} s, "
+                f"all write after {time.monotonic() - ended:.1f} s"
+            )
         for writer in (java, *writers):
             writer.stop()
         print(f"{len(faults)} faults:", ", ".join(writer.check() for writer in (*writers, java)))
@@ -73,13 +76,22 @@ def test_nodes_are_killed_or_paused(confluent, nodes, tmp_path):
         time.sleep(FAULT_SECONDS)
         nodes[leader].process.send_signal(signal.SIGCONT)
 
-    write_through(confluent, nodes, tmp_path, [*[kill(1)] * ROUNDS, kill(2), kill(3), pause_leader, lambda leader: nodes.restart()])
+    write_through(
+        confluent,
+        nodes,
+        tmp_path,
+        [*[kill(1)] * ROUNDS, kill(2), kill(3), pause_leader, lambda leader: nodes.restart()],
+    )
 
 
 def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
     with contextlib.ExitStack() as stack:
         made = stack.enter_context(machines(tmp_path, 3))
-        nodes = stack.enter_context(contextlib.closing(Nodes(tmp_path, {"ottla.insecure.listeners": "true", "min.insync.replicas": 2}, machines=made)))
+        nodes = stack.enter_context(
+            contextlib.closing(
+                Nodes(tmp_path, {"ottla.insecure.listeners": "true", "min.insync.replicas": 2}, machines=made)
+            )
+        )
 
         def fill(leader):
             made[leader].fill_disk()
@@ -127,16 +139,24 @@ def test_disks_are_replaced_in_turn(confluent, nodes):
         for writer in (ticker, *writers):
             writer.stop()
         pause = ticker.longest_pause_ms()
-        print(f"{3 * DISK_ROUNDS} disks, longest pause {pause:.0f} ms:", ", ".join(writer.check() for writer in writers))
+        print(
+            f"{3 * DISK_ROUNDS} disks, longest pause {pause:.0f} ms:", ", ".join(writer.check() for writer in writers)
+        )
     assert pause <= PAUSE_MAX_MS
-    assert sum("data directory is missing" in line for line in nodes[3].output) <= 2 * DISK_ROUNDS, "one line a start, not one a partition"
+    assert sum("data directory is missing" in line for line in nodes[3].output) <= 2 * DISK_ROUNDS, (
+        "one line a start, not one a partition"
+    )
 
 
 def test_a_node_that_starts_lists_the_fenced_ones(confluent, nodes):
-    """librdkafka forgets a broker that one Metadata response leaves out, and then waits for ever for a group's coordinator there."""
+    """librdkafka forgets a broker that one Metadata response leaves out, and then waits for ever for a group's
+    coordinator there.
+    """
     topic = Topic(confluent, nodes, leader=3)
     topic.await_isr()
     nodes.kill(3)
     nodes[2].restart(signal.SIGKILL)
-    result = confluent.admin.AdminClient({"bootstrap.servers": nodes[2].address, **FAST_RECONNECT}).list_topics(timeout=TIMEOUT_SECONDS)
+    result = confluent.admin.AdminClient({"bootstrap.servers": nodes[2].address, **FAST_RECONNECT}).list_topics(
+        timeout=TIMEOUT_SECONDS
+    )
     assert sorted(result.brokers) == [1, 2, 3]

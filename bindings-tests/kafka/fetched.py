@@ -1,9 +1,11 @@
 """Foreign tools and clients that the tests of this folder run: fetched and built once under build/, never shipped.
 
-    python3 bindings-tests/kafka/fetched.py [GROUP]...    fetches and builds what is missing, and says what cannot be had
+    python3 bindings-tests/kafka/fetched.py [GROUP]...    fetches and builds what is missing, and says what cannot be
+    had
 
-Each group below comes from one package registry. When a group cannot be made, its tests are skipped and give the reason.
-With OTTLA_REQUIRE set such a skip is a failure, unless a registry does not answer or this machine cannot run the clients.
+Each group below comes from one package registry. When a group cannot be made, its tests are skipped and give the
+reason. With OTTLA_REQUIRE set such a skip is a failure, unless a registry does not answer or this machine cannot run
+the clients.
 """
 
 import dataclasses
@@ -31,7 +33,9 @@ def need(program):
 
 
 def copy_jars(what, pom, to):
-    run(what, ["mvn", "-q", "-B", "-f", HERE / pom, f"{DEPENDENCY_PLUGIN}:copy-dependencies", f"-DoutputDirectory={to}"])
+    run(
+        what, ["mvn", "-q", "-B", "-f", HERE / pom, f"{DEPENDENCY_PLUGIN}:copy-dependencies", f"-DoutputDirectory={to}"]
+    )
 
 
 def make_tools(to):
@@ -44,7 +48,10 @@ def make_old_broker(to):
 
 def make_python(to):
     requirements = SOURCES / "python" / "requirements.txt"
-    run("the Python clients", [sys.executable, "-m", "pip", "install", "-q", "--no-input", "--target", to, "-r", requirements])
+    run(
+        "the Python clients",
+        [sys.executable, "-m", "pip", "install", "-q", "--no-input", "--target", to, "-r", requirements],
+    )
 
 
 def make_java(to):
@@ -56,14 +63,23 @@ def make_node(to):
     """The drivers are copied beside the packages, since Node looks for packages there."""
     for name in ("package.json", "package-lock.json"):
         shutil.copy(SOURCES / "node" / name, to)
-    run("the Node clients", ["npm", "ci", "--silent", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=to, env=languages.environment("node"))
+    run(
+        "the Node clients",
+        ["npm", "ci", "--silent", "--no-audit", "--no-fund", "--ignore-scripts"],
+        cwd=to,
+        env=languages.environment("node"),
+    )
     for source in (SOURCES / "node").glob("*.mjs"):
         shutil.copy(source, to)
 
 
 def go_environment():
     """Go keeps what it fetches and compiles in build/, too."""
-    places = {"GOMODCACHE": CLIENTS / "go-modules", "GOCACHE": CLIENTS / "go-cache", "GOFLAGS": "-modcacherw -buildvcs=false"}
+    places = {
+        "GOMODCACHE": CLIENTS / "go-modules",
+        "GOCACHE": CLIENTS / "go-cache",
+        "GOFLAGS": "-modcacherw -buildvcs=false",
+    }
     return languages.environment("go") | {name: str(value) for name, value in places.items()}
 
 
@@ -75,7 +91,12 @@ def make_rust(to):
     """Built from a copy, so that the lock file that cargo writes stays out of the sources."""
     built = CLIENTS / "rust-build"
     shutil.copytree(SOURCES / "rust", built, dirs_exist_ok=True)
-    run("the Rust client", ["cargo", "build", "--quiet"], cwd=built, env=languages.environment("rust") | {"CARGO_TARGET_DIR": str(built / "target")})
+    run(
+        "the Rust client",
+        ["cargo", "build", "--quiet"],
+        cwd=built,
+        env=languages.environment("rust") | {"CARGO_TARGET_DIR": str(built / "target")},
+    )
     shutil.copy(built / "target" / "debug" / "rskafka_client", to / "rskafka")
 
 
@@ -139,9 +160,14 @@ def get(name, again=True):
 
 
 def java(program, *classpath, logging=None):
-    """The command line of a program that uses Kafka's jars, which must be there. Its compiler is limited, since such programs are short-lived."""
+    """The command line of a program that uses Kafka's jars, which must be there.
+
+    Its compiler is limited, since such programs are short-lived.
+    """
     options = ["-Xmx256M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
-    options += [f"-Dorg.slf4j.simpleLogger.{name}={level}" for name, level in (logging or {"defaultLogLevel": "off"}).items()]
+    options += [
+        f"-Dorg.slf4j.simpleLogger.{name}={level}" for name, level in (logging or {"defaultLogLevel": "off"}).items()
+    ]
     return ["java", *options, "-cp", ":".join([*map(str, classpath), f"{JARS}/*"]), program]
 
 

@@ -1,4 +1,6 @@
-"""How foreign tools and clients are fetched: into build/, by one process at a time, and with a reason when they cannot be had."""
+"""How foreign tools and clients are fetched: into build/, by one process at a time, and with a reason when they cannot
+be had.
+"""
 
 import contextlib
 import fcntl
@@ -10,7 +12,8 @@ BUILD = pathlib.Path(__file__).parents[2] / "build"
 CLIENTS = BUILD / "kafka-clients"
 UNREACHABLE = re.compile(
     r"Unknown host|Connection refused|[Cc]onnect(ion)? timed out|No route to host|Network is unreachable|"
-    r"Temporary failure (in name resolution|resolving)|status: 5\d\d|EAI_AGAIN|ETIMEDOUT|ECONNREFUSED|no such host|i/o timeout|"
+    r"Temporary failure (in name resolution|resolving)|status: "
+    r"5\d\d|EAI_AGAIN|ETIMEDOUT|ECONNREFUSED|no such host|i/o timeout|"
     r"Could ?n[o']t resolve host"
 )
 LONGEST_SECONDS = 900  # a Rust client is compiled with all its dependencies

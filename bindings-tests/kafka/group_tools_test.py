@@ -1,7 +1,6 @@
 """Kafka's command-line tool for groups."""
 
 import pytest
-
 from clients import Record
 from groups_test import Group
 from tools_test import run
@@ -29,7 +28,10 @@ def test_a_group_is_listed_described_reset_and_deleted(node, referee, topic, kin
 
     output = run(node, TOOL, "--describe", "--group", group.name)
     described = {int(row["PARTITION"]): row for row in rows(output, group)}
-    assert {p: (row["CURRENT-OFFSET"], row["LOG-END-OFFSET"], row["LAG"]) for p, row in described.items()} == {0: ("10", "10", "0"), 1: ("10", "10", "0")}
+    assert {p: (row["CURRENT-OFFSET"], row["LOG-END-OFFSET"], row["LAG"]) for p, row in described.items()} == {
+        0: ("10", "10", "0"),
+        1: ("10", "10", "0"),
+    }
     assert "The group is not empty" in run(node, TOOL, "--delete", "--group", group.name)
     group.leave("one")
 
@@ -38,7 +40,10 @@ def test_a_group_is_listed_described_reset_and_deleted(node, referee, topic, kin
     reset = ("--reset-offsets", "--group", group.name, "--topic", f"{topic}:0", "--to-offset", "3", "--execute")
     assert [row["NEW-OFFSET"] for row in rows(run(node, TOOL, *reset), group)] == ["3"]
     run(node, TOOL, "--delete-offsets", "--group", group.name, "--topic", f"{topic}:1")
-    described = {int(row["PARTITION"]): row["CURRENT-OFFSET"] for row in rows(run(node, TOOL, "--describe", "--group", group.name), group)}
+    described = {
+        int(row["PARTITION"]): row["CURRENT-OFFSET"]
+        for row in rows(run(node, TOOL, "--describe", "--group", group.name), group)
+    }
     assert described == {0: "3"}
     assert "successful" in run(node, TOOL, "--delete", "--group", group.name)
     assert group.name not in run(node, TOOL, "--list").split()

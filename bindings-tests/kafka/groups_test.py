@@ -36,11 +36,19 @@ class Group:
 
     def settle(self):
         """Every member has partitions, and together they have all."""
-        self.wait("a part for everyone", lambda members: all(m["assigned"] for m in members.values()) and sum(m["assigned"] for m in members.values()) == PARTITIONS)
+        self.wait(
+            "a part for everyone",
+            lambda members: (
+                all(m["assigned"] for m in members.values())
+                and sum(m["assigned"] for m in members.values()) == PARTITIONS
+            ),
+        )
 
     def catch_up(self, count):
         """Waits until `count` records were read, those included that were not committed."""
-        self.wait(f"{count} records read", lambda members: len(self.read) + sum(m["read"] for m in members.values()) >= count)
+        self.wait(
+            f"{count} records read", lambda members: len(self.read) + sum(m["read"] for m in members.values()) >= count
+        )
 
 
 def written(referee, topic):
@@ -73,7 +81,10 @@ def test_a_group_grows_and_shrinks(client, referee, topic, kind):
     group.catch_up(len(sent))
     for member in sorted(group.members):
         group.leave(member)
-    print(f"{client.client.name} {kind}: the first record after at most {first:.2f} s, all in {time.monotonic() - began:.1f} s")
+    print(
+        f"{client.client.name} {kind}: the first record after at most {first:.2f} s, "
+        f"all in {time.monotonic() - began:.1f} s"
+    )
     committed = [(partition, offset) for partition, offset, was in group.read if was]
     assert {(partition, offset) for partition, offset, _ in group.read} == set(sent), "some were not read"
     assert len(committed) == len(set(committed)), "some were read again that were committed"

@@ -1,4 +1,7 @@
-"""Keys, certificates and tokens for tests. The command `openssl` makes them, so they share no code with the node's checks."""
+"""Keys, certificates and tokens for tests.
+
+The command `openssl` makes them, so they share no code with the node's checks.
+"""
 
 import base64
 import json
@@ -28,11 +31,17 @@ class Certificate:
 
     def __init__(self, path, subject, by=None, days=2):
         self.key, self.public, self.both = (path.with_suffix(suffix) for suffix in (".key", ".crt", ".pem"))
-        extensions = ["subjectAltName=IP:127.0.0.1"] if by else ["basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign"]
+        extensions = (
+            ["subjectAltName=IP:127.0.0.1"] if by else ["basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign"]
+        )
         added = [word for extension in extensions for word in ("-addext", extension)]
-        request = openssl("req", "-newkey", *KINDS["ES256"], "-noenc", "-keyout", self.key, "-utf8", "-subj", subject, *added)
+        request = openssl(
+            "req", "-newkey", *KINDS["ES256"], "-noenc", "-keyout", self.key, "-utf8", "-subj", subject, *added
+        )
         signer = ("-CA", by.both) if by else ("-key", self.key)
-        openssl("x509", "-req", *signer, "-days", str(days), "-copy_extensions", "copy", "-out", self.public, stdin=request)
+        openssl(
+            "x509", "-req", *signer, "-days", str(days), "-copy_extensions", "copy", "-out", self.public, stdin=request
+        )
         self.both.write_bytes(self.key.read_bytes() + self.public.read_bytes())
 
 

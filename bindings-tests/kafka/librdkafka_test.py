@@ -13,7 +13,9 @@ import pytest
 def kcat(node, *arguments, stdin=None):
     if shutil.which("kcat") is None:
         pytest.skip("kcat is not installed")
-    done = subprocess.run(["kcat", "-b", node.address, *arguments], input=stdin, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        ["kcat", "-b", node.address, *arguments], input=stdin, capture_output=True, text=True, timeout=60
+    )
     assert done.returncode == 0, done.stderr
     return done.stdout
 
@@ -22,7 +24,9 @@ def test_kcat_lists_the_cluster(node):
     kcat(node, "-P", "-t", "listed", stdin="x")
     output = json.loads(kcat(node, "-L", "-J", "-t", "listed"))
     assert output["brokers"] == [{"id": 7, "name": node.address}]
-    assert output["topics"] == [{"topic": "listed", "partitions": [{"partition": 0, "leader": 7, "replicas": [{"id": 7}], "isrs": [{"id": 7}]}]}]
+    assert output["topics"] == [
+        {"topic": "listed", "partitions": [{"partition": 0, "leader": 7, "replicas": [{"id": 7}], "isrs": [{"id": 7}]}]}
+    ]
 
 
 def test_kcat_sends_headers(node):
@@ -32,8 +36,23 @@ def test_kcat_sends_headers(node):
 
 def test_compressed_batches_are_stored_as_kcat_sent_them(node):
     for codec in ("none", "lz4"):
-        kcat(node, "-P", "-t", f"stored-{codec}", "-p", "0", "-z", codec, "-X", "linger.ms=200", stdin="\n".join(["z" * 80] * 1000))
-    sizes = {codec: (node.folder(f"stored-{codec}") / f"stored-{codec}-0" / "00000000000000000000.log").stat().st_size for codec in ("none", "lz4")}
+        kcat(
+            node,
+            "-P",
+            "-t",
+            f"stored-{codec}",
+            "-p",
+            "0",
+            "-z",
+            codec,
+            "-X",
+            "linger.ms=200",
+            stdin="\n".join(["z" * 80] * 1000),
+        )
+    sizes = {
+        codec: (node.folder(f"stored-{codec}") / f"stored-{codec}-0" / "00000000000000000000.log").stat().st_size
+        for codec in ("none", "lz4")
+    }
     assert sizes["lz4"] * 5 < sizes["none"]
 
 
@@ -63,7 +82,9 @@ def done(futures):
 def consumer(confluent, node, **settings):
     """By partition, without a group."""
     settings = {key.replace("_", "."): value for key, value in settings.items()}
-    return confluent.Consumer({"bootstrap.servers": node.address, "group.id": "unused", "enable.auto.commit": False} | settings)
+    return confluent.Consumer(
+        {"bootstrap.servers": node.address, "group.id": "unused", "enable.auto.commit": False} | settings
+    )
 
 
 def read(source, count):
@@ -77,15 +98,22 @@ def read(source, count):
 
 
 def test_a_topic_is_usable_at_once(confluent, admin, node):
-    """An idempotent producer sends several batches at once right after the topic is created. Nothing may be lost or reordered."""
+    """An idempotent producer sends several batches at once right after the topic is created.
+
+    Nothing may be lost or reordered.
+    """
     source = consumer(confluent, node)
     for attempt in range(10):
         topic = f"at-once-{attempt}"
         done(admin.create_topics([confluent.admin.NewTopic(topic, num_partitions=3)]))
         failures = []
-        producer = confluent.Producer({"bootstrap.servers": node.address, "enable.idempotence": True, "batch.num.messages": 10, "retries": 1})
+        producer = confluent.Producer(
+            {"bootstrap.servers": node.address, "enable.idempotence": True, "batch.num.messages": 10, "retries": 1}
+        )
         for i in range(300):
-            producer.produce(topic, str(i), partition=i % 3, on_delivery=lambda error, _: failures.append(error) if error else None)
+            producer.produce(
+                topic, str(i), partition=i % 3, on_delivery=lambda error, _: failures.append(error) if error else None
+            )
         assert producer.flush(30) == 0
         assert not failures
         source.assign([confluent.TopicPartition(topic, p, 0) for p in range(3)])
@@ -115,12 +143,18 @@ def test_a_long_poll_ends_when_a_record_comes(confluent, node):
 def test_settings_tell_where_they_come_from(confluent, admin, node):
     module = confluent.admin
     done(admin.create_topics([module.NewTopic("managed", num_partitions=2, config={"retention.ms": "77777"})]))
-    [settings] = done(admin.describe_configs([module.ConfigResource(module.ConfigResource.Type.TOPIC, "managed")])).values()
+    [settings] = done(
+        admin.describe_configs([module.ConfigResource(module.ConfigResource.Type.TOPIC, "managed")])
+    ).values()
     assert settings["retention.ms"].source == module.ConfigSource.DYNAMIC_TOPIC_CONFIG.value
     assert settings["segment.bytes"].is_default
-    [described] = done(admin.describe_topics(confluent.TopicCollection(["managed"]), include_authorized_operations=True)).values()
+    [described] = done(
+        admin.describe_topics(confluent.TopicCollection(["managed"]), include_authorized_operations=True)
+    ).values()
     assert confluent.admin.AclOperation.WRITE in described.authorized_operations
-    assert admin.describe_cluster(include_authorized_operations=True, request_timeout=10).result(20).authorized_operations
+    assert (
+        admin.describe_cluster(include_authorized_operations=True, request_timeout=10).result(20).authorized_operations
+    )
 
 
 def test_offsets_are_listed(confluent, admin, node):

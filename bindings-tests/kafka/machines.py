@@ -1,4 +1,5 @@
-"""Machines for nodes, on this one: each has an address and a disk of its own, so that it can be cut off, filled and wiped.
+"""Machines for nodes, on this one: each has an address and a disk of its own, so that it can be cut off, filled and
+wiped.
 
 They are namespaces of Linux. Making them needs root, and the command `ip`.
 """
@@ -22,7 +23,15 @@ class Namespaces:
     """Exist as long as a process in them."""
 
     def __init__(self, script, *kinds):
-        command = ["unshare", *kinds, "--propagation", "private", "sh", "-ec", f"{script}\necho made; exec sleep 100000"]
+        command = [
+            "unshare",
+            *kinds,
+            "--propagation",
+            "private",
+            "sh",
+            "-ec",
+            f"{script}\necho made; exec sleep 100000",
+        ]
         if "--mount" not in kinds:
             command.remove("--propagation"), command.remove("private")
         self.holder = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
@@ -32,7 +41,9 @@ class Namespaces:
             pytest.skip(f"this machine cannot make namespaces with a network here: {output}")
 
     def run(self, script):
-        done = subprocess.run(["nsenter", f"--net=/proc/{self.holder.pid}/ns/net", "sh", "-ec", script], capture_output=True, text=True)
+        done = subprocess.run(
+            ["nsenter", f"--net=/proc/{self.holder.pid}/ns/net", "sh", "-ec", script], capture_output=True, text=True
+        )
         assert done.returncode == 0, done.stderr
 
     def close(self):
@@ -48,7 +59,14 @@ class Machine(Namespaces):
         self.host = f"10.117.0.{number}"
         folder.mkdir(parents=True)
         super().__init__(f"mount -t tmpfs -o size={DISK_BYTES} small '{folder}'; ip link set lo up", "--net", "--mount")
-        self.enter = ["nsenter", f"--target={self.holder.pid}", "--net", "--mount", "--root", "--wd"]  # without --root it would leave a chroot
+        self.enter = [
+            "nsenter",
+            f"--target={self.holder.pid}",
+            "--net",
+            "--mount",
+            "--root",
+            "--wd",
+        ]  # without --root it would leave a chroot
         hub.run(
             f"ip link add port{number} type veth peer name eth0 netns {self.holder.pid}\n"
             f"ip link set port{number} master hub up"
@@ -91,11 +109,18 @@ class Cut:
 
 @contextlib.contextmanager
 def machines(folder, count):
-    """Number -> machine. Threads that begin within the block reach them by their addresses, as do clients of libraries."""
+    """Number -> machine.
+
+    Threads that begin within the block reach them by their addresses, as do clients of libraries.
+    """
     if shutil.which("ip") is None:
         pytest.skip("ip is not installed")
     with contextlib.ExitStack() as stack:
-        hub = Namespaces("ip link set lo up; ip link add hub type bridge; ip link set hub up; ip address add 10.117.0.254/24 dev hub", "--net")
+        hub = Namespaces(
+            "ip link set lo up; ip link add hub type bridge; ip link set hub up; "
+            "ip address add 10.117.0.254/24 dev hub",
+            "--net",
+        )
         stack.callback(hub.close)
         made = {}
         for number in range(1, count + 1):

@@ -56,7 +56,15 @@ class Matrix:
             counts = [sum(cells.get(name) == word for cells in self.rows.values()) for name in names]
             out.write_line(f"{word:<{first}}  " + "  ".join(f"{count:<4}" for count in counts).rstrip())
         every = [cells.get(name, "-") for cells in self.rows.values() for name in names]
-        counted = ", ".join(f"{every.count(word)} {output}" for word, output in (("ok", "ran well"), ("FAIL", "failed"), ("skip", "skipped"), ("-", "not offered by the client")))
+        counted = ", ".join(
+            f"{every.count(word)} {output}"
+            for word, output in (
+                ("ok", "ran well"),
+                ("FAIL", "failed"),
+                ("skip", "skipped"),
+                ("-", "not offered by the client"),
+            )
+        )
         out.write_line(f"{len(names)} clients, {len(self.rows)} behaviours: {counted}")
 
     @staticmethod

@@ -3,7 +3,6 @@
 import contextlib
 
 import pytest
-
 from apache import ApacheKafka
 from node import Nodes
 from programs import Program
@@ -54,12 +53,18 @@ def create(address, topic, settings):
 
 
 def describe(address, name, kind=TOPIC):
-    [result] = call(address, "DescribeConfigs", 4, resources=[{"resource_type": kind, "resource_name": name}])["results"]
+    [result] = call(address, "DescribeConfigs", 4, resources=[{"resource_type": kind, "resource_name": name}])[
+        "results"
+    ]
     return {config["name"]: config for config in result["configs"]}
 
 
 def own_settings(address, topic):
-    return {name: config["value"] for name, config in describe(address, topic).items() if config["config_source"] == SET_FOR_TOPIC}
+    return {
+        name: config["value"]
+        for name, config in describe(address, topic).items()
+        if config["config_source"] == SET_FOR_TOPIC
+    }
 
 
 def test_what_nobody_has_set_is_described_as_a_default(ours):
@@ -104,7 +109,14 @@ def test_mirror_maker_copies_topics_with_their_settings_in_both_directions(ours,
         del producer
 
     # Beside the clusters, the file says only what a Kafka of one broker needs.
-    internal = ("checkpoints.topic", "heartbeats.topic", "offset-syncs.topic", "offset.storage", "status.storage", "config.storage")
+    internal = (
+        "checkpoints.topic",
+        "heartbeats.topic",
+        "offset-syncs.topic",
+        "offset.storage",
+        "status.storage",
+        "config.storage",
+    )
     properties = {
         "clusters": "ottla,kafka",
         **{f"{name}.bootstrap.servers": address for name, address in addresses.items()},
@@ -119,7 +131,10 @@ def test_mirror_maker_copies_topics_with_their_settings_in_both_directions(ours,
     try:
         for source, name, _, arrived in topics:
             target, copied = apache if source == "ottla" else ours, f"{source}.{name}"
-            mirror.wait_until(f"the settings of {copied}", lambda: "cleanup.policy" in own_settings(target, copied) or REFUSAL in mirror.output())
+            mirror.wait_until(
+                f"the settings of {copied}",
+                lambda: "cleanup.policy" in own_settings(target, copied) or REFUSAL in mirror.output(),
+            )
             assert own_settings(target, copied) == arrived, mirror.output()
             with contextlib.closing(confluent.Consumer({"bootstrap.servers": target, "group.id": "check"})) as consumer:
                 consumer.assign([confluent.TopicPartition(copied, 0, 0)])

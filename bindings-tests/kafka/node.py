@@ -12,7 +12,9 @@ import subprocess
 import threading
 import urllib.request
 
-PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", pathlib.Path(__file__).parents[2] / "build/release/bin/ottla")).resolve()
+PROGRAM = pathlib.Path(
+    os.environ.get("OTTLA_PROGRAM", pathlib.Path(__file__).parents[2] / "build/release/bin/ottla")
+).resolve()
 READY_SECONDS = 30
 ID = 7
 
@@ -38,7 +40,14 @@ class Node:
         self.start()
 
     def start(self):
-        settings = {"node.id": ID, "log.dirs": self.data, "listeners": f"{self.protocol}://{self.address}", "ottla.metrics.listener": "127.0.0.1:0", "group.initial.rebalance.delay.ms": 0, **self.settings}
+        settings = {
+            "node.id": ID,
+            "log.dirs": self.data,
+            "listeners": f"{self.protocol}://{self.address}",
+            "ottla.metrics.listener": "127.0.0.1:0",
+            "group.initial.rebalance.delay.ms": 0,
+            **self.settings,
+        }
         command = [*self.enter, PROGRAM, "node"]
         for name, value in settings.items():
             command += ["--set", f"{name}={value}"]
@@ -64,7 +73,10 @@ class Node:
         url = re.search(r"metrics at (\S+?),", "".join(self.output[::-1]))[1]
         with urllib.request.urlopen(url, timeout=READY_SECONDS) as page:
             lines = page.read().decode().splitlines()
-        return {name: float(value) for name, _, value in (line.rpartition(" ") for line in lines if not line.startswith("#"))}
+        return {
+            name: float(value)
+            for name, _, value in (line.rpartition(" ") for line in lines if not line.startswith("#"))
+        }
 
     def read(self, output, ready):
         for line in self.process.stdout:
@@ -91,7 +103,8 @@ class Node:
 
 
 class Nodes:
-    """Three nodes that are one cluster: `nodes[1]` to `nodes[3]`. `settings` are those of all; `own` gives those of one.
+    """Three nodes that are one cluster: `nodes[1]` to `nodes[3]`. `settings` are those of all; `own` gives those of
+    one.
 
     They may run on `machines` of their own (machines.py), which have their folders already.
     """

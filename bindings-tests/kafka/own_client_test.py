@@ -8,7 +8,9 @@ import pytest
 
 @pytest.fixture(scope="module")
 def cluster():
-    ottla = pytest.importorskip("ottla", reason="the Python package is not installed: the package registry does not answer")
+    ottla = pytest.importorskip(
+        "ottla", reason="the Python package is not installed: the package registry does not answer"
+    )
     with ottla.Cluster() as cluster:
         yield cluster
 
@@ -34,7 +36,9 @@ def test_only_committed_records_are_read(confluent, cluster):
     assert [record.value for record in some.read(last=1)] == ["2"]
     open_one = transaction(confluent, cluster, "t", ["4"], None)
     some.send("5").result()
-    assert [record.value for record in some.read()] == ["1", "2"], "what lies behind an open transaction is not committed yet"
+    assert [record.value for record in some.read()] == ["1", "2"], (
+        "what lies behind an open transaction is not committed yet"
+    )
     open_one.commit_transaction(30)
     assert [record.value for record in some.read()] == ["1", "2", "4", "5"]
     with some.consume("g", follow=False) as records:
@@ -63,15 +67,24 @@ def test_one_group_has_members_of_both_clients(confluent, cluster, protocol):
     topic = f"shared-{protocol}"
     cluster.create_topic(topic, partitions=4)
     theirs = confluent.Consumer(
-        {"bootstrap.servers": cluster.bootstrap_servers, "group.id": topic, "auto.offset.reset": "earliest", "heartbeat.interval.ms": 100}
+        {
+            "bootstrap.servers": cluster.bootstrap_servers,
+            "group.id": topic,
+            "auto.offset.reset": "earliest",
+            "heartbeat.interval.ms": 100,
+        }
     )
     theirs.subscribe([topic])
     seen = {"ours": {}, "theirs": {}}
     end = time.monotonic() + 60
     ottla = pytest.importorskip("ottla")
-    with ottla.connect(cluster.bootstrap_servers, group_protocol=protocol, heartbeat_interval_ms=100, auto_commit_interval_ms=100) as kafka:
+    with ottla.connect(
+        cluster.bootstrap_servers, group_protocol=protocol, heartbeat_interval_ms=100, auto_commit_interval_ms=100
+    ) as kafka:
         with kafka.topic(topic, value="int").consume(topic) as records:
-            reader = threading.Thread(target=lambda: [seen["ours"].setdefault(record.partition, record.value) for record in records])
+            reader = threading.Thread(
+                target=lambda: [seen["ours"].setdefault(record.partition, record.value) for record in records]
+            )
             reader.start()
             while not (len(seen["ours"]) == len(seen["theirs"]) == 2):
                 assert time.monotonic() < end, seen

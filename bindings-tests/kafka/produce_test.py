@@ -1,4 +1,7 @@
-"""Every client produces. The records are checked by another client, by the client itself if it can read, and in the log's files."""
+"""Every client produces.
+
+The records are checked by another client, by the client itself if it can read, and in the log's files.
+"""
 
 import dataclasses
 import json
@@ -34,7 +37,12 @@ def sent(client, records):
         if "timestamps" not in offers:
             record = dataclasses.replace(record, timestamp=None)
         if "header-map" in offers:  # one header per name
-            record = dataclasses.replace(record, headers=tuple(sorted((name, value) for name, value in dict(record.headers).items() if value is not None)))
+            record = dataclasses.replace(
+                record,
+                headers=tuple(
+                    sorted((name, value) for name, value in dict(record.headers).items() if value is not None)
+                ),
+            )
         elif "headers" not in offers:
             record = dataclasses.replace(record, headers=())
         if "null-headers" not in offers:
@@ -71,7 +79,12 @@ WHOLE = [
     Record(b"no key", None, (), 1_700_000_000_124),
     Record(b"", b"", (), 1_700_000_000_125),
     Record(None, b"a tombstone", (), 1_700_000_000_126),
-    Record(bytes(range(256)), bytes(range(255, -1, -1)), (("bytes", bytes(range(256))), ("again", b"1"), ("again", b"2")), 1_700_000_000_100),
+    Record(
+        bytes(range(256)),
+        bytes(range(255, -1, -1)),
+        (("bytes", bytes(range(256))), ("again", b"1"), ("again", b"2")),
+        1_700_000_000_100,
+    ),
     Record("äöü€😀".encode(), "ключ".encode(), (("größe", b"x" * 300),), 1_700_000_000_999),
     Record(b"null header", b"k", (("nothing", None),), 1_700_000_001_000),
 ]
@@ -80,11 +93,19 @@ WHOLE = [
 @each("codec", *CODECS)
 def test_records_arrive_whole(client, referee, node, topic, codec):
     make(referee, topic)
-    wrote = list(sent(client, WHOLE + [Record(b"%d " % i + b"abc" * 40, b"k%d" % i, (), 1_700_000_002_000 + i) for i in range(100)]))
+    wrote = list(
+        sent(
+            client,
+            WHOLE + [Record(b"%d " % i + b"abc" * 40, b"k%d" % i, (), 1_700_000_002_000 + i) for i in range(100)],
+        )
+    )
     result = client.produce(topic, wrote, codec=codec)
     check(client, referee, topic, wrote, result)
     assert codec in {batch["compression"] for batch in batches(node, topic)}
-    assert {batch["compression"] for batch in batches(node, topic)} <= {codec, "none"}  # some clients do not compress a batch that would grow
+    assert {batch["compression"] for batch in batches(node, topic)} <= {
+        codec,
+        "none",
+    }  # some clients do not compress a batch that would grow
 
 
 @needs("none")

@@ -1,6 +1,7 @@
 """Sends any request in any version, thousands a second. The layouts come from the declarations in core/wire/messages.
 
-Messages are dictionaries. A version leaves out the members that it does not have. Tagged members are written but not read.
+Messages are dictionaries. A version leaves out the members that it does not have. Tagged members are written but not
+read.
 """
 
 import base64
@@ -15,9 +16,24 @@ import socket
 import struct
 
 CORE = pathlib.Path(__file__).parents[2] / "core"
-SERVED = {name: int(key) for key, name in re.findall(r"^OTTLA_SERVED\((\d+), (\w+)", (CORE / "broker/served.inc").read_text(), re.M)}
-ERRORS = {int(code): name.upper() for code, name in re.findall(r"^OTTLA_ERROR\((-?\d+),\s*(\w+)", (CORE / "model/errors.inc").read_text(), re.M)}
-FORMATS = {"bool": "?", "int8_t": "b", "int16_t": "h", "uint16_t": "H", "int32_t": "i", "int64_t": "q", "double": "d", "Uuid": "16s"}
+SERVED = {
+    name: int(key)
+    for key, name in re.findall(r"^OTTLA_SERVED\((\d+), (\w+)", (CORE / "broker/api/served.inc").read_text(), re.M)
+}
+ERRORS = {
+    int(code): name.upper()
+    for code, name in re.findall(r"^OTTLA_ERROR\((-?\d+),\s*(\w+)", (CORE / "model/errors.inc").read_text(), re.M)
+}
+FORMATS = {
+    "bool": "?",
+    "int8_t": "b",
+    "int16_t": "h",
+    "uint16_t": "H",
+    "int32_t": "i",
+    "int64_t": "q",
+    "double": "d",
+    "Uuid": "16s",
+}
 FIXED = {name: struct.Struct(">" + letter) for name, letter in FORMATS.items()}
 CONSTANTS = {"true": 1, "false": 0, "INT32_MAX": 2**31 - 1, "INT32_MIN": -(2**31), "INT64_MAX": 2**63 - 1}
 DECLARATION = re.compile(
@@ -44,7 +60,15 @@ def read_field(member, field, structs):
         default = bytes(16) if kind == "Uuid" else int(CONSTANTS.get(given, given))
     else:
         default = None if is_nullable and not member["default"] else ""
-    return Field(member["member"], structs.get(kind, kind), is_array, is_nullable, default, read_versions(field["versions"] or "always"), field["tag"])
+    return Field(
+        member["member"],
+        structs.get(kind, kind),
+        is_array,
+        is_nullable,
+        default,
+        read_versions(field["versions"] or "always"),
+        field["tag"],
+    )
 
 
 @functools.cache
@@ -81,7 +105,11 @@ def encode(api, version, body):
         return varint(count + 1) if flexible else count.to_bytes(width, "big", signed=True)
 
     def member(field, value):
-        return size(value, 4) + b"".join(one(field.kind, item) for item in value or ()) if field.is_array else one(field.kind, value)
+        return (
+            size(value, 4) + b"".join(one(field.kind, item) for item in value or ())
+            if field.is_array
+            else one(field.kind, value)
+        )
 
     def one(kind, value):
         if isinstance(kind, list):
@@ -90,8 +118,16 @@ def encode(api, version, body):
             assert value.keys() <= {field.name for field in kind}, (api, value)
             there = [field for field in kind if version in field.versions]
             plain = b"".join(member(field, value.get(field.name, field.default)) for field in there if not field.tag)
-            tags = [(int(field.tag), member(field, value[field.name])) for field in there if field.tag and field.name in value]
-            return plain + varint(len(tags)) * flexible + b"".join(varint(tag) + varint(len(data)) + data for tag, data in tags)
+            tags = [
+                (int(field.tag), member(field, value[field.name]))
+                for field in there
+                if field.tag and field.name in value
+            ]
+            return (
+                plain
+                + varint(len(tags)) * flexible
+                + b"".join(varint(tag) + varint(len(data)) + data for tag, data in tags)
+            )
         if kind in FIXED:
             return FIXED[kind].pack(value)
         value = value.encode() if isinstance(value, str) else value
@@ -142,7 +178,10 @@ def salted(password, salt, iterations):
 @functools.cache
 def batch(producer_id=-1, epoch=-1, transactional=False):
     """One empty record without a time."""
-    checked = struct.pack(">hiqqqhii", 16 * transactional, 0, -1, -1, producer_id, epoch, min(producer_id, 0), 1) + b"\x0c\0\0\0\x01\0\0"
+    checked = (
+        struct.pack(">hiqqqhii", 16 * transactional, 0, -1, -1, producer_id, epoch, min(producer_id, 0), 1)
+        + b"\x0c\0\0\0\x01\0\0"
+    )
     crc = 0xFFFFFFFF
     for byte in checked:
         crc ^= byte
@@ -179,6 +218,8 @@ class Connection:
         challenge = self.call("SaslAuthenticate", 2, auth_bytes="n,," + first)["auth_bytes"].decode()
         nonce, salt, iterations = (part[2:] for part in challenge.split(","))
         key = hmac.digest(salted(password, base64.b64decode(salt), int(iterations)), b"Client Key", "sha256")
-        signature = hmac.digest(hashlib.sha256(key).digest(), f"{first},{challenge},c=biws,r={nonce}".encode(), "sha256")
+        signature = hmac.digest(
+            hashlib.sha256(key).digest(), f"{first},{challenge},c=biws,r={nonce}".encode(), "sha256"
+        )
         proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode()
         return self.call("SaslAuthenticate", 2, auth_bytes=f"c=biws,r={nonce},p={proof}")["error_code"]

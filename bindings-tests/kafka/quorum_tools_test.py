@@ -1,11 +1,12 @@
-"""Kafka's tools for the cluster and its metadata quorum, against three nodes: at a port for clients, and at a controller's."""
+"""Kafka's tools for the cluster and its metadata quorum, against three nodes: at a port for clients, and at a
+controller's.
+"""
 
 import contextlib
 import json
 import re
 
 import pytest
-
 from node import Nodes
 from tools_test import TOOLS, run
 
@@ -38,7 +39,9 @@ def run_tool(request, three):
 def test_the_quorum_is_described(run_tool, three):
     status = run_tool(QUORUM, "describe", "--status")
     voters = json.loads(re.search(r"CurrentVoters: *(.*)", status)[1])
-    assert {voter["id"]: voter["endpoints"] for voter in voters} == {id: [f"CONTROLLER://{node.controller}"] for id, node in enumerate(three, 1)}
+    assert {voter["id"]: voter["endpoints"] for voter in voters} == {
+        id: [f"CONTROLLER://{node.controller}"] for id, node in enumerate(three, 1)
+    }
     assert re.search(r"LeaderId: *[123]\n", status)
     lines = [line.split() for line in run_tool(QUORUM, "describe", "--replication").splitlines()[1:]]
     assert sorted(line[0] for line in lines) == ["1", "2", "3"]
@@ -49,12 +52,21 @@ def test_a_voter_is_removed_and_added(run_tool, three, tmp_path):
     status = run_tool(QUORUM, "describe", "--status")
     leader = int(re.search(r"LeaderId: *(\d)", status)[1])
     voter = next(each for each in json.loads(re.search(r"CurrentVoters: *(.*)", status)[1]) if each["id"] != leader)
-    run_tool(QUORUM, "remove-controller", "--controller-id", str(voter["id"]), "--controller-directory-id", voter["directoryId"])
+    run_tool(
+        QUORUM,
+        "remove-controller",
+        "--controller-id",
+        str(voter["id"]),
+        "--controller-directory-id",
+        voter["directoryId"],
+    )
     assert f'"id": {voter["id"]}' in re.search(r"CurrentObservers: *(.*)", run_tool(QUORUM, "describe", "--status"))[1]
     # The tool reads the new voter's settings, and finds its directory's id there.
     node = three[voter["id"] - 1]
     settings = tmp_path / "server.properties"
-    settings.write_text("".join(f"{name}={value}\n" for name, value in {**node.settings, "log.dirs": node.data}.items()))
+    settings.write_text(
+        "".join(f"{name}={value}\n" for name, value in {**node.settings, "log.dirs": node.data}.items())
+    )
     run_tool(QUORUM, "--command-config", str(settings), "add-controller")
     assert f'"id": {voter["id"]}' in re.search(r"CurrentVoters: *(.*)", run_tool(QUORUM, "describe", "--status"))[1]
 
@@ -64,7 +76,9 @@ def test_the_cluster_reports_its_id_and_endpoints(run_tool, three):
     lines = [line.split() for line in run_tool(CLUSTER, subcommand=["list-endpoints"]).splitlines()[1:]]
     kind = {"server": "broker", "controller": "controller"}[run_tool.at]
     ports = [(node.address if run_tool.at == "server" else node.controller).split(":")[1] for node in three]
-    assert sorted((line[0], line[2], line[-1]) for line in lines) == [(str(id), port, kind) for id, port in enumerate(ports, 1)]
+    assert sorted((line[0], line[2], line[-1]) for line in lines) == [
+        (str(id), port, kind) for id, port in enumerate(ports, 1)
+    ]
 
 
 def test_features_are_described_and_kept(run_tool):
@@ -74,8 +88,18 @@ def test_features_are_described_and_kept(run_tool):
 
 def test_either_listener_serves_reassignments_and_settings(run_tool):
     assert "No partition reassignments found." in run_tool(REASSIGN, "--list")
-    run_tool("kafka.admin.ConfigCommand", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "log.retention.ms=7200000")
-    assert "log.retention.ms=7200000" in run_tool("kafka.admin.ConfigCommand", "--describe", "--entity-type", "brokers", "--entity-default")
+    run_tool(
+        "kafka.admin.ConfigCommand",
+        "--alter",
+        "--entity-type",
+        "brokers",
+        "--entity-default",
+        "--add-config",
+        "log.retention.ms=7200000",
+    )
+    assert "log.retention.ms=7200000" in run_tool(
+        "kafka.admin.ConfigCommand", "--describe", "--entity-type", "brokers", "--entity-default"
+    )
 
 
 def test_each_port_says_which_one_is_meant(three):

@@ -1,10 +1,9 @@
-"""Every client that can choose where to read starts at the beginning, an offset, a time and the end, and waits there."""
+"""Every client that can seek starts at the earliest offset, at any other, at a time and at the latest offset."""
 
 import concurrent.futures
 import time
 
 import pytest
-
 from clients import Record, Refused
 from matrix import each, needs
 
@@ -22,7 +21,9 @@ def written(referee, topic, records, pieces=4, **how):
     """The records in a new topic, in some batches."""
     referee.call("create", topic=topic, partitions=1, configs={})
     size = -(-len(records) // pieces)
-    result = [place for i in range(0, len(records), size) for place in referee.produce(topic, records[i : i + size], **how)]
+    result = [
+        place for i in range(0, len(records), size) for place in referee.produce(topic, records[i : i + size], **how)
+    ]
     assert result == [(0, i) for i in range(len(records))]
     return records
 
@@ -53,7 +54,13 @@ def test_reading_starts_near_the_end(client, referee, topic):
 @each("codec", "none", "gzip", "zstd")
 def test_reading_starts_at_a_time(client, referee, topic, codec):
     wrote = written(referee, topic, timed(40), codec=codec)
-    for when, first in ((STARTED, 0), (STARTED + 17_000, 17), (STARTED + 17_001, 18), (STARTED - 5000, 0), (STARTED + 39_000, 39)):
+    for when, first in (
+        (STARTED, 0),
+        (STARTED + 17_000, 17),
+        (STARTED + 17_001, 18),
+        (STARTED - 5000, 0),
+        (STARTED + 39_000, 39),
+    ):
         assert client.fetch(topic, start={"time": when}) == [wrote[first]]
 
 

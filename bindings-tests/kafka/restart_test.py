@@ -7,7 +7,6 @@ import threading
 import time
 
 import pytest
-
 from clients import REFEREE, Record, Refused, started
 from matrix import needs
 from node import Node
@@ -39,7 +38,9 @@ class Workload:
                 values = [b"%d" % (len(self.sent) + i) for i in range(AT_ONCE)]
                 self.sent += values
                 try:
-                    result = self.driver.produce(self.topic, [Record(value) for value in values], idempotent=self.idempotent)
+                    result = self.driver.produce(
+                        self.topic, [Record(value) for value in values], idempotent=self.idempotent
+                    )
                 except Refused:
                     continue  # no record was acknowledged
                 acknowledged = {value: place for value, place in zip(values, result) if not isinstance(place, Refused)}
@@ -68,7 +69,11 @@ def workloads(standalone):
     with started(standalone.address, standalone.credentials) as drivers:
         if drivers[REFEREE].missing:
             pytest.skip(drivers[REFEREE].missing)
-        workloads = {name: Workload(driver, "idempotent" in driver.client.offers) for name, driver in drivers.items() if not driver.missing and "none" in driver.client.offers}
+        workloads = {
+            name: Workload(driver, "idempotent" in driver.client.offers)
+            for name, driver in drivers.items()
+            if not driver.missing and "none" in driver.client.offers
+        }
         for workload in workloads.values():
             drivers[REFEREE].call("create", topic=workload.topic, partitions=1, configs={})
         run(workloads, standalone)

@@ -8,7 +8,6 @@ import shutil
 import subprocess
 
 import pytest
-
 from clients import CLIENTS, Driver, Ended, Record, Refused
 from keys import TokenKey, token_settings, write_key_set
 from matrix import each
@@ -79,7 +78,11 @@ def test_authenticates(client, secure, valid, mechanism):
 def test_a_wrong_secret_is_refused(client, secure, key, tmp_path, mechanism):
     """Each run has its own node, so the refusal in the log is this client's."""
     with contextlib.closing(SecuredNode(tmp_path / "data", secure.settings)) as node:
-        secret, why = (key.token(), "wrong signature") if mechanism == "OAUTHBEARER" else (node.credentials.secret, "wrong user or password")
+        secret, why = (
+            (key.token(), "wrong signature")
+            if mechanism == "OAUTHBEARER"
+            else (node.credentials.secret, "wrong user or password")
+        )
         credentials = corrupted(dataclasses.replace(node.credentials, mechanism=mechanism, secret=secret))
         with connected(client, node, credentials) as driver, concurrent.futures.ThreadPoolExecutor() as pool:
             call = pool.submit(driver.call, "topics") if "topics" in client.offers else pool.submit(driver.fetch, "any")

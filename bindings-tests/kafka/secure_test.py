@@ -9,9 +9,8 @@ import socket
 import subprocess
 import time
 
-import pytest
-
 import fetched
+import pytest
 from node import PROGRAM, Node
 from tools_test import TOOLS, TOPICS
 
@@ -29,7 +28,9 @@ SETTINGS = {
 class SecureNode(Node):
     def ottla(self, *words, code=0):
         """The administrator, on the node's own machine. Returns its output."""
-        done = subprocess.run([PROGRAM, *words, "--bootstrap", self.address], capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+        done = subprocess.run(
+            [PROGRAM, *words, "--bootstrap", self.address], capture_output=True, text=True, timeout=TIMEOUT_SECONDS
+        )
         assert done.returncode == code, done.stdout + done.stderr
         return done.stdout + done.stderr
 
@@ -50,7 +51,23 @@ def secure(tmp_path_factory):
 def alice(secure, tmp_path):
     """The file of a user who may read and write orders."""
     file = tmp_path / "alice.properties"
-    secure.ottla("user", "add", "alice", "--read", "orders.*", "--write", "orders.*", "--group", "alice.*", "--at", secure.sasl_address, "--trust", PEM, "--file", file)
+    secure.ottla(
+        "user",
+        "add",
+        "alice",
+        "--read",
+        "orders.*",
+        "--write",
+        "orders.*",
+        "--group",
+        "alice.*",
+        "--at",
+        secure.sasl_address,
+        "--trust",
+        PEM,
+        "--file",
+        file,
+    )
     assert file.stat().st_mode & 0o777 == 0o600
     return file
 
@@ -134,14 +151,23 @@ def test_kafkas_tools_authenticate_with_the_file_of_ottla_user(jars, secure, ali
     done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
     assert done.stdout.split() == ["orders.eu"]
-    acls = [*fetched.java(f"{TOOLS}.AclCommand"), "--bootstrap-server", secure.address, "--list", "--principal", "User:alice"]
+    acls = [
+        *fetched.java(f"{TOOLS}.AclCommand"),
+        "--bootstrap-server",
+        secure.address,
+        "--list",
+        "--principal",
+        "User:alice",
+    ]
     done = subprocess.run(acls, capture_output=True, text=True, timeout=120)
     assert "resourceType=TOPIC, name=orders., patternType=PREFIXED" in done.stdout, done.stdout + done.stderr
 
 
 def test_our_own_client_authenticates_with_it_too(secure, alice):
     def run(*words):
-        return subprocess.run([PROGRAM, *words, "--config", alice], capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+        return subprocess.run(
+            [PROGRAM, *words, "--command-config", alice], capture_output=True, text=True, timeout=TIMEOUT_SECONDS
+        )
 
     listed = run("topic", "list")
     assert listed.returncode == 0, listed.stderr

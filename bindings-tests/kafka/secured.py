@@ -29,16 +29,30 @@ class Credentials:
 
     def settings(self):
         """The credentials as our own program takes them."""
-        jaas = f'token="{self.secret}";' if self.mechanism == "OAUTHBEARER" else f'username="{self.user}" password="{self.secret}";'
-        return {"security.protocol": "SASL_SSL", "ssl.truststore.location": self.trust, "sasl.mechanism": self.mechanism, "sasl.jaas.config": jaas}
+        jaas = (
+            f'token="{self.secret}";'
+            if self.mechanism == "OAUTHBEARER"
+            else f'username="{self.user}" password="{self.secret}";'
+        )
+        return {
+            "security.protocol": "SASL_SSL",
+            "ssl.truststore.location": self.trust,
+            "sasl.mechanism": self.mechanism,
+            "sasl.jaas.config": jaas,
+        }
 
 
 def ottla(address, settings, *words):
-    """Runs our own program with these settings in the file of `--config`."""
+    """Runs our own program with these settings in the file of `--command-config`."""
     with tempfile.NamedTemporaryFile("w") as file:
         file.writelines(f"{name}={value}\n" for name, value in settings.items())
         file.flush()
-        return subprocess.run([PROGRAM, *words, "--bootstrap", address, "--config", file.name], capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+        return subprocess.run(
+            [PROGRAM, *words, "--bootstrap", address, "--command-config", file.name],
+            capture_output=True,
+            text=True,
+            timeout=TIMEOUT_SECONDS,
+        )
 
 
 def topics_seen(address, settings):
@@ -49,8 +63,18 @@ def topics_seen(address, settings):
 
 def refused_start(data, settings):
     """What a secure node says when it does not start with these settings."""
-    settings = {"ottla.secure": "true", "log.dirs": data, "listeners": "SASL_SSL://127.0.0.1:0", "ottla.metrics.listener": "127.0.0.1:0"} | settings
-    done = subprocess.run([PROGRAM, "node", *(f"--set={name}={value}" for name, value in settings.items())], capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+    settings = {
+        "ottla.secure": "true",
+        "log.dirs": data,
+        "listeners": "SASL_SSL://127.0.0.1:0",
+        "ottla.metrics.listener": "127.0.0.1:0",
+    } | settings
+    done = subprocess.run(
+        [PROGRAM, "node", *(f"--set={name}={value}" for name, value in settings.items())],
+        capture_output=True,
+        text=True,
+        timeout=TIMEOUT_SECONDS,
+    )
     assert done.returncode > 0
     return done.stdout + done.stderr
 

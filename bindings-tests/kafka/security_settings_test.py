@@ -7,7 +7,6 @@ import struct
 import time
 
 import pytest
-
 from keys import TokenKey, token_settings, write_key_set
 from node import Node
 from protocol import ERRORS, Connection, decode, encode
@@ -41,14 +40,22 @@ def negotiated(node, listener, version):
     context.minimum_version = context.maximum_version = ssl.TLSVersion[version]
     host, port = node.listener(listener).split(":")
     with socket.create_connection((host, int(port)), TIMEOUT_SECONDS) as plain:
-        with contextlib.suppress(ssl.SSLError, ConnectionError), context.wrap_socket(plain, server_hostname=host) as link:
+        with (
+            contextlib.suppress(ssl.SSLError, ConnectionError),
+            context.wrap_socket(plain, server_hostname=host) as link,
+        ):
             return link.cipher()[0]
     return None
 
 
 @pytest.mark.parametrize(
     ("listener", "suites"),
-    [("BOTH", [OF_1_2_IN_OPENSSL, OF_1_3]), ("OLD", [OF_1_2_IN_OPENSSL, None]), ("NEW", [None, OF_1_3]), ("CAPPED", [OF_1_2_IN_OPENSSL, None])],
+    [
+        ("BOTH", [OF_1_2_IN_OPENSSL, OF_1_3]),
+        ("OLD", [OF_1_2_IN_OPENSSL, None]),
+        ("NEW", [None, OF_1_3]),
+        ("CAPPED", [OF_1_2_IN_OPENSSL, None]),
+    ],
     ids=LISTENERS,
 )
 def test_a_listener_uses_only_its_cipher_suites_and_versions(secure, listener, suites):
@@ -65,7 +72,10 @@ def test_a_listener_uses_only_its_cipher_suites_and_versions(secure, listener, s
     ],
 )
 def test_our_client_uses_only_its_cipher_suites_and_versions(secure, listener, name, fitting, unfitting):
-    fits, does_not = (ottla(secure.listener(listener), secure.credentials.settings() | {name: value}, "topic", "list") for value in (fitting, unfitting))
+    fits, does_not = (
+        ottla(secure.listener(listener), secure.credentials.settings() | {name: value}, "topic", "list")
+        for value in (fitting, unfitting)
+    )
     assert fits.returncode == 0, fits.stderr
     assert does_not.returncode == 1 and "TLS: " in does_not.stderr
 
@@ -80,7 +90,9 @@ def test_an_unknown_cipher_suite_is_an_error_that_names_it(secure, tmp_path, sui
 
 def test_cipher_suites_must_fit_an_enabled_version(tmp_path):
     settings = {"ssl.cipher.suites": OF_1_3, "ssl.enabled.protocols": "TLSv1.2"}
-    assert "ssl.cipher.suites: none is for a version of TLS that is enabled" in refused_start(tmp_path / "data", settings)
+    assert "ssl.cipher.suites: none is for a version of TLS that is enabled" in refused_start(
+        tmp_path / "data", settings
+    )
 
 
 # --- Authentication
@@ -108,7 +120,10 @@ def test_a_failed_authentication_is_answered_after_the_delay(delaying):
 
 
 def test_during_the_delay_only_other_connections_are_served(delaying):
-    with contextlib.closing(Connection(delaying.address)) as failed, contextlib.closing(Connection(delaying.address)) as other:
+    with (
+        contextlib.closing(Connection(delaying.address)) as failed,
+        contextlib.closing(Connection(delaying.address)) as other,
+    ):
         failed.call("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
         guess = encode("SaslAuthenticate", 2, {"auth_bytes": "malformed"})
         failed.socket.sendall(guess + guess + encode("Metadata", 12, {}))
@@ -131,16 +146,24 @@ def test_a_request_before_the_authentication_has_a_largest_size(delaying, size, 
 def test_settings_of_tokens_count_with_the_mechanism_in_their_prefix(tmp_path):
     key = TokenKey(tmp_path / "key", "ES256")
     write_key_set(tmp_path / "keys.json", key)
-    own = {"listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.audience": "inner", "listener.name.sasl_ssl.sasl.oauthbearer.expected.audience": "kafka"}
+    own = {
+        "listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.audience": "inner",
+        "listener.name.sasl_ssl.sasl.oauthbearer.expected.audience": "kafka",
+    }
     with contextlib.closing(SecuredNode(tmp_path / "data", token_settings(tmp_path / "keys.json") | own)) as node:
-        inner, outer = (Credentials("OAUTHBEARER", "robot", key.token(aud=audience), node.trust).settings() for audience in ("inner", "kafka"))
-        assert "refuses the login" in ottla(node.address, outer, "topic", "list").stderr
+        inner, outer = (
+            Credentials("OAUTHBEARER", "robot", key.token(aud=audience), node.trust).settings()
+            for audience in ("inner", "kafka")
+        )
+        assert "authentication failed" in ottla(node.address, outer, "topic", "list").stderr
         assert topics_seen(node.address, inner) == set()
 
 
 @pytest.mark.parametrize("listener", ["SASL_SSL", "sasl-ssl"])
 def test_a_setting_that_would_apply_to_no_listener_is_refused(tmp_path, listener):
-    assert "would apply to no listener" in refused_start(tmp_path / "data", {f"listener.name.{listener}.ssl.client.auth": "required"})
+    assert "would apply to no listener" in refused_start(
+        tmp_path / "data", {f"listener.name.{listener}.ssl.client.auth": "required"}
+    )
 
 
 def test_a_setting_that_would_be_ignored_for_a_mechanism_is_refused(tmp_path):

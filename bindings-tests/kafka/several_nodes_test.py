@@ -10,7 +10,9 @@ RECORDS = 300
 
 @pytest.fixture(scope="module")
 def cluster():
-    ottla = pytest.importorskip("ottla", reason="the Python package is not installed: the package registry does not answer")
+    ottla = pytest.importorskip(
+        "ottla", reason="the Python package is not installed: the package registry does not answer"
+    )
     with ottla.Cluster(nodes=3) as cluster:
         yield cluster
 
@@ -36,13 +38,19 @@ def values(consumer, count):
 
 def test_clients_see_three_brokers(admin, cluster):
     seen = admin.list_topics(timeout=TIMEOUT_SECONDS)
-    assert ",".join(f"{broker.host}:{broker.port}" for _, broker in sorted(seen.brokers.items())) == cluster.bootstrap_servers
+    assert (
+        ",".join(f"{broker.host}:{broker.port}" for _, broker in sorted(seen.brokers.items()))
+        == cluster.bootstrap_servers
+    )
     assert sorted(partition.leader for partition in seen.topics["in"].partitions.values()) == [1, 2, 3]
 
 
 @pytest.mark.parametrize("first", range(3))
 def test_records_are_copied_exactly_once(confluent, admin, cluster, first):
-    """A group reads three partitions, and its offsets and the copies are in one transaction. Each client begins at another node."""
+    """A group reads three partitions, and its offsets and the copies are in one transaction.
+
+    Each client begins at another node.
+    """
     settings = {"bootstrap.servers": cluster.bootstrap_servers.split(",")[first]}
     source = confluent.Producer(settings)
     for i in range(RECORDS):

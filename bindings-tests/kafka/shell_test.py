@@ -1,13 +1,12 @@
-"""`ottla group`, `config`, `transaction` and `topic` with Apache Kafka on the other side: cluster/cli has their tests."""
+"""`ottla group`, `config`, `transaction` and `topic` against Apache Kafka: cluster/cli has their tests."""
 
 import os
 import pathlib
 import subprocess
 import sys
 
-import pytest
-
 import fetched
+import pytest
 from apache import ApacheKafka
 
 TESTS = pathlib.Path(__file__).parents[2] / "cluster/cli/tests/admin_commands_test.py"
@@ -15,7 +14,9 @@ SETTINGS = {"num.partitions": 2, "transaction.partition.verification.enable": "f
 SECONDS = 600
 
 
-@pytest.mark.parametrize("jars, lacks", [("tools", "nothing"), ("old_broker", "settings_of_groups")], ids=["4.3", "3.9"])
+@pytest.mark.parametrize(
+    "jars, lacks", [("tools", "nothing"), ("old_broker", "settings_of_groups")], ids=["4.3", "3.9"]
+)
 def test_administrators_can_use_ottla_with_apache_kafka(jars, lacks, tmp_path):
     try:
         folder = fetched.get(jars, again=False)
@@ -23,5 +24,7 @@ def test_administrators_can_use_ottla_with_apache_kafka(jars, lacks, tmp_path):
         pytest.skip(str(missing))
     with ApacheKafka(folder, tmp_path / "kafka", SETTINGS) as address:
         command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", TESTS, "-k", f"not {lacks}"]
-        done = subprocess.run(command, env={**os.environ, "OTTLA_BOOTSTRAP": address}, capture_output=True, text=True, timeout=SECONDS)
+        done = subprocess.run(
+            command, env={**os.environ, "OTTLA_BOOTSTRAP": address}, capture_output=True, text=True, timeout=SECONDS
+        )
     assert done.returncode == 0, done.stdout[-10_000:] + done.stderr

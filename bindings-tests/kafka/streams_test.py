@@ -3,9 +3,8 @@
 import collections
 import signal
 
-import pytest
-
 import fetched
+import pytest
 from clients import Record, Refused
 from programs import Program
 
@@ -22,7 +21,9 @@ def application(tmp_path, standalone, standalone_referee):
         classes = fetched.get("java", again=False)
     except fetched.Missing as missing:
         pytest.skip(str(missing))
-    program = Program(tmp_path / "streams.log", "WordCount", standalone.address, tmp_path / "state", classpath=[classes])
+    program = Program(
+        tmp_path / "streams.log", "WordCount", standalone.address, tmp_path / "state", classpath=[classes]
+    )
     yield program
     program.end(signal.SIGKILL)
 
@@ -37,7 +38,9 @@ class Count:
 
     def write(self):
         lines = [f"all word{i % WORDS}" for i in range(LINES)]
-        result = self.standalone_referee.produce("lines", [Record(line.encode(), partition=i % PARTITIONS) for i, line in enumerate(lines)], idempotent=True)
+        result = self.standalone_referee.produce(
+            "lines", [Record(line.encode(), partition=i % PARTITIONS) for i, line in enumerate(lines)], idempotent=True
+        )
         assert all(isinstance(place, tuple) for place in result), result
         self.written.update(word for line in lines for word in line.split())
 

@@ -5,7 +5,6 @@ import hmac
 import time
 
 import pytest
-
 from keys import AUDIENCE, ISSUER, KINDS, TokenKey, base64url, make_token, replace, token_settings, write_key_set
 from secured import Credentials, SecuredNode, ottla, refused_start, topics_seen
 
@@ -103,7 +102,9 @@ def test_a_token_without_a_signature_is_refused(secure, key):
     assert UNKNOWN_KEY in refusal(secure, make_token({"alg": "none"}, lambda _: b""))
     assert UNKNOWN_KEY in refusal(secure, make_token({"alg": "none", "kid": key.id}, lambda _: b""))
     for signature in (b"", bytes(len(key.sign(b"")))):
-        assert "wrong signature" in refusal(secure, make_token({"alg": key.algorithm, "kid": key.id}, lambda _: signature))
+        assert "wrong signature" in refusal(
+            secure, make_token({"alg": key.algorithm, "kid": key.id}, lambda _: signature)
+        )
 
 
 @pytest.mark.parametrize("form", ["PEM", "DER"])
@@ -123,7 +124,11 @@ def test_a_signature_does_not_fit_other_claims(secure, key):
     assert "wrong signature" in refusal(secure, forged)
 
 
-@pytest.mark.parametrize("header", [b"", b"7", b'{"alg": 7}', b"\xff", b"[" * 4000 + b"]" * 4000], ids=["empty", "number", "wrong type", "no text", "deep"])
+@pytest.mark.parametrize(
+    "header",
+    [b"", b"7", b'{"alg": 7}', b"\xff", b"[" * 4000 + b"]" * 4000],
+    ids=["empty", "number", "wrong type", "no text", "deep"],
+)
 def test_a_malformed_header_is_refused(secure, header):
     assert UNKNOWN_KEY in refusal(secure, base64url(header) + "..")
 
@@ -131,7 +136,10 @@ def test_a_malformed_header_is_refused(secure, header):
 def test_a_running_node_takes_a_new_key_set_unless_it_is_broken(tmp_path_factory, keys):
     """Two nodes share the wait until they read their files again."""
     old, new = keys.values()
-    with trusting(tmp_path_factory.mktemp("changed"), old) as changed, trusting(tmp_path_factory.mktemp("broken"), old) as broken:
+    with (
+        trusting(tmp_path_factory.mktemp("changed"), old) as changed,
+        trusting(tmp_path_factory.mktemp("broken"), old) as broken,
+    ):
         assert seen(changed, old.token()) == {"of-robot"}
         assert UNKNOWN_KEY in refusal(changed, new.token())
         write_key_set(changed.data.parent / "keys.json", new)
@@ -153,4 +161,6 @@ def test_a_running_node_takes_a_new_key_set_unless_it_is_broken(tmp_path_factory
 )
 def test_a_node_that_could_not_check_tokens_does_not_start(tmp_path, keys, name, value, why):
     write_key_set(tmp_path / "keys.json", keys["ES256"])
-    assert why in refused_start(tmp_path / "data", token_settings(tmp_path / "keys.json") | {f"sasl.oauthbearer.{name}": value})
+    assert why in refused_start(
+        tmp_path / "data", token_settings(tmp_path / "keys.json") | {f"sasl.oauthbearer.{name}": value}
+    )

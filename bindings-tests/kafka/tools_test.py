@@ -5,9 +5,8 @@ import json
 import re
 import subprocess
 
-import pytest
-
 import fetched
+import pytest
 from node import Nodes
 from writers import Topic, await_true
 
@@ -22,7 +21,10 @@ pytestmark = pytest.mark.usefixtures("jars")
 
 
 def run(node, tool, *arguments, subcommand=(), at=None, stdin=None, code=0):
-    """Runs a tool and returns its output. `subcommand` goes before the server's address, which is `at` or the node's."""
+    """Runs a tool and returns its output.
+
+    `subcommand` goes before the server's address, which is `at` or the node's.
+    """
     command = [*fetched.java(tool), *subcommand, *(at or ("--bootstrap-server", node.address)), *arguments]
     done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=120)
     output = done.stdout + done.stderr
@@ -40,7 +42,21 @@ def offsets(node, topic, time="latest"):
 
 
 def consume(node, topic, partition, count, *arguments):
-    output = run(node, CONSUMER, "--topic", topic, "--partition", str(partition), "--offset", "earliest", "--max-messages", str(count), "--timeout-ms", "30000", *arguments)
+    output = run(
+        node,
+        CONSUMER,
+        "--topic",
+        topic,
+        "--partition",
+        str(partition),
+        "--offset",
+        "earliest",
+        "--max-messages",
+        str(count),
+        "--timeout-ms",
+        "30000",
+        *arguments,
+    )
     lines = output.splitlines()
     assert lines[-1] == f"Processed a total of {count} messages"
     return lines[:-1]
@@ -84,11 +100,16 @@ def test_a_topics_settings_are_set_shown_and_removed(node):
     of_topic = ("--entity-type", "topics", "--entity-name", "set")
     configs(node, "--alter", *of_topic, "--add-config", "cleanup.policy=[compact,delete],max.message.bytes=2000")
     shown = configs(node, "--describe", *of_topic)
-    assert "cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, DEFAULT_CONFIG:cleanup.policy=delete}" in shown
+    assert (
+        "cleanup.policy=compact,delete sensitive=false "
+        "synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, DEFAULT_CONFIG:cleanup.policy=delete}" in shown
+    )
     assert "max.message.bytes=2000" in shown
     configs(node, "--alter", *of_topic, "--delete-config", "cleanup.policy")
     assert "cleanup.policy" not in configs(node, "--describe", *of_topic)
-    assert "  cleanup.policy=delete sensitive=false synonyms={DEFAULT_CONFIG:" in configs(node, "--describe", *of_topic, "--all")
+    assert "  cleanup.policy=delete sensitive=false synonyms={DEFAULT_CONFIG:" in configs(
+        node, "--describe", *of_topic, "--all"
+    )
     assert 'unknown topic setting "no.such"' in configs(node, "--alter", *of_topic, "--add-config", "no.such=1", code=1)
     assert "max.message.bytes" in configs(node, "--alter", *of_topic, "--add-config", "max.message.bytes=many", code=1)
 
@@ -99,10 +120,15 @@ def test_a_brokers_settings_are_changed_while_it_runs(node):
     configs(node, "--alter", *one, "--add-config", "log.retention.ms=900000")
     configs(node, "--alter", *all_of_them, "--add-config", "log.retention.ms=800000")
     shown = configs(node, "--describe", *one)
-    assert "log.retention.ms=900000 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:log.retention.ms=900000, DYNAMIC_DEFAULT_BROKER_CONFIG:log.retention.ms=800000" in shown
+    assert (
+        "log.retention.ms=900000 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:log.retention.ms=900000, "
+        "DYNAMIC_DEFAULT_BROKER_CONFIG:log.retention.ms=800000" in shown
+    )
     assert "log.retention.ms=800000" in configs(node, "--describe", *all_of_them)
     create(node, "inherits")
-    assert "retention.ms=900000" in configs(node, "--describe", "--entity-type", "topics", "--entity-name", "inherits", "--all")
+    assert "retention.ms=900000" in configs(
+        node, "--describe", "--entity-type", "topics", "--entity-name", "inherits", "--all"
+    )
     configs(node, "--alter", *one, "--delete-config", "log.retention.ms")
     configs(node, "--alter", *all_of_them, "--delete-config", "log.retention.ms")
     assert "log.retention.ms" not in configs(node, "--describe", *one)
@@ -115,8 +141,29 @@ def test_a_brokers_settings_are_changed_while_it_runs(node):
 @pytest.mark.parametrize("codec", ["none", "gzip", "snappy", "lz4", "zstd"])
 def test_the_console_consumer_reads_from_the_console_producer(node, codec):
     lines = [f"key{i % 5}:value {i} " + "x" * 100 for i in range(200)]
-    run(node, PRODUCER, "--topic", f"console-{codec}", "--compression-codec", codec, "--reader-property", "parse.key=true", "--reader-property", "key.separator=:", stdin="\n".join(lines))
-    read = consume(node, f"console-{codec}", 0, 200, "--formatter-property", "print.key=true", "--formatter-property", "key.separator=:")
+    run(
+        node,
+        PRODUCER,
+        "--topic",
+        f"console-{codec}",
+        "--compression-codec",
+        codec,
+        "--reader-property",
+        "parse.key=true",
+        "--reader-property",
+        "key.separator=:",
+        stdin="\n".join(lines),
+    )
+    read = consume(
+        node,
+        f"console-{codec}",
+        0,
+        200,
+        "--formatter-property",
+        "print.key=true",
+        "--formatter-property",
+        "key.separator=:",
+    )
     assert read == lines
 
 
@@ -130,15 +177,37 @@ def test_producing_creates_a_missing_topic(node):
 
 def test_offsets_are_found_and_records_deleted(node, tmp_path):
     create(node, "cut", "--partitions", "2")
-    run(node, PRODUCER, "--topic", "cut", "--reader-property", "parse.key=true", "--reader-property", "key.separator=:", stdin="\n".join(f"same:{i}" for i in range(49)))
-    run(node, PRODUCER, "--topic", "cut", "--reader-property", "parse.key=true", "--reader-property", "key.separator=:", stdin="same:last")
+    run(
+        node,
+        PRODUCER,
+        "--topic",
+        "cut",
+        "--reader-property",
+        "parse.key=true",
+        "--reader-property",
+        "key.separator=:",
+        stdin="\n".join(f"same:{i}" for i in range(49)),
+    )
+    run(
+        node,
+        PRODUCER,
+        "--topic",
+        "cut",
+        "--reader-property",
+        "parse.key=true",
+        "--reader-property",
+        "key.separator=:",
+        stdin="same:last",
+    )
     ends = offsets(node, "cut")
     partition = max(ends, key=ends.get)
     assert ends == {partition: 50, 1 - partition: 0}
     assert offsets(node, "cut", "earliest") == {0: 0, 1: 0}
     assert offsets(node, "cut", "-3")[partition] == 49  # the record with the largest timestamp
     wanted = tmp_path / "delete.json"
-    wanted.write_text(json.dumps({"version": 1, "partitions": [{"topic": "cut", "partition": partition, "offset": 10}]}))
+    wanted.write_text(
+        json.dumps({"version": 1, "partitions": [{"topic": "cut", "partition": partition, "offset": 10}]})
+    )
     output = run(node, f"{TOOLS}.DeleteRecordsCommand", "--offset-json-file", str(wanted))
     assert f"partition: cut-{partition}\tlow_watermark: 10" in output
     assert offsets(node, "cut", "earliest")[partition] == 10
@@ -162,7 +231,9 @@ def test_log_directories_are_described_with_sizes(node):
 
 
 def test_the_cluster_reports_its_id_and_endpoints(node):
-    properties = dict(line.split("=", 1) for line in (node.data / "meta.properties").read_text().splitlines() if "=" in line)
+    properties = dict(
+        line.split("=", 1) for line in (node.data / "meta.properties").read_text().splitlines() if "=" in line
+    )
     assert f"Cluster ID: {properties['cluster.id']}" in run(node, f"{TOOLS}.ClusterTool", subcommand=["cluster-id"])
     host, port = node.address.split(":")
     endpoints = run(node, f"{TOOLS}.ClusterTool", subcommand=["list-endpoints"]).splitlines()[-1]
@@ -170,7 +241,9 @@ def test_the_cluster_reports_its_id_and_endpoints(node):
 
 
 def test_features_are_described_and_kept(node):
-    finalized = dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", run(node, f"{TOOLS}.FeatureCommand", "describe")))
+    finalized = dict(
+        re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", run(node, f"{TOOLS}.FeatureCommand", "describe"))
+    )
     assert finalized == {"metadata.version": "4.3-IV0", "group.version": "1", "transaction.version": "2"}
     assert "Could not" in run(node, f"{TOOLS}.FeatureCommand", "downgrade", "--feature", "metadata.version=20", code=1)
 
@@ -193,15 +266,24 @@ def test_partitions_are_reassigned_and_a_preferred_leader_is_elected(confluent, 
         Topic(confluent, nodes, leader=1).await_isr()
         run(nodes, PRODUCER, "--topic", "t", stdin="one\ntwo\n")
         plan = tmp_path / "plan.json"
-        reassignments = [{"topic": "t", "partition": index, "replicas": replicas} for index, replicas in enumerate([[3, 2], [2, 1, 3]])]
+        reassignments = [
+            {"topic": "t", "partition": index, "replicas": replicas}
+            for index, replicas in enumerate([[3, 2], [2, 1, 3]])
+        ]
         plan.write_text(json.dumps({"version": 1, "partitions": reassignments}))
         reassign = (f"{TOOLS}.reassign.ReassignPartitionsCommand", "--reassignment-json-file", plan)
         assert "Successfully started partition reassignments" in run(nodes, *reassign, "--execute")
-        await_true("the reassignments do not complete", lambda: run(nodes, *reassign, "--verify").count("is completed") == 2)
+        await_true(
+            "the reassignments do not complete", lambda: run(nodes, *reassign, "--verify").count("is completed") == 2
+        )
         output = run(nodes, f"{TOOLS}.LeaderElectionCommand", "--election-type", "preferred", "--all-topic-partitions")
         assert "Successfully completed leader election (PREFERRED)" in output and "t-1" in output
         described = run(nodes, TOPICS, "--describe", "--topic", "t")
-        assert re.findall(r"Leader: (\d)\tReplicas: ([\d,]+)", described) == [("3", "3,2"), ("2", "2,1,3"), ("1", "1,2,3")]
+        assert re.findall(r"Leader: (\d)\tReplicas: ([\d,]+)", described) == [
+            ("3", "3,2"),
+            ("2", "2,1,3"),
+            ("1", "1,2,3"),
+        ]
         assert sum(offsets(nodes, "t").values()) == 2
 
 
@@ -209,5 +291,7 @@ def test_missing_features_are_declined_properly(node):
     assert "No authorizer is configured" in run(node, f"{TOOLS}.AclCommand", "--list", code=1)
     assert "No partition reassignments found." in run(node, f"{TOOLS}.reassign.ReassignPartitionsCommand", "--list")
     assert len(run(node, f"{TOOLS}.GroupsCommand", "--list").splitlines()) == 1
-    assert "Broker loggers" in configs(node, "--describe", "--entity-type", "broker-loggers", "--entity-name", "7", code=1)
+    assert "Broker loggers" in configs(
+        node, "--describe", "--entity-type", "broker-loggers", "--entity-name", "7", code=1
+    )
     assert configs(node, "--describe", "--entity-type", "users") == ""

@@ -3,7 +3,6 @@
 import contextlib
 
 import pytest
-
 from clients import Refused
 from transactors import TRANSACTORS, transactor
 
@@ -38,7 +37,9 @@ class Writer:
 
 
 def read(txn_client, topic, count, committed=True, timeout_ms=20_000):
-    return txn_client.call("read", topic=topic, partition=0, count=count, committed=committed, timeout_ms=timeout_ms)["values"]
+    return txn_client.call("read", topic=topic, partition=0, count=count, committed=committed, timeout_ms=timeout_ms)[
+        "values"
+    ]
 
 
 def nothing_more(txn_client, topic, count):
@@ -57,7 +58,9 @@ def test_reads_committed_records_and_no_aborted_ones(txn_client, topic):
         writer.end(commit=i % 2 == 0)
     wanted = [f"{i}{letter}" for i in (0, 2, 4) for letter in "ab"]
     assert read(txn_client, topic, 6) == wanted == nothing_more(txn_client, topic, 6)
-    assert read(txn_client, topic + "-beside", 3) == ["0c", "2c", "4c"] == nothing_more(txn_client, topic + "-beside", 3)
+    assert (
+        read(txn_client, topic + "-beside", 3) == ["0c", "2c", "4c"] == nothing_more(txn_client, topic + "-beside", 3)
+    )
     assert len(read(txn_client, topic, 12, committed=False)) == 12
 
 

@@ -5,7 +5,6 @@ import json
 import re
 
 import pytest
-
 from tools_test import TOOLS, run
 from transactors import transactor
 
@@ -71,7 +70,9 @@ def test_the_verifiable_consumer_reads_from_the_verifiable_producer(node):
     sent = [json.loads(line) for line in output.splitlines() if line.startswith("{")]
     assert sum(line["name"] == "producer_send_success" for line in sent) == 500
     assert sent[-1]["acked"] == 500
-    output = run(node, f"{TOOLS}.VerifiableConsumer", "--topic", "verified", "--group-id", "verified", "--max-messages", "500")
+    output = run(
+        node, f"{TOOLS}.VerifiableConsumer", "--topic", "verified", "--group-id", "verified", "--max-messages", "500"
+    )
     read = [json.loads(line) for line in output.splitlines() if line.startswith("{")]
     assert sum(line["count"] for line in read if line["name"] == "records_consumed") == 500
     assert [line for line in read if line["name"] == "offsets_committed"][-1]["offsets"][0]["offset"] == 500

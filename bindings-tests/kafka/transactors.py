@@ -1,12 +1,13 @@
 """The clients with transactions. Few offer them, so they have separate drivers (drivers/README.md, "Transactions")."""
 
-import pytest
-
 import fetched
+import pytest
 from clients import Client, Driver
 
 TRANSACTORS = {
-    "confluent-kafka": Client("confluent-kafka", "python", fetched.SOURCES / "python/confluent_transactions.py", frozenset(), ()),
+    "confluent-kafka": Client(
+        "confluent-kafka", "python", fetched.SOURCES / "python/confluent_transactions.py", frozenset(), ()
+    ),
     "java": Client("java", "java", fetched.SOURCES / "java/KafkaTransactions.java", frozenset(), ()),
 }
 

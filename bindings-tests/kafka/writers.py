@@ -7,24 +7,24 @@ import contextlib
 import threading
 import time
 
-import pytest
-
 import fetched
+import pytest
 from programs import Program
 
 TIMEOUT_SECONDS = 120
 FAST_RECONNECT = {
     "reconnect.backoff.max.ms": 200,  # clients wait for up to ten seconds otherwise
     "socket.timeout.ms": 2000,  # a machine that is cut off does not say so
-    # When all nodes are gone, librdkafka 2.16 would drop its brokers, and then wait for ever for the dropped one of a group.
+    # When all nodes are gone, librdkafka 2.16 would drop its brokers, and then wait for ever for the dropped one of a
+    # group.
     "metadata.recovery.strategy": "none",
     "log_level": 0,
 }
 FAST_FAILOVER = {
     "acks": "all",
     "enable.idempotence": True,
-    # If its only connection ends, librdkafka 2.16 opens another one at once, but may not ask for the leader until its next scan.
-    # Scans are a second apart, and that second would be measured instead of the cluster.
+    # If its only connection ends, librdkafka 2.16 opens another one at once, but may not ask for the leader until its
+    # next scan. Scans are a second apart, and that second would be measured instead of the cluster.
     "enable.sparse.connections": False,
     "linger.ms": 0,
     "retry.backoff.ms": 10,
@@ -49,11 +49,16 @@ def others(leader):
 
 
 class Topic:
-    """With a partition for each writer. Each has three replicas, two of which must be in sync, and all prefer the same leader."""
+    """With a partition for each writer.
+
+    Each has three replicas, two of which must be in sync, and all prefer the same leader.
+    """
 
     def __init__(self, confluent, nodes, leader=1):
         self.admin = confluent.admin.AdminClient({"bootstrap.servers": nodes.address, **FAST_RECONNECT})
-        topic = confluent.admin.NewTopic("t", 3, replica_assignment=[[leader, *others(leader)]] * 3, config={"min.insync.replicas": "2"})
+        topic = confluent.admin.NewTopic(
+            "t", 3, replica_assignment=[[leader, *others(leader)]] * 3, config={"min.insync.replicas": "2"}
+        )
         for future in self.admin.create_topics([topic]).values():
             future.result(TIMEOUT_SECONDS)
 
@@ -63,7 +68,11 @@ class Topic:
         while True:
             with contextlib.suppress(Exception):  # nodes may be down, and the client may not know it yet
                 topics = self.admin.list_topics(timeout=1).topics
-                if all(one.leader > 0 and len(one.isrs) == len(one.replicas) for topic in topics.values() for one in topic.partitions.values()):
+                if all(
+                    one.leader > 0 and len(one.isrs) == len(one.replicas)
+                    for topic in topics.values()
+                    for one in topic.partitions.values()
+                ):
                     return topics["t"].partitions[0].leader
             assert time.monotonic() < deadline, "a replica does not rejoin the ISR"
             time.sleep(0.05)
@@ -92,7 +101,9 @@ class Writer(threading.Thread):
 
     def read_all(self):
         """The committed records of the partition."""
-        reader = self.confluent.Consumer({**self.settings, "group.id": "unused", "enable.partition.eof": True, "fetch.queue.backoff.ms": 10})
+        reader = self.confluent.Consumer(
+            {**self.settings, "group.id": "unused", "enable.partition.eof": True, "fetch.queue.backoff.ms": 10}
+        )
         reader.assign([self.confluent.TopicPartition("t", self.partition, 0)])
         deadline = time.monotonic() + TIMEOUT_SECONDS  # for the next records, since there may be millions
         while time.monotonic() < deadline:
@@ -190,7 +201,9 @@ class Transactor(Writer):
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
-        self.producer = self.confluent.Producer({**self.settings, "transactional.id": "counter", "transaction.timeout.ms": TIMEOUT_SECONDS * 1000})
+        self.producer = self.confluent.Producer(
+            {**self.settings, "transactional.id": "counter", "transaction.timeout.ms": TIMEOUT_SECONDS * 1000}
+        )
         self.group = self.confluent.Consumer({**self.settings, "group.id": "counter"})
         self.retry(self.producer.init_transactions)
         self.number = 0
@@ -231,7 +244,9 @@ class Transactor(Writer):
         if not commits:
             self.retry(self.producer.abort_transaction)
         if self.committed:
-            assert self.retry(self.offset, place, passes=lambda error: not error.fatal()) == self.committed[-1], "the group's offset is another"
+            assert self.retry(self.offset, place, passes=lambda error: not error.fatal()) == self.committed[-1], (
+                "the group's offset is another"
+            )
 
     def offset(self, place, seconds):
         [result] = self.group.committed(place, seconds)
@@ -244,7 +259,9 @@ class Transactor(Writer):
         assert not self.failures
         expected = [number for number in self.committed for _ in range(2)]
         deadline = time.monotonic() + 10  # the last marker follows the commit's response
-        while (found := [int(record.value()) for record in self.read_all()]) == expected[:-2] and time.monotonic() < deadline:
+        while (found := [int(record.value()) for record in self.read_all()]) == expected[
+            :-2
+        ] and time.monotonic() < deadline:
             pass
         assert found == expected
         return f"{self.stored} of {self.number} transactions"

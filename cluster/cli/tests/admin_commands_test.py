@@ -1,4 +1,4 @@
-"""`ottla group`, `ottla config` and `ottla transaction`, and the changes that `ottla topic` makes, against a real node."""
+"""`ottla group`, `ottla config` and `ottla transaction`, and the changes of `ottla topic`, against a real node."""
 
 import json
 import os
@@ -7,7 +7,6 @@ import struct
 import subprocess
 
 import pytest
-
 from node_program import OTTLA, Node, eventually
 from node_program import ottla as run
 from raw_client import RawClient, batch, crc32c
@@ -33,11 +32,20 @@ def node(tmp_path_factory):
 
 @pytest.fixture
 def ottla(node):
-    """Runs a command and returns its output. With an exit code it returns standard error, and standard output must be empty."""
+    """Runs a command and returns its output.
+
+    With an exit code it returns standard error, and standard output must be empty.
+    """
 
     def invoke(*arguments, code=0, lines=None):
         text = None if lines is None else "".join(line + "\n" for line in lines)
-        done = subprocess.run([OTTLA, *arguments, "--bootstrap-server", f"127.0.0.1:{node.port}"], input=text, capture_output=True, text=True, timeout=60)
+        done = subprocess.run(
+            [OTTLA, *arguments, "--bootstrap-server", f"127.0.0.1:{node.port}"],
+            input=text,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         assert done.returncode == code, done.stderr
         assert (done.stdout if code else done.stderr) == ""
         assert all(len(line) <= 80 for line in done.stdout.splitlines()) or "--json" in arguments
@@ -54,14 +62,21 @@ def objects(text):
 
 
 def test_topics_are_created_and_deleted(ottla):
-    assert ottla("topic", "create", "new", "--partitions", "3", "--set", "retention.ms=60000") == "Topic new is created.\n"
+    assert (
+        ottla("topic", "create", "new", "--partitions", "3", "--set", "retention.ms=60000") == "Topic new is created.\n"
+    )
     assert any(line.split() == ["new", "3", "1", "0", "0"] for line in ottla("topic", "list").splitlines())
     assert "60000" in ottla("config", "show", "topic", "new", "retention.ms")
     assert "topic new: TOPIC_ALREADY_EXISTS: " in ottla("topic", "create", "new", code=1)
-    assert "topic far: INVALID_REPLICATION_FACTOR: " in ottla("topic", "create", "far", "--replication-factor", "3", code=1)
+    assert "topic far: INVALID_REPLICATION_FACTOR: " in ottla(
+        "topic", "create", "far", "--replication-factor", "3", code=1
+    )
     assert "topic odd: INVALID_CONFIG: " in ottla("topic", "create", "odd", "--set", "retention=1", code=1)
     assert objects(ottla("topic", "delete", "new", "--json")) == [{"topic": "new"}]
-    assert ottla("topic", "delete", "new", code=1) == 'ottla: there is no topic "new". `ottla topic list` shows all that there are\n'
+    assert (
+        ottla("topic", "delete", "new", code=1)
+        == 'ottla: there is no topic "new". `ottla topic list` shows all that there are\n'
+    )
 
 
 # --- Groups
@@ -76,9 +91,15 @@ def test_a_group_from_its_first_commit_to_its_end(ottla):
     assert "billing" in ottla("group", "list")
     shown = objects(ottla("group", "describe", "billing", "--json"))
     assert sum(partition["lag"] for partition in shown) == 3
-    assert sum(partition["offset"] or 0 for partition in shown) == 10 and sum(partition["logEndOffset"] for partition in shown) == 13
+    assert (
+        sum(partition["offset"] or 0 for partition in shown) == 10
+        and sum(partition["logEndOffset"] for partition in shown) == 13
+    )
     text = ottla("group", "describe", "billing")
-    assert text.startswith("Group billing is empty, with 0 members. Its total lag is 3.\n\nPARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  MEMBER\n")
+    assert text.startswith(
+        "Group billing is empty, with 0 members. Its total lag is 3.\n\n"
+        "PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  MEMBER\n"
+    )
 
     would = ottla("group", "reset", "billing", "--to", "earliest", "--dry-run")
     assert would.startswith("PARTITION  CURRENT-OFFSET  NEW-OFFSET\n")
@@ -87,7 +108,9 @@ def test_a_group_from_its_first_commit_to_its_end(ottla):
     assert "lag is 13." in ottla("group", "describe", "billing")
     assert len(ottla("consume", "work", "--group", "billing").splitlines()) == 13
     moved = objects(ottla("group", "reset", "billing", "work", "--partition", "1", "--to", "0", "--json"))
-    assert moved == [{"group": "billing", "topic": "work", "partition": 1, "previousOffset": moved[0]["previousOffset"], "offset": 0}]
+    assert moved == [
+        {"group": "billing", "topic": "work", "partition": 1, "previousOffset": moved[0]["previousOffset"], "offset": 0}
+    ]
     ottla("group", "reset", "billing", "--to", "-1h")
     assert "lag is 13." in ottla("group", "describe", "billing")
     ottla("group", "reset", "billing", "--to", "2200-01-01")  # no record has such a late timestamp
@@ -99,14 +122,20 @@ def test_a_group_from_its_first_commit_to_its_end(ottla):
 
 def test_a_group_with_members_cannot_be_reset_or_deleted(ottla, node):
     ottla("produce", "live", lines=["1"])
-    following = subprocess.Popen([OTTLA, "consume", "live", "-f", "--group", "busy", "--bootstrap-server", f"127.0.0.1:{node.port}"], stdout=subprocess.PIPE, text=True)
+    following = subprocess.Popen(
+        [OTTLA, "consume", "live", "-f", "--group", "busy", "--bootstrap-server", f"127.0.0.1:{node.port}"],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     try:
         assert following.stdout.readline() == "1\n"
         shown = objects(ottla("group", "describe", "busy", "--json"))
         assert {partition["clientHost"] for partition in shown} == {"127.0.0.1"} and len(shown) == 2
         text = ottla("group", "describe", "busy")
         assert text.startswith("Group busy is stable, with 1 member.") and "MEMBER  CLIENT" in text
-        assert "group busy has active members, which would ignore the reset" in ottla("group", "reset", "busy", "--to", "latest", code=1)
+        assert "group busy has active members, which would ignore the reset" in ottla(
+            "group", "reset", "busy", "--to", "latest", code=1
+        )
         assert "group busy has members. Stop them first" in ottla("group", "delete", "busy", code=1)
     finally:
         following.send_signal(signal.SIGINT)
@@ -127,12 +156,23 @@ def test_group_errors(ottla):
     assert ottla("group", "delete", "missing", code=1) == no_such_group
     assert "has committed nothing yet. Name the topic" in ottla("group", "reset", "missing", "--to", "latest", code=1)
     assert 'there is no topic "knwon"' in ottla("group", "reset", "missing", "knwon", "--to", "latest", code=1)
-    assert "topic known has no partition 7; it has 2, counted from 0" in ottla("group", "reset", "g", "known", "--partition", "7", "--to", "latest", code=1)
-    assert "--to yesterday: expects earliest, latest, an offset" in ottla("group", "reset", "g", "known", "--to", "yesterday", code=1)
+    assert "topic known has no partition 7; it has 2, counted from 0" in ottla(
+        "group", "reset", "g", "known", "--partition", "7", "--to", "latest", code=1
+    )
+    assert "--to yesterday: expects earliest, latest, an offset" in ottla(
+        "group", "reset", "g", "known", "--to", "yesterday", code=1
+    )
     assert "has the offsets 0 to " in ottla("group", "reset", "g", "known", "--to", "99", code=1)
-    assert "--partition needs the name of the topic" in ottla("group", "reset", "g", "--partition", "1", "--to", "latest", code=1)
-    assert run("group").stderr == "ottla: ottla group needs a command: list, describe, reset, delete; --help says more\n"
-    assert "Also takes --bootstrap-server, --command-config, --json; `ottla group --help` explains them." in run("group", "list", "--help").stdout
+    assert "--partition needs the name of the topic" in ottla(
+        "group", "reset", "g", "--partition", "1", "--to", "latest", code=1
+    )
+    assert (
+        run("group").stderr == "ottla: ottla group needs a command: list, describe, reset, delete; --help says more\n"
+    )
+    assert (
+        "Also takes --bootstrap-server, --command-config, --json; `ottla group --help` explains them."
+        in run("group", "list", "--help").stdout
+    )
 
 
 # --- Settings
@@ -145,17 +185,31 @@ def test_settings_of_a_topic(ottla):
     )
     own = {"topic": "set", "name": "retention.ms", "value": "60000", "source": "topic"}
     assert eventually(lambda: own in objects(ottla("config", "show", "topic", "set", "--json")))
-    assert ["retention.ms", "topic", "60000"] in [line.split() for line in ottla("config", "show", "topic", "set").splitlines()]
-    assert ottla("config", "show", "topic", "set", "max.message.bytes").splitlines()[1].split()[:2] == ["max.message.bytes", "default"]
+    assert ["retention.ms", "topic", "60000"] in [
+        line.split() for line in ottla("config", "show", "topic", "set").splitlines()
+    ]
+    assert ottla("config", "show", "topic", "set", "max.message.bytes").splitlines()[1].split()[:2] == [
+        "max.message.bytes",
+        "default",
+    ]
     assert len(objects(ottla("config", "show", "topic", "set", "--all", "--json"))) > 20
-    assert ottla("config", "unset", "topic", "set", "retention.ms") == "retention.ms of topic set is not set any more.\n"
+    assert (
+        ottla("config", "unset", "topic", "set", "retention.ms") == "retention.ms of topic set is not set any more.\n"
+    )
     assert eventually(lambda: own not in objects(ottla("config", "show", "topic", "set", "--json")))
 
 
 def test_settings_of_nodes(ottla):
-    assert {"node": "1", "name": "num.partitions", "value": "2", "source": "static"} in objects(ottla("config", "show", "node", "1", "--json"))
+    assert {"node": "1", "name": "num.partitions", "value": "2", "source": "static"} in objects(
+        ottla("config", "show", "node", "1", "--json")
+    )
     ottla("config", "set", "node", "all", "log.retention.ms=7200000")
-    assert eventually(lambda: {"node": "all", "name": "log.retention.ms", "value": "7200000", "source": "all nodes"} in objects(ottla("config", "show", "node", "all", "--json")))
+    assert eventually(
+        lambda: (
+            {"node": "all", "name": "log.retention.ms", "value": "7200000", "source": "all nodes"}
+            in objects(ottla("config", "show", "node", "all", "--json"))
+        )
+    )
 
 
 def test_settings_of_groups(ottla):
@@ -190,7 +244,9 @@ def of_transaction(records, producer):
 def test_a_transaction_that_no_coordinator_knows(ottla, node):
     ottla("produce", "stuck", lines=["before"])
     with node.client() as client:
-        assert client.produce("stuck", of_transaction(batch([b"x"]), 4711), partition=1, transactional_id="lost")[0] == 0
+        assert (
+            client.produce("stuck", of_transaction(batch([b"x"]), 4711), partition=1, transactional_id="lost")[0] == 0
+        )
         assert client.produce("stuck", batch([b"after"]), partition=1)[0] == 0
     committed = ("consume", "stuck", "--partition", "1", "--set", "isolation.level=read_committed")
     assert "after" not in ottla(*committed)
@@ -199,7 +255,9 @@ def test_a_transaction_that_no_coordinator_knows(ottla, node):
     assert "`ottla transaction abort --partition stuck-1` ends it" in text
     [shown] = objects(ottla("transaction", "list", "--json"))
     assert (shown["state"], shown["producerId"], shown["partitions"]) == ("hanging", 4711, ["stuck-1"])
-    assert ottla("transaction", "abort", "--partition", "stuck-1") == "The transaction in partition stuck-1 is aborted.\n"
+    assert (
+        ottla("transaction", "abort", "--partition", "stuck-1") == "The transaction in partition stuck-1 is aborted.\n"
+    )
     assert "stuck-1" not in ottla("transaction", "list")
     assert "after" in ottla(*committed)
 
@@ -223,4 +281,6 @@ def test_transaction_errors(ottla):
     assert 'there is no transactional id "missing"' in ottla("transaction", "describe", "missing", code=1)
     assert 'there is no transactional id "missing"' in ottla("transaction", "abort", "missing", code=1)
     assert "needs a transactional id, or --partition TOPIC-N" in ottla("transaction", "abort", code=1)
-    assert "partition t-0 has no transaction that its coordinator does not know" in ottla("transaction", "abort", "--partition", "t-0", code=1)
+    assert "partition t-0 has no transaction that its coordinator does not know" in ottla(
+        "transaction", "abort", "--partition", "t-0", code=1
+    )

@@ -1,4 +1,6 @@
-"""`ottla cluster` and `ottla quorum`: against three real nodes, and against a fake node that describes an unhealthy cluster."""
+"""`ottla cluster` and `ottla quorum`: against three real nodes, and against a fake node that describes an unhealthy
+cluster.
+"""
 
 import json
 import socket
@@ -6,9 +8,9 @@ import time
 import urllib.request
 
 import pytest
-
-from node_program import eventually, stable_port, ottla, output_of
 from fake_node import NOW, FakeNode, cluster_state, quorum, replica
+from node_program import eventually, ottla, output_of, stable_port
+
 
 def problems(*arguments):
     return " ".join(each["problem"] for each in json.loads(output_of(*arguments, "--json"))["problems"])
@@ -26,7 +28,10 @@ def test_three_nodes_and_the_loss_of_one_after_the_other(three):
     shown = json.loads(output_of("cluster", *at, "--json"))
     assert [node["state"] for node in shown["nodes"]] == ["up"] * 3
     assert [node["leaderCount"] for node in shown["nodes"]] == [2] * 3
-    assert sorted(role for node in shown["nodes"] for role in node["roles"]) == ["broker"] * 3 + ["controller"] + ["voter"] * 2
+    assert (
+        sorted(role for node in shown["nodes"] for role in node["roles"])
+        == ["broker"] * 3 + ["controller"] + ["voter"] * 2
+    )
     assert "orders-5" in output_of("cluster", *at, "--partitions")
 
     leader = shown["controllerId"]
@@ -109,16 +114,52 @@ def test_a_node_without_replicas_can_be_unregistered(three):
 @pytest.mark.parametrize(
     "state, problem, remedy",
     [
-        (cluster_state([replica(1)], [replica(2)]), "There are two nodes, and node 1 must stay up", "Start a third node"),
+        (
+            cluster_state([replica(1)], [replica(2)]),
+            "There are two nodes, and node 1 must stay up",
+            "Start a third node",
+        ),
         (cluster_state([replica(1)], [replica(2), replica(3)]), "Only node 1 is a voter", "`ottla quorum add 2`"),
-        (cluster_state([replica(1), replica(2)], [replica(3)]), "There are two voters", "`ottla quorum add 3` makes a third node a voter"),
-        (cluster_state([replica(1), replica(2), replica(3, end=60, caught_up=11_000)]), "Node 3 is a voter, and lags the leader by 40 records", "slow disk"),
-        (cluster_state([replica(1), replica(2), replica(3, last_fetch=9_000)]), "If one more voter stops, nothing can be", "`ottla quorum remove 3`"),
-        (cluster_state([replica(id) for id in range(1, 5)] + [replica(5, last_fetch=9_000)]), "Another voter may stop without harm", "Start node 5 again"),
-        (cluster_state([replica(1), replica(2), replica(3)], partitions=[(-1, [2], [2])]), "Partition t-0 is offline: node 2 runs without the disk", "old directories in log.dirs"),
-        (cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])]), "Partition t-0 is under-replicated: the ISR lacks node 2", "catch up by themselves"),
-        (cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])], min_isr=2), "Partition t-0 refuses writes with acks=all", "catch up by themselves"),
-        (cluster_state([replica(1), replica(2), replica(3)], partitions=[(-1, [2, 3], [3])], fenced=[2, 3]), "because only nodes 2 and 3 have the records", "Start nodes 2 and 3 again"),
+        (
+            cluster_state([replica(1), replica(2)], [replica(3)]),
+            "There are two voters",
+            "`ottla quorum add 3` makes a third node a voter",
+        ),
+        (
+            cluster_state([replica(1), replica(2), replica(3, end=60, caught_up=11_000)]),
+            "Node 3 is a voter, and lags the leader by 40 records",
+            "slow disk",
+        ),
+        (
+            cluster_state([replica(1), replica(2), replica(3, last_fetch=9_000)]),
+            "If one more voter stops, nothing can be",
+            "`ottla quorum remove 3`",
+        ),
+        (
+            cluster_state([replica(id) for id in range(1, 5)] + [replica(5, last_fetch=9_000)]),
+            "Another voter may stop without harm",
+            "Start node 5 again",
+        ),
+        (
+            cluster_state([replica(1), replica(2), replica(3)], partitions=[(-1, [2], [2])]),
+            "Partition t-0 is offline: node 2 runs without the disk",
+            "old directories in log.dirs",
+        ),
+        (
+            cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])]),
+            "Partition t-0 is under-replicated: the ISR lacks node 2",
+            "catch up by themselves",
+        ),
+        (
+            cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])], min_isr=2),
+            "Partition t-0 refuses writes with acks=all",
+            "catch up by themselves",
+        ),
+        (
+            cluster_state([replica(1), replica(2), replica(3)], partitions=[(-1, [2, 3], [3])], fenced=[2, 3]),
+            "because only nodes 2 and 3 have the records",
+            "Start nodes 2 and 3 again",
+        ),
     ],
 )
 def test_reports_the_problem_and_its_remedy(state, problem, remedy):
@@ -130,15 +171,26 @@ def test_reports_the_problem_and_its_remedy(state, problem, remedy):
 
 @pytest.mark.parametrize("port, is_reported", [(9003, True), (9004, False)])
 def test_notices_a_node_that_came_back_under_a_new_id(port, is_reported):
-    state = cluster_state([replica(1), replica(2), replica(3)], [replica(4)], partitions=[(1, [1, 2, 3], [1, 2])], fenced=[3])
+    state = cluster_state(
+        [replica(1), replica(2), replica(3)], [replica(4)], partitions=[(1, [1, 2, 3], [1, 2])], fenced=[3]
+    )
     state["DescribeCluster"]["brokers"][3]["port"] = port
     node = FakeNode(state)
-    assert ("Node 4 runs at the address of node 3" in problems("cluster", "--bootstrap-server", node.address)) == is_reported
+    assert (
+        "Node 4 runs at the address of node 3" in problems("cluster", "--bootstrap-server", node.address)
+    ) == is_reported
     node.close()
 
 
 def test_prints_a_table():
-    node = FakeNode({"Metadata": {}, "DescribeQuorum": quorum([replica(1), replica(12, end=93, last_fetch=75_000)], [replica(3, end=-1, last_fetch=NOW + 1)])})
+    node = FakeNode(
+        {
+            "Metadata": {},
+            "DescribeQuorum": quorum(
+                [replica(1), replica(12, end=93, last_fetch=75_000)], [replica(3, end=-1, last_fetch=NOW + 1)]
+            ),
+        }
+    )
     table = output_of("quorum", "--bootstrap-server", node.address).split("\n\n")[1]
     assert table == (
         "NODE  ROLE      LOG-END-OFFSET  LAG  LAST-FETCH  ADDRESS\n"
@@ -165,7 +217,10 @@ def test_fails_at_once_when_no_node_listens():
     for subcommand in "cluster", "quorum":
         done = ottla(subcommand, "--bootstrap-server", f"127.0.0.1:{port}")
         assert done.returncode == 1 and done.stdout == ""
-        assert done.stderr == f"ottla: no node responds at 127.0.0.1:{port}: Connection refused. `ottla node` starts one, and --bootstrap-server names its address\n"
+        assert done.stderr == (
+            f"ottla: no node responds at 127.0.0.1:{port}: Connection refused. `ottla node` starts one, "
+            "and --bootstrap-server names its address\n"
+        )
     assert time.monotonic() - started < 20
     done = ottla("cluster", "--bootstrap-server", "nowhere")
     assert done.returncode == 1 and "expects host:port" in done.stderr

@@ -6,7 +6,6 @@ import shutil
 import subprocess
 
 import pytest
-
 from node_program import OTTLA, ottla, output_of
 from raw_client import RawClient
 
@@ -72,8 +71,20 @@ def shell(tmp_path):
     def run(name, script):
         if shutil.which(name) is None:
             pytest.skip(f"this machine has no {name}")
-        environment = {**os.environ, "PATH": f"{pathlib.Path(OTTLA).parent}:{os.environ['PATH']}", "HOME": str(tmp_path), "TERM": "xterm"}
-        done = subprocess.run([name, *(["-f"] if name == "zsh" else []), "-c", script], cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=60)
+        environment = {
+            **os.environ,
+            "PATH": f"{pathlib.Path(OTTLA).parent}:{os.environ['PATH']}",
+            "HOME": str(tmp_path),
+            "TERM": "xterm",
+        }
+        done = subprocess.run(
+            [name, *(["-f"] if name == "zsh" else []), "-c", script],
+            cwd=tmp_path,
+            env=environment,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         assert done.returncode == 0 and done.stderr == "", done.stderr
         return done.stdout.splitlines()
 
@@ -82,7 +93,10 @@ def shell(tmp_path):
 
 BASH = """source <(ottla completion bash)
 complete -p ottla
-try() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=(); _ottla ottla "${@: -1}" "${@: -2:1}" 2> /dev/null; echo "${COMPREPLY[@]}"; }
+try() {
+  COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=()
+  _ottla ottla "${@: -1}" "${@: -2:1}" 2> /dev/null; echo "${COMPREPLY[@]}"
+}
 touch one.log
 try ottla con
 try ottla config show ''
@@ -95,7 +109,10 @@ def test_bash(shell):
 
 
 def test_fish(shell):
-    script = "ottla completion fish | source; touch one.log; complete -C 'ottla con'; complete -C 'ottla config show '; complete -C 'ottla log dump o'"
+    script = (
+        "ottla completion fish | source; touch one.log; complete -C 'ottla con'; complete -C 'ottla config show '; "
+        "complete -C 'ottla log dump o'"
+    )
     found = [line.partition("\t")[0] for line in shell("fish", script)]
     assert found == ["config", "consume", "group", "node", "topic", "one.log"]
 
@@ -105,7 +122,8 @@ def test_zsh(shell, tmp_path):
     script = r"""
 zmodload zsh/zpty
 zpty inner 'PS1= zsh -f -i'
-zpty -w inner 'autoload -Uz compinit && compinit -u -D && source <(ottla completion zsh) && touch one.log && echo rea""dy'
+zpty -w inner 'autoload -Uz compinit && compinit -u -D &&' \
+  'source <(ottla completion zsh) && touch one.log && echo rea""dy'
 zpty -r inner answer '*ready*'
 for line in 'echo ottla config sh' 'ottla config sh' 'ottla log dump o'; do
   zpty -n -w inner "$line"$'\t'$'\C-a'"echo 'is: "$'\C-e'"'"$'\n'
@@ -114,4 +132,8 @@ for line in 'echo ottla config sh' 'ottla config sh' 'ottla log dump o'; do
 done
 zpty -d inner
 """
-    assert [line.strip() for line in shell("zsh", script)] == ["is: echo ottla config sh", "is: ottla config show", "is: ottla log dump one.log"]
+    assert [line.strip() for line in shell("zsh", script)] == [
+        "is: echo ottla config sh",
+        "is: ottla config show",
+        "is: ottla log dump one.log",
+    ]

@@ -2,7 +2,6 @@ import concurrent.futures
 import signal
 
 import pytest
-
 from node_program import Node, stable_port
 
 

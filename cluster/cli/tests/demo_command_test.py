@@ -27,4 +27,7 @@ def test_a_running_cluster_is_used(node):
 def test_a_missing_broker_is_named_at_once():
     done = demo("--bootstrap-server", "127.0.0.1:1")
     assert done.returncode == 1
-    assert done.stderr == "ottla: no broker responded at 127.0.0.1:1 (Connection refused); without --bootstrap-server, the demo starts nodes of its own\n"
+    assert done.stderr == (
+        "ottla: no broker responded at 127.0.0.1:1 (Connection refused); without --bootstrap-server, "
+        "the demo starts nodes of its own\n"
+    )

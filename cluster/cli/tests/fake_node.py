@@ -9,7 +9,15 @@ import threading
 from node_program import OTTLA
 
 NOW = 1_700_000_000_000
-VERSIONS = {2: ("ListOffsets", 9), 3: ("Metadata", 13), 32: ("DescribeConfigs", 4), 55: ("DescribeQuorum", 2), 60: ("DescribeCluster", 2), 80: ("AddRaftVoter", 1), 81: ("RemoveRaftVoter", 0)}
+VERSIONS = {
+    2: ("ListOffsets", 9),
+    3: ("Metadata", 13),
+    32: ("DescribeConfigs", 4),
+    55: ("DescribeQuorum", 2),
+    60: ("DescribeCluster", 2),
+    80: ("AddRaftVoter", 1),
+    81: ("RemoveRaftVoter", 0),
+}
 
 
 def encode(api, version, correlation, body):
@@ -20,11 +28,23 @@ def encode(api, version, correlation, body):
 
 
 def replica(id, end=100, last_fetch=0, caught_up=0):
-    return {"replicaId": id, "logEndOffset": end, "lastFetchTimestamp": NOW - last_fetch, "lastCaughtUpTimestamp": NOW - caught_up}
+    return {
+        "replicaId": id,
+        "logEndOffset": end,
+        "lastFetchTimestamp": NOW - last_fetch,
+        "lastCaughtUpTimestamp": NOW - caught_up,
+    }
 
 
 def quorum(voters, observers=()):
-    partition = {"partitionIndex": 0, "leaderId": 1, "leaderEpoch": 4, "highWatermark": 100, "currentVoters": list(voters), "observers": list(observers)}
+    partition = {
+        "partitionIndex": 0,
+        "leaderId": 1,
+        "leaderEpoch": 4,
+        "highWatermark": 100,
+        "currentVoters": list(voters),
+        "observers": list(observers),
+    }
     return {"topics": [{"topicName": "__cluster_metadata", "partitions": [partition]}]}
 
 
@@ -32,11 +52,22 @@ def cluster_state(voters, observers=(), partitions=(), fenced=(), min_isr=1):
     """The responses of a node. A partition is its leader, its replicas and its ISR."""
     ids = [each["replicaId"] for each in [*voters, *observers]]
     brokers = [{"brokerId": id, "host": "10.0.0.1", "port": 9000 + id, "isFenced": id in fenced} for id in ids]
-    described = [{"partitionIndex": index, "leaderId": leader, "replicaNodes": replicas, "isrNodes": isr} for index, (leader, replicas, isr) in enumerate(partitions)]
+    described = [
+        {"partitionIndex": index, "leaderId": leader, "replicaNodes": replicas, "isrNodes": isr}
+        for index, (leader, replicas, isr) in enumerate(partitions)
+    ]
     return {
         "DescribeCluster": {"clusterId": "one", "brokers": brokers},
         "Metadata": {"topics": [{"name": "t", "partitions": described}]},
-        "DescribeConfigs": {"results": [{"resourceType": 2, "resourceName": "t", "configs": [{"name": "min.insync.replicas", "value": str(min_isr)}]}]},
+        "DescribeConfigs": {
+            "results": [
+                {
+                    "resourceType": 2,
+                    "resourceName": "t",
+                    "configs": [{"name": "min.insync.replicas", "value": str(min_isr)}],
+                }
+            ]
+        },
         "DescribeQuorum": quorum(voters, observers),
     }
 
@@ -65,7 +96,14 @@ class FakeNode:
             key, version, correlation = struct.unpack(">hhi", stream.read(struct.unpack(">i", prefix)[0])[:8])
             if key == 18:
                 keys = [{"apiKey": known, "minVersion": 0, "maxVersion": last} for known, (_, last) in VERSIONS.items()]
-                connection.sendall(encode("ApiVersions", version, correlation, {"apiKeys": [*keys, {"apiKey": 18, "minVersion": 0, "maxVersion": 3}]}))
+                connection.sendall(
+                    encode(
+                        "ApiVersions",
+                        version,
+                        correlation,
+                        {"apiKeys": [*keys, {"apiKey": 18, "minVersion": 0, "maxVersion": 3}]},
+                    )
+                )
                 continue
             api = VERSIONS[key][0]
             self.requests.append(api)

@@ -1,6 +1,8 @@
-"""A node whose disk is full: a small tmpfs in its own mount namespace, where another file takes all space and frees it again.
+"""A node whose disk is full: a small tmpfs in its own mount namespace, where another file takes all space and frees it
+again.
 
-Producers get an error that they may retry, and all other clients are served. Nothing acknowledged is lost, and the node recovers by itself when there is space again.
+Producers get an error that they may retry, and all other clients are served. Nothing acknowledged is lost, and the node
+recovers by itself when there is space again.
 """
 
 import os
@@ -12,7 +14,6 @@ import threading
 import time
 
 import pytest
-
 from raw_client import batch
 
 SIZE = 16 << 20
@@ -27,12 +28,22 @@ class SmallDisk:
         folder.mkdir()
         script = f"mount -t tmpfs -o size={SIZE} small '{folder}' && echo mounted && exec sleep 1000"
         self.holder = subprocess.Popen(
-            ["unshare", "--mount", "--propagation", "private", "sh", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            ["unshare", "--mount", "--propagation", "private", "sh", "-c", script],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
         output = self.holder.stdout.readline().strip()
         if output != "mounted":
             self.close()
             pytest.skip(f"this machine cannot mount a tmpfs here: {output}")
-        self.enter = ["nsenter", f"--target={self.holder.pid}", "--mount", "--root", "--wd"]  # without --root it would leave a chroot
+        self.enter = [
+            "nsenter",
+            f"--target={self.holder.pid}",
+            "--mount",
+            "--root",
+            "--wd",
+        ]  # without --root it would leave a chroot
         self.folder = pathlib.Path(f"/proc/{self.holder.pid}/root{folder}")
         self.ballast = self.folder / "lost+found"  # a name that data directories ignore
 
@@ -98,8 +109,13 @@ class Writer:
 
 
 # The node's periodic work runs often, so that it also happens while the disk is full.
-BUSY = ["log.retention.ms=-1", "log.flush.offset.checkpoint.interval.ms=50", "log.retention.check.interval.ms=50", "log.segment.bytes=1048576",
-        "log.initial.task.delay.ms=0"]
+BUSY = [
+    "log.retention.ms=-1",
+    "log.flush.offset.checkpoint.interval.ms=50",
+    "log.retention.check.interval.ms=50",
+    "log.segment.bytes=1048576",
+    "log.initial.task.delay.ms=0",
+]
 
 
 @pytest.mark.parametrize("durability", ["persisted", "replicated"])
@@ -159,7 +175,9 @@ def test_topics_can_be_created_again_when_there_is_space(node, disk):
         writer = Writer("before")
         writer.until(client, 0, 1)
         disk.fill()
-        errors = [client.create_topic(f"full-{at}", 3) for at in range(200)]  # the metadata log's last page has space for some
+        errors = [
+            client.create_topic(f"full-{at}", 3) for at in range(200)
+        ]  # the metadata log's last page has space for some
         assert set(errors) <= {0, KAFKA_STORAGE_ERROR} and errors[-1] == KAFKA_STORAGE_ERROR
         writer.expect_all(client)
         assert it.alive()

@@ -7,7 +7,6 @@ import subprocess
 import time
 
 import pytest
-
 from node_program import OTTLA, READY
 from raw_client import RawClient, batch
 
@@ -21,7 +20,9 @@ class Shell:
 
     def start(self, *arguments):
         log = open(self.folder / f"log-{len(self.nodes)}", "w+")
-        process = subprocess.Popen([OTTLA, "node", *arguments], cwd=self.folder, stdout=subprocess.PIPE, stderr=log, text=True)
+        process = subprocess.Popen(
+            [OTTLA, "node", *arguments], cwd=self.folder, stdout=subprocess.PIPE, stderr=log, text=True
+        )
         process.log = log
         self.nodes.append(process)
         return process
@@ -76,7 +77,9 @@ def test_three_nodes_share_a_folder_and_find_their_data_again(shell):
     )
     for joiner in joiners:
         await_log(joiner, r'"has joined a cluster" cluster=\S+ node=\d voters=(1|"1, 2, 3") data=')
-    assert any('voters="1, 2, 3"' in log_of(joiner) for joiner in joiners), "the last one is ready only when all three are voters"
+    assert any('voters="1, 2, 3"' in log_of(joiner) for joiner in joiners), (
+        "the last one is ready only when all three are voters"
+    )
     # The same command brings a node back, also while the first node is down.
     first_node.kill()
     first_node.wait()
@@ -98,7 +101,10 @@ def test_logs_what_it_waits_for(shell):
         unresponsive.listen()
         nobody = free.getsockname()[1]
         process = shell.start("--join", f"localhost:{nobody},localhost:{unresponsive.getsockname()[1]}")
-        await_log(process, f"waits for a node .*localhost:{nobody}: Connection refused; localhost.*(no response|answer|respond)")
+        await_log(
+            process,
+            f"waits for a node .*localhost:{nobody}: Connection refused; localhost.*(no response|answer|respond)",
+        )
         process.terminate()
         assert process.wait(20) == 0
 
@@ -124,7 +130,9 @@ def test_refuses_data_of_another_cluster(shell):
     joiner.wait(20)
     joiner = shell.start("--join", f"localhost:{ports[1]}")
     assert joiner.wait(20) == 1
-    assert re.search(r"the node at localhost:\d+ belongs to cluster \S+, and the data in ottla-data-2 to cluster", log_of(joiner))
+    assert re.search(
+        r"the node at localhost:\d+ belongs to cluster \S+, and the data in ottla-data-2 to cluster", log_of(joiner)
+    )
     assert "find out which has your records before you remove anything" in log_of(joiner)
 
 
@@ -144,7 +152,10 @@ def test_a_node_with_a_duplicate_id_names_the_other_node(shell):
     duplicate = shell.start("--join", f"localhost:{port}", "--set", f"node.id={original[0]}")
     assert duplicate.wait(40) == 1
     assert "is the address right" not in log_of(duplicate)
-    assert re.search(r"two nodes have the id 2\. The one at 127\.0\.0\.1:\d+ runs, so the one at 127\.0\.0\.1:\d+ cannot", log_of(duplicate))
+    assert re.search(
+        r"two nodes have the id 2\. The one at 127\.0\.0\.1:\d+ runs, so the one at 127\.0\.0\.1:\d+ cannot",
+        log_of(duplicate),
+    )
 
 
 def test_a_node_with_a_new_disk_explains_how_to_rejoin(shell):
@@ -156,7 +167,10 @@ def test_a_node_with_a_new_disk_explains_how_to_rejoin(shell):
     (shell.folder / "ottla-data").rename(shell.folder / "lost")
     first_node = shell.start("--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
     assert first_node.wait(20) == 1
-    help = re.search(r"move /\S*ottla-data away and start it with --join (\S+) --set node\.id=1\. What clients wrote", log_of(first_node))
+    help = re.search(
+        r"move /\S*ottla-data away and start it with --join (\S+) --set node\.id=1\. What clients wrote",
+        log_of(first_node),
+    )
     assert help and joiner[0] == 2
 
 
@@ -166,7 +180,9 @@ def free_port():
         return it.getsockname()[1]
 
 
-@pytest.mark.parametrize("voters", ["controller.quorum.bootstrap.servers=localhost:{}", "controller.quorum.voters=1@localhost:{}"])
+@pytest.mark.parametrize(
+    "voters", ["controller.quorum.bootstrap.servers=localhost:{}", "controller.quorum.voters=1@localhost:{}"]
+)
 def test_kafkas_files_for_separate_roles(shell, voters):
     port = free_port()
     both = f"{voters.format(port)}\ncontroller.listener.names=CONTROLLER\ninter.broker.listener.name=PLAINTEXT\n"
@@ -180,7 +196,9 @@ def test_kafkas_files_for_separate_roles(shell, voters):
     broker = shell.start("--config", "broker.properties")
     await_log(broker, "waits for a node of the cluster that it is to join")
     controller = shell.start("--config", "controller.properties")
-    assert re.match(rf"ottla \S+: node 1 listens at CONTROLLER://localhost:{port}, data in controller", controller.stdout.readline())
+    assert re.match(
+        rf"ottla \S+: node 1 listens at CONTROLLER://localhost:{port}, data in controller", controller.stdout.readline()
+    )
     number, clients, _ = ready(broker)
     assert number == 2
     await_log(broker, '"has joined a cluster" .* node=2 voters=1 ')

@@ -1,16 +1,18 @@
-"""What holds for all commands that query a cluster: they list what they can while a node is away, and --json prints only objects."""
+"""What holds for all commands that query a cluster: they list what they can while a node is away, and --json prints
+only objects.
+"""
 
 import json
 import signal
 import struct
 
 import pytest
-
 from node_program import eventually, ottla, output_of
 from raw_client import string
 from secure_program import SecureNode
 
-# No other node takes the groups and transactions of one that is away: they have one replica, and a paused node keeps its session.
+# No other node takes the groups and transactions of one that is away: they have one replica, and a paused node keeps
+# its session.
 UNREPLICATED = [
     "offsets.topic.replication.factor=1",
     "offsets.topic.num.partitions=3",
@@ -29,21 +31,28 @@ def objects(text):
 
 
 def has_producer(node, transactional_id):
-    """Sends FindCoordinator, which creates its topic, and then InitProducerId. Only the coordinator returns a producer id."""
+    """Sends FindCoordinator, which creates its topic, and then InitProducerId.
+
+    Only the coordinator returns a producer id.
+    """
     with node.client() as client:
         client.request(10, 1, string(transactional_id) + b"\1")
         return client.request(22, 1, string(transactional_id) + struct.pack(">i", 60_000))[4:6] == b"\0\0"
 
 
 @pytest.mark.parametrize("three", [UNREPLICATED], indirect=True, ids=["unreplicated"])
-@pytest.mark.parametrize(("fault", "reason"), [(signal.SIGSTOP, "does not respond"), (signal.SIGKILL, "is down")], ids=["paused", "killed"])
+@pytest.mark.parametrize(
+    ("fault", "reason"), [(signal.SIGSTOP, "does not respond"), (signal.SIGKILL, "is down")], ids=["paused", "killed"]
+)
 def test_the_rest_is_listed_while_a_node_is_away(three, fault, reason):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
     assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
     output_of("topic", "create", "orders", "--partitions", "1", *at)
     for name in NAMES:
         output_of("group", "reset", name, "orders", "--to", "earliest", *at)
-    coordinators = {group["group"]: group["coordinator"] for group in objects(output_of("group", "list", "--json", *at))}
+    coordinators = {
+        group["group"]: group["coordinator"] for group in objects(output_of("group", "list", "--json", *at))
+    }
     assert sorted(coordinators.values()) == [1, 2, 3]
     for name in NAMES:
         assert eventually(lambda: any(has_producer(node, name) for node in three))
@@ -56,10 +65,14 @@ def test_the_rest_is_listed_while_a_node_is_away(three, fault, reason):
     if fault == signal.SIGKILL:
         assert eventually(lambda: "is down" in output_of("cluster", *at))
     groups, transactions = (ottla(subcommand, "list", "--json", *at) for subcommand in ("group", "transaction"))
-    assert {group["group"] for group in objects(groups.stdout)} == {name for name, node in coordinators.items() if node != away}
+    assert {group["group"] for group in objects(groups.stdout)} == {
+        name for name, node in coordinators.items() if node != away
+    }
     assert [one["state"] for one in objects(transactions.stdout)] == ["empty"] * 2
     for done in (groups, transactions):
-        assert done.returncode == 1 and done.stderr.startswith(f"ottla: the list may be incomplete: node {away} {reason}")
+        assert done.returncode == 1 and done.stderr.startswith(
+            f"ottla: the list may be incomplete: node {away} {reason}"
+        )
 
 
 def test_everything_is_listed_when_other_nodes_have_taken_the_place_of_a_dead_one(three):
@@ -107,7 +120,12 @@ def test_json_is_one_object_on_each_line_for_users_and_acls(tmp_path):
         return objects(output_of(*command.split(), "--command-config", node.admin_config, "--json"))
 
     try:
-        for command in (f"user add ann --file {tmp_path}/ann.properties", "user list", "acl allow ann read topic t", "acl list"):
+        for command in (
+            f"user add ann --file {tmp_path}/ann.properties",
+            "user list",
+            "acl allow ann read topic t",
+            "acl list",
+        ):
             assert run(command), command
         assert run("acl why ann read topic t") == [{"allowed": True, "acl": "ann may read topic t"}]
         assert run("acl remove ann read topic t") == [{"message": "The ACL is removed."}]

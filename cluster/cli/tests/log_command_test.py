@@ -1,6 +1,7 @@
 """The `ottla log dump` command as a person uses it. OTTLA_PROGRAM names the program.
 
-The files are what Kafka's classes wrote (core/record/tests/testdata, core/log/tests/testdata) and what is made by hand here.
+The files are what Kafka's classes wrote (core/record/tests/testdata, core/log/tests/testdata) and what is made by hand
+here.
 """
 
 import base64
@@ -78,13 +79,28 @@ def test_prints_kafkas_segments_as_kafka_reads_them(name, write):
     found, _ = lines(write(SEGMENT, data), "--records")
     batch, records = found[0], found[1:]
     assert (batch["type"], batch["position"], batch["size"], batch["crcValid"]) == ("batch", 0, len(data), True)
-    same = ["baseOffset", "count", "partitionLeaderEpoch", "producerId", "producerEpoch", "baseSequence", "maxTimestamp", "timestampType", "compression", "transactional", "control", "crc"]
+    same = [
+        "baseOffset",
+        "count",
+        "partitionLeaderEpoch",
+        "producerId",
+        "producerEpoch",
+        "baseSequence",
+        "maxTimestamp",
+        "timestampType",
+        "compression",
+        "transactional",
+        "control",
+        "crc",
+    ]
     if known["deleteHorizonMs"] is None:  # it is stored in the place of the base timestamp
         same.append("baseTimestamp")
     assert {m: batch[m] for m in same} == {m: known[m] for m in same}
     assert batch["lastOffset"] == known["baseOffset"] + known["lastOffsetDelta"]
     assert batch.get("deleteHorizonMs") == known["deleteHorizonMs"]
-    assert [{m: r[m] for m in ("offset", "timestamp", "key", "value", "headers")} for r in records] == [{**r, "value": written_out(r["value"])} for r in known["records"]]
+    assert [{m: r[m] for m in ("offset", "timestamp", "key", "value", "headers")} for r in records] == [
+        {**r, "value": written_out(r["value"])} for r in known["records"]
+    ]
 
 
 def test_prints_batches_with_positions_and_records_only_on_request(write):
@@ -112,7 +128,8 @@ def test_prints_tables(write):
         "POSITION  FIRST  LAST  TIMESTAMP            PRODUCER  CODEC",
         "       0      0     1  2023-11-14 22:13:20        -1  none",
         "  OFFSET  TIMESTAMP            KEY         VALUE",
-        '       0  2023-11-14 22:13:20  "k"         "v"  ["trace"="abc", "null"=null, "empty"="", ""="empty name", "trace"="twice", "größe-大-🦦"="ü"]',
+        '       0  2023-11-14 22:13:20  "k"         "v"  ["trace"="abc", "null"=null, "empty"="", ""="empty name", '
+        '"trace"="twice", "größe-大-🦦"="ü"]',
     ]
     assert printed[8] == '       3  2023-11-14 22:13:20  null        "beta"'
     assert printed[-2:] == [
@@ -241,8 +258,24 @@ def test_checks_an_offset_index_against_its_segment(write):
 def test_producer_snapshots_are_printed(write):
     data, known = FILES["producer-snapshot"]
     found, _ = lines(write("00000000000000000113.snapshot", data))
-    ours = ("producerId", "producerEpoch", "lastSequence", "lastOffset", "lastTimestamp", "coordinatorEpoch", "currentTxnFirstOffset")
-    theirs = ("producerId", "epoch", "lastSequence", "lastOffset", "timestamp", "coordinatorEpoch", "transactionFirstOffset")
+    ours = (
+        "producerId",
+        "producerEpoch",
+        "lastSequence",
+        "lastOffset",
+        "lastTimestamp",
+        "coordinatorEpoch",
+        "currentTxnFirstOffset",
+    )
+    theirs = (
+        "producerId",
+        "epoch",
+        "lastSequence",
+        "lastOffset",
+        "timestamp",
+        "coordinatorEpoch",
+        "transactionFirstOffset",
+    )
     assert [[p[m] for m in ours] for p in found] == sorted([p[m] for m in theirs] for p in known["entries"])
     assert lines(write("00000000000000000000.snapshot", FILES["producer-snapshot-empty"][0]))[0] == []
     for cut in range(0, len(data), 5):
@@ -260,7 +293,15 @@ def test_leader_epochs_are_printed(write):
         assert found == [{"type": "leaderEpoch", **entry} for entry in known["entries"]]
 
 
-@pytest.mark.parametrize("name", ["recovery-point-offset-checkpoint", "log-start-offset-checkpoint", "cleaner-offset-checkpoint", "replication-offset-checkpoint"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        "recovery-point-offset-checkpoint",
+        "log-start-offset-checkpoint",
+        "cleaner-offset-checkpoint",
+        "replication-offset-checkpoint",
+    ],
+)
 def test_offset_checkpoints_are_printed(name, write):
     data, known = FILES["offset-checkpoint"]
     found, _ = lines(write(name, data))
@@ -273,7 +314,9 @@ def test_partition_metadata_and_the_clean_shutdown_file_are_printed(write):
     for name in ("partition.metadata", "partition.metadata.tmp"):
         assert lines(write(name, data))[0] == [{"type": "partitionMetadata", "topicId": known["topicId"]}]
     data, _ = FILES["clean-shutdown-0"]
-    assert lines(write(".kafka_cleanshutdown", data))[0] == [{"type": "cleanShutdown", "content": base64.b64encode(data).decode()}]
+    assert lines(write(".kafka_cleanshutdown", data))[0] == [
+        {"type": "cleanShutdown", "content": base64.b64encode(data).decode()}
+    ]
 
 
 def crc32c(data):
@@ -295,7 +338,13 @@ TOPIC_ID_TEXT = "AAECAwQFBgcICQoLDA0ODw"
 
 
 def checkpoint():
-    partition = struct.pack(">H", 6) + b"orders" + struct.pack(">i", 7) + TOPIC_ID + struct.pack(">10q", 5, 80, 60, 100, 90, 1000, 3000, 30, 2000, 77)
+    partition = (
+        struct.pack(">H", 6)
+        + b"orders"
+        + struct.pack(">i", 7)
+        + TOPIC_ID
+        + struct.pack(">10q", 5, 80, 60, 100, 90, 1000, 3000, 30, 2000, 77)
+    )
     return sealed(b"otck", struct.pack(">HI", 1, 1) + partition, version=3)
 
 
@@ -303,7 +352,22 @@ def test_our_checkpoint_is_printed(write):
     found, _ = lines(write("ottla.checkpoint", checkpoint()))
     assert found == [
         {"type": "checkpoint", "clean": True, "partitions": 1},
-        {"type": "partition", "topic": "orders", "partition": 7, "topicId": TOPIC_ID_TEXT, "logStart": 5, "recoveryPoint": 80, "activeBase": 60, "logEnd": 100, "highWatermark": 90, "activeSize": 1000, "totalSize": 3000, "oldestEnd": 30, "oldestSize": 2000, "oldestLargestTimestamp": 77},
+        {
+            "type": "partition",
+            "topic": "orders",
+            "partition": 7,
+            "topicId": TOPIC_ID_TEXT,
+            "logStart": 5,
+            "recoveryPoint": 80,
+            "activeBase": 60,
+            "logEnd": 100,
+            "highWatermark": 90,
+            "activeSize": 1000,
+            "totalSize": 3000,
+            "oldestEnd": 30,
+            "oldestSize": 2000,
+            "oldestLargestTimestamp": 77,
+        },
     ]
 
 
@@ -323,9 +387,32 @@ def test_our_checksums_are_printed_and_their_chunks_on_request(write):
     file = write("ottla.sums", sealed(b"otsm", body))
     found, _ = lines(file)
     assert found == [
-        {"type": "checksums", "topicId": TOPIC_ID_TEXT, "leaderEpochsCrc": 7, "segments": 1, "windowsOffset": 100, "windowsSize": 3},
-        {"type": "segment", "baseOffset": 0, "endOffset": 100, "size": 300_000, "firstTimestamp": 1000, "largestTimestamp": 2000, "largestTimestampOffset": 99}
-        | {"indexSize": 80, "indexCrc": 1, "timeIndexSize": 120, "timeIndexCrc": 2, "abortedIndexSize": 0, "abortedIndexCrc": 0, "chunks": 2},
+        {
+            "type": "checksums",
+            "topicId": TOPIC_ID_TEXT,
+            "leaderEpochsCrc": 7,
+            "segments": 1,
+            "windowsOffset": 100,
+            "windowsSize": 3,
+        },
+        {
+            "type": "segment",
+            "baseOffset": 0,
+            "endOffset": 100,
+            "size": 300_000,
+            "firstTimestamp": 1000,
+            "largestTimestamp": 2000,
+            "largestTimestampOffset": 99,
+        }
+        | {
+            "indexSize": 80,
+            "indexCrc": 1,
+            "timeIndexSize": 120,
+            "timeIndexCrc": 2,
+            "abortedIndexSize": 0,
+            "abortedIndexCrc": 0,
+            "chunks": 2,
+        },
     ]
     assert lines(file, "--records")[0][2:] == [
         {"type": "chunk", "baseOffset": 0, "end": 262_200, "crc": 11},
@@ -353,7 +440,10 @@ def test_the_cleaner_checksum_is_printed_and_compared_with_the_cleaner_checkpoin
 def test_the_replacement_note_is_printed_and_distinguished_from_kafkas_index_of_that_name(write):
     mark = sealed(b"otrm", struct.pack(">I", 2) + struct.pack(">qqI", 42, 100, 7) + struct.pack(">qqI", 10, 300, 8))
     file = write("00000000000000000000.index.swap", mark)
-    found = [{"type": "replacement", "endOffset": 42, "size": 100, "chunksCrc": 7}, {"type": "replacement", "endOffset": 10, "size": 300, "chunksCrc": 8}]
+    found = [
+        {"type": "replacement", "endOffset": 42, "size": 100, "chunksCrc": 7},
+        {"type": "replacement", "endOffset": 10, "size": 300, "chunksCrc": 8},
+    ]
     assert lines(file) == (found, "")
     data, known = FILES["offset-index"]
     kafkas = write(known["file"] + ".swap", data)
@@ -395,7 +485,13 @@ def test_prints_the_other_files_when_one_is_bad(write, tmp_path):
 
 def test_reads_files_in_the_current_folder(write):
     folder = write(SEGMENT, batch_at(0)).parent
-    done = subprocess.run([pathlib.Path(PROGRAM).resolve(), "log", "dump", SEGMENT], cwd=folder, capture_output=True, text=True, timeout=20)
+    done = subprocess.run(
+        [pathlib.Path(PROGRAM).resolve(), "log", "dump", SEGMENT],
+        cwd=folder,
+        capture_output=True,
+        text=True,
+        timeout=20,
+    )
     assert (done.returncode, done.stdout.splitlines()[0]) == (0, SEGMENT)
 
 

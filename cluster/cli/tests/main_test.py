@@ -3,17 +3,27 @@
 import subprocess
 
 import pytest
-
 from node_program import OTTLA, ottla
 
 
 @pytest.mark.parametrize(
     "words, message",
     [
-        ([], "ottla needs a command: node, produce, consume, cluster, quorum, topic, group, config, transaction, invite, user, acl, demo, log, wire, completion; --help says more"),
-        (["sim", "--seed", "7"], "sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim"),
+        (
+            [],
+            "ottla needs a command: node, produce, consume, cluster, quorum, topic, group, config, transaction, "
+            "invite, user, acl, demo, log, wire, completion; --help says more",
+        ),
+        (
+            ["sim", "--seed", "7"],
+            "sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim",
+        ),
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
-        (["nodes", "--config", "x"], 'ottla has no command "nodes", only node, produce, consume, cluster, quorum, topic, group, config, transaction, invite, user, acl, demo, log, wire, completion'),
+        (
+            ["nodes", "--config", "x"],
+            'ottla has no command "nodes", only node, produce, consume, cluster, quorum, topic, group, config, '
+            "transaction, invite, user, acl, demo, log, wire, completion",
+        ),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
 )
@@ -28,7 +38,19 @@ def test_arguments_of_a_command_are_not_taken_for_commands():
 
 
 # Each of these connects to a cluster before it does anything else.
-CLIENT_COMMANDS = ["produce t", "consume t", "cluster", "quorum", "topic list", "group list", "config show topic t", "transaction list", "user list", "acl list", "demo"]
+CLIENT_COMMANDS = [
+    "produce t",
+    "consume t",
+    "cluster",
+    "quorum",
+    "topic list",
+    "group list",
+    "config show topic t",
+    "transaction list",
+    "user list",
+    "acl list",
+    "demo",
+]
 
 
 @pytest.mark.parametrize("option", ["--bootstrap-server", "--bootstrap"])

@@ -9,9 +9,9 @@ import threading
 import time
 
 import pytest
-
 from node_program import OTTLA, READY
 from raw_client import Closed, RawClient, batch
+
 
 def misused(*arguments):
     return subprocess.run([OTTLA, "node", *arguments], capture_output=True, text=True, timeout=20)
@@ -44,8 +44,12 @@ def test_logs_json_when_set(node, tmp_path):
 
 def test_a_file_of_settings(tmp_path):
     config = tmp_path / "server.properties"
-    config.write_text(f"# as Kafka's\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={tmp_path}/data\nnode.id=3\nnum.io.threads=8\n")
-    process = subprocess.Popen([OTTLA, "node", "--config", str(config)], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    config.write_text(
+        f"# as Kafka's\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={tmp_path}/data\nnode.id=3\nnum.io.threads=8\n"
+    )
+    process = subprocess.Popen(
+        [OTTLA, "node", "--config", str(config)], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+    )
     assert READY.fullmatch(process.stdout.readline())[1] == "3"
     process.terminate()
     _, log = process.communicate(timeout=20)
@@ -56,7 +60,9 @@ def test_a_file_of_settings(tmp_path):
 def test_refuses_wrong_settings(tmp_path):
     done = misused("--set", "listenerz=x", "--set", "num.partitions=0")
     assert done.returncode == 2 and done.stdout == ""
-    assert done.stderr.startswith('ottla: --set: unknown node setting "listenerz"; the nearest is listeners\nottla: --set: num.partitions')
+    assert done.stderr.startswith(
+        'ottla: --set: unknown node setting "listenerz"; the nearest is listeners\nottla: --set: num.partitions'
+    )
     assert misused("--nonsense").returncode == 2
     done = misused("--set", "listeners=PLAINTEXT://0.0.0.0:0", "--set", f"log.dirs={tmp_path}/data")
     assert done.returncode == 2 and "ottla.insecure.listeners" in done.stderr
@@ -135,14 +141,14 @@ def test_slow_senders_cost_little_memory(node):
         big = struct.pack(">i", 90 << 20) + struct.pack(">hhi", 0, 7, 1)  # announces 90 MiB
         for at in range(len(big)):
             for drip in drips:
-                drip.socket.sendall(big[at:at + 1])
+                drip.socket.sendall(big[at : at + 1])
         assert it.resident() - memory < 200 * (64 << 10), "memory follows what came, not what was announced"
         client.api_versions()
         for drip in drips:
             drip.socket.close()
         slow = it.client()
         for at in range(len(frame)):
-            slow.socket.sendall(frame[at:at + 1])
+            slow.socket.sendall(frame[at : at + 1])
             time.sleep(0.001)
         assert slow.read_response()
 
@@ -221,12 +227,24 @@ def test_closes_the_connection_after_a_malformed_request(node, frame):
 
 def test_several_nodes_run_in_one_process(tmp_path):
     """They stop at once, because none has to hand anything over to the others. And they find their data again."""
-    command = [OTTLA, "node", "--dev", "3", "--set", "listeners=PLAINTEXT://127.0.0.1:0", "--set", f"log.dirs={tmp_path}/data"]
+    command = [
+        OTTLA,
+        "node",
+        "--dev",
+        "3",
+        "--set",
+        "listeners=PLAINTEXT://127.0.0.1:0",
+        "--set",
+        f"log.dirs={tmp_path}/data",
+    ]
     for start in range(2):
         process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         ready = process.stdout.readline()
         ports = re.findall(r"PLAINTEXT://127\.0\.0\.1:(\d+)", ready)
-        assert re.fullmatch(r"ottla \S+: 3 nodes listen at .*, data in \S+/data, ready after \d+ ms\n", ready) and len(set(ports)) == 3
+        assert (
+            re.fullmatch(r"ottla \S+: 3 nodes listen at .*, data in \S+/data, ready after \d+ ms\n", ready)
+            and len(set(ports)) == 3
+        )
         for port in ports:
             with RawClient(int(port)) as client:
                 assert client.create_topic(f"t-{start}-{port}") == 0

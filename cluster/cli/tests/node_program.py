@@ -13,7 +13,10 @@ import time
 from raw_client import RawClient
 
 OTTLA = os.path.abspath(os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla"))
-READY = re.compile(r"ottla \S+: node (\d+) listens at PLAINTEXT://127\.0\.0\.1:(\d+)(?:, metrics at (\S+))?, data in (.*), ready after (\d+) ms\n")
+READY = re.compile(
+    r"ottla \S+: node (\d+) listens at PLAINTEXT://127\.0\.0\.1:(\d+)(?:, metrics at (\S+))?, data in (.*), "
+    r"ready after (\d+) ms\n"
+)
 
 
 def ottla(*arguments):

@@ -1,5 +1,5 @@
-"""A long test to run by hand. For SECONDS, clients come and go, topics are created and deleted, and the node is stopped, killed and
-started again. Its memory and descriptors must not grow, and nothing acknowledged may be lost.
+"""A long test to run by hand. For SECONDS, clients come and go, topics are created and deleted, and the node is
+stopped, killed and started again. Its memory and descriptors must not grow, and nothing acknowledged may be lost.
 
     make soak SECONDS=180
 """
@@ -23,8 +23,15 @@ DESCRIPTORS_MAX = 400  # one connection per client, and the files of at most CLI
 OUT_OF_RANGE = 1  # retention has deleted the records
 
 # The node's periodic work runs often.
-SETTINGS = ["log.retention.check.interval.ms=500", "log.initial.task.delay.ms=0", "log.segment.bytes=1048576", "log.retention.bytes=4194304",
-            "log.segment.delete.delay.ms=100", "log.flush.offset.checkpoint.interval.ms=200", "ottla.log.level=error"]
+SETTINGS = [
+    "log.retention.check.interval.ms=500",
+    "log.initial.task.delay.ms=0",
+    "log.segment.bytes=1048576",
+    "log.retention.bytes=4194304",
+    "log.segment.delete.delay.ms=100",
+    "log.flush.offset.checkpoint.interval.ms=200",
+    "ottla.log.level=error",
+]
 
 
 class Churn:
@@ -141,9 +148,14 @@ def test_soak(node):
         assert code == (0 if restarts % 2 == 0 else -signal.SIGKILL)
 
         quarter = len(measured) // 4
-        early, late = (median([size for size, _ in part]) for part in (measured[quarter:2 * quarter], measured[-quarter:]))
-        print(f"run {restarts}: {sum(c.done for c in clients)} requests, memory {early >> 10} to {late >> 10} KiB, at most "
-              f"{max(count for _, count in measured)} descriptors, {sum(len(c.ends) for c in clients)} topics")
+        early, late = (
+            median([size for size, _ in part]) for part in (measured[quarter : 2 * quarter], measured[-quarter:])
+        )
+        print(
+            f"run {restarts}: {sum(c.done for c in clients)} requests, memory {early >> 10} to {late >> 10} KiB, "
+            "at most "
+            f"{max(count for _, count in measured)} descriptors, {sum(len(c.ends) for c in clients)} topics"
+        )
         assert late - early < GROWTH_MAX
         assert max(count for _, count in measured) < DESCRIPTORS_MAX
 

@@ -98,7 +98,12 @@ class RawClient:
         return self.request(18, 0, b"")
 
     def create_topic(self, name, partitions=1, settings=(), replication_factor=1):
-        body = struct.pack(">i", 1) + string(name) + struct.pack(">ihi", partitions, replication_factor, 0) + struct.pack(">i", len(settings))
+        body = (
+            struct.pack(">i", 1)
+            + string(name)
+            + struct.pack(">ihi", partitions, replication_factor, 0)
+            + struct.pack(">i", len(settings))
+        )
         for key, value in settings:
             body += string(key) + string(value)
         response = self.request(19, 2, body + struct.pack(">ib", 20_000, 0))
@@ -111,14 +116,23 @@ class RawClient:
     def produce(self, topic, records, acks=-1, partition=0, transactional_id=None):
         """(error, base offset); nothing with acks=0."""
         id = struct.pack(">h", -1) if transactional_id is None else string(transactional_id)
-        body = id + struct.pack(">hii", acks, 20_000, 1) + string(topic) + struct.pack(">iii", 1, partition, len(records)) + records
+        body = (
+            id
+            + struct.pack(">hii", acks, 20_000, 1)
+            + string(topic)
+            + struct.pack(">iii", 1, partition, len(records))
+            + records
+        )
         if acks == 0:
             return self.socket.sendall(self.frame(0, 7, body))
         response = self.request(0, 7, body)
         return struct.unpack_from(">hq", response, 4 + 2 + len(topic) + 4 + 4)
 
     def begin_transaction(self, id, topic, partition):
-        """Opens a transaction of this id that has a partition, and no records yet. The coordinator's responses come from the only node."""
+        """Opens a transaction of this id that has a partition, and no records yet.
+
+        The coordinator's responses come from the only node.
+        """
         for _ in range(200):  # until there is a coordinator
             response = self.request(22, 1, string(id) + struct.pack(">i", 60_000))
             error, producer, epoch = struct.unpack_from(">hqh", response, 4)
@@ -127,11 +141,19 @@ class RawClient:
             self.request(10, 1, string(id) + b"\1")
             time.sleep(0.1)
         assert error == 0, error
-        response = self.request(24, 1, string(id) + struct.pack(">qhi", producer, epoch, 1) + string(topic) + struct.pack(">ii", 1, partition))
+        response = self.request(
+            24,
+            1,
+            string(id) + struct.pack(">qhi", producer, epoch, 1) + string(topic) + struct.pack(">ii", 1, partition),
+        )
         assert struct.unpack_from(">h", response, len(response) - 2)[0] == 0
 
     def fetch_body(self, topic, offset, wait_ms=500, size=1 << 20, partition=0):
-        return struct.pack(">iiiibi", -1, wait_ms, 1, size, 0, 1) + string(topic) + struct.pack(">iiqi", 1, partition, offset, size)
+        return (
+            struct.pack(">iiiibi", -1, wait_ms, 1, size, 0, 1)
+            + string(topic)
+            + struct.pack(">iiqi", 1, partition, offset, size)
+        )
 
     def fetch(self, topic, offset, **options):
         """(error, high watermark, bytes)."""
@@ -139,11 +161,14 @@ class RawClient:
         at = 4 + 4 + 2 + len(topic) + 4 + 4
         error, high_watermark, _, aborted = struct.unpack_from(">hqqi", response, at)
         at += 22 + max(aborted, 0) * 16
-        size, = struct.unpack_from(">i", response, at)
-        return error, high_watermark, response[at + 4:at + 4 + max(size, 0)]
+        (size,) = struct.unpack_from(">i", response, at)
+        return error, high_watermark, response[at + 4 : at + 4 + max(size, 0)]
 
     def read_all(self, topic):
-        """(base offset, count) of every batch from offset 0. Checks that batches are whole, in order and without gaps, and each CRC."""
+        """(base offset, count) of every batch from offset 0.
+
+        Checks that batches are whole, in order and without gaps, and each CRC.
+        """
         offset, batches = 0, []
         while True:
             error, end, data = self.fetch(topic, offset)
@@ -153,8 +178,8 @@ class RawClient:
                 base, size = struct.unpack_from(">qi", data, at)
                 if at + 12 + size > len(data):
                     break
-                crc, = struct.unpack_from(">I", data, at + 17)
-                assert crc32c(data[at + 21:at + 12 + size]) == crc, f"batch at {base}"
+                (crc,) = struct.unpack_from(">I", data, at + 17)
+                assert crc32c(data[at + 21 : at + 12 + size]) == crc, f"batch at {base}"
                 count = struct.unpack_from(">i", data, at + 23)[0] + 1
                 assert base == offset, f"batch at {base} where {offset} was due"
                 batches.append((base, count))

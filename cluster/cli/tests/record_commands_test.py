@@ -8,7 +8,6 @@ import subprocess
 import time
 
 import pytest
-
 from node_program import OTTLA, Node
 
 
@@ -23,7 +22,13 @@ def node(tmp_path_factory):
 def ottla(node):
     def run(subcommand, *arguments, lines=None, code=0):
         text = None if lines is None else "".join(line + "\n" for line in lines)
-        done = subprocess.run([OTTLA, subcommand, *arguments, "--bootstrap-server", f"127.0.0.1:{node.port}"], input=text, capture_output=True, text=True, timeout=60)
+        done = subprocess.run(
+            [OTTLA, subcommand, *arguments, "--bootstrap-server", f"127.0.0.1:{node.port}"],
+            input=text,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         assert done.returncode == code, done.stderr
         return done.stderr if code else done.stdout.splitlines()
 
@@ -54,8 +59,14 @@ def test_a_range(ottla):
     assert ottla("consume", "range", "--start", "earliest", "--end", "latest") == ["0", "1", "2", "3"]
     assert ottla("consume", "range", "--start", "1", "--end", "3") == ["1", "2"]
     assert ottla("consume", "range", "--start", "-1h", "--end", "-0s") == ["0", "1", "2", "3"]
-    assert ottla("consume", "range", "--start", "2200-01-01") == ottla("consume", "range", "--end", "2020-01-01T12:00Z") == []
-    assert "--start yesterday: expects earliest, latest, an offset" in ottla("consume", "range", "--start", "yesterday", code=1)
+    assert (
+        ottla("consume", "range", "--start", "2200-01-01")
+        == ottla("consume", "range", "--end", "2020-01-01T12:00Z")
+        == []
+    )
+    assert "--start yesterday: expects earliest, latest, an offset" in ottla(
+        "consume", "range", "--start", "yesterday", code=1
+    )
 
 
 def test_keys_and_a_file(ottla, tmp_path):
@@ -65,7 +76,12 @@ def test_keys_and_a_file(ottla, tmp_path):
 
 
 def test_json_keeps_everything(ottla):
-    lines = ['{"key": "k", "value": "v", "headers": [{"name": "h", "value": null}]}', '{"value_bytes": "/w=="}', '{"key": "gone", "value": null}', '{"value": {"id": 1}}']
+    lines = [
+        '{"key": "k", "value": "v", "headers": [{"name": "h", "value": null}]}',
+        '{"value_bytes": "/w=="}',
+        '{"key": "gone", "value": null}',
+        '{"value": {"id": 1}}',
+    ]
     ottla("produce", "all", "--json", lines=lines)
     first = ottla("consume", "all", "--json")
     ottla("produce", "copy", "--json", lines=first)
@@ -80,7 +96,8 @@ def test_json_keeps_everything(ottla):
 
 def test_json_keeps_timestamps_and_numbers(ottla):
     value = '{"z":[12345678901234567.89,123456789012345678901234567890,1.10],"a":"x, y: \\"}\\\\"}'
-    line = '{"timestamp": 1234, "value": %s, "headers": [{"name": "h", "value": 0.10}]}' % value.replace("1.10]", " 1.10 ]")
+    spaced = value.replace("1.10]", " 1.10 ]")
+    line = '{"timestamp": 1234, "value": ' + spaced + ', "headers": [{"name": "h", "value": 0.10}]}'
     ottla("produce", "exact", "--json", lines=[line])
     (record,) = map(json.loads, ottla("consume", "exact", "--json", "--start", "1960-01-01"))
     assert (record["timestamp"], record["value"], record["headers"]) == (1234, value, [{"name": "h", "value": "0.10"}])
@@ -101,7 +118,9 @@ def test_json_that_would_lose_something_is_refused(ottla, line, why):
 
 def test_a_setting_without_effect_is_named(node):
     command = [OTTLA, "produce", "quiet", "--set", "group.id=g", "--bootstrap-server", f"127.0.0.1:{node.port}"]
-    assert subprocess.run(command, input="", capture_output=True, text=True, check=True, timeout=60).stderr.startswith("ottla: group.id has no effect")
+    assert subprocess.run(command, input="", capture_output=True, text=True, check=True, timeout=60).stderr.startswith(
+        "ottla: group.id has no effect"
+    )
 
 
 def test_a_group_resumes_at_its_committed_offset(ottla):
@@ -113,7 +132,11 @@ def test_a_group_resumes_at_its_committed_offset(ottla):
 
 def test_following_ends_with_a_signal(ottla, node):
     ottla("produce", "live", lines=["1"])
-    following = subprocess.Popen([OTTLA, "consume", "live", "-f", "--bootstrap-server", f"127.0.0.1:{node.port}"], stdout=subprocess.PIPE, text=True)
+    following = subprocess.Popen(
+        [OTTLA, "consume", "live", "-f", "--bootstrap-server", f"127.0.0.1:{node.port}"],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     assert following.stdout.readline() == "1\n"
     ottla("produce", "live", lines=["2"])
     assert following.stdout.readline() == "2\n"
@@ -123,7 +146,13 @@ def test_following_ends_with_a_signal(ottla, node):
 
 def test_head_ends_it_quietly(ottla, node):
     ottla("produce", "endless", lines=[str(number) for number in range(50_000)])
-    done = subprocess.run(f"{OTTLA} consume endless --bootstrap-server 127.0.0.1:{node.port} | head -n 2", shell=True, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        f"{OTTLA} consume endless --bootstrap-server 127.0.0.1:{node.port} | head -n 2",
+        shell=True,
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
     assert (done.stdout, done.stderr) == ("0\n1\n", "")
 
 
@@ -134,7 +163,10 @@ def test_the_lines_before_a_bad_one_are_stored(ottla):
 
 @pytest.fixture
 def produce_to_paused_node(ottla, node):
-    """Starts `ottla produce` with two lines. The node stores the first, and then does not respond until the test ends."""
+    """Starts `ottla produce` with two lines.
+
+    The node stores the first, and then does not respond until the test ends.
+    """
     ottla("produce", "paused", lines=["1"])
 
     def start(*arguments):
@@ -175,8 +207,13 @@ def test_a_record_without_a_response_may_be_stored(produce_to_paused_node):
 
 def test_errors_say_what_is_wrong(ottla):
     assert ottla("consume", "nowhere", code=1) == "ottla: there is no topic nowhere\n"
-    assert ottla("produce", "orders", "--key-separator", ";", lines=["a;b", "ab"], code=1) == 'ottla: line 2: has no ";" between key and value\n'
+    assert (
+        ottla("produce", "orders", "--key-separator", ";", lines=["a;b", "ab"], code=1)
+        == 'ottla: line 2: has no ";" between key and value\n'
+    )
     assert "line 1: not JSON" in ottla("produce", "orders", "--json", lines=["{"], code=1)
     assert "cannot open missing.txt: No such file" in ottla("produce", "orders", "missing.txt", code=1)
-    assert "Kafka's name for queue.buffering.max.ms is linger.ms" in ottla("consume", "orders", "--set", "queue.buffering.max.ms=1", code=1)
+    assert "Kafka's name for queue.buffering.max.ms is linger.ms" in ottla(
+        "consume", "orders", "--set", "queue.buffering.max.ms=1", code=1
+    )
     assert "has no partition 7; it has 1, counted from 0" in ottla("consume", "orders", "--partition", "7", code=1)

@@ -13,7 +13,6 @@ import subprocess
 import threading
 
 import pytest
-
 from node_program import OTTLA, eventually, ottla
 from secure_program import SecureNode
 
@@ -40,8 +39,18 @@ class Cluster:
         return self.new().start(*self.invite(by), *words)
 
     def admin(self, *words, at=None, input=None, before=()):
-        command = [*before, OTTLA, *words, "--command-config", self.first_node.admin_config, "--bootstrap-server", f"127.0.0.1:{(at or self.first_node).port}"]
-        return subprocess.run(command, input=input, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60).stdout
+        command = [
+            *before,
+            OTTLA,
+            *words,
+            "--command-config",
+            self.first_node.admin_config,
+            "--bootstrap-server",
+            f"127.0.0.1:{(at or self.first_node).port}",
+        ]
+        return subprocess.run(
+            command, input=input, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60
+        ).stdout
 
     def log_of_start(self, node, wanted, *words):
         """Starts a node that will not get in, and returns whether it logs `wanted`."""
@@ -108,7 +117,9 @@ def test_three_nodes_stay_available_without_the_first(cluster):
     assert [node.ready[1] for node in cluster.nodes] == ["1", "2", "3"]
     assert not has_ca_keys(second), "it is not a voter yet"
     assert eventually(lambda: has_ca_keys(second) and has_ca_keys(third))
-    assert all(path.stat().st_mode & 0o077 == 0 for path in [third.admin_config.parent, *third.admin_config.parent.iterdir()])
+    assert all(
+        path.stat().st_mode & 0o077 == 0 for path in [third.admin_config.parent, *third.admin_config.parent.iterdir()]
+    )
     third.create("orders", first.admin_config)
     cluster.admin("produce", "orders", input="tea\n")
     first.stop(signal.SIGKILL)
@@ -117,7 +128,8 @@ def test_three_nodes_stay_available_without_the_first(cluster):
     # The first node's machine is lost, and another one takes its place.
     replacement = cluster.grow("--set", "node.id=1", by=third)
     assert eventually(lambda: "Nothing is wrong" in cluster.admin("cluster", at=replacement))
-    # All stop. The next one to start has no metadata yet, and knows all the same that the old first node is not a member.
+    # All stop. The next one to start has no metadata yet, and knows all the same that the old first node is not a
+    # member.
     for node in (replacement, second, third):
         node.stop(signal.SIGKILL)
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -149,7 +161,9 @@ def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
     assert "not complete" in refused(token[:40])
     (cluster.folder / "shared").mkdir()
     (cluster.folder / "shared").chmod(0o1777)
-    assert "a directory of its own" in newcomer.refused("--join", address, "--token-file", file, "--set", f"log.dirs={cluster.folder}/shared")
+    assert "a directory of its own" in newcomer.refused(
+        "--join", address, "--token-file", file, "--set", f"log.dirs={cluster.folder}/shared"
+    )
     newcomer.start("--join", address, before=["env", f"OTTLA_TOKEN={token}"])
     assert "the invitation was used already" in cluster.new().refused("--join", address, "--token-file", file)
     newcomer.stop()
@@ -187,7 +201,13 @@ def test_foreign_nodes_get_no_link(cluster):
     own = second.admin_config.parent / "node.pem"
     authority = cluster.first_node.admin_config.parent / "authority.pem"
     request = subprocess.check_output(["openssl", "x509", "-x509toreq", "-in", own, "-key", own], text=True)
-    forged = subprocess.run(["openssl", "x509", "-req", "-CA", authority, "-set_serial", "7"], input=request, capture_output=True, text=True, check=True)
+    forged = subprocess.run(
+        ["openssl", "x509", "-req", "-CA", authority, "-set_serial", "7"],
+        input=request,
+        capture_output=True,
+        text=True,
+        check=True,
+    )
     own.write_text(forged.stdout + own.read_text().split("-----END CERTIFICATE-----\n")[1])
     assert cluster.log_of_start(second, "waits")
     shutil.copy(cluster.first_node.admin_config.parent / "address", second.admin_config.parent)
@@ -226,7 +246,13 @@ def test_a_recording_of_all_connections_shows_no_secret(cluster):
     streams = [stream for tap in taps for stream in tap.streams]
     assert sum(map(len, streams)) > 2 * len(records), "replication has passed through the taps, too"
     password = first.admin_config.read_text().split('password="')[1].split('"')[0]
-    for secret in ("secret sum", "salaries", password, (cluster.folder / "token").read_text().strip().split("-")[-1], "PRIVATE KEY"):
+    for secret in (
+        "secret sum",
+        "salaries",
+        password,
+        (cluster.folder / "token").read_text().strip().split("-")[-1],
+        "PRIVATE KEY",
+    ):
         assert not any(secret.encode() in stream for stream in streams), secret
 
 
@@ -267,7 +293,10 @@ def test_handshakes_and_authentications_share_one_limit(cluster):
     node = cluster.first_node.start("--secure")
     context = ssl.create_default_context(cafile=node.admin_config.parent / "trust.pem")
     with contextlib.ExitStack() as stack:
-        connect = lambda: stack.enter_context(socket.create_connection(("127.0.0.1", node.port), 20))
+
+        def connect():
+            return stack.enter_context(socket.create_connection(("127.0.0.1", node.port), 20))
+
         for _ in range(100):
             stack.enter_context(context.wrap_socket(connect(), server_hostname="localhost"))
         idle = [connect() for _ in range(950)]
@@ -279,10 +308,14 @@ def test_handshakes_and_authentications_share_one_limit(cluster):
 def test_a_flood_from_one_address_drops_no_connection_from_another(cluster):
     address = ("127.0.0.1", cluster.first_node.start("--secure").port)
     with contextlib.ExitStack() as stack:
-        slow, *flood = (stack.enter_context(socket.create_connection(address, 20, (host, 0))) for host in ["127.0.0.2"] + ["127.0.0.3"] * 100)
+        slow, *flood = (
+            stack.enter_context(socket.create_connection(address, 20, (host, 0)))
+            for host in ["127.0.0.2"] + ["127.0.0.3"] * 100
+        )
         for peer in (slow, *flood):
             peer.sendall(b"\x89OTTLA\r\n")
-        # The node allows 64 pending connections from nodes. It may read their greetings in any order, so we cannot tell which 37 it drops.
+        # The node allows 64 pending connections from nodes. It may read their greetings in any order, so we cannot tell
+        # which 37 it drops.
         assert eventually(lambda: len(ended(flood)) >= 37)
         assert len(ended(flood)) == 37 and not ended([slow])
         context = ssl.create_default_context(cafile=cluster.first_node.admin_config.parent / "nodes-trust.pem")

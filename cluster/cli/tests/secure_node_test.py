@@ -8,8 +8,7 @@ import subprocess
 import time
 
 import pytest
-
-from node_program import OTTLA, stable_port, ottla
+from node_program import OTTLA, ottla, stable_port
 from secure_program import SecureNode
 
 
@@ -32,26 +31,53 @@ def test_is_secure_from_its_first_start_on(node, tmp_path):
     # The certificate is good for the name, and for this machine.
     context = ssl.create_default_context(cafile=node.admin_config.parent / "trust.pem")
     for name in ("kafka.example", "localhost", "127.0.0.1", socket.gethostname()):
-        with socket.create_connection(("127.0.0.1", node.port)) as plain, context.wrap_socket(plain, server_hostname=name) as client:
+        with (
+            socket.create_connection(("127.0.0.1", node.port)) as plain,
+            context.wrap_socket(plain, server_hostname=name) as client,
+        ):
             assert client.version() == "TLSv1.3"
     with pytest.raises(ssl.SSLCertVerificationError), socket.create_connection(("127.0.0.1", node.port)) as plain:
         context.wrap_socket(plain, server_hostname="other.example")
     # A user gets what it needs to authenticate at the same listener.
     billing = tmp_path / "billing.properties"
-    done = ottla("user", "add", "billing", "--read", "orders.*", "--file", billing, "--command-config", node.admin_config)
+    done = ottla(
+        "user", "add", "billing", "--read", "orders.*", "--file", billing, "--command-config", node.admin_config
+    )
     assert done.returncode == 0, done.stderr
     node.create("salaries")
     assert node.topics(billing) == {"orders.eu"}
     done = ottla("topic", "describe", "salaries", "--command-config", billing)
     assert done.returncode == 1 and "topic salaries: TOPIC_AUTHORIZATION_FAILED" in done.stderr
-    assert "ottla acl allow billing write topic orders.eu" in ottla("acl", "why", "billing", "write", "orders.eu", "--command-config", node.admin_config).stdout
-    assert str(tmp_path) not in billing.read_text() + node.admin_config.read_text(), "the files work on other machines, too"
+    assert (
+        "ottla acl allow billing write topic orders.eu"
+        in ottla("acl", "why", "billing", "write", "orders.eu", "--command-config", node.admin_config).stdout
+    )
+    assert str(tmp_path) not in billing.read_text() + node.admin_config.read_text(), (
+        "the files work on other machines, too"
+    )
     (tmp_path / "bob.trust.pem").touch()
-    assert "bob.trust.pem: File exists" in ottla("user", "add", "bob", "--file", tmp_path / "bob.properties", "--command-config", node.admin_config).stderr
+    assert (
+        "bob.trust.pem: File exists"
+        in ottla(
+            "user", "add", "bob", "--file", tmp_path / "bob.properties", "--command-config", node.admin_config
+        ).stderr
+    )
     assert billing.with_suffix(".trust.pem").read_text() == (node.admin_config.parent / "trust.pem").read_text()
-    assert "If it is secure, --command-config" in ottla("topic", "list", "--bootstrap-server", f"127.0.0.1:{node.port}").stderr
-    assert ottla("acl", "allow", "billing", "write", "topic", "orders.*", "--command-config", node.admin_config).returncode == 0
-    done = subprocess.run([OTTLA, "produce", "orders.new", "--command-config", billing], input="tea\n", capture_output=True, text=True, timeout=20)
+    assert (
+        "If it is secure, --command-config"
+        in ottla("topic", "list", "--bootstrap-server", f"127.0.0.1:{node.port}").stderr
+    )
+    assert (
+        ottla("acl", "allow", "billing", "write", "topic", "orders.*", "--command-config", node.admin_config).returncode
+        == 0
+    )
+    done = subprocess.run(
+        [OTTLA, "produce", "orders.new", "--command-config", billing],
+        input="tea\n",
+        capture_output=True,
+        text=True,
+        timeout=20,
+    )
     assert "there is no topic orders.new, and this user may not create it" in done.stderr
     # The log shows what was refused, also by the controller and by TLS.
     assert ottla("topic", "create", "mine", "--command-config", billing).returncode != 0
@@ -68,8 +94,13 @@ def test_closes_its_own_data_directories_to_other_users_and_no_others(node, tmp_
     (foreign / "notes").touch()
     assert "expects a directory of its own" in node.refused("--secure", "--set", f"log.dirs={shared}")
     assert "it has notes" in node.refused("--secure", "--set", f"log.dirs={foreign}")
-    start = lambda: node.start("--secure", "--set", f"log.dirs={empty},{new}", expects=re.compile(".* ready after .*\n"))
-    modes = lambda: [path.stat().st_mode & 0o777 for path in (empty, new, foreign, shared)]
+
+    def start():
+        return node.start("--secure", "--set", f"log.dirs={empty},{new}", expects=re.compile(".* ready after .*\n"))
+
+    def modes():
+        return [path.stat().st_mode & 0o777 for path in (empty, new, foreign, shared)]
+
     start().stop()
     assert modes() == [0o700, 0o700, 0o755, 0o777]
     new.chmod(0o755)  # as that of a node that was open
@@ -136,7 +167,9 @@ def test_a_lost_admin_password_is_reset_while_the_node_is_stopped(node, tmp_path
 
 def test_is_bootstrapped_by_one_node_and_joined_by_invitation(node):
     assert "`ottla invite` on one of its nodes" in node.refused("--secure", "--join", "localhost:9093")
-    assert "bootstrapped by one node" in node.refused("--secure", "--set", f"controller.quorum.voters=1@127.0.0.1:{node.port},2@127.0.0.1:1")
+    assert "bootstrapped by one node" in node.refused(
+        "--secure", "--set", f"controller.quorum.voters=1@127.0.0.1:{node.port},2@127.0.0.1:1"
+    )
     assert "expects a host's name or address" in node.refused("--name", "a,DNS:b")
     assert not node.admin_config.parent.exists()
 

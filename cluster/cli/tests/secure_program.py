@@ -4,7 +4,7 @@ import re
 import signal
 import subprocess
 
-from node_program import OTTLA, stable_port, ottla
+from node_program import OTTLA, ottla, stable_port
 
 READY = re.compile(r"ottla \S+: node (\d+) listens at SASL_SSL://.+, data in \S+, ready after \d+ ms\n")
 
@@ -22,7 +22,16 @@ class SecureNode:
         return self.data / "ottla.secure/admin.properties"
 
     def start(self, *words, expects=READY, before=()):
-        command = [*before, OTTLA, "node", "--set", f"log.dirs={self.data}", "--set", f"listeners={self.listeners}", *words]
+        command = [
+            *before,
+            OTTLA,
+            "node",
+            "--set",
+            f"log.dirs={self.data}",
+            "--set",
+            f"listeners={self.listeners}",
+            *words,
+        ]
         with open(self.folder / "log", "a") as log:
             self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True)
         line = self.process.stdout.readline()
@@ -46,5 +55,13 @@ class SecureNode:
         return set(re.findall(r'"topic":"([^"]+)"', done.stdout)) if done.returncode == 0 else done.stderr
 
     def create(self, topic, file=None):
-        done = ottla("topic", "create", topic, "--command-config", file or self.admin_config, "--bootstrap-server", f"127.0.0.1:{self.port}")
+        done = ottla(
+            "topic",
+            "create",
+            topic,
+            "--command-config",
+            file or self.admin_config,
+            "--bootstrap-server",
+            f"127.0.0.1:{self.port}",
+        )
         assert done.returncode == 0, done.stderr

@@ -3,10 +3,9 @@
 import json
 
 import pytest
-
+from fake_node import FakeNode, cluster_state, replica
 from node_program import eventually, ottla, output_of
 from raw_client import batch
-from fake_node import FakeNode, cluster_state, replica
 
 
 def described(*arguments):
@@ -17,15 +16,22 @@ def test_three_nodes_and_the_loss_of_one(three):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
     assert output_of("topic", "list", *at) == output_of("topic", "describe", *at) == "There are no topics.\n"
     with three[0].client() as client:
-        assert client.create_topic("orders", partitions=3, replication_factor=3, settings=[("min.insync.replicas", "3")]) == 0
+        assert (
+            client.create_topic("orders", partitions=3, replication_factor=3, settings=[("min.insync.replicas", "3")])
+            == 0
+        )
         assert client.create_topic("single") == 0
     assert eventually(lambda: "Nothing is wrong." in output_of("topic", "describe", *at))
     [first] = [partition for partition in described("orders", *at) if partition["partition"] == 0]
     with three[first["leader"] - 1].client() as client:
         assert eventually(lambda: client.produce("orders", batch([b"x"] * 100))[0] == 0)
     replicas = [{"node": id, "inSync": True, "logEndOffset": 100, "lag": 0} for id in (1, 2, 3)]
-    assert eventually(lambda: sorted(described("orders", *at)[0]["replicas"], key=lambda each: each["node"]) == replicas)
-    assert [json.loads(line)["replicationFactor"] for line in output_of("topic", "list", "--json", *at).splitlines()] == [3, 1]
+    assert eventually(
+        lambda: sorted(described("orders", *at)[0]["replicas"], key=lambda each: each["node"]) == replicas
+    )
+    assert [
+        json.loads(line)["replicationFactor"] for line in output_of("topic", "list", "--json", *at).splitlines()
+    ] == [3, 1]
 
     gone = next(id for id in (2, 3) if id != described("single", *at)[0]["leader"])
     three[gone - 1].process.kill()
@@ -69,7 +75,9 @@ def test_shows_what_one_node_knows_when_others_cannot_be_reached():
     for broker in state["DescribeCluster"]["brokers"]:
         broker.update(host="127.0.0.1", port=1)
     node = FakeNode(state)
-    assert "t-0             1     -1  1, 2      1, 2               ?    -\n" in output_of("topic", "describe", "--bootstrap-server", node.address)
+    assert "t-0             1     -1  1, 2      1, 2               ?    -\n" in output_of(
+        "topic", "describe", "--bootstrap-server", node.address
+    )
     node.close()
 
 
@@ -84,4 +92,7 @@ def test_fails_for_an_unknown_topic(node, name):
 
 def test_needs_a_command():
     done = ottla("topic")
-    assert done.returncode == 2 and done.stderr == "ottla: ottla topic needs a command: list, describe, create, delete; --help says more\n"
+    assert (
+        done.returncode == 2
+        and done.stderr == "ottla: ottla topic needs a command: list, describe, create, delete; --help says more\n"
+    )

@@ -23,7 +23,9 @@ def wire(subcommand, *arguments, **more):
 
 
 def golden_lines():
-    """(name, version, hex, json) as written by Kafka's own classes, without unknown tags, which cannot be written again."""
+    """(name, version, hex, json) as written by Kafka's own classes, without unknown tags, which cannot be written
+    again.
+    """
     lines = []
     for file in sorted(GOLDEN.glob("*.tsv")):
         for line in file.read_text(encoding="utf-8").splitlines():
@@ -53,7 +55,10 @@ def test_prints_and_writes_messages_as_kafka_does():
 
 
 def test_decodes_frames_that_follow_one_another():
-    frame = {"header": {"requestApiKey": 18, "requestApiVersion": 3, "correlationId": 9, "clientId": None}, "body": {"clientSoftwareName": "n", "clientSoftwareVersion": "1"}}
+    frame = {
+        "header": {"requestApiKey": 18, "requestApiVersion": 3, "correlationId": 9, "clientId": None},
+        "body": {"clientSoftwareName": "n", "clientSoftwareVersion": "1"},
+    }
     one = wire("encode", "--request", "--header", json.dumps(frame)).strip()
     printed = wire("decode", "--request", "--header", "--compact", one + one).splitlines()
     assert [json.loads(line) for line in printed] == [frame, frame]
@@ -81,15 +86,29 @@ def test_metadata_records_carry_their_frame():
 def test_binary_in_and_out():
     chosen = [PROGRAM, "wire"]
     options = ["--api", "Heartbeat", "--version", "0", "--request", "--binary"]
-    made = subprocess.run([*chosen, "encode", *options], input=b'{"groupId":"g","generationId":1,"memberId":"m"}', capture_output=True, check=True).stdout
+    made = subprocess.run(
+        [*chosen, "encode", *options],
+        input=b'{"groupId":"g","generationId":1,"memberId":"m"}',
+        capture_output=True,
+        check=True,
+    ).stdout
     assert made == b"\0\1g\0\0\0\1\0\1m"
-    assert json.loads(subprocess.run([*chosen, "decode", *options], input=made, capture_output=True, check=True).stdout)["generationId"] == 1
+    assert (
+        json.loads(subprocess.run([*chosen, "decode", *options], input=made, capture_output=True, check=True).stdout)[
+            "generationId"
+        ]
+        == 1
+    )
 
 
 @pytest.mark.parametrize(
     "arguments, text, expected",
     [
-        (["decode", "--api", "Metadata", "--version", "12", "--request", "0200"], "", "MetadataRequest version 12, byte 1, Topic.topicId: cut off"),
+        (
+            ["decode", "--api", "Metadata", "--version", "12", "--request", "0200"],
+            "",
+            "MetadataRequest version 12, byte 1, Topic.topicId: cut off",
+        ),
         (["decode", "--api", "Heartbeat", "--version", "0", "--request", "xyz"], "", "not hexadecimal"),
         (["decode", "--api", "Nothing", "--version", "0", "--request", "00"], "", "no API Nothing"),
         (["decode", "--api", "3", "--version", "99", "--request", "00"], "", "versions 0 to 13, not 99"),
@@ -100,13 +119,37 @@ def test_binary_in_and_out():
         (["decode", "--request", "--header", "000000ff00"], "", "cut off"),
         (["decode", "--request", "--header", "7fffffff00"], "", "frame"),
         (["decode", "--request", "--header"], "", "no bytes"),
-        (["encode", "--api", "3", "--version", "12", "--request"], '{"topics":[{"nam":"a"}]}', "topics[0].nam: Topic has no such field; in version 12 it has topicId, name"),
-        (["encode", "--api", "3", "--version", "3", "--request"], '{"topics":[{"topicId":"AAAAAAAAAAAAAAAAAAAAAA"}]}', "topics[0].topicId: is not in version 3, only in 10 and later"),
-        (["encode", "--api", "3", "--version", "12", "--request"], '{"topics":[{"name":5}]}', "topics[0].name: must be a string"),
-        (["encode", "--api", "3", "--version", "0", "--request"], '{"topics":null}', "topics: may not be null in version 0"),
-        (["encode", "--api", "12", "--version", "0", "--request"], '{"generationId":2147483648}', "generationId: must be from -2147483648 to 2147483647"),
+        (
+            ["encode", "--api", "3", "--version", "12", "--request"],
+            '{"topics":[{"nam":"a"}]}',
+            "topics[0].nam: Topic has no such field; in version 12 it has topicId, name",
+        ),
+        (
+            ["encode", "--api", "3", "--version", "3", "--request"],
+            '{"topics":[{"topicId":"AAAAAAAAAAAAAAAAAAAAAA"}]}',
+            "topics[0].topicId: is not in version 3, only in 10 and later",
+        ),
+        (
+            ["encode", "--api", "3", "--version", "12", "--request"],
+            '{"topics":[{"name":5}]}',
+            "topics[0].name: must be a string",
+        ),
+        (
+            ["encode", "--api", "3", "--version", "0", "--request"],
+            '{"topics":null}',
+            "topics: may not be null in version 0",
+        ),
+        (
+            ["encode", "--api", "12", "--version", "0", "--request"],
+            '{"generationId":2147483648}',
+            "generationId: must be from -2147483648 to 2147483647",
+        ),
         (["encode", "--api", "12", "--version", "0", "--request"], '{"generationId":1', "line 1, column"),
-        (["encode", "--request", "--header"], '{"header":{"requestApiKey":3,"requestApiVersion":12,"correlationId":18446744073709551615},"body":{"topics":[]}}', "correlationId must be a whole number"),
+        (
+            ["encode", "--request", "--header"],
+            '{"header":{"requestApiKey":3,"requestApiVersion":12,"correlationId":18446744073709551615},"body":{"topics":[]}}',
+            "correlationId must be a whole number",
+        ),
         (["encode", "--api", "12", "--version", "0", "--request"], "[]", "the message: must be an object"),
         (["encode", "--api", "36", "--version", "0", "--request"], '{"authBytes":"a"}', "authBytes: must be base64"),
     ],

@@ -2,24 +2,22 @@
 
 client: aiokafka
 offers: cluster create topics describe create_partitions configs alter delete delete_records auto
-offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
-offers: fetch times ranges
-offers: group:range group:static
-offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
+offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers
+null-values offsets offers: fetch times ranges offers: group:range group:static offers: SCRAM-SHA-256 SCRAM-SHA-512
+PLAIN OAUTHBEARER
 """
 
 import asyncio
 import sys
 import time
 
+import driver
+import sasl
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from aiokafka.abc import AbstractTokenProvider
 from aiokafka.admin import AIOKafkaAdminClient, NewPartitions, NewTopic, RecordsToDelete
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
 from aiokafka.coordinator.assignors.range import RangePartitionAssignor
-
-import driver
-import sasl
 from members import Members
 
 
@@ -56,7 +54,11 @@ def check_code(code, message):
 
 async def cluster():
     response = await (await admin()).describe_cluster()
-    return {"cluster": response["cluster_id"], "controller": response["controller_id"], "nodes": [{"id": n["node_id"], "address": f"{n['host']}:{n['port']}"} for n in response["brokers"]]}
+    return {
+        "cluster": response["cluster_id"],
+        "controller": response["controller_id"],
+        "nodes": [{"id": n["node_id"], "address": f"{n['host']}:{n['port']}"} for n in response["brokers"]],
+    }
 
 
 async def create(topic, partitions, configs):
@@ -72,7 +74,12 @@ async def topics():
 async def describe(topic):
     [response] = await (await admin()).describe_topics([topic])
     check_code(response["error_code"], "described")
-    return {"partitions": [{"partition": p["partition"], "leader": p["leader"], "replicas": p["replicas"], "isr": p["isr"]} for p in response["partitions"]]}
+    return {
+        "partitions": [
+            {"partition": p["partition"], "leader": p["leader"], "replicas": p["replicas"], "isr": p["isr"]}
+            for p in response["partitions"]
+        ]
+    }
 
 
 async def create_partitions(topic, partitions):
@@ -103,18 +110,45 @@ async def delete_records(topic, partition, before):
 
 
 async def produce(topic, records, codec, acks, idempotent):
-    settings = {"compression_type": None if codec == "none" else codec, "acks": acks if acks == "all" else int(acks), "enable_idempotence": idempotent}
-    sender = await once((codec, acks, idempotent), lambda: AIOKafkaProducer(**SERVERS, **settings, linger_ms=5, max_request_size=2_000_000))
+    settings = {
+        "compression_type": None if codec == "none" else codec,
+        "acks": acks if acks == "all" else int(acks),
+        "enable_idempotence": idempotent,
+    }
+    sender = await once(
+        (codec, acks, idempotent),
+        lambda: AIOKafkaProducer(**SERVERS, **settings, linger_ms=5, max_request_size=2_000_000),
+    )
     futures = []
     for record in records:
         headers = [(name, driver.bytes_of(value)) for name, value in record["headers"]]
-        futures.append(await sender.send(topic, driver.bytes_of(record["value"]), driver.bytes_of(record["key"]), record["partition"], record.get("timestamp"), headers))
+        futures.append(
+            await sender.send(
+                topic,
+                driver.bytes_of(record["value"]),
+                driver.bytes_of(record["key"]),
+                record["partition"],
+                record.get("timestamp"),
+                headers,
+            )
+        )
     results = await asyncio.wait_for(asyncio.gather(*futures, return_exceptions=True), 55)
-    return {"records": [driver.error(code_of(t), repr(t)) if isinstance(t, Exception) else {"partition": t.partition, "offset": t.offset} if t else {"partition": r["partition"]} for t, r in zip(results, records)]}
+    return {
+        "records": [
+            driver.error(code_of(t), repr(t))
+            if isinstance(t, Exception)
+            else {"partition": t.partition, "offset": t.offset}
+            if t
+            else {"partition": r["partition"]}
+            for t, r in zip(results, records)
+        ]
+    }
 
 
 async def fetch(topic, partition, start, count, timeout_ms):
-    consumer = await once("consumer", lambda: AIOKafkaConsumer(**SERVERS, enable_auto_commit=False, auto_offset_reset="none"))
+    consumer = await once(
+        "consumer", lambda: AIOKafkaConsumer(**SERVERS, enable_auto_commit=False, auto_offset_reset="none")
+    )
     place = TopicPartition(topic, partition)
     consumer.assign([place])
     if start == "start":
@@ -127,7 +161,9 @@ async def fetch(topic, partition, start, count, timeout_ms):
         consumer.seek(place, start)
     records, deadline = [], time.monotonic() + timeout_ms / 1000
     while len(records) < count and time.monotonic() < deadline:
-        polled = await consumer.getmany(place, timeout_ms=max(0, int(1000 * (deadline - time.monotonic()))), max_records=count - len(records))
+        polled = await consumer.getmany(
+            place, timeout_ms=max(0, int(1000 * (deadline - time.monotonic()))), max_records=count - len(records)
+        )
         records += [driver.record(r.offset, r.timestamp, r.key, r.value, r.headers) for r in polled.get(place, ())]
     return {"records": records}
 
@@ -140,17 +176,31 @@ def waited_for(function):
 
 
 class GroupMember:
-    """A consumer with an event loop of its own. The loop runs only inside these calls, and heartbeats are sent meanwhile."""
+    """A consumer with an event loop of its own.
+
+    The loop runs only inside these calls, and heartbeats are sent meanwhile.
+    """
 
     def __init__(self, group, topic, kind, member):
         self.loop = asyncio.new_event_loop()
         self.started = False
-        self.settings = {"group_id": group, "group_instance_id": member if kind == "static" else None, "enable_auto_commit": False, "auto_offset_reset": "earliest", "fetch_max_wait_ms": 50}
+        self.settings = {
+            "group_id": group,
+            "group_instance_id": member if kind == "static" else None,
+            "enable_auto_commit": False,
+            "auto_offset_reset": "earliest",
+            "fetch_max_wait_ms": 50,
+        }
         self.topic = topic
 
     async def start(self):
         self.consumer = AIOKafkaConsumer(
-            self.topic, **SERVERS, **self.settings, session_timeout_ms=6000, heartbeat_interval_ms=300, partition_assignment_strategy=[RangePartitionAssignor]
+            self.topic,
+            **SERVERS,
+            **self.settings,
+            session_timeout_ms=6000,
+            heartbeat_interval_ms=300,
+            partition_assignment_strategy=[RangePartitionAssignor],
         )
         await self.consumer.start()
         self.started = True
@@ -173,5 +223,20 @@ class GroupMember:
 
 
 members = Members(GroupMember)
-commands = {f.__name__: waited_for(f) for f in (cluster, create, topics, describe, create_partitions, configs, alter, delete, delete_records, produce, fetch)}
+commands = {
+    f.__name__: waited_for(f)
+    for f in (
+        cluster,
+        create,
+        topics,
+        describe,
+        create_partitions,
+        configs,
+        alter,
+        delete,
+        delete_records,
+        produce,
+        fetch,
+    )
+}
 driver.serve(commands | {f.__name__: f for f in (members.join, members.describe_members, members.leave)}, code_of)

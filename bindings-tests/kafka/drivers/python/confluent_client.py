@@ -2,21 +2,19 @@
 
 client: confluent-kafka
 offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
-offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
-offers: fetch times ranges
-offers: group:range group:cooperative group:static group:consumer group:pattern
-offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
+offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers
+null-values offsets offers: fetch times ranges offers: group:range group:cooperative group:static group:consumer
+group:pattern offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 """
 
 import functools
 import sys
 import time
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicCollection, TopicPartition
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
-
 import driver
 import sasl
+from confluent_kafka import Consumer, KafkaException, Producer, TopicCollection, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
 from members import Members
 
 SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0} | sasl.for_librdkafka()
@@ -40,7 +38,11 @@ def only(futures):
 
 def cluster():
     response = admin.describe_cluster().result(SECONDS)
-    return {"cluster": response.cluster_id, "controller": response.controller.id, "nodes": [{"id": n.id, "address": f"{n.host}:{n.port}"} for n in response.nodes]}
+    return {
+        "cluster": response.cluster_id,
+        "controller": response.controller.id,
+        "nodes": [{"id": n.id, "address": f"{n.host}:{n.port}"} for n in response.nodes],
+    }
 
 
 def create(topic, partitions, configs):
@@ -53,12 +55,27 @@ def topics():
 
 def describe(topic):
     response = only(admin.describe_topics(TopicCollection([topic])))
-    return {"partitions": [{"partition": p.id, "leader": p.leader.id, "replicas": [n.id for n in p.replicas], "isr": [n.id for n in p.isr]} for p in response.partitions]}
+    return {
+        "partitions": [
+            {
+                "partition": p.id,
+                "leader": p.leader.id,
+                "replicas": [n.id for n in p.replicas],
+                "isr": [n.id for n in p.isr],
+            }
+            for p in response.partitions
+        ]
+    }
 
 
 def ends(topic):
     [response] = admin.list_topics(topic, timeout=SECONDS).topics.values()
-    return {"ends": [{"partition": p, "end": consumer().get_watermark_offsets(TopicPartition(topic, p), SECONDS)[1]} for p in response.partitions]}
+    return {
+        "ends": [
+            {"partition": p, "end": consumer().get_watermark_offsets(TopicPartition(topic, p), SECONDS)[1]}
+            for p in response.partitions
+        ]
+    }
 
 
 def create_partitions(topic, partitions):
@@ -87,21 +104,43 @@ def delete_records(topic, partition, before):
 
 @functools.lru_cache(None)
 def producer(codec, acks, idempotent):
-    return Producer(SERVERS | {"compression.type": codec, "acks": acks, "enable.idempotence": idempotent, "linger.ms": 5, "message.max.bytes": 2_000_000, "topic.metadata.propagation.max.ms": 5000})
+    return Producer(
+        SERVERS
+        | {
+            "compression.type": codec,
+            "acks": acks,
+            "enable.idempotence": idempotent,
+            "linger.ms": 5,
+            "message.max.bytes": 2_000_000,
+            "topic.metadata.propagation.max.ms": 5000,
+        }
+    )
 
 
 def produce(topic, records, codec, acks, idempotent):
     results = [None] * len(records)
 
     def delivered(i, error, message):
-        results[i] = driver.error(kafkas(error.code()), error.str()) if error else {"partition": message.partition(), "offset": message.offset()}
+        results[i] = (
+            driver.error(kafkas(error.code()), error.str())
+            if error
+            else {"partition": message.partition(), "offset": message.offset()}
+        )
 
     sender = producer(codec, acks, idempotent)
     for i, record in enumerate(records):
         place = {} if record["partition"] is None else {"partition": record["partition"]}
         when = {"timestamp": record["timestamp"]} if "timestamp" in record else {}
         headers = [(name, driver.bytes_of(value)) for name, value in record["headers"]]
-        sender.produce(topic, driver.bytes_of(record["value"]), driver.bytes_of(record["key"]), headers=headers, on_delivery=functools.partial(delivered, i), **place, **when)
+        sender.produce(
+            topic,
+            driver.bytes_of(record["value"]),
+            driver.bytes_of(record["key"]),
+            headers=headers,
+            on_delivery=functools.partial(delivered, i),
+            **place,
+            **when,
+        )
     assert sender.flush(55) == 0, "not everything is answered"
     return {"records": results}
 
@@ -109,13 +148,18 @@ def produce(topic, records, codec, acks, idempotent):
 @functools.lru_cache(None)
 def consumer():
     """Reads single partitions. It never joins its group, but the client insists on a group id."""
-    return Consumer(SERVERS | {"group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 50, "auto.offset.reset": "error"})
+    return Consumer(
+        SERVERS
+        | {"group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 50, "auto.offset.reset": "error"}
+    )
 
 
 def fetch(topic, partition, start, count, timeout_ms):
     place = TopicPartition(topic, partition)
     if start == "start":
-        place.offset = consumer().get_watermark_offsets(place, SECONDS)[0]  # OFFSET_BEGINNING takes half a second longer
+        place.offset = consumer().get_watermark_offsets(place, SECONDS)[
+            0
+        ]  # OFFSET_BEGINNING takes half a second longer
     elif start == "end":
         place.offset = max(0, consumer().get_watermark_offsets(place, SECONDS)[1] - count)
     elif isinstance(start, dict):
@@ -147,7 +191,13 @@ KINDS = {
 
 class GroupMember:
     def __init__(self, group, topic, kind, member):
-        settings = SERVERS | {"group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 50, "topic.metadata.refresh.interval.ms": 1000}
+        settings = SERVERS | {
+            "group.id": group,
+            "enable.auto.commit": False,
+            "auto.offset.reset": "earliest",
+            "fetch.wait.max.ms": 50,
+            "topic.metadata.refresh.interval.ms": 1000,
+        }
         static = {"group.instance.id": member} if kind == "static" else {}
         self.consumer = Consumer(settings | KINDS[kind] | static)
         self.consumer.subscribe([f"^{topic[:-1]}.$" if kind == "pattern" else topic])
@@ -170,5 +220,21 @@ class GroupMember:
 
 
 members = Members(GroupMember)
-functions = (cluster, create, topics, describe, ends, create_partitions, configs, alter, delete, delete_records, produce, fetch, members.join, members.describe_members, members.leave)
+functions = (
+    cluster,
+    create,
+    topics,
+    describe,
+    ends,
+    create_partitions,
+    configs,
+    alter,
+    delete,
+    delete_records,
+    produce,
+    fetch,
+    members.join,
+    members.describe_members,
+    members.leave,
+)
 driver.serve({f.__name__: f for f in functions}, code_of)

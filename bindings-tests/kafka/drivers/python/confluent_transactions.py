@@ -3,14 +3,18 @@
 import sys
 import time
 
+import driver
+import sasl
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import driver
-import sasl
-
-# Without the last setting, librdkafka 2.16 forgets the only broker when that goes away for a moment, and never finds it again.
-SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0, "metadata.recovery.strategy": "none"} | sasl.for_librdkafka()
+# Without the last setting, librdkafka 2.16 forgets the only broker when that goes away for a moment, and never finds it
+# again.
+SERVERS = {
+    "bootstrap.servers": sys.argv[1],
+    "log_level": 0,
+    "metadata.recovery.strategy": "none",
+} | sasl.for_librdkafka()
 SECONDS = 30
 producers = {}  # by the name that the test gives them
 
@@ -28,7 +32,12 @@ def create(topic, partitions):
 
 
 def init(name, id, timeout_ms):
-    settings = {"transactional.id": id, "transaction.timeout.ms": timeout_ms, "linger.ms": 0, "topic.metadata.propagation.max.ms": 5000}
+    settings = {
+        "transactional.id": id,
+        "transaction.timeout.ms": timeout_ms,
+        "linger.ms": 0,
+        "topic.metadata.propagation.max.ms": 5000,
+    }
     producers[name] = Producer(SERVERS | settings)
     producers[name].init_transactions(SECONDS)
 
@@ -40,7 +49,9 @@ def begin(name):
 def send(name, topic, partition, values):
     failures = []
     for value in values:
-        producers[name].produce(topic, value, partition=partition, on_delivery=lambda error, _: failures.append(error) if error else None)
+        producers[name].produce(
+            topic, value, partition=partition, on_delivery=lambda error, _: failures.append(error) if error else None
+        )
     assert producers[name].flush(SECONDS) == 0, "not everything is answered"
     if failures:
         raise KafkaException(failures[0])
@@ -49,7 +60,9 @@ def send(name, topic, partition, values):
 def offsets(name, group, topic, partition, offset):
     source = consumer(group)
     source.assign([TopicPartition(topic, partition)])
-    producers[name].send_offsets_to_transaction([TopicPartition(topic, partition, offset)], source.consumer_group_metadata(), SECONDS)
+    producers[name].send_offsets_to_transaction(
+        [TopicPartition(topic, partition, offset)], source.consumer_group_metadata(), SECONDS
+    )
     source.close()
 
 
@@ -59,7 +72,17 @@ def end(name, commit):
 
 def consumer(group, **settings):
     settings = {key.replace("_", "."): value for key, value in settings.items()}
-    return Consumer(SERVERS | {"group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 50, "isolation.level": "read_committed"} | settings)
+    return Consumer(
+        SERVERS
+        | {
+            "group.id": group,
+            "enable.auto.commit": False,
+            "auto.offset.reset": "earliest",
+            "fetch.wait.max.ms": 50,
+            "isolation.level": "read_committed",
+        }
+        | settings
+    )
 
 
 def read(topic, partition, count, committed, timeout_ms):
@@ -97,7 +120,9 @@ def work(source, target, group, id):
         writer.begin_transaction()
         for record in records:
             writer.produce(target, record.value(), partition=record.partition())
-        writer.send_offsets_to_transaction(reader.position(reader.assignment()), reader.consumer_group_metadata(), SECONDS)
+        writer.send_offsets_to_transaction(
+            reader.position(reader.assignment()), reader.consumer_group_metadata(), SECONDS
+        )
         writer.commit_transaction(SECONDS)
 
 

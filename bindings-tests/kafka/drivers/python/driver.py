@@ -23,7 +23,13 @@ def text_of(data):
 
 def record(offset, timestamp, key, value, headers):
     """A record that was read, as the fields of a response."""
-    return {"offset": offset, "timestamp": timestamp, "key": text_of(key), "value": text_of(value), "headers": [[name, text_of(data)] for name, data in headers]}
+    return {
+        "offset": offset,
+        "timestamp": timestamp,
+        "key": text_of(key),
+        "value": text_of(value),
+        "headers": [[name, text_of(data)] for name, data in headers],
+    }
 
 
 def error(code, message):
@@ -31,11 +37,17 @@ def error(code, message):
 
 
 def serve(commands, code_of):
-    """Answers commands until the input ends. `commands` has a function for each; `code_of` finds Kafka's code in an exception."""
+    """Answers commands until the input ends.
+
+    `commands` has a function for each; `code_of` finds Kafka's code in an exception.
+    """
     for line in sys.stdin:
         fields = json.loads(line)
         try:
-            answer = commands[fields.pop("do")](**{name.replace("from", "start"): value for name, value in fields.items()}) or {}
+            answer = (
+                commands[fields.pop("do")](**{name.replace("from", "start"): value for name, value in fields.items()})
+                or {}
+            )
         except Refused as refused:
             answer = error(refused.code, refused)
         except Exception as problem:  # the answer reports any exception of the client

@@ -2,10 +2,9 @@
 
 client: kafka-python
 offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
-offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-values offsets
-offers: fetch times ranges
-offers: group:range group:cooperative group:static
-offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
+offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-values
+offsets offers: fetch times ranges offers: group:range group:cooperative group:static offers: SCRAM-SHA-256
+SCRAM-SHA-512 PLAIN OAUTHBEARER
 """
 
 import functools
@@ -13,14 +12,13 @@ import re
 import sys
 import time
 
+import driver
+import sasl
 from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import ConfigResource, ConfigResourceType, NewPartitions, NewTopic
 from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssignor
 from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.net.sasl.oauth import AbstractTokenProvider
-
-import driver
-import sasl
 from members import Members
 
 
@@ -40,7 +38,11 @@ def code_of(problem):
 
 def cluster():
     response = admin.describe_cluster()
-    return {"cluster": response["cluster_id"], "controller": response["controller_id"], "nodes": [{"id": n["broker_id"], "address": f"{n['host']}:{n['port']}"} for n in response["brokers"]]}
+    return {
+        "cluster": response["cluster_id"],
+        "controller": response["controller_id"],
+        "nodes": [{"id": n["broker_id"], "address": f"{n['host']}:{n['port']}"} for n in response["brokers"]],
+    }
 
 
 def create(topic, partitions, configs):
@@ -55,7 +57,17 @@ def describe(topic):
     [response] = admin.describe_topics([topic])
     if response["error_code"]:
         raise driver.Refused(response["error_code"], "described")
-    return {"partitions": [{"partition": p["partition_index"], "leader": p["leader_id"], "replicas": p["replica_nodes"], "isr": p["isr_nodes"]} for p in response["partitions"]]}
+    return {
+        "partitions": [
+            {
+                "partition": p["partition_index"],
+                "leader": p["leader_id"],
+                "replicas": p["replica_nodes"],
+                "isr": p["isr_nodes"],
+            }
+            for p in response["partitions"]
+        ]
+    }
 
 
 def create_partitions(topic, partitions):
@@ -85,15 +97,29 @@ def delete_records(topic, partition, before):
 @functools.lru_cache(None)
 def producer(codec, acks, idempotent):
     return KafkaProducer(
-        **SERVERS, compression_type=None if codec == "none" else codec, acks=acks if acks == "all" else int(acks), enable_idempotence=idempotent, linger_ms=5, max_request_size=2_000_000,
-        delivery_timeout_ms=50_000, request_timeout_ms=20_000, reconnect_backoff_max_ms=200,
+        **SERVERS,
+        compression_type=None if codec == "none" else codec,
+        acks=acks if acks == "all" else int(acks),
+        enable_idempotence=idempotent,
+        linger_ms=5,
+        max_request_size=2_000_000,
+        delivery_timeout_ms=50_000,
+        request_timeout_ms=20_000,
+        reconnect_backoff_max_ms=200,
     )
 
 
 def produce(topic, records, codec, acks, idempotent):
     def send(record):
         headers = [(name, driver.bytes_of(value)) for name, value in record["headers"]]
-        return sender.send(topic, driver.bytes_of(record["value"]), driver.bytes_of(record["key"]), headers, record["partition"], record.get("timestamp"))
+        return sender.send(
+            topic,
+            driver.bytes_of(record["value"]),
+            driver.bytes_of(record["key"]),
+            headers,
+            record["partition"],
+            record.get("timestamp"),
+        )
 
     def results(future):
         try:
@@ -126,7 +152,11 @@ def fetch(topic, partition, start, count, timeout_ms):
         consumer().seek(place, start)
     records, deadline = [], time.monotonic() + timeout_ms / 1000
     while len(records) < count and time.monotonic() < deadline:
-        for r in consumer().poll(max(0, int(1000 * (deadline - time.monotonic()))), max_records=count - len(records)).get(place, ()):
+        for r in (
+            consumer()
+            .poll(max(0, int(1000 * (deadline - time.monotonic()))), max_records=count - len(records))
+            .get(place, ())
+        ):
             records.append(driver.record(r.offset, r.timestamp, r.key, r.value, r.headers))
     return {"records": records}
 
@@ -135,14 +165,25 @@ class GroupMember:
     def __init__(self, group, topic, kind, member):
         strategy = CooperativeStickyAssignor if kind == "cooperative" else RangePartitionAssignor
         self.consumer = KafkaConsumer(
-            topic, **SERVERS, group_id=group, group_instance_id=member if kind == "static" else None, enable_auto_commit=False, auto_offset_reset="earliest", fetch_max_wait_ms=50,
-            session_timeout_ms=6000, heartbeat_interval_ms=300, partition_assignment_strategy=[strategy], reconnect_backoff_max_ms=200,
+            topic,
+            **SERVERS,
+            group_id=group,
+            group_instance_id=member if kind == "static" else None,
+            enable_auto_commit=False,
+            auto_offset_reset="earliest",
+            fetch_max_wait_ms=50,
+            session_timeout_ms=6000,
+            heartbeat_interval_ms=300,
+            partition_assignment_strategy=[strategy],
+            reconnect_backoff_max_ms=200,
         )
 
     def poll(self):
-        # If a poll ends while the member waits for its assignment, this client forgets the assignment (3.0.12). So a poll lasts
-        # longer than an assignment takes on a busy machine. It ends at once when there are records.
-        return [(record.partition, record.offset) for records in self.consumer.poll(1000).values() for record in records]
+        # If a poll ends while the member waits for its assignment, this client forgets the assignment (3.0.12). So a
+        # poll lasts longer than an assignment takes on a busy machine. It ends at once when there are records.
+        return [
+            (record.partition, record.offset) for records in self.consumer.poll(1000).values() for record in records
+        ]
 
     def commit(self):
         self.consumer.commit()
@@ -155,5 +196,20 @@ class GroupMember:
 
 
 members = Members(GroupMember)
-functions = (cluster, create, topics, describe, create_partitions, configs, alter, delete, delete_records, produce, fetch, members.join, members.describe_members, members.leave)
+functions = (
+    cluster,
+    create,
+    topics,
+    describe,
+    create_partitions,
+    configs,
+    alter,
+    delete,
+    delete_records,
+    produce,
+    fetch,
+    members.join,
+    members.describe_members,
+    members.leave,
+)
 driver.serve({f.__name__: f for f in functions}, code_of)

@@ -1,7 +1,7 @@
 """kcat from the distribution's package, with an old librdkafka. Each command starts the program anew.
 
-It does not tell the offsets of produced records, and it prints headers and errors for people. Those have separate tests.
-This build cannot be given a signed token.
+It does not tell the offsets of produced records, and it prints headers and errors for people. Those have separate
+tests. This build cannot be given a signed token.
 
 client: kcat
 needs: kcat
@@ -24,7 +24,9 @@ HEAD = re.compile(rb"(\d+) (\d+) (-?\d+) (-?\d+) ([^ \n]*)\n")
 
 
 def kcat(*arguments, stdin=None, seconds=SECONDS):
-    return subprocess.run(["kcat", "-b", sys.argv[1], *SASL, *map(str, arguments)], input=stdin, capture_output=True, timeout=seconds)
+    return subprocess.run(
+        ["kcat", "-b", sys.argv[1], *SASL, *map(str, arguments)], input=stdin, capture_output=True, timeout=seconds
+    )
 
 
 def escaped(delimiter):
@@ -37,18 +39,47 @@ def line_of(record):
 
 
 def produce(topic, records, codec, acks, idempotent):
-    """Starts kcat for each partition, and again for null values: a run sends all empty values as null, or all as empty."""
-    settings = ["-X", f"acks={acks}", "-X", f"enable.idempotence={str(idempotent).lower()}", "-X", "message.max.bytes=2000000", "-X", "message.timeout.ms=30000"]
+    """Runs kcat for each partition, and again for null values: a run sends all empty values as null, or none."""
+    settings = [
+        "-X",
+        f"acks={acks}",
+        "-X",
+        f"enable.idempotence={str(idempotent).lower()}",
+        "-X",
+        "message.max.bytes=2000000",
+        "-X",
+        "message.timeout.ms=30000",
+    ]
     results = [None] * len(records)
     places = sorted(range(len(records)), key=lambda i: (records[i]["partition"] is not None, records[i]["partition"]))
-    for (partition, nulls), run in itertools.groupby(places, lambda i: (records[i]["partition"], records[i]["value"] is None)):
+    for (partition, nulls), run in itertools.groupby(
+        places, lambda i: (records[i]["partition"], records[i]["value"] is None)
+    ):
         run = list(run)
         where = [] if partition is None else ["-p", partition]
         lines = BETWEEN_RECORDS.join(line_of(records[i]) for i in run)
-        done = kcat("-P", "-t", topic, *where, "-z", codec, *settings, "-D", escaped(BETWEEN_RECORDS), "-K", escaped(AFTER_KEY), *(["-Z"] if nulls else []), stdin=lines)
+        done = kcat(
+            "-P",
+            "-t",
+            topic,
+            *where,
+            "-z",
+            codec,
+            *settings,
+            "-D",
+            escaped(BETWEEN_RECORDS),
+            "-K",
+            escaped(AFTER_KEY),
+            *(["-Z"] if nulls else []),
+            stdin=lines,
+        )
         output = done.stderr.decode(errors="replace")
         for i in run:
-            results[i] = {"partition": partition} if done.returncode == 0 and "failed" not in output else driver.error(None, output)
+            results[i] = (
+                {"partition": partition}
+                if done.returncode == 0 and "failed" not in output
+                else driver.error(None, output)
+            )
     return {"records": results}
 
 
@@ -74,7 +105,22 @@ def fetch(topic, partition, start, count, timeout_ms):
         start = f"s@{start['time']}"
     origin = {"start": "beginning", "end": f"-{count}"}.get(start, start)
     try:
-        output = kcat("-C", "-t", topic, "-p", partition, "-o", origin, "-c", count, "-q", "-u", "-f", "%o %T %K %S %h\n%k%s\n", seconds=timeout_ms / 1000)
+        output = kcat(
+            "-C",
+            "-t",
+            topic,
+            "-p",
+            partition,
+            "-o",
+            origin,
+            "-c",
+            count,
+            "-q",
+            "-u",
+            "-f",
+            "%o %T %K %S %h\n%k%s\n",
+            seconds=timeout_ms / 1000,
+        )
     except subprocess.TimeoutExpired as late:
         return {"records": parse(late.stdout or b"")}
     if output.returncode != 0:

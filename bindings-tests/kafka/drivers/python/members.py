@@ -1,7 +1,7 @@
 """Members of groups. Each has a thread of its own, where it reads, commits what it read, and notes both.
 
-The driver's function make(group, topic, kind, member) returns a consumer with poll() -> [(partition, offset)], commit(), which
-raises when it is refused, assigned() -> count, and close().
+The driver's function make(group, topic, kind, member) returns a consumer with poll() -> [(partition, offset)],
+commit(), which raises when it is refused, assigned() -> count, and close().
 """
 
 import threading
@@ -43,7 +43,12 @@ class Members:
         self.members[member].start()
 
     def describe_members(self):
-        return {"members": {name: {"assigned": m.assigned, "read": len(m.read), "error": m.last_error} for name, m in self.members.items()}}
+        return {
+            "members": {
+                name: {"assigned": m.assigned, "read": len(m.read), "error": m.last_error}
+                for name, m in self.members.items()
+            }
+        }
 
     def leave(self, member):
         leaving = self.members.pop(member)

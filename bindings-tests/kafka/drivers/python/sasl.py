@@ -1,4 +1,7 @@
-"""The settings with which Python's drivers authenticate (../README.md, "Authentication"). They are empty without a sasl."""
+"""The settings with which Python's drivers authenticate (../README.md, "Authentication").
+
+They are empty without a sasl.
+"""
 
 import os
 import ssl
@@ -20,5 +23,9 @@ def for_pure_python(tokens):
     """kafka-python and aiokafka have the same settings, but each has its own class that provides tokens."""
     if not MECHANISM:
         return {}
-    settings = {"security_protocol": "SASL_SSL", "ssl_context": ssl.create_default_context(cafile=TRUST), "sasl_mechanism": MECHANISM}
+    settings = {
+        "security_protocol": "SASL_SSL",
+        "ssl_context": ssl.create_default_context(cafile=TRUST),
+        "sasl_mechanism": MECHANISM,
+    }
     return settings | {"sasl_plain_username": USER, "sasl_plain_password": SECRET, "sasl_oauth_token_provider": tokens}
