@@ -286,6 +286,39 @@ def test_transactions_are_atomic(run):
     run(test)
 
 
+def test_a_transaction_includes_records_that_nobody_awaits(run):
+    """The first record for a topic waits for metadata, so it is still in the backlog when the block ends."""
+
+    async def test(kafka, orders):
+        async with kafka.transactional(orders.name) as producer:
+            with contextlib.suppress(KeyError):
+                async with producer.transaction() as out:
+                    out.send(f"{orders.name}-aborted", b"1")
+                    raise KeyError("once")
+            async with producer.transaction() as out:
+                out.send(f"{orders.name}-committed", b"2")
+        async for record in kafka.topic(f"{orders.name}-committed").read(follow=True):
+            assert record.value == b"2"
+            break
+        assert [record async for record in kafka.topic(f"{orders.name}-aborted").read()] == []
+
+    run(test)
+
+
+def test_a_transaction_aborts_when_a_record_that_nobody_awaits_fails(run):
+    async def test(kafka, orders):
+        async with kafka.transactional(orders.name) as producer:
+            with pytest.raises(ottla.Error):
+                async with producer.transaction() as out:
+                    out.send(f"{orders.name}-new", b"1")
+                    out.send(orders, 2, partition=99)
+            async with producer.transaction() as out:
+                await out.send(orders, 3)
+        assert [record async for record in kafka.topic(f"{orders.name}-new").read()] == []
+
+    run(test)
+
+
 def test_a_flush_ends_while_others_keep_sending(run):
     async def test(kafka, orders):
         async def send_for_ever():

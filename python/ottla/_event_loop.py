@@ -34,6 +34,8 @@ _with_backlog: set[LoopConnection] = set()  # they must not be garbage-collected
 class LoopProducer(Producer):
     """The event loop polls it, so it needs no thread."""
 
+    backlog_failure: Error | None = None  # of a record that never reached the library; a transaction must not commit
+
     def _start_poller(self) -> None:
         pass
 
@@ -179,6 +181,8 @@ class LoopConnection(Connection):
                 failure = Error(ErrorCode.INVALID_ARGUMENT, f"the record is not stored: {error}")
             self._backlog.popleft()
             self._dequeued_count += 1
+            if failure is not None and isinstance(producer, LoopProducer):
+                producer.backlog_failure = failure
             on_sent(delivery, failure)
         if not self._backlog:
             _with_backlog.discard(self)
@@ -207,6 +211,10 @@ class LoopConnection(Connection):
         """Yields to other tasks, and waits until the backlog is empty."""
         await asyncio.sleep(0)
         while self._backlog:
+            await self.wait_for_progress(None)
+
+    async def wait_for_backlog_of(self, producer: Producer) -> None:
+        while any(pending.producer is producer for pending in self._backlog):
             await self.wait_for_progress(None)
 
     async def wait_for_progress(self, deadline: float | None) -> None:
@@ -297,6 +305,20 @@ class LoopTransactionalProducer(TransactionalProducer):
             if producer._closed:
                 raise ClosedError(ErrorCode.CLOSED, f"the producer {self._id} was closed", fatal=True)
             await self._connection.wait_for_progress(deadline)
+
+    async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
+        """Records in the backlog belong to this transaction: they must neither miss it, nor get into the next one."""
+        producer = self._open_producer()
+        assert isinstance(producer, LoopProducer)
+        try:
+            await self._connection.wait_for_backlog_of(producer)
+        except BaseException as interruption:
+            self.close()  # this aborts
+            return ErrorCode.CLOSED, interruption
+        failure, producer.backlog_failure = producer.backlog_failure, None
+        if commit and failure is not None:
+            raise failure
+        return await super()._end(commit, has_offsets)
 
     def close(self) -> None:
         if self._producer is not None:
