@@ -15,7 +15,7 @@ FILES = [
     for name in ("connection", "table", "group", "consumer", "aio", "leaving", "wrong_values", "admin", "scenario")
 ]
 SECONDS = 600
-# Otherwise members would hear of their partitions every five seconds, and partitions be shared out once a second.
+# Otherwise members would get their assignments every five seconds, and those be computed once a second.
 NEW = {
     f"group.consumer.{name}": 50
     for name in (
