@@ -78,7 +78,8 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
   connections.tick(at);
 }
 
-// Whatever holds a request is destroyed first, because requests return to the pool of the connections.
+// Whatever holds a request is destroyed first, because requests return to the pool of the connections. The coordinators
+// reject what still waits after the parking lot is gone, so their callbacks must not park or wake a request then.
 Broker::Parts::~Parts() {
   connections.close_all("the broker is destroyed");
   parking.reset();

@@ -42,19 +42,19 @@ void add_broker(std::string& out, const BrokerImage& broker) {
 }
 
 void add_topic(std::string& out, const TopicImage& topic) {
-  out +=
-      "topic " + topic.name + " " + topic.id.text() + (topic.default_replication_factor ? " default copies\n" : "\n");
+  out += "topic " + topic.name + " " + topic.id.text() +
+         (topic.default_replication_factor ? " default replication factor\n" : "\n");
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionImage& partition = topic.partitions[index];
     out += "  " + std::to_string(index) + " leader " + std::to_string(partition.leader.value());
     out += " epoch " + std::to_string(partition.leader_epoch.value());
     out += " partition epoch " + std::to_string(partition.partition_epoch);
     add_list(out, "replicas", partition.replicas());
-    add_list(out, "in sync", partition.isr());
+    add_list(out, "isr", partition.isr());
     add_list(out, "directories", partition.directories());
     if (!partition.adding().empty()) add_list(out, "adding", partition.adding());
     if (!partition.removing().empty()) add_list(out, "removing", partition.removing());
-    if (!partition.elr().empty()) add_list(out, "eligible", partition.elr());
+    if (!partition.elr().empty()) add_list(out, "elr", partition.elr());
     if (!partition.last_known_elr().empty()) add_list(out, "last known", partition.last_known_elr());
     if (partition.recovering) out += " recovering";
     if (partition.on_disk) out += " on disk";

@@ -25,8 +25,8 @@ std::string trust_lines(const ClientConfigFile& config) {
 }  // namespace
 
 std::string text_of(const ClientConfigFile& config) {
-  return "# Settings with which programs of " + config.user +
-         " log in. Java's clients, `ottla --config` and ottla.connect(config=...) read this file.\n"
+  return "# The client settings of the user " + config.user +
+         ". Java's clients, `ottla --command-config` and ottla.connect(config=...) read this file.\n"
          "bootstrap.servers=" +
          config.address + "\nsecurity.protocol=" + (config.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
          trust_lines(config) + config.settings +

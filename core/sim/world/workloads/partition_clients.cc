@@ -11,7 +11,7 @@ ListOffsetsClient::ListOffsetsClient(World& world, Invariants& invariants, std::
     : invariants_(invariants),
       partitions_(std::move(partitions)),
       prng_(world.prng().fork()),
-      client_(world.add_client("end-asker")),
+      client_(world.add_client("end-probe")),
       task_(world, prng_.fork(), Duration::from_us(500), Duration::from_ms(20), [this] { act(); }) {}
 
 void ListOffsetsClient::act() {
@@ -46,7 +46,7 @@ ReassignmentClient::ReassignmentClient(World& world, Invariants& invariants, std
       replication_factor_(replication_factor),
       machine_count_(world.machine_count()),
       prng_(world.prng().fork()),
-      client_(world.add_client("mover")),
+      client_(world.add_client("alter")),
       task_(world, prng_.fork(), Duration::from_ms(10), Duration::from_ms(500), [this] { act(); }) {}
 
 void ReassignmentClient::act() {

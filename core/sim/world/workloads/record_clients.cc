@@ -214,7 +214,7 @@ DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, s
       partitions_(std::move(partitions)),
       reliable_disk_(reliable_disk),
       prng_(world.prng().fork()),
-      client_(world.add_client("eraser")),
+      client_(world.add_client("delete")),
       task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(200), [this] { act(); }) {}
 
 void DeleteRecordsClient::act() {

@@ -123,7 +123,7 @@ std::vector<TopicPartition> SimulationRun::partitions_of(std::string_view topic)
 }
 
 void SimulationRun::make_topics(const std::vector<PermanentTopic>& topics) {
-  SimClient& client = world_.add_client("founder");
+  SimClient& client = world_.add_client("creator");
   size_t made = 0;
   for (const PermanentTopic& permanent : topics) {
     invariants_.add_topic(permanent.name, permanent.policy);
@@ -144,7 +144,7 @@ void SimulationRun::make_topics(const std::vector<PermanentTopic>& topics) {
 }
 
 void SimulationRun::make_coordinators() {
-  SimClient& client = world_.add_client("usher");
+  SimClient& client = world_.add_client("probe");
   for (const int8_t type : {int8_t{0}, int8_t{1}}) {
     const bool found = request_until<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
         client,

@@ -13,7 +13,7 @@ constexpr size_t kTopicsMax = 8;
 
 TopicAdminClient::TopicAdminClient(World& world, ClusterInvariants& invariants, uint32_t number)
     : invariants_(invariants),
-      name_("keeper-" + std::to_string(number)),
+      name_("topics-" + std::to_string(number)),
       prng_(world.prng().fork()),
       client_(world.add_client(name_, {world.addresses()[number % world.machine_count()]})),
       task_(world, prng_.fork(), Duration::from_ms(1), Duration::from_ms(60), [this] { act(); }) {}

@@ -18,7 +18,7 @@ VoterAdminClient::VoterAdminClient(World& world, ClusterInvariants& invariants)
     : world_(world),
       invariants_(invariants),
       prng_(world.prng().fork()),
-      client_(world.add_client("voter-keeper")),
+      client_(world.add_client("voters-admin")),
       task_(world, prng_.fork(), Duration::from_ms(100), Duration::from_s(5), [this] { act(); }) {}
 
 void VoterAdminClient::act() {
