@@ -87,9 +87,10 @@ STEPS = {
 # Commands that this file does not run, by pattern, and why.
 NOT_RUN = {
     r"make( .*)?": "it builds for minutes, or runs this test; test_a_target_of_make_exists checks the name",
-    r"cmake --(preset|build) .*|\.ci/setup .*|build/(dev|python-env|release/bench)/.*|python3 -m pytest "
+    r"cmake --(preset|build) .*|\.ci/setup .*|build/(python-env|release/bench)/.*|python3 -m pytest "
     r".*": "a step of make test or make bench, which runs it",
     r"\.ci/run": "it runs this test",
+    r"\.ci/mutants": "make mutants runs it, for minutes; .ci/mutants_test.py tests it",
     r"OTTLA_UPDATE_PAGES=1 .*": (
         "it rewrites pages of the repository; make test runs the same test without the variable"
     ),

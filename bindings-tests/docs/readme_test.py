@@ -269,7 +269,7 @@ def test_architecture_names_only_files_that_exist():
     modules = re.findall(r"^\| `((?:core|cluster|capi|python)[\w/]*)` \| [^|]*\| (.*) \|$", text, re.M)
     assert len(modules) >= 18
     named = [f"{module}/{file}" for module, files in modules for file in re.findall(r"`([^`]+)`", files)]
-    named += re.findall(r"`((?:core|cluster|capi|python|bindings-tests)/(?![^`]*(?:NN_|NAME_|\*))[\w/.-]+)`", text)
+    named += re.findall(r"`((?:core|cluster|capi|python|bindings-tests)/(?![^`]*(?:NN_|NAME|\*))[\w/.-]+)`", text)
     assert len(named) >= 70
     missing = [path for path in named if not (ROOT / path).exists()]
     assert missing == []

@@ -317,6 +317,8 @@ class LoopTransactionalProducer(TransactionalProducer):
             return ErrorCode.CLOSED, interruption
         failure, producer.backlog_failure = producer.backlog_failure, None
         if commit and failure is not None:
+            with contextlib.suppress(ValueError):
+                self._connection._unseen_errors.remove(failure)  # the commit reports it, and not the next flush
             raise failure
         return await super()._end(commit, has_offsets)
 

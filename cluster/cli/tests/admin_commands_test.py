@@ -252,7 +252,7 @@ def test_a_transaction_that_no_coordinator_knows(ottla, node):
     assert "after" not in ottla(*committed)
     text = " ".join(ottla("transaction", "list").split())
     assert "Partition stuck-1 has a transaction that no coordinator knows" in text
-    assert "`ottla transaction abort --partition stuck-1` ends it" in text
+    assert "`ottla transaction abort --partition stuck-1` aborts it" in text
     [shown] = objects(ottla("transaction", "list", "--json"))
     assert (shown["state"], shown["producerId"], shown["partitions"]) == ("hanging", 4711, ["stuck-1"])
     assert (
