@@ -69,12 +69,13 @@ def find_clients():
     for group, pattern in SOURCES.items():
         for source in sorted(fetched.SOURCES.glob(pattern)):
             head = source.read_text()[:3000]
-            output = collections.defaultdict(list)
+            assert not re.search(r"\w offers: ", head), f"{source}: each `offers:` must begin a line, or tests are lost"
+            declared = collections.defaultdict(list)
             for word, rest in re.findall(r"^(?://[!/]? )?(client|offers|needs): (.*)$", head, re.M):
-                output[word].append(rest.strip())
-            for name in output["client"]:
+                declared[word].append(rest.strip())
+            for name in declared["client"]:
                 clients[name] = Client(
-                    name, group, source, frozenset(" ".join(output["offers"]).split()), tuple(output["needs"])
+                    name, group, source, frozenset(" ".join(declared["offers"]).split()), tuple(declared["needs"])
                 )
     return clients
 

@@ -2,9 +2,11 @@
 
 client: aiokafka
 offers: cluster create topics describe create_partitions configs alter delete delete_records auto
-offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers
-null-values offsets offers: fetch times ranges offers: group:range group:static offers: SCRAM-SHA-256 SCRAM-SHA-512
-PLAIN OAUTHBEARER
+offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers
+offers: null-headers null-values offsets
+offers: fetch times ranges
+offers: group:range group:static
+offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 """
 
 import asyncio

@@ -2,9 +2,11 @@
 
 client: confluent-kafka
 offers: cluster create topics describe peek create_partitions configs alter delete delete_records auto
-offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers
-null-values offsets offers: fetch times ranges offers: group:range group:cooperative group:static group:consumer
-group:pattern offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
+offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers
+offers: null-headers null-values offsets
+offers: fetch times ranges
+offers: group:range group:cooperative group:static group:consumer group:pattern
+offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 """
 
 import functools
