@@ -139,7 +139,7 @@ RunOutcome run_record_workload(uint64_t seed, const RunOptions& options) { retur
 // --- The final check: reads everything, and compares it with what was acknowledged
 
 void RecordWorkload::check() {
-  SimClient& client = world_.add_client("examiner");
+  SimClient& client = world_.add_client("verifier");
   check_responses();
   check_topics(client);
   if (reassigner_.has_value()) check_reassignments();

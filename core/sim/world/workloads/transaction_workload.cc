@@ -169,7 +169,7 @@ void TransactionWorkload::quiesce() {
 
 void TransactionWorkload::check() {
   compacted_ = compacted_count(kTransactionsTopic) + compacted_count(kOffsetsTopic);
-  SimClient& client = world_.add_client("examiner");
+  SimClient& client = world_.add_client("verifier");
   for (const TopicPartition& partition : partitions_) {
     // Readers of committed records reach the end once no transaction is open. That may take the timeout of a producer
     // that crashed.
