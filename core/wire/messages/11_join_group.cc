@@ -1,6 +1,6 @@
 #include "core/wire/messages/11_join_group.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

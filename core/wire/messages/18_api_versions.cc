@@ -1,6 +1,6 @@
 #include "core/wire/messages/18_api_versions.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

@@ -1,6 +1,6 @@
 #include "core/wire/messages/23_offset_for_leader_epoch.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

@@ -1,6 +1,6 @@
 #include "core/wire/messages/24_add_partitions_to_txn.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

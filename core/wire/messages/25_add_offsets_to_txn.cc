@@ -1,6 +1,6 @@
 #include "core/wire/messages/25_add_offsets_to_txn.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

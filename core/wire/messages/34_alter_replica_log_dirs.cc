@@ -1,6 +1,6 @@
 #include "core/wire/messages/34_alter_replica_log_dirs.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

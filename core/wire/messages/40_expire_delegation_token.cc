@@ -1,6 +1,6 @@
 #include "core/wire/messages/40_expire_delegation_token.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

@@ -1,6 +1,6 @@
 #include "core/wire/messages/48_describe_client_quotas.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

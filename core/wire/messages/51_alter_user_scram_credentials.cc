@@ -1,6 +1,6 @@
 #include "core/wire/messages/51_alter_user_scram_credentials.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

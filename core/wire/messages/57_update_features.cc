@@ -1,6 +1,6 @@
 #include "core/wire/messages/57_update_features.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

@@ -1,6 +1,6 @@
 #include "core/wire/messages/75_describe_topic_partitions.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

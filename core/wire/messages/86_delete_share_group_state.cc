@@ -1,6 +1,6 @@
 #include "core/wire/messages/86_delete_share_group_state.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

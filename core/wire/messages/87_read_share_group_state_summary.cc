@@ -1,6 +1,6 @@
 #include "core/wire/messages/87_read_share_group_state_summary.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

@@ -1,6 +1,6 @@
 #include "core/wire/messages/89_streams_group_describe.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

@@ -1,6 +1,6 @@
 #include "core/wire/messages/90_describe_share_group_offsets.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

@@ -1,6 +1,6 @@
 #include "core/wire/messages/93_streams_group_topology_description_update.h"
 
-#include "core/wire/lowering.h"
+#include "core/wire/schema_builder.h"
 
 namespace ottla::wire {
 

@@ -15,7 +15,7 @@
 #include <array>
 #include <string_view>
 
-#include "core/wire/lowering_proof.h"
+#include "core/wire/schema_builder_proof.h"
 
 namespace ottla::wire::lowering {
 
