@@ -9,7 +9,7 @@ namespace {
 
 void warn_if_overridden(const SettingValues& node, std::string_view name, std::string_view value, LogSink& sink) {
   if (!is_shared_setting(name)) return;
-  const auto own = node.values_from(SettingOrigin::start);
+  const auto own = node.values_from(ConfigSource::start);
   const auto at = own.find(name);
   if (at == own.end() || at->second == value) return;
   sink.warn(
@@ -19,7 +19,7 @@ void warn_if_overridden(const SettingValues& node, std::string_view name, std::s
       {{"setting", name}, {"here", at->second}, {"cluster", value}});
 }
 
-bool apply(SettingValues& node, const ConfigMap* wanted, SettingOrigin origin, LogSink& sink) {
+bool apply(SettingValues& node, const ConfigMap* wanted, ConfigSource origin, LogSink& sink) {
   bool changed = false;
   const auto current = node.values_from(origin);
   for (const auto& [name, value] : current) {
@@ -44,8 +44,8 @@ bool apply(SettingValues& node, const ConfigMap* wanted, SettingOrigin origin, L
 bool apply_broker_settings(SettingValues& node, const MetadataImage& image, BrokerId self, LogSink& sink) {
   const ConfigMap* of_all = image.configs(ConfigResource::Type::broker, {});
   const ConfigMap* of_self = image.configs(ConfigResource::Type::broker, std::to_string(self.value()));
-  const bool changed = apply(node, of_all, SettingOrigin::all_brokers, sink);
-  return apply(node, of_self, SettingOrigin::this_broker, sink) || changed;
+  const bool changed = apply(node, of_all, ConfigSource::all_brokers, sink);
+  return apply(node, of_self, ConfigSource::this_broker, sink) || changed;
 }
 
 }  // namespace ottla

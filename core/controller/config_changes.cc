@@ -20,13 +20,13 @@ std::optional<int32_t> broker_number(std::string_view text) {
 }
 
 // The origin of values that are set for the resource.
-SettingOrigin origin_of(const ConfigResource& resource) {
+ConfigSource origin_of(const ConfigResource& resource) {
   switch (resource.type) {
-    case ConfigResource::Type::topic: return SettingOrigin::topic;
+    case ConfigResource::Type::topic: return ConfigSource::topic;
     case ConfigResource::Type::broker:
-      return resource.name.empty() ? SettingOrigin::all_brokers : SettingOrigin::this_broker;
-    case ConfigResource::Type::client_metrics: return SettingOrigin::client_metrics;
-    case ConfigResource::Type::group: return SettingOrigin::group;
+      return resource.name.empty() ? ConfigSource::all_brokers : ConfigSource::this_broker;
+    case ConfigResource::Type::client_metrics: return ConfigSource::client_metrics;
+    case ConfigResource::Type::group: return ConfigSource::group;
   }
   OTTLA_UNREACHABLE("a resource type of another kind");
 }
@@ -208,7 +208,7 @@ Refusal check_changes(const Operation& operation, const ConfigResource& resource
   SettingValues values(scope, operation.node.profile(),
                        resource.type == ConfigResource::Type::broker ? nullptr : &operation.node);
   if (Refusal refusal = check_shared(operation, resource, changes)) return refusal;
-  const SettingOrigin origin = origin_of(resource);
+  const ConfigSource origin = origin_of(resource);
   if (const ConfigMap* there = operation.image.configs(resource)) {
     for (const auto& [name, value] : *there) {
       if (changes.contains(name)) continue;

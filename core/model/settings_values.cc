@@ -30,14 +30,14 @@ class Names {  // separated by spaces
   std::string_view rest_;
 };
 
-bool is_dynamic(SettingOrigin origin) {
-  return origin == SettingOrigin::this_broker || origin == SettingOrigin::all_brokers;
+bool is_dynamic(ConfigSource origin) {
+  return origin == ConfigSource::this_broker || origin == ConfigSource::all_brokers;
 }
 
-std::optional<std::string_view> why_not(const Setting& setting, SettingOrigin origin) {
+std::optional<std::string_view> why_not(const Setting& setting, ConfigSource origin) {
   if (!is_dynamic(origin)) return std::nullopt;
   if (setting.mutability == SettingMutability::read_only) return "it can only be changed by a restart";
-  if (setting.mutability == SettingMutability::per_broker && origin == SettingOrigin::all_brokers) {
+  if (setting.mutability == SettingMutability::per_broker && origin == ConfigSource::all_brokers) {
     return "it can only be changed for one broker";
   }
   return std::nullopt;
@@ -45,20 +45,20 @@ std::optional<std::string_view> why_not(const Setting& setting, SettingOrigin or
 
 }  // namespace
 
-std::string_view origin_name(SettingOrigin origin) {
+std::string_view origin_name(ConfigSource origin) {
   switch (origin) {
-    case SettingOrigin::topic: return "topic";
-    case SettingOrigin::this_broker: return "this broker";
-    case SettingOrigin::all_brokers: return "all brokers";
-    case SettingOrigin::start: return "start";
-    case SettingOrigin::default_value: return "default";
-    case SettingOrigin::client_metrics: return "client metrics";
-    case SettingOrigin::group: return "group";
+    case ConfigSource::topic: return "topic";
+    case ConfigSource::this_broker: return "this broker";
+    case ConfigSource::all_brokers: return "all brokers";
+    case ConfigSource::start: return "start";
+    case ConfigSource::default_value: return "default";
+    case ConfigSource::client_metrics: return "client metrics";
+    case ConfigSource::group: return "group";
   }
   OTTLA_UNREACHABLE("an origin without a name");
 }
 
-std::map<std::string, std::string, std::less<>> SettingValues::values_from(SettingOrigin origin) const {
+std::map<std::string, std::string, std::less<>> SettingValues::values_from(ConfigSource origin) const {
   std::map<std::string, std::string, std::less<>> given;
   for (const Entry& entry : entries_) {
     if (entry.origin == origin) given.emplace(entry.name, *entry.value);
@@ -99,7 +99,7 @@ const Setting& SettingValues::row_of(SettingScope scope, std::string_view name) 
 }
 
 Result<const Setting*, SettingError> SettingValues::set(std::string_view name, std::string_view value,
-                                                        SettingOrigin origin) {
+                                                        ConfigSource origin) {
   OTTLA_TRY(const SettingName read_name, read_setting_name(scope_, name));
   const Setting& setting = *read_name.setting;
   if (const auto why = why_not(setting, origin)) {
@@ -141,7 +141,7 @@ Result<void, SettingError> SettingValues::check_limits(const Setting& setting, s
   return {};
 }
 
-bool SettingValues::unset(std::string_view name, SettingOrigin origin) {
+bool SettingValues::unset(std::string_view name, ConfigSource origin) {
   const auto at = std::find_if(entries_.begin(), entries_.end(),
                                [&](const Entry& entry) { return entry.name == name && entry.origin == origin; });
   if (at == entries_.end()) return false;
@@ -151,14 +151,14 @@ bool SettingValues::unset(std::string_view name, SettingOrigin origin) {
 
 std::optional<SettingValues::Found> SettingValues::look_up_default(const Setting& setting) const {
   if (const auto text = setting.default_for(profile_).text()) {
-    return Found{setting.name, *text, 1, SettingOrigin::default_value};
+    return Found{setting.name, *text, 1, ConfigSource::default_value};
   }
   Names names(setting.fallbacks);
   for (std::string_view name = names.next(); !name.empty(); name = names.next()) {
     const Setting* row = find_setting(SettingScope::node, name);
     OTTLA_ASSERT(row != nullptr, name, setting.name);
     if (const auto text = row->default_for(profile_).text()) {
-      return Found{row->name, *text, factor_between(row->name, setting.name), SettingOrigin::default_value};
+      return Found{row->name, *text, factor_between(row->name, setting.name), ConfigSource::default_value};
     }
   }
   return std::nullopt;
@@ -183,9 +183,9 @@ std::optional<SettingValues::Found> SettingValues::look_up(const Setting& settin
   return look_up_default(setting);
 }
 
-SettingOrigin SettingValues::origin(std::string_view name) const {
+ConfigSource SettingValues::origin(std::string_view name) const {
   const std::optional<Found> found = look_up(row_of(scope_, name), {});
-  return found ? found->origin : SettingOrigin::default_value;
+  return found ? found->origin : ConfigSource::default_value;
 }
 
 void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSynonym>& into) const {
@@ -198,7 +198,7 @@ void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSyno
 }
 
 SettingDescription SettingValues::describe(const Setting& setting) const {
-  SettingDescription result{&setting, std::string(setting.name), std::nullopt, SettingOrigin::default_value, false};
+  SettingDescription result{&setting, std::string(setting.name), std::nullopt, ConfigSource::default_value, false};
   result.read_only = setting.mutability == SettingMutability::read_only;
   if (const std::optional<Found> found = look_up(setting, {})) {
     result.origin = found->origin;
@@ -210,11 +210,11 @@ SettingDescription SettingValues::describe(const Setting& setting) const {
   // Tools such as MirrorMaker copy a topic's settings unless they are defaults or read-only, and Kafka refuses a topic
   // with a setting of ours. Nor may they copy the defaults that a cluster of several nodes stores for all brokers.
   const bool is_stored_default =
-      result.origin == SettingOrigin::all_brokers && result.value == setting.default_for(profile_).text();
-  if (setting.is_ours() && result.origin == SettingOrigin::topic) {
+      result.origin == ConfigSource::all_brokers && result.value == setting.default_for(profile_).text();
+  if (setting.is_ours() && result.origin == ConfigSource::topic) {
     result.read_only = true;
   } else if (setting.is_ours() || is_stored_default) {
-    result.origin = SettingOrigin::default_value;
+    result.origin = ConfigSource::default_value;
   }
   return result;
 }
@@ -230,7 +230,7 @@ std::vector<SettingSynonym> SettingValues::synonyms(const Setting& setting) cons
   if (const std::optional<Found> last = look_up_default(setting)) {
     result.push_back({std::string(last->name),
                       setting.is_sensitive() ? std::nullopt : std::optional(std::string(last->text)),
-                      SettingOrigin::default_value});
+                      ConfigSource::default_value});
   }
   return result;
 }

@@ -1,7 +1,7 @@
 // The values of settings: those that were set, and defaults for the rest.
 //
 //   SettingValues node(SettingScope::node, SettingProfile::node);
-//   OTTLA_TRY(const Setting* row, node.set("log.retention.hours", "24", SettingOrigin::start));
+//   OTTLA_TRY(const Setting* row, node.set("log.retention.hours", "24", ConfigSource::start));
 //   SettingValues topic(SettingScope::topic, SettingProfile::node, &node);
 //   topic.get(settings::kRetentionMs)                     86400000
 //
@@ -27,7 +27,7 @@ namespace ottla {
 
 // The source of a value, with the numbers that DescribeConfigs uses. When a setting has several values, the one
 // whose origin has the smallest number applies.
-enum class SettingOrigin : int8_t {
+enum class ConfigSource : int8_t {
   topic = 1,           // set for the topic
   this_broker = 2,     // changed for one broker while it ran
   all_brokers = 3,     // changed for all brokers while they ran
@@ -36,7 +36,7 @@ enum class SettingOrigin : int8_t {
   client_metrics = 7,  // set for the subscription
   group = 8            // set for the group
 };
-std::string_view origin_name(SettingOrigin origin);
+std::string_view origin_name(ConfigSource origin);
 
 // Names a setting and the type that its value is read as. settings_handles.h has the handles; a test compares each with
 // its row.
@@ -49,7 +49,7 @@ struct SettingHandle {
 struct SettingSynonym {
   std::string name;
   std::optional<std::string> value;  // nothing when null or sensitive
-  SettingOrigin origin;
+  ConfigSource origin;
 };
 
 // A setting as DescribeConfigs shows it.
@@ -57,7 +57,7 @@ struct SettingDescription {
   const Setting* setting;
   std::string name;
   std::optional<std::string> value;
-  SettingOrigin origin;
+  ConfigSource origin;
   bool read_only;
 };
 
@@ -71,9 +71,9 @@ class SettingValues {
   // Sets a value; names may have a listener's prefix. Returns the row, so that the caller can warn (setting_warning).
   // Fails, and changes nothing, when the name or the value is wrong or refused, when the value is beyond the node's
   // limit for it, or when this setting cannot change while the node runs.
-  Result<const Setting*, SettingError> set(std::string_view name, std::string_view value, SettingOrigin origin);
+  Result<const Setting*, SettingError> set(std::string_view name, std::string_view value, ConfigSource origin);
   // Removes the value that came from `origin`; false when there was none.
-  bool unset(std::string_view name, SettingOrigin origin);
+  bool unset(std::string_view name, ConfigSource origin);
 
   // The value that applies. find() is for settings that may be null, get() for the others. With `listener`, a value
   // that was set for that listener takes precedence.
@@ -90,10 +90,10 @@ class SettingValues {
   }
 
   // All values from `origin` by name, sensitive ones included.
-  [[nodiscard]] std::map<std::string, std::string, std::less<>> values_from(SettingOrigin origin) const;
+  [[nodiscard]] std::map<std::string, std::string, std::less<>> values_from(ConfigSource origin) const;
 
   // The source of the value that applies.
-  [[nodiscard]] SettingOrigin origin(std::string_view name) const;
+  [[nodiscard]] ConfigSource origin(std::string_view name) const;
   [[nodiscard]] SettingDescription describe(const Setting& setting) const;
   // All values of the setting, the default included; the one that applies is first.
   [[nodiscard]] std::vector<SettingSynonym> synonyms(const Setting& setting) const;
@@ -106,7 +106,7 @@ class SettingValues {
  private:
   struct Entry {
     std::string name;  // as written, with its prefix
-    SettingOrigin origin;
+    ConfigSource origin;
     const Setting* setting;
     std::shared_ptr<const std::string> value;  // on the heap, so that views of it stay valid when entries move
   };
@@ -115,7 +115,7 @@ class SettingValues {
     std::string_view name;
     std::string_view text;
     int64_t factor;
-    SettingOrigin origin;
+    ConfigSource origin;
   };
 
   [[nodiscard]] std::vector<Entry>::const_iterator first_of(std::string_view name) const;

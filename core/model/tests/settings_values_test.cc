@@ -7,7 +7,7 @@
 namespace ottla {
 namespace {
 
-using Origin = SettingOrigin;
+using Origin = ConfigSource;
 
 void set(SettingValues& values, std::string_view name, std::string_view value, Origin origin = Origin::start) {
   const auto done = values.set(name, value, origin);
@@ -191,13 +191,13 @@ TEST(SettingValues, missing_required_settings_are_listed) {
 
 TEST(SettingValues, values_can_be_listed_by_origin) {
   SettingValues node(SettingScope::node, SettingProfile::node);
-  EXPECT_TRUE(node.set("log.retention.ms", "5", SettingOrigin::start).ok());
-  EXPECT_TRUE(node.set("log.retention.ms", "7", SettingOrigin::this_broker).ok());
-  EXPECT_TRUE(node.set("message.max.bytes", "1000", SettingOrigin::this_broker).ok());
+  EXPECT_TRUE(node.set("log.retention.ms", "5", ConfigSource::start).ok());
+  EXPECT_TRUE(node.set("log.retention.ms", "7", ConfigSource::this_broker).ok());
+  EXPECT_TRUE(node.set("message.max.bytes", "1000", ConfigSource::this_broker).ok());
   const std::map<std::string, std::string, std::less<>> given = {{"log.retention.ms", "7"},
                                                                  {"message.max.bytes", "1000"}};
-  EXPECT_EQ(node.values_from(SettingOrigin::this_broker), given);
-  EXPECT_TRUE(node.values_from(SettingOrigin::all_brokers).empty());
+  EXPECT_EQ(node.values_from(ConfigSource::this_broker), given);
+  EXPECT_TRUE(node.values_from(ConfigSource::all_brokers).empty());
 }
 
 }  // namespace
