@@ -30,7 +30,7 @@ constexpr size_t kJobThreads = 2;  // one for syncs and one for reads
 constexpr Duration kDrainMax = Duration::from_ms(50);
 
 bool is_configured(const SettingValues& settings, std::string_view name) {
-  return settings.origin(name) == ConfigSource::start;
+  return settings.origin(name) == ConfigSource::static_broker;
 }
 
 Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options, std::vector<std::string>& warnings) {
@@ -42,7 +42,7 @@ Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options,
   SettingValues settings(SettingScope::node, SettingProfile::embedded);
   std::vector<SettingError> errors;
   for (const auto& [name, value] : options.settings) {
-    const auto row = settings.set(trim_blanks(name), trim_blanks(value), ConfigSource::start);
+    const auto row = settings.set(trim_blanks(name), trim_blanks(value), ConfigSource::static_broker);
     if (!row.ok()) {
       errors.push_back(row.error());
     } else if (std::string warning = setting_warning(**row, name); !warning.empty()) {
@@ -100,7 +100,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::choose_directory() {
   directory.emplace(std::move(*made));
   // With several nodes, each creates its own subdirectory.
   const std::string data = directory->path() + (node_count == 1 ? "/" + node_folder(1) : "");
-  const auto set = settings.set(settings::kLogDirs.name, data, ConfigSource::start);
+  const auto set = settings.set(settings::kLogDirs.name, data, ConfigSource::static_broker);
   // A comma in TMPDIR would split the path into two directories.
   SettingList list(data);
   if (!set.ok() || list.next() != data) {

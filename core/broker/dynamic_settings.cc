@@ -9,7 +9,7 @@ namespace {
 
 void warn_if_overridden(const SettingValues& node, std::string_view name, std::string_view value, LogSink& sink) {
   if (!is_shared_setting(name)) return;
-  const auto own = node.values_from(ConfigSource::start);
+  const auto own = node.values_from(ConfigSource::static_broker);
   const auto at = own.find(name);
   if (at == own.end() || at->second == value) return;
   sink.warn(
@@ -44,8 +44,8 @@ bool apply(SettingValues& node, const ConfigMap* wanted, ConfigSource origin, Lo
 bool apply_broker_settings(SettingValues& node, const MetadataImage& image, BrokerId self, LogSink& sink) {
   const ConfigMap* of_all = image.configs(ConfigResource::Type::broker, {});
   const ConfigMap* of_self = image.configs(ConfigResource::Type::broker, std::to_string(self.value()));
-  const bool changed = apply(node, of_all, ConfigSource::all_brokers, sink);
-  return apply(node, of_self, ConfigSource::this_broker, sink) || changed;
+  const bool changed = apply(node, of_all, ConfigSource::dynamic_default_broker, sink);
+  return apply(node, of_self, ConfigSource::dynamic_broker, sink) || changed;
 }
 
 }  // namespace ottla

@@ -116,15 +116,15 @@ Result<void, SettingError> ClientSettings::set(std::string_view name, std::strin
   const bool is_producers =
       find_setting(SettingScope::producer, name) != nullptr ||
       (find_setting(SettingScope::consumer, name) == nullptr && nearest_setting(SettingScope::consumer, name).empty());
-  if (is_producers) OTTLA_TRY_DONE(producer_.set(name, value, ConfigSource::start));
+  if (is_producers) OTTLA_TRY_DONE(producer_.set(name, value, ConfigSource::static_broker));
   if (!is_producers || find_setting(SettingScope::consumer, name) != nullptr) {
-    OTTLA_TRY_DONE(consumer_.set(name, value, ConfigSource::start));
+    OTTLA_TRY_DONE(consumer_.set(name, value, ConfigSource::static_broker));
   }
   return {};
 }
 
 Result<void, SettingError> ClientSettings::check() const {
-  if (producer_.origin(settings::kBootstrapServers.name) == ConfigSource::default_value) {
+  if (producer_.origin(settings::kBootstrapServers.name) == ConfigSource::default_config) {
     return Failure(
         SettingError{ErrorCode::bad_setting,
                      "bootstrap.servers is missing; expects the addresses of some brokers, each as host:port"});
@@ -134,14 +134,14 @@ Result<void, SettingError> ClientSettings::check() const {
         ErrorCode::unsupported_setting,
         "transactional.id belongs to one producer, not to the connection; name it when you open the producer"});
   }
-  if (producer_.origin(settings::kSecurityProtocol.name) == ConfigSource::default_value) {
-    for (const auto& [name, value] : producer_.values_from(ConfigSource::start)) {
+  if (producer_.origin(settings::kSecurityProtocol.name) == ConfigSource::default_config) {
+    for (const auto& [name, value] : producer_.values_from(ConfigSource::static_broker)) {
       if (!is_about_security(name)) continue;
       return Failure(SettingError{ErrorCode::bad_setting, name + " needs security.protocol: without it there is "
                                                                  "neither TLS nor authentication"});
     }
   }
-  const bool sets_idempotence = producer_.origin(settings::kEnableIdempotence.name) != ConfigSource::default_value;
+  const bool sets_idempotence = producer_.origin(settings::kEnableIdempotence.name) != ConfigSource::default_config;
   if (sets_idempotence && producer_.get(settings::kEnableIdempotence) &&
       acks_of(producer_.get(settings::kAcks)) != -1) {
     return Failure(SettingError{ErrorCode::bad_setting, "enable.idempotence=true needs acks=all"});
@@ -164,7 +164,7 @@ Result<void, SettingError> ClientSettings::check() const {
 std::vector<std::string> ClientSettings::warnings() const {
   std::vector<std::string> found;
   for (const SettingValues* values : {&producer_, &consumer_}) {
-    for (const auto& [name, value] : values->values_from(ConfigSource::start)) {
+    for (const auto& [name, value] : values->values_from(ConfigSource::static_broker)) {
       const Setting* row = find_setting(values->scope(), name);
       // The client reads stores of either type. Files for Java's clients must name it, so that deserves no warning.
       if (row == nullptr || name.ends_with("store.type")) continue;

@@ -22,11 +22,11 @@ std::optional<int32_t> broker_number(std::string_view text) {
 // The origin of values that are set for the resource.
 ConfigSource origin_of(const ConfigResource& resource) {
   switch (resource.type) {
-    case ConfigResource::Type::topic: return ConfigSource::topic;
+    case ConfigResource::Type::topic: return ConfigSource::dynamic_topic;
     case ConfigResource::Type::broker:
-      return resource.name.empty() ? ConfigSource::all_brokers : ConfigSource::this_broker;
-    case ConfigResource::Type::client_metrics: return ConfigSource::client_metrics;
-    case ConfigResource::Type::group: return ConfigSource::group;
+      return resource.name.empty() ? ConfigSource::dynamic_default_broker : ConfigSource::dynamic_broker;
+    case ConfigResource::Type::client_metrics: return ConfigSource::dynamic_client_metrics;
+    case ConfigResource::Type::group: return ConfigSource::dynamic_group;
   }
   OTTLA_UNREACHABLE("a resource type of another kind");
 }

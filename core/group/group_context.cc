@@ -10,7 +10,7 @@ ConsumerTimeouts GroupContext::consumer_timeouts(std::string_view group) const {
   SettingValues values(SettingScope::group, node->profile(), node);
   for (const auto& [name, value] : *configs) {
     // A value that was allowed once can be beyond the node's limits today. The node's value applies then.
-    [[maybe_unused]] const bool is_allowed = values.set(name, value, ConfigSource::group).ok();
+    [[maybe_unused]] const bool is_allowed = values.set(name, value, ConfigSource::dynamic_group).ok();
   }
   return {Duration::from_ms(values.get(settings::kConsumerSessionTimeoutMs)),
           Duration::from_ms(values.get(settings::kConsumerHeartbeatIntervalMs))};

@@ -120,7 +120,7 @@ void check_listener_for_nodes(const SettingValues& node, std::vector<SettingErro
 
 // Kafka refuses such listeners, too. The default names one of each kind, so the node opens what it needs of it.
 void check_listener_roles(const SettingValues& node, std::vector<SettingError>& errors) {
-  if (node.origin(settings::kListeners.name) == ConfigSource::default_value) return;
+  if (node.origin(settings::kListeners.name) == ConfigSource::default_config) return;
   SettingList list = node.get(settings::kListeners);
   while (const auto part = list.next()) {
     const std::string name(read_listener(*part)->name);
@@ -199,7 +199,7 @@ void check_quorum(const SettingValues& node, std::vector<SettingError>& errors) 
 
 // Kafka ignores a setting whose prefix names no listener in lower case. A security setting must not be lost that way.
 void check_listener_prefixes(const SettingValues& node, std::vector<SettingError>& errors) {
-  for (const auto& [name, value] : node.values_from(ConfigSource::start)) {
+  for (const auto& [name, value] : node.values_from(ConfigSource::static_broker)) {
     const SettingName read = *read_setting_name(SettingScope::node, name);
     const bool is_security = read.setting->name.starts_with("ssl.") || read.setting->name.starts_with("sasl.");
     if (read.listener.empty() || !is_security) continue;
@@ -240,7 +240,7 @@ SettingReport load_settings(SettingValues& values, const std::vector<Property>& 
   SettingReport report;
   for (const Property& property : properties) {
     const std::string where = "line " + std::to_string(property.line) + ": ";
-    const auto set = values.set(property.name, property.value, ConfigSource::start);
+    const auto set = values.set(property.name, property.value, ConfigSource::static_broker);
     if (!set) {
       report.errors.push_back({set.error().code, where + set.error().text});
     } else if (const std::string warning = setting_warning(**set, property.name); !warning.empty()) {

@@ -31,13 +31,13 @@ class Names {  // separated by spaces
 };
 
 bool is_dynamic(ConfigSource origin) {
-  return origin == ConfigSource::this_broker || origin == ConfigSource::all_brokers;
+  return origin == ConfigSource::dynamic_broker || origin == ConfigSource::dynamic_default_broker;
 }
 
 std::optional<std::string_view> why_not(const Setting& setting, ConfigSource origin) {
   if (!is_dynamic(origin)) return std::nullopt;
   if (setting.mutability == SettingMutability::read_only) return "it can only be changed by a restart";
-  if (setting.mutability == SettingMutability::per_broker && origin == ConfigSource::all_brokers) {
+  if (setting.mutability == SettingMutability::per_broker && origin == ConfigSource::dynamic_default_broker) {
     return "it can only be changed for one broker";
   }
   return std::nullopt;
@@ -45,15 +45,15 @@ std::optional<std::string_view> why_not(const Setting& setting, ConfigSource ori
 
 }  // namespace
 
-std::string_view origin_name(ConfigSource origin) {
+std::string_view config_source_name(ConfigSource origin) {
   switch (origin) {
-    case ConfigSource::topic: return "topic";
-    case ConfigSource::this_broker: return "this broker";
-    case ConfigSource::all_brokers: return "all brokers";
-    case ConfigSource::start: return "start";
-    case ConfigSource::default_value: return "default";
-    case ConfigSource::client_metrics: return "client metrics";
-    case ConfigSource::group: return "group";
+    case ConfigSource::dynamic_topic: return "topic";
+    case ConfigSource::dynamic_broker: return "this broker";
+    case ConfigSource::dynamic_default_broker: return "all brokers";
+    case ConfigSource::static_broker: return "start";
+    case ConfigSource::default_config: return "default";
+    case ConfigSource::dynamic_client_metrics: return "client metrics";
+    case ConfigSource::dynamic_group: return "group";
   }
   OTTLA_UNREACHABLE("an origin without a name");
 }
@@ -151,14 +151,14 @@ bool SettingValues::unset(std::string_view name, ConfigSource origin) {
 
 std::optional<SettingValues::Found> SettingValues::look_up_default(const Setting& setting) const {
   if (const auto text = setting.default_for(profile_).text()) {
-    return Found{setting.name, *text, 1, ConfigSource::default_value};
+    return Found{setting.name, *text, 1, ConfigSource::default_config};
   }
   Names names(setting.fallbacks);
   for (std::string_view name = names.next(); !name.empty(); name = names.next()) {
     const Setting* row = find_setting(SettingScope::node, name);
     OTTLA_ASSERT(row != nullptr, name, setting.name);
     if (const auto text = row->default_for(profile_).text()) {
-      return Found{row->name, *text, factor_between(row->name, setting.name), ConfigSource::default_value};
+      return Found{row->name, *text, factor_between(row->name, setting.name), ConfigSource::default_config};
     }
   }
   return std::nullopt;
@@ -185,7 +185,7 @@ std::optional<SettingValues::Found> SettingValues::look_up(const Setting& settin
 
 ConfigSource SettingValues::origin(std::string_view name) const {
   const std::optional<Found> found = look_up(row_of(scope_, name), {});
-  return found ? found->origin : ConfigSource::default_value;
+  return found ? found->origin : ConfigSource::default_config;
 }
 
 void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSynonym>& into) const {
@@ -198,7 +198,7 @@ void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSyno
 }
 
 SettingDescription SettingValues::describe(const Setting& setting) const {
-  SettingDescription result{&setting, std::string(setting.name), std::nullopt, ConfigSource::default_value, false};
+  SettingDescription result{&setting, std::string(setting.name), std::nullopt, ConfigSource::default_config, false};
   result.read_only = setting.mutability == SettingMutability::read_only;
   if (const std::optional<Found> found = look_up(setting, {})) {
     result.origin = found->origin;
@@ -210,11 +210,11 @@ SettingDescription SettingValues::describe(const Setting& setting) const {
   // Tools such as MirrorMaker copy a topic's settings unless they are defaults or read-only, and Kafka refuses a topic
   // with a setting of ours. Nor may they copy the defaults that a cluster of several nodes stores for all brokers.
   const bool is_stored_default =
-      result.origin == ConfigSource::all_brokers && result.value == setting.default_for(profile_).text();
-  if (setting.is_ours() && result.origin == ConfigSource::topic) {
+      result.origin == ConfigSource::dynamic_default_broker && result.value == setting.default_for(profile_).text();
+  if (setting.is_ours() && result.origin == ConfigSource::dynamic_topic) {
     result.read_only = true;
   } else if (setting.is_ours() || is_stored_default) {
-    result.origin = ConfigSource::default_value;
+    result.origin = ConfigSource::default_config;
   }
   return result;
 }
@@ -230,7 +230,7 @@ std::vector<SettingSynonym> SettingValues::synonyms(const Setting& setting) cons
   if (const std::optional<Found> last = look_up_default(setting)) {
     result.push_back({std::string(last->name),
                       setting.is_sensitive() ? std::nullopt : std::optional(std::string(last->text)),
-                      ConfigSource::default_value});
+                      ConfigSource::default_config});
   }
   return result;
 }

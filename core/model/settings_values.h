@@ -1,7 +1,7 @@
 // The values of settings: those that were set, and defaults for the rest.
 //
 //   SettingValues node(SettingScope::node, SettingProfile::node);
-//   OTTLA_TRY(const Setting* row, node.set("log.retention.hours", "24", ConfigSource::start));
+//   OTTLA_TRY(const Setting* row, node.set("log.retention.hours", "24", ConfigSource::static_broker));
 //   SettingValues topic(SettingScope::topic, SettingProfile::node, &node);
 //   topic.get(settings::kRetentionMs)                     86400000
 //
@@ -29,14 +29,14 @@ namespace ottla {
 // whose origin has the smallest number applies.
 enum class ConfigSource : int8_t {
   topic = 1,           // set for the topic
-  this_broker = 2,     // changed for one broker while it ran
-  all_brokers = 3,     // changed for all brokers while they ran
+  dynamic_broker = 2,     // changed for one broker while it ran
+  dynamic_default_broker = 3,     // changed for all brokers while they ran
   start = 4,           // the settings file or the command line
   default_value = 5,   // not set
   client_metrics = 7,  // set for the subscription
   group = 8            // set for the group
 };
-std::string_view origin_name(ConfigSource origin);
+std::string_view config_source_name(ConfigSource origin);
 
 // Names a setting and the type that its value is read as. settings_handles.h has the handles; a test compares each with
 // its row.

@@ -28,18 +28,18 @@ DurabilityPolicies::DurabilityPolicies(const MetadataImage& image, const Setting
   const ConfigMap* of_all = image.configs(ConfigResource::Type::broker, {});
   for (const std::string_view name : kShared) {
     const auto own = node.describe(*find_setting(SettingScope::node, name)).value;
-    if (own) (void)shared_.set(name, *own, ConfigSource::start);
+    if (own) (void)shared_.set(name, *own, ConfigSource::static_broker);
     if (of_all == nullptr) continue;
     // A value that only another implementation takes is left out, as by every broker (core/broker/dynamic_settings.h).
     if (const auto at = of_all->find(name); at != of_all->end()) {
-      (void)shared_.set(name, at->second, ConfigSource::all_brokers);
+      (void)shared_.set(name, at->second, ConfigSource::dynamic_default_broker);
     }
   }
   default_ = read(nullptr);
 }
 
 void DurabilityPolicies::set(std::string_view node_setting, std::string_view value) {
-  (void)shared_.set(node_setting, value, ConfigSource::all_brokers);
+  (void)shared_.set(node_setting, value, ConfigSource::dynamic_default_broker);
   default_ = read(nullptr);
 }
 
@@ -53,7 +53,7 @@ DurabilityPolicy DurabilityPolicies::read(const ConfigMap* configs) const {
   if (configs != nullptr) {
     for (const std::string_view name : kOfTopics) {
       const auto own = configs->find(name);
-      if (own != configs->end()) (void)topic.set(name, own->second, ConfigSource::topic);
+      if (own != configs->end()) (void)topic.set(name, own->second, ConfigSource::dynamic_topic);
     }
   }
   return {.min_isr = topic.get(settings::kMinInsyncReplicas),

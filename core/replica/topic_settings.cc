@@ -22,7 +22,7 @@ SettingValues topic_values(const ConfigMap* configs, const SettingValues& node, 
   SettingValues values(SettingScope::topic, profile, &node);
   if (configs == nullptr) return values;
   for (const auto& [name, value] : *configs) {
-    const auto set = values.set(name, value, ConfigSource::topic);
+    const auto set = values.set(name, value, ConfigSource::dynamic_topic);
     if (!set.ok()) sink.warn("ignored a topic setting", {{"setting", name}, {"reason", set.error().text}});
   }
   return values;

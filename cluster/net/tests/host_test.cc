@@ -226,7 +226,7 @@ TEST(Host, serves_its_clients_after_it_stops_listening) {
 class HostQuotas : public testing::Test {
  protected:
   void set(std::string_view name, std::string_view value) {
-    ASSERT_TRUE(settings.set(name, value, ConfigSource::start).ok());
+    ASSERT_TRUE(settings.set(name, value, ConfigSource::static_broker).ok());
   }
   static bool served(TestClient& client) { return client.try_send("x") && client.receive(1) == "x"; }
   // There is no response, and the connection stays open.

@@ -33,7 +33,7 @@ void assign(const std::string& assignment, LoadedSettings& loaded) {
   }
   const std::string_view name = trim_blanks(std::string_view(assignment).substr(0, equals));
   const std::string_view value = trim_blanks(std::string_view(assignment).substr(equals + 1));
-  const auto set = loaded.values.set(name, value, ConfigSource::start);
+  const auto set = loaded.values.set(name, value, ConfigSource::static_broker);
   if (!set.ok()) {
     loaded.errors.push_back("--set: " + set.error().text);
   } else if (const std::string warning = setting_warning(**set, name); !warning.empty()) {

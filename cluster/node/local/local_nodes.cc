@@ -137,7 +137,7 @@ void LocalNodes::kill(size_t number) {
   std::string listeners;
   for (const std::string& listener : member.node->listeners()) listeners += (listeners.empty() ? "" : ",") + listener;
   member.end();
-  const auto set = member.options.settings->set(settings::kListeners.name, listeners, ConfigSource::start);
+  const auto set = member.options.settings->set(settings::kListeners.name, listeners, ConfigSource::static_broker);
   OTTLA_ASSERT(set.ok(), listeners);
 }
 

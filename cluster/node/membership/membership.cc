@@ -22,7 +22,7 @@ BrokerId known_id(const SettingValues& node, const std::optional<DirectoryOwner>
 }
 
 void keep_id(SettingValues& node, BrokerId id) {
-  const auto set = node.set(settings::kNodeId.name, std::to_string(id.value()), ConfigSource::start);
+  const auto set = node.set(settings::kNodeId.name, std::to_string(id.value()), ConfigSource::static_broker);
   OTTLA_ASSERT(set.ok(), id.value());
 }
 

@@ -102,7 +102,7 @@ class KeyReader {
 bool ignores_client_auth(const SettingValues& node, std::string_view listener) {
   if (listener_protocol(node, listener) != "SASL_SSL" || node.get(settings::kSslClientAuth) == "none") return false;
   const std::string own = "listener.name." + std::string(listener) + "." + std::string(settings::kSslClientAuth.name);
-  return std::ranges::none_of(node.values_from(ConfigSource::start),
+  return std::ranges::none_of(node.values_from(ConfigSource::static_broker),
                               [&](const auto& setting) { return same_listener(setting.first, own); });
 }
 

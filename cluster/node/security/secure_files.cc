@@ -24,12 +24,12 @@ constexpr Duration kRenewedAt = Duration::from_s(int64_t{kServerCertificateDays}
 constexpr uint16_t kUsualPort = 9092;
 
 bool is_chosen(const SettingValues& node, std::string_view name) {
-  return node.origin(name) != ConfigSource::default_value;
+  return node.origin(name) != ConfigSource::default_config;
 }
 
 Result<void, std::string> set_unless_chosen(SettingValues& node, std::string_view name, const std::string& value) {
   if (is_chosen(node, name)) return {};
-  const auto set = node.set(name, value, ConfigSource::start);
+  const auto set = node.set(name, value, ConfigSource::static_broker);
   if (!set.ok()) return Failure(set.error().text);
   return {};
 }

@@ -21,7 +21,7 @@ Result<ClaimedDirectory, StartError> choose_directory(SettingValues& node, bool 
   if (own.disk == nullptr && is_invited) {
     OTTLA_TRY(own, make_new_directory(first_directory(node)));
   }
-  if (own.disk != nullptr) OTTLA_ASSERT(node.set(settings::kLogDirs.name, own.name, ConfigSource::start).ok());
+  if (own.disk != nullptr) OTTLA_ASSERT(node.set(settings::kLogDirs.name, own.name, ConfigSource::static_broker).ok());
   return own;
 }
 
@@ -32,7 +32,7 @@ Result<SecureStart, StartError> prepare_start(SettingValues& node, const Setting
   SecureStart start;
   const bool joins = node_count == 1 && !cluster_to_join(node).empty();
   const bool is_invited = joins && (!source.token.empty() || !source.token_file.empty());
-  if (joins && node.origin(settings::kLogDirs.name) == ConfigSource::default_value) {
+  if (joins && node.origin(settings::kLogDirs.name) == ConfigSource::default_config) {
     OTTLA_TRY(start.directory, choose_directory(node, is_invited));
     if (start.directory.disk == nullptr && node.get(settings::kSecure)) return misuse(kHowToJoin);
     if (start.directory.disk == nullptr) return start;

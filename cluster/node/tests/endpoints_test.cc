@@ -7,7 +7,7 @@ namespace {
 
 std::string endpoints(std::initializer_list<std::pair<const char*, const char*>> given) {
   SettingValues node(SettingScope::node, SettingProfile::node);
-  for (const auto& [name, value] : given) EXPECT_TRUE(node.set(name, value, ConfigSource::start).ok()) << name;
+  for (const auto& [name, value] : given) EXPECT_TRUE(node.set(name, value, ConfigSource::static_broker).ok()) << name;
   std::string text;
   for (const Endpoint& at : client_endpoints(node)) {
     text += endpoint_text(at.name, at.host, at.port) + " advertised " + at.advertised_host + ":" +
@@ -41,7 +41,7 @@ TEST(Endpoints, controller_listeners_are_left_out) {
 TEST(Endpoints, depend_on_the_roles_of_the_node) {
   const auto counts = [](const char* roles) {
     SettingValues node(SettingScope::node, SettingProfile::node);
-    EXPECT_TRUE(node.set("process.roles", roles, ConfigSource::start).ok());
+    EXPECT_TRUE(node.set("process.roles", roles, ConfigSource::static_broker).ok());
     return std::pair(client_endpoints(node).size(), controller_endpoints(node).size());
   };
   EXPECT_EQ(counts("broker,controller"), (std::pair<size_t, size_t>(1, 1)));
@@ -52,8 +52,8 @@ TEST(Endpoints, depend_on_the_roles_of_the_node) {
 TEST(Endpoints, leave_the_default_ports_to_the_node_that_bootstraps_a_cluster_here) {
   const auto ports = [](const char* join, const char* id = nullptr) {
     SettingValues node(SettingScope::node, SettingProfile::node);
-    EXPECT_TRUE(id == nullptr || node.set("node.id", id, ConfigSource::start).ok());
-    EXPECT_TRUE(node.set("ottla.join", join, ConfigSource::start).ok());
+    EXPECT_TRUE(id == nullptr || node.set("node.id", id, ConfigSource::static_broker).ok());
+    EXPECT_TRUE(node.set("ottla.join", join, ConfigSource::static_broker).ok());
     const Endpoint client = client_endpoints(node)[0];
     EXPECT_TRUE(client.is_port_flexible);
     return std::pair(client.port, controller_endpoints(node)[0].port);
@@ -69,9 +69,9 @@ TEST(Endpoints, leave_the_default_ports_to_the_node_that_bootstraps_a_cluster_he
 
 TEST(Endpoints, a_broker_joins_the_voters) {
   SettingValues node(SettingScope::node, SettingProfile::node);
-  EXPECT_TRUE(node.set("controller.quorum.voters", "1@a:9093,2@b:9093", ConfigSource::start).ok());
+  EXPECT_TRUE(node.set("controller.quorum.voters", "1@a:9093,2@b:9093", ConfigSource::static_broker).ok());
   EXPECT_TRUE(cluster_to_join(node).empty());
-  EXPECT_TRUE(node.set("process.roles", "broker", ConfigSource::start).ok());
+  EXPECT_TRUE(node.set("process.roles", "broker", ConfigSource::static_broker).ok());
   EXPECT_EQ(cluster_to_join(node), (std::vector<std::string>{"a:9093", "b:9093"}));
   EXPECT_TRUE(first_voters(node).empty());
 }
@@ -79,9 +79,9 @@ TEST(Endpoints, a_broker_joins_the_voters) {
 TEST(Endpoints, a_node_is_alone_if_the_quorum_names_nobody_else) {
   const auto voters = [](const char* name, const char* value) {
     SettingValues node(SettingScope::node, SettingProfile::node);
-    EXPECT_TRUE(node.set("node.id", "1", ConfigSource::start).ok());
-    EXPECT_TRUE(node.set("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093", ConfigSource::start).ok());
-    EXPECT_TRUE(node.set(name, value, ConfigSource::start).ok());
+    EXPECT_TRUE(node.set("node.id", "1", ConfigSource::static_broker).ok());
+    EXPECT_TRUE(node.set("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093", ConfigSource::static_broker).ok());
+    EXPECT_TRUE(node.set(name, value, ConfigSource::static_broker).ok());
     std::string text;
     for (const VoterAddress& voter : first_voters(node))
       text += std::to_string(voter.id.value()) + "@" + voter.address + " ";
@@ -101,7 +101,7 @@ TEST(Endpoints, a_node_is_alone_if_the_quorum_names_nobody_else) {
 TEST(Endpoints, a_lone_voter_on_another_machine_is_found) {
   SettingValues node(SettingScope::node, SettingProfile::node);
   const auto foreign = [&](const char* voters) {
-    EXPECT_TRUE(node.set("controller.quorum.voters", voters, ConfigSource::start).ok());
+    EXPECT_TRUE(node.set("controller.quorum.voters", voters, ConfigSource::static_broker).ok());
     return find_foreign_voter(node);
   };
   EXPECT_EQ(find_foreign_voter(node), std::nullopt);

@@ -45,7 +45,7 @@ class AuthorizerTest : public testing::Test {
     EXPECT_TRUE(delta.acls_changed());
   }
   void set(std::string_view name, std::string_view value) {
-    ASSERT_TRUE(node_.set(name, value, ConfigSource::start).ok());
+    ASSERT_TRUE(node_.set(name, value, ConfigSource::static_broker).ok());
   }
   bool allows(AclOperation operation, std::string_view name, const std::string& user = "alice",
               std::string_view host = "10.0.0.1") {

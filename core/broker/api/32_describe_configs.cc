@@ -107,7 +107,7 @@ class Describer {
   void describe_broker(const Request::Resource& resource, Response::Resource& result) {
     const std::string_view name = resource.resource_name;
     if (name.empty())
-      return describe_overrides(ConfigResource::Type::broker, ConfigSource::all_brokers, resource, result);
+      return describe_overrides(ConfigResource::Type::broker, ConfigSource::dynamic_default_broker, resource, result);
     int32_t id = 0;
     const auto [end, problem] = std::from_chars(name.data(), name.data() + name.size(), id);
     if (problem != std::errc() || end != name.data() + name.size()) {
@@ -125,7 +125,7 @@ class Describer {
     SettingValues values(SettingScope::group, services_.settings->profile(), services_.settings);
     if (const ConfigMap* set = services_.image->configs(ConfigResource::Type::group, resource.resource_name)) {
       // Settings that this release does not know or take are left out.
-      for (const auto& [name, value] : *set) (void)values.set(name, value, ConfigSource::group).ok();
+      for (const auto& [name, value] : *set) (void)values.set(name, value, ConfigSource::dynamic_group).ok();
     }
     describe_all(values, SettingScope::group, resource, result);
   }
@@ -133,7 +133,7 @@ class Describer {
   void describe_client_metrics(const Request::Resource& resource, Response::Resource& result) {
     if (resource.resource_name.empty())
       return refuse(result, ErrorCode::invalid_request, "The subscription has no name.");
-    describe_overrides(ConfigResource::Type::client_metrics, ConfigSource::client_metrics, resource, result);
+    describe_overrides(ConfigResource::Type::client_metrics, ConfigSource::dynamic_client_metrics, resource, result);
   }
 
   void describe_all(const SettingValues& values, SettingScope scope, const Request::Resource& resource,
@@ -146,7 +146,7 @@ class Describer {
     for (const Setting& setting : all_settings()) {
       if (!filter.takes(setting)) continue;
       const SettingDescription description = values.describe(setting);
-      if (setting.is_internal && description.origin == ConfigSource::default_value) continue;
+      if (setting.is_internal && description.origin == ConfigSource::default_config) continue;
       Response::Config& config = configs[count++];
       fill_config(setting, description.value, description.origin, config);
       config.read_only = description.read_only;
@@ -187,7 +187,7 @@ class Describer {
                    Response::Config& config) {
     config.name = setting.name;
     config.value = copy(value);
-    config.is_default = origin == ConfigSource::default_value;
+    config.is_default = origin == ConfigSource::default_config;
     config.config_source = static_cast<int8_t>(origin);
     config.is_sensitive = setting.is_sensitive();
     config.config_type = static_cast<int8_t>(setting.type);

@@ -88,7 +88,7 @@ class Attacker {
   bool authenticates_before_replay() {
     host_.stop();
     SettingValues values(SettingScope::node, SettingProfile::node);
-    EXPECT_TRUE(values.set("node.id", "1", ConfigSource::start).ok());
+    EXPECT_TRUE(values.set("node.id", "1", ConfigSource::static_broker).ok());
     sim::SeededEntropy entropy(2);
     BrokerOptions options;
     options.settings = &values;

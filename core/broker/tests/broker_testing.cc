@@ -30,7 +30,7 @@ BrokerHost::~BrokerHost() {
 void BrokerHost::start() {
   settings_ = std::make_unique<SettingValues>(SettingScope::node, SettingProfile::node);
   for (const auto& [name, value] : settings_text_) {
-    const auto set = settings_->set(name, value, ConfigSource::start);
+    const auto set = settings_->set(name, value, ConfigSource::static_broker);
     if (!set.ok()) give_up(name + ": " + set.error().text);
   }
   BrokerOptions options;

@@ -27,7 +27,7 @@ class BrokerSettings : public testing::Test {
 };
 
 TEST_F(BrokerSettings, follow_the_image) {
-  EXPECT_TRUE(node_.set("message.max.bytes", "1000", ConfigSource::start).ok());
+  EXPECT_TRUE(node_.set("message.max.bytes", "1000", ConfigSource::static_broker).ok());
   set("", "message.max.bytes", "2000");
   EXPECT_TRUE(changed_);
   EXPECT_EQ(batch_size_max(), 2000);

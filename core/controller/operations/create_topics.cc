@@ -256,7 +256,7 @@ class Creation {
   [[nodiscard]] wire::Array<NewTopicConfig> describe(const ConfigChanges& changes) const {
     SettingValues values(SettingScope::topic, operation_.node.profile(), &operation_.node);
     for (const auto& [name, value] : changes) {
-      const auto set = values.set(name, *value, ConfigSource::topic);
+      const auto set = values.set(name, *value, ConfigSource::dynamic_topic);
       OTTLA_ASSERT(set.ok());  // checked above
     }
     std::vector<const Setting*> rows;

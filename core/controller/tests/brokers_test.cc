@@ -156,7 +156,7 @@ TEST_F(Brokers, with_a_new_disk_replicate_again_what_another_one_leads) {
 }
 
 TEST_F(Brokers, that_come_back_are_elected_uncleanly_where_that_is_enabled) {
-  ASSERT_TRUE(cluster.node.set("unclean.leader.election.enable", "true", ConfigSource::start).ok());
+  ASSERT_TRUE(cluster.node.set("unclean.leader.election.enable", "true", ConfigSource::static_broker).ok());
   const int64_t first = cluster.start_broker(1);
   const int64_t second = cluster.start_broker(2);
   create("a", 1, 2);

@@ -202,7 +202,7 @@ TEST_F(Configs, groups_settings_stay_within_the_limits_of_the_node) {
 
 TEST_F(Configs, a_groups_session_is_longer_than_its_heartbeat_interval) {
   for (const char* name : {"group.consumer.min.session.timeout.ms", "group.consumer.min.heartbeat.interval.ms"}) {
-    ASSERT_TRUE(cluster.node.set(name, "1", ConfigSource::start).ok());
+    ASSERT_TRUE(cluster.node.set(name, "1", ConfigSource::static_broker).ok());
   }
   EXPECT_EQ(change(kGroup, "readers", {{"consumer.session.timeout.ms", kSet, "5000"}}), ErrorCode::invalid_config);
   EXPECT_EQ(message, "consumer.session.timeout.ms (5000) must be more than consumer.heartbeat.interval.ms (5000).");

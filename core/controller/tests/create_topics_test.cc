@@ -60,7 +60,7 @@ TEST_F(CreateTopics, every_version_creates_a_topic) {
 }
 
 TEST_F(CreateTopics, defaults_come_from_the_node) {
-  ASSERT_TRUE(cluster.node.set("num.partitions", "3", ConfigSource::start).ok());
+  ASSERT_TRUE(cluster.node.set("num.partitions", "3", ConfigSource::static_broker).ok());
   const Response response = create({topic_of("a", -1, -1)});
   EXPECT_EQ(response.topics[0].num_partitions, 3);
   EXPECT_EQ(response.topics[0].replication_factor, 1);
@@ -179,7 +179,7 @@ TEST_F(CreateTopics, a_partition_has_three_replicas_or_as_many_as_there_are_brok
 }
 
 TEST_F(CreateTopics, an_explicit_default_replication_factor_is_not_lowered) {
-  ASSERT_TRUE(cluster.node.set("default.replication.factor", "2", ConfigSource::start).ok());
+  ASSERT_TRUE(cluster.node.set("default.replication.factor", "2", ConfigSource::static_broker).ok());
   EXPECT_EQ(error_of(topic_of("two", 1, -1)), ErrorCode::invalid_replication_factor);
   cluster.start_broker(2);
   cluster.start_broker(3);

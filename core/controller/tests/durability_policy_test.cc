@@ -55,7 +55,7 @@ class DurabilityPolicyTest : public testing::Test {
     return error;
   }
   void node_sets(std::string_view name, std::string_view value) {
-    ASSERT_TRUE(cluster.node.set(name, value, ConfigSource::start).ok());
+    ASSERT_TRUE(cluster.node.set(name, value, ConfigSource::static_broker).ok());
   }
   [[nodiscard]] ConfigMap of_all() const {
     const ConfigMap* found = cluster.image().configs(Type::broker, "");

@@ -97,7 +97,7 @@ TEST_F(Topics, named_twice_are_not_deleted) {
 
 TEST_F(Topics, are_not_deleted_when_deletion_is_disabled) {
   create("a");
-  ASSERT_TRUE(cluster.node.set("delete.topic.enable", "false", ConfigSource::start).ok());
+  ASSERT_TRUE(cluster.node.set("delete.topic.enable", "false", ConfigSource::static_broker).ok());
   EXPECT_EQ(code(remove({named("a")}).responses[0].error_code), ErrorCode::topic_deletion_disabled);
   const wire::String name = "a";
   wire::DeleteTopicsRequest request;
@@ -304,7 +304,7 @@ class Reassignments : public Topics {
  protected:
   using Ids = std::vector<int32_t>;
   void SetUp() override {
-    ASSERT_TRUE(cluster.node.set("broker.session.timeout.ms", "1000000", ConfigSource::start).ok());  // no heartbeats
+    ASSERT_TRUE(cluster.node.set("broker.session.timeout.ms", "1000000", ConfigSource::static_broker).ok());  // no heartbeats
     cluster.restart(LeaderEpoch(2));
     for (const int32_t id : {1, 2, 3}) cluster.start_broker(id);
     create("a", 1, 2);

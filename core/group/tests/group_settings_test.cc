@@ -37,7 +37,7 @@ TEST(GroupSettings, a_groups_own_settings_apply_within_the_limits_of_the_node) {
 
 TEST(GroupSettings, members_can_use_only_the_assignors_of_the_node) {
   SettingValues node(SettingScope::node, SettingProfile::node);
-  ASSERT_TRUE(node.set("group.consumer.assignors", "range", ConfigSource::start).ok());
+  ASSERT_TRUE(node.set("group.consumer.assignors", "range", ConfigSource::static_broker).ok());
   GroupFixture fixture;
   fixture.context.settings = GroupSettings(node);
   const auto join = [&](const std::string& assignor) {

@@ -31,7 +31,7 @@ TEST(SettingValues, defaults_depend_on_the_profile) {
   EXPECT_EQ(node.get(kDelay), 3000);
   EXPECT_EQ(embedded.get(kDelay), 0);
   EXPECT_FALSE(node.find(settings::kBrokerRack).has_value());
-  EXPECT_EQ(node.origin("listeners"), ConfigSource::default_value);
+  EXPECT_EQ(node.origin("listeners"), ConfigSource::default_config);
 }
 
 // A short text lies inside its std::string, and would move with it.
@@ -69,9 +69,9 @@ TEST(SettingValues, topics_fall_back_to_the_node_with_units_converted) {
   EXPECT_EQ(topic.get(settings::kRetentionMs), 600'000);
   set(node, "log.retention.ms", "5");
   EXPECT_EQ(topic.get(settings::kRetentionMs), 5);
-  set(topic, "retention.ms", "7", ConfigSource::topic);
+  set(topic, "retention.ms", "7", ConfigSource::dynamic_topic);
   EXPECT_EQ(topic.get(settings::kRetentionMs), 7);
-  EXPECT_EQ(topic.origin("retention.ms"), ConfigSource::topic);
+  EXPECT_EQ(topic.origin("retention.ms"), ConfigSource::dynamic_topic);
 }
 
 TEST(SettingValues, minus_one_is_not_converted_to_another_unit) {
@@ -86,13 +86,13 @@ TEST(SettingValues, minus_one_is_not_converted_to_another_unit) {
 TEST(SettingValues, values_of_one_broker_precede_those_of_all_and_of_the_file) {
   SettingValues node(SettingScope::node, SettingProfile::node);
   set(node, "max.connections", "10", ConfigSource::static_broker);
-  set(node, "max.connections", "30", ConfigSource::this_broker);
-  set(node, "max.connections", "20", ConfigSource::all_brokers);
+  set(node, "max.connections", "30", ConfigSource::dynamic_broker);
+  set(node, "max.connections", "20", ConfigSource::dynamic_default_broker);
   EXPECT_EQ(node.get(settings::kMaxConnections), 30);
-  EXPECT_TRUE(node.unset("max.connections", ConfigSource::this_broker));
+  EXPECT_TRUE(node.unset("max.connections", ConfigSource::dynamic_broker));
   EXPECT_EQ(node.get(settings::kMaxConnections), 20);
-  EXPECT_TRUE(node.unset("max.connections", ConfigSource::all_brokers));
-  EXPECT_FALSE(node.unset("max.connections", ConfigSource::all_brokers));
+  EXPECT_TRUE(node.unset("max.connections", ConfigSource::dynamic_default_broker));
+  EXPECT_FALSE(node.unset("max.connections", ConfigSource::dynamic_default_broker));
   EXPECT_EQ(node.get(settings::kMaxConnections), 10);
   set(node, "max.connections", "11", ConfigSource::static_broker);
   EXPECT_EQ(node.get(settings::kMaxConnections), 11);
@@ -100,20 +100,20 @@ TEST(SettingValues, values_of_one_broker_precede_those_of_all_and_of_the_file) {
 
 TEST(SettingValues, changes_that_need_a_restart_are_refused) {
   SettingValues node(SettingScope::node, SettingProfile::node);
-  const auto id = node.set("node.id", "7", ConfigSource::this_broker);
+  const auto id = node.set("node.id", "7", ConfigSource::dynamic_broker);
   ASSERT_FALSE(id.ok());
   EXPECT_EQ(id.error().text, "node.id: it can only be changed by a restart");
-  const auto rate = node.set("leader.replication.throttled.rate", "7", ConfigSource::all_brokers);
+  const auto rate = node.set("leader.replication.throttled.rate", "7", ConfigSource::dynamic_default_broker);
   ASSERT_FALSE(rate.ok());
   EXPECT_EQ(rate.error().text, "leader.replication.throttled.rate: it can only be changed for one broker");
-  EXPECT_TRUE(node.set("leader.replication.throttled.rate", "7", ConfigSource::this_broker).ok());
+  EXPECT_TRUE(node.set("leader.replication.throttled.rate", "7", ConfigSource::dynamic_broker).ok());
 }
 
 TEST(SettingValues, a_wrong_value_changes_nothing) {
   SettingValues topic(SettingScope::topic, SettingProfile::node);
-  set(topic, "retention.ms", "7", ConfigSource::topic);
-  EXPECT_FALSE(topic.set("retention.ms", "soon", ConfigSource::topic).ok());
-  EXPECT_FALSE(topic.set("retenton.ms", "8", ConfigSource::topic).ok());
+  set(topic, "retention.ms", "7", ConfigSource::dynamic_topic);
+  EXPECT_FALSE(topic.set("retention.ms", "soon", ConfigSource::dynamic_topic).ok());
+  EXPECT_FALSE(topic.set("retenton.ms", "8", ConfigSource::dynamic_topic).ok());
   EXPECT_EQ(topic.get(settings::kRetentionMs), 7);
 }
 
@@ -131,23 +131,23 @@ TEST(SettingValues, descriptions_have_the_origin_and_all_synonyms) {
   SettingValues node(SettingScope::node, SettingProfile::node);
   SettingValues topic(SettingScope::topic, SettingProfile::node, &node);
   set(node, "log.retention.hours", "24");
-  set(node, "log.retention.ms", "99", ConfigSource::all_brokers);
-  set(topic, "retention.ms", "7", ConfigSource::topic);
+  set(node, "log.retention.ms", "99", ConfigSource::dynamic_default_broker);
+  set(topic, "retention.ms", "7", ConfigSource::dynamic_topic);
   const SettingDescription all = topic.describe(*find_setting(SettingScope::topic, "retention.ms"));
   EXPECT_EQ(all.value, "7");
-  EXPECT_EQ(all.origin, ConfigSource::topic);
+  EXPECT_EQ(all.origin, ConfigSource::dynamic_topic);
   EXPECT_FALSE(all.read_only);
   const auto synonyms = topic.synonyms(*find_setting(SettingScope::topic, "retention.ms"));
   ASSERT_EQ(synonyms.size(), 4U);
   EXPECT_EQ(synonyms[0].name, "retention.ms");
   EXPECT_EQ(synonyms[1].name, "log.retention.ms");
-  EXPECT_EQ(synonyms[1].origin, ConfigSource::all_brokers);
+  EXPECT_EQ(synonyms[1].origin, ConfigSource::dynamic_default_broker);
   EXPECT_EQ(synonyms[2].name, "log.retention.hours");
   EXPECT_EQ(synonyms[2].value, "24");
-  EXPECT_EQ(synonyms[3].origin, ConfigSource::default_value);
+  EXPECT_EQ(synonyms[3].origin, ConfigSource::default_config);
 
-  topic.unset("retention.ms", ConfigSource::topic);
-  node.unset("log.retention.ms", ConfigSource::all_brokers);
+  topic.unset("retention.ms", ConfigSource::dynamic_topic);
+  node.unset("log.retention.ms", ConfigSource::dynamic_default_broker);
   const SettingDescription hours = topic.describe(*find_setting(SettingScope::topic, "retention.ms"));
   EXPECT_EQ(hours.value, "86400000") << "given in the unit of the requested setting";
   EXPECT_EQ(hours.origin, ConfigSource::static_broker);
@@ -173,8 +173,8 @@ TEST(SettingValues, every_row_can_be_described) {
     const SettingValues values(scope, SettingProfile::embedded);
     for (const Setting& setting : all_settings()) {
       if (!setting.in(scope)) continue;
-      EXPECT_EQ(values.describe(setting).origin, ConfigSource::default_value) << setting.name;
-      for (const SettingSynonym& synonym : values.synonyms(setting)) EXPECT_EQ(synonym.origin, ConfigSource::default_value);
+      EXPECT_EQ(values.describe(setting).origin, ConfigSource::default_config) << setting.name;
+      for (const SettingSynonym& synonym : values.synonyms(setting)) EXPECT_EQ(synonym.origin, ConfigSource::default_config);
     }
   }
 }
@@ -191,13 +191,13 @@ TEST(SettingValues, missing_required_settings_are_listed) {
 
 TEST(SettingValues, values_can_be_listed_by_origin) {
   SettingValues node(SettingScope::node, SettingProfile::node);
-  EXPECT_TRUE(node.set("log.retention.ms", "5", ConfigSource::start).ok());
-  EXPECT_TRUE(node.set("log.retention.ms", "7", ConfigSource::this_broker).ok());
-  EXPECT_TRUE(node.set("message.max.bytes", "1000", ConfigSource::this_broker).ok());
+  EXPECT_TRUE(node.set("log.retention.ms", "5", ConfigSource::static_broker).ok());
+  EXPECT_TRUE(node.set("log.retention.ms", "7", ConfigSource::dynamic_broker).ok());
+  EXPECT_TRUE(node.set("message.max.bytes", "1000", ConfigSource::dynamic_broker).ok());
   const std::map<std::string, std::string, std::less<>> given = {{"log.retention.ms", "7"},
                                                                  {"message.max.bytes", "1000"}};
-  EXPECT_EQ(node.values_from(ConfigSource::this_broker), given);
-  EXPECT_TRUE(node.values_from(ConfigSource::all_brokers).empty());
+  EXPECT_EQ(node.values_from(ConfigSource::dynamic_broker), given);
+  EXPECT_TRUE(node.values_from(ConfigSource::dynamic_default_broker).empty());
 }
 
 }  // namespace

@@ -237,7 +237,7 @@ TEST(ReplicaManager, applies_changed_settings) {
   EXPECT_EQ(world.ready("t").log().settings().retention_size, 1000);
   EXPECT_EQ(world.ready("u").log().settings().retention_size, -1);
   // A change of the broker's settings reaches topics that do not set the value themselves.
-  ASSERT_TRUE(world.node.set("log.retention.bytes", "500", ConfigSource::all_brokers).ok());
+  ASSERT_TRUE(world.node.set("log.retention.bytes", "500", ConfigSource::dynamic_default_broker).ok());
   RecordList records;
   wire::ConfigRecord config;
   config.resource_type = 4;

@@ -36,7 +36,7 @@ ReplicaWorld::ReplicaWorld(uint64_t seed, const Options& options)
     disks.push_back(std::make_unique<sim::SimDisk>(seed * 31 + i, options.disk));
   }
   for (const auto& [name, value] : options.node) {
-    const auto set = node.set(name, value, ConfigSource::start);
+    const auto set = node.set(name, value, ConfigSource::static_broker);
     OTTLA_ASSERT(set.ok());
   }
   start();

@@ -26,7 +26,7 @@ ReplicaWorld::Options broker_options(BrokerId id, uint64_t seed) {
 
 ReplicationWorld::ReplicationWorld(uint64_t seed, const Options& options)
     : prng(seed), persisted_(options.persisted), entropy_(seed), sessions_(Duration::from_s(9), now_) {
-  OTTLA_ASSERT(node_.set("min.insync.replicas", "2", ConfigSource::start).ok());
+  OTTLA_ASSERT(node_.set("min.insync.replicas", "2", ConfigSource::static_broker).ok());
   for (size_t broker = 0; broker < kBrokers; ++broker) {
     brokers_[broker].world = std::make_unique<ReplicaWorld>(seed * 10 + broker, broker_options(id(broker), seed));
     format(broker);

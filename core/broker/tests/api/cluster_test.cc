@@ -144,7 +144,7 @@ TEST(DescribeTopicPartitions, lists_named_topics_sorted_and_once) {
 
 TEST(DescribeTopicPartitions, keeps_pages_within_the_brokers_limit) {
   Handlers broker;
-  EXPECT_TRUE(broker.settings.set("max.request.partition.size.limit", "2", ConfigSource::start).ok());
+  EXPECT_TRUE(broker.settings.set("max.request.partition.size.limit", "2", ConfigSource::static_broker).ok());
   broker.add_topic("a", 5);
   EXPECT_EQ(Page().limit(1000).of(broker), "a:01 -> a:2");
 }

@@ -61,7 +61,7 @@ TEST(DescribeConfigs, takes_a_topics_values_from_the_topic_then_the_node_then_de
   Handlers broker;
   broker.add_topic("t", 1);
   broker.set_config(ConfigResource::Type::topic, "t", "retention.ms", "5000");
-  EXPECT_TRUE(broker.settings.set("message.max.bytes", "2000", ConfigSource::start).ok());
+  EXPECT_TRUE(broker.settings.set("message.max.bytes", "2000", ConfigSource::static_broker).ok());
   Describe describe(broker);
   const auto& response = describe(kTopic, "t");
   EXPECT_EQ(response.error_code, 0);
@@ -83,7 +83,7 @@ TEST(DescribeConfigs, lists_every_place_where_a_value_was_set) {
   Handlers broker;
   broker.add_topic("t", 1);
   broker.set_config(ConfigResource::Type::topic, "t", "retention.ms", "5000");
-  EXPECT_TRUE(broker.settings.set("log.retention.hours", "2", ConfigSource::start).ok());
+  EXPECT_TRUE(broker.settings.set("log.retention.hours", "2", ConfigSource::static_broker).ok());
   Describe describe(broker);
   describe.synonyms = true;
   const Response::Config& retention = *find(describe(kTopic, "t"), "retention.ms");
@@ -126,8 +126,8 @@ TEST(DescribeConfigs, reports_missing_and_invalid_topics) {
 
 TEST(DescribeConfigs, describes_only_this_broker) {
   Handlers broker;
-  EXPECT_TRUE(broker.settings.set("num.partitions", "7", ConfigSource::start).ok());
-  EXPECT_TRUE(broker.settings.set("message.max.bytes", "3000", ConfigSource::this_broker).ok());
+  EXPECT_TRUE(broker.settings.set("num.partitions", "7", ConfigSource::static_broker).ok());
+  EXPECT_TRUE(broker.settings.set("message.max.bytes", "3000", ConfigSource::dynamic_broker).ok());
   Describe describe(broker);
   const auto& response = describe(kBroker, "1");
   EXPECT_EQ(response.error_code, 0);

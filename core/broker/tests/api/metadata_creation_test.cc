@@ -27,7 +27,7 @@ struct Names {
 
 TEST(MetadataCreation, creates_a_missing_topic_and_then_responds) {
   Handlers broker;
-  EXPECT_TRUE(broker.settings.set("num.partitions", "3", ConfigSource::start).ok());
+  EXPECT_TRUE(broker.settings.set("num.partitions", "3", ConfigSource::static_broker).ok());
   Names names({"new"});
   broker.send(names.request, 12);
   EXPECT_FALSE(broker.has_response());
@@ -94,7 +94,7 @@ TEST(MetadataCreation, creates_a_topic_only_if_client_and_broker_allow_it) {
   broker.send(names.request, 12);
   EXPECT_EQ(broker.response<Response>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
   names.request.allow_auto_topic_creation = true;
-  EXPECT_TRUE(broker.settings.set("auto.create.topics.enable", "false", ConfigSource::start).ok());
+  EXPECT_TRUE(broker.settings.set("auto.create.topics.enable", "false", ConfigSource::static_broker).ok());
   broker.send(names.request, 12);
   EXPECT_EQ(broker.response<Response>().topics[0].error_code, code(ErrorCode::unknown_topic_or_partition));
   EXPECT_TRUE(broker.controller.requests.empty());
