@@ -42,7 +42,7 @@ Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options,
   SettingValues settings(SettingScope::node, SettingProfile::embedded);
   std::vector<SettingError> errors;
   for (const auto& [name, value] : options.settings) {
-    const auto row = settings.set(trim_blanks(name), trim_blanks(value), ConfigSource::static_broker);
+    const auto row = settings.set(trim_whitespace(name), trim_whitespace(value), ConfigSource::static_broker);
     if (!row.ok()) {
       errors.push_back(row.error());
     } else if (std::string warning = setting_warning(**row, name); !warning.empty()) {
@@ -58,7 +58,7 @@ Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options,
 }
 
 IoResult<std::unique_ptr<Disk>> open_without_syncs(const std::string& directory) {
-  OTTLA_TRY(std::unique_ptr<Disk> disk, PosixDisk::open_or_make(directory, PosixDisk::Syncs::not_at_all));
+  OTTLA_TRY(std::unique_ptr<Disk> disk, PosixDisk::open_or_create(directory, PosixDisk::Syncs::not_at_all));
   return disk;
 }
 

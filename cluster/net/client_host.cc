@@ -21,7 +21,7 @@ namespace {
 
 Result<std::string, std::string> read_store(const ClientNetwork::Encryption::Store& store, const std::string& setting) {
   if (store.file.empty()) return store.pem;
-  const auto bytes = read_named_file(store.file, limits::kPropertiesSizeMax);
+  const auto bytes = read_user_file(store.file, limits::kPropertiesSizeMax);
   if (!bytes.ok()) return Failure(setting + ": " + bytes.error());
   auto pem = pem_of_store(*bytes, store.password);
   if (!pem.ok()) return Failure(setting + ": " + store.file + ": " + pem.error());

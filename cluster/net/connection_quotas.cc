@@ -59,7 +59,7 @@ int64_t ConnectionQuotas::address_max(std::string_view address) const {
   SettingList overrides(settings_->get(settings::kMaxConnectionsPerIpOverrides));
   while (const auto part = overrides.next()) {
     const size_t colon = part->rfind(':');
-    if (trim_blanks(part->substr(0, colon)) == address) return *read_integer(part->substr(colon + 1));
+    if (trim_whitespace(part->substr(0, colon)) == address) return *read_integer(part->substr(colon + 1));
   }
   return settings_->get(settings::kMaxConnectionsPerIp);
 }

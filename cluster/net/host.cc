@@ -101,7 +101,7 @@ void Host::run_handshakes() {
     const ClientSocket::Handshake outcome = connection->continue_handshake();
     if (outcome == ClientSocket::Handshake::waits) continue;
     if (outcome == ClientSocket::Handshake::failed) {
-      if (connection->tls()->is_rejected() && rejection_log_.may_log(monotonic_now())) {
+      if (connection->tls()->is_rejected() && rejection_log_.try_acquire(monotonic_now())) {
         sink_.warn("a TLS handshake failed", {{"client", connection->address().text},
                                               {"why", connection->tls()->error()},
                                               {"suppressed", rejection_log_.take_suppressed_count()}});
@@ -198,7 +198,7 @@ void Host::serve(ClientSocket& connection) {
   if (connection.may_be_peer && came_from_peer(connection)) return;
   if (connection.is_over_quota) {
     ++counts_.rejected;
-    if (rejection_log_.may_log(monotonic_now())) {
+    if (rejection_log_.try_acquire(monotonic_now())) {
       sink_.warn("refused a client, because max.connections is reached",
                  {{"client", connection.address().text}, {"suppressed", rejection_log_.take_suppressed_count()}});
     }

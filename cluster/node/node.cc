@@ -38,7 +38,7 @@ StartError cannot_open(const std::string& directory, const IoError& error) {
 }  // namespace
 
 IoResult<std::unique_ptr<Disk>> open_posix_disk(const std::string& directory) {
-  OTTLA_TRY(std::unique_ptr<Disk> disk, PosixDisk::open_or_make(directory));
+  OTTLA_TRY(std::unique_ptr<Disk> disk, PosixDisk::open_or_create(directory));
   return disk;
 }
 

@@ -537,7 +537,7 @@ void PeerLinks::on_message(PeerConnection& connection, uint64_t number, peer::Me
   // The message that the others wait for is always accepted.
   const bool exceeds_window =
       number != link.last_delivered + 1 &&
-      (link.out_of_order.size() >= limits::kPeerEarlyMax || link.out_of_order_size > limits::kPeerInFlightSizeMax);
+      (link.out_of_order.size() >= limits::kPeerOutOfOrderMax || link.out_of_order_size > limits::kPeerInFlightSizeMax);
   if (!message.has_value() || number <= link.last_delivered || exceeds_window ||
       !link.out_of_order.emplace(number, OutOfOrder{std::move(*message), size}).second) {
     sink_.warn("a node breaks the protocol between nodes, so its link is closed", {{"node", peer.id.value()}});

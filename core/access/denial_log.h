@@ -25,7 +25,7 @@ struct DeniedAction {
 class DenialLog {
  public:
   void log(LogSink& sink, Instant now, const Authorizer::Client& client, const DeniedAction& action) {
-    if (!lines_.may_log(now)) return;
+    if (!lines_.try_acquire(now)) return;
     sink.warn("authorization failed",
               {{"user", client.principal.text()},
                {"client", client.host},

@@ -10,7 +10,7 @@ namespace {
 template <uint64_t kStep>
 constexpr std::array<uint32_t, 256> kOverBytes = [] {
   std::array<uint32_t, 256> factors{};
-  for (size_t i = 0; i < factors.size(); ++i) factors[i] = crc32c_detail::x_to_the(i * kStep * 8);
+  for (size_t i = 0; i < factors.size(); ++i) factors[i] = crc32c_detail::x_power(i * kStep * 8);
   return factors;
 }();
 
@@ -34,7 +34,7 @@ uint32_t crc32c_combine(uint32_t crc_a, uint32_t crc_b, uint64_t size_b) {
   using crc32c_detail::times;
   uint32_t moved = times(crc_a, kOverBytes<1>[size_b & 0xff]);
   if (size_b > 0xff) moved = times(moved, kOverBytes<256>[size_b >> 8 & 0xff]);
-  if (size_b > 0xffff) moved = times(moved, crc32c_detail::x_to_the((size_b >> 16 << 16) * 8));
+  if (size_b > 0xffff) moved = times(moved, crc32c_detail::x_power((size_b >> 16 << 16) * 8));
   return moved ^ crc_b;
 }
 

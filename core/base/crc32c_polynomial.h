@@ -35,7 +35,7 @@ inline constexpr std::array<uint32_t, 64> kSquares = [] {
 }();
 
 // x^exponent
-constexpr uint32_t x_to_the(uint64_t exponent) {
+constexpr uint32_t x_power(uint64_t exponent) {
   uint32_t power = kOne;
   for (size_t k = 0; exponent != 0; ++k, exponent >>= 1) {
     if ((exponent & 1) != 0) power = times(power, kSquares[k]);

@@ -63,7 +63,7 @@ OTTLA_SSE42 OTTLA_INLINE uint32_t one_stream(uint32_t state, const uint8_t* data
 // takes a product of two numbers to be one x higher than it is, and itself multiplies by x^32.
 template <size_t kSize>
 OTTLA_PCLMUL OTTLA_INLINE uint64_t moved(uint64_t state) {
-  constexpr uint32_t kPower = x_to_the(8 * kSize - 33);
+  constexpr uint32_t kPower = x_power(8 * kSize - 33);
   const __m128i product = _mm_clmulepi64_si128(_mm_cvtsi64_si128(static_cast<int64_t>(state)),
                                                _mm_cvtsi64_si128(static_cast<int64_t>(kPower)), 0);
   return static_cast<uint64_t>(_mm_cvtsi128_si64(product));
@@ -122,7 +122,7 @@ template <size_t kSize>
 inline constexpr MoveTables kMoveTables = [] {
   MoveTables tables{};
   for (size_t n = 0; n < tables.size(); ++n) {
-    for (uint32_t byte = 0; byte < 256; ++byte) tables[n][byte] = times(byte << 8 * n, x_to_the(8 * kSize));
+    for (uint32_t byte = 0; byte < 256; ++byte) tables[n][byte] = times(byte << 8 * n, x_power(8 * kSize));
   }
   return tables;
 }();
@@ -162,7 +162,7 @@ struct Factors {
   alignas(16) std::array<uint64_t, 2> of_halves;
 };
 constexpr Factors factors(size_t distance) {
-  return {{uint64_t{x_to_the(8 * distance + 63)} << 32, uint64_t{x_to_the(8 * distance - 1)} << 32}};
+  return {{uint64_t{x_power(8 * distance + 63)} << 32, uint64_t{x_power(8 * distance - 1)} << 32}};
 }
 template <size_t kDistance>
 inline constexpr Factors kFactors = factors(kDistance);

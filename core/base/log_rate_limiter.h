@@ -10,7 +10,7 @@ namespace ottla {
 
 class LogRateLimiter {
  public:
-  bool may_log(Instant now) {
+  bool try_acquire(Instant now) {
     if (now >= second_ends_) {
       second_ends_ = now + Duration::from_s(1);
       logged_ = 0;

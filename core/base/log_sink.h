@@ -37,20 +37,20 @@ class LogSink {
   [[nodiscard]] virtual bool wants(LogLevel level) const = 0;
 
   void debug(std::string_view message, std::initializer_list<LogField> fields = {}) {
-    write_if_wanted(LogLevel::debug, message, fields);
+    write_if_enabled(LogLevel::debug, message, fields);
   }
   void info(std::string_view message, std::initializer_list<LogField> fields = {}) {
-    write_if_wanted(LogLevel::info, message, fields);
+    write_if_enabled(LogLevel::info, message, fields);
   }
   void warn(std::string_view message, std::initializer_list<LogField> fields = {}) {
-    write_if_wanted(LogLevel::warn, message, fields);
+    write_if_enabled(LogLevel::warn, message, fields);
   }
   void error(std::string_view message, std::initializer_list<LogField> fields = {}) {
-    write_if_wanted(LogLevel::error, message, fields);
+    write_if_enabled(LogLevel::error, message, fields);
   }
 
  private:
-  void write_if_wanted(LogLevel level, std::string_view message, std::initializer_list<LogField> fields) {
+  void write_if_enabled(LogLevel level, std::string_view message, std::initializer_list<LogField> fields) {
     if (wants(level)) write(level, message, {fields.begin(), fields.size()});
   }
 };

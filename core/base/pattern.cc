@@ -55,8 +55,8 @@ class PatternCompiler {
       case Kind::text_end: put({Op::text_end}); break;
       case Kind::line_begin: put({Op::line_begin}); break;
       case Kind::line_end: put({Op::line_end}); break;
-      case Kind::word_edge: put({Op::word_edge}); break;
-      case Kind::no_word_edge: put({Op::no_word_edge}); break;
+      case Kind::word_boundary: put({Op::word_boundary}); break;
+      case Kind::no_word_boundary: put({Op::no_word_boundary}); break;
       case Kind::sequence:
         for (uint32_t child = node.child; child != PatternNode::kNone; child = tree_.nodes[child].next) emit(child);
         break;
@@ -168,8 +168,8 @@ class Pattern::Front {
       case Op::text_end: return after == kNoCharacter;
       case Op::line_begin: return before == kNoCharacter || before == '\n';
       case Op::line_end: return after == kNoCharacter || after == '\n';
-      case Op::word_edge: return is_word(before) != is_word(after);
-      case Op::no_word_edge: return is_word(before) == is_word(after);
+      case Op::word_boundary: return is_word(before) != is_word(after);
+      case Op::no_word_boundary: return is_word(before) == is_word(after);
       default: OTTLA_UNREACHABLE("not an assertion");
     }
   }

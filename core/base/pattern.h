@@ -74,8 +74,8 @@ class Pattern {
     text_end,
     line_begin,
     line_end,
-    word_edge,
-    no_word_edge,
+    word_boundary,
+    no_word_boundary,
     match
   };
   struct Instruction {

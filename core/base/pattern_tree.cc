@@ -312,8 +312,8 @@ class Parser {
   uint32_t escape(const Flags& flags) {
     if (take("\\A")) return add(Kind::text_begin);
     if (take("\\z")) return add(Kind::text_end);
-    if (take("\\b")) return add(Kind::word_edge);
-    if (take("\\B")) return add(Kind::no_word_edge);
+    if (take("\\b")) return add(Kind::word_boundary);
+    if (take("\\B")) return add(Kind::no_word_boundary);
     if (const auto set = escaped_class()) return add(*set, flags);
     return add_character(escaped_character(), flags);
   }

@@ -16,8 +16,8 @@ struct PatternNode {
     text_end,
     line_begin,
     line_end,
-    word_edge,
-    no_word_edge,
+    word_boundary,
+    no_word_boundary,
     sequence,  // of its children
     choice,    // one of its children
     repeat,    // of its only child

@@ -472,7 +472,7 @@ void Broker::Parts::note_boot() {
   Disk& disk = *options.disks.front();
   const std::string_view boot = options.boot_id.empty() ? "unknown" : std::string_view(options.boot_id);
   if (!write_replacement(disk, kBootFile, BytesView::of(boot)).ok()) return;
-  (void)put_in_place(disk, kBootFile);
+  (void)commit_replacement(disk, kBootFile);
 }
 
 bool Broker::Parts::dispatch_controller_replies() {

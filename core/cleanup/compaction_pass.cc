@@ -226,7 +226,7 @@ IoResult<> CompactionPass::write_out(int64_t position) {
   OTTLA_TRY_DONE(compacted_file_->write(position, out_.view()));
   io_size_ += static_cast<int64_t>(out_.size());
   out_.clear();
-  if (out_.capacity() > limits::kScratchKeptSizeMax) out_ = BytesBuffer();
+  if (out_.capacity() > limits::kScratchRetainedSizeMax) out_ = BytesBuffer();
   return {};
 }
 

@@ -281,7 +281,7 @@ GroupConsumerOptions ClientSettings::group_consumer() const {
   member.pattern_refresh_interval = milliseconds(producer_, settings::kMetadataMaxAgeMs);
   member.heartbeat_interval = milliseconds(consumer_, settings::kHeartbeatIntervalMs);
   options.fetcher = fetcher();
-  options.reset = reset_of(trim_blanks(consumer_.get(settings::kAutoOffsetReset)));
+  options.reset = reset_of(trim_whitespace(consumer_.get(settings::kAutoOffsetReset)));
   options.auto_commit = consumer_.get(settings::kEnableAutoCommit);
   options.commit_interval = milliseconds(consumer_, settings::kAutoCommitIntervalMs);
   options.poll_interval_max = member.rebalance_timeout;

@@ -173,9 +173,9 @@ Refusal check_resource(const MetadataImage& image, int8_t type, std::string_view
   switch (static_cast<ConfigResource::Type>(type)) {
     case ConfigResource::Type::topic:
       if (name.empty()) return invalid("The topic has no name. Defaults for all topics are settings of brokers.");
-      if (const auto fault = topic_name_fault(name)) {
+      if (const auto fault = validate_topic_name(name)) {
         return {ErrorCode::invalid_topic_exception,
-                "The topic name " + std::string(topic_name_fault_text(*fault)) + "."};
+                "The topic name " + std::string(topic_name_error_message(*fault)) + "."};
       }
       if (image.find_topic(name) == nullptr) {
         return {ErrorCode::unknown_topic_or_partition, "The topic '" + std::string(name) + "' does not exist."};

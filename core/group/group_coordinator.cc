@@ -41,7 +41,7 @@ void GroupCoordinator::commit(const Request& request, const Committer& by, Group
 }
 
 ErrorCode GroupCoordinator::check_commit(const Committer& by) const {
-  if (by.group.size() > limits::kGroupTextSizeMax) return ErrorCode::invalid_group_id;
+  if (by.group.size() > limits::kGroupStringSizeMax) return ErrorCode::invalid_group_id;
   if (consumers_.has(by.group)) return consumers_.check_commit(by);
   if (!classic_.is_empty(by.group)) return classic_.check_commit(by);
   if (by.generation < 0) return ErrorCode::none;

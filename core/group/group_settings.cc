@@ -34,7 +34,7 @@ GroupSettings::GroupSettings() : GroupSettings(SettingValues(SettingScope::node,
 
 GroupSettings::GroupSettings(const SettingValues& node)
     : offset_metadata_size_max(
-          std::min(count(node, settings::kOffsetMetadataMaxBytes), size_t{limits::kGroupTextSizeMax})),
+          std::min(count(node, settings::kOffsetMetadataMaxBytes), size_t{limits::kGroupStringSizeMax})),
       offset_retention(Duration::from_s(60) * node.get(settings::kOffsetsRetentionMinutes)),
       offset_check_interval(span(node, settings::kOffsetsRetentionCheckIntervalMs)),
       session_timeout_min(span(node, settings::kGroupMinSessionTimeoutMs)),

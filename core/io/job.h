@@ -65,7 +65,7 @@ class Jobs {
   virtual JobId start(std::unique_ptr<Job> job) = 0;
 };
 
-inline void run_to_end(Job& job) {
+inline void run_to_completion(Job& job) {
   while (job.step() == Job::Step::more) {
   }
 }

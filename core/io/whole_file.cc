@@ -35,14 +35,14 @@ IoResult<> write_replacement(Disk& disk, std::string_view path, BytesView bytes)
   return {};
 }
 
-IoResult<> put_in_place(Disk& disk, std::string_view path) { return disk.rename(replacement_of(path), path); }
+IoResult<> commit_replacement(Disk& disk, std::string_view path) { return disk.rename(replacement_of(path), path); }
 
 IoResult<> replace_file(Disk& disk, std::string_view path, BytesView bytes) {
   {
     OTTLA_TRY(const FilePtr file, make_replacement(disk, path, bytes));
     OTTLA_TRY_DONE(file->sync());
   }
-  OTTLA_TRY_DONE(put_in_place(disk, path));
+  OTTLA_TRY_DONE(commit_replacement(disk, path));
   return disk.sync_directory(parent_path(path));
 }
 

@@ -26,6 +26,6 @@ IoResult<> replace_file(Disk& disk, std::string_view path, BytesView bytes);
 // The two halves of replace_file() without its syncs, for callers that replace so many files that sync_all() is
 // cheaper. Call sync_all() once after all first halves, and again after all second halves.
 IoResult<> write_replacement(Disk& disk, std::string_view path, BytesView bytes);
-IoResult<> put_in_place(Disk& disk, std::string_view path);
+IoResult<> commit_replacement(Disk& disk, std::string_view path);
 
 }  // namespace ottla

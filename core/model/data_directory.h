@@ -7,11 +7,11 @@ namespace ottla {
 
 // A secure node keeps its certificates here (cluster/node/security/secure_files.h). They are there before the directory
 // has anything else.
-inline constexpr std::string_view kSecureFolder = "ottla.secure";
+inline constexpr std::string_view kSecretsDirectoryName = "ottla.secure";
 
 // What a directory may have before a node has ever used it.
-constexpr bool comes_before_data(std::string_view name) {
-  return name == ".lock" || name == "lost+found" || name == kSecureFolder;
+constexpr bool is_allowed_in_unformatted_directory(std::string_view name) {
+  return name == ".lock" || name == "lost+found" || name == kSecretsDirectoryName;
 }
 
 }  // namespace ottla

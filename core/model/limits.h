@@ -45,7 +45,7 @@ inline constexpr size_t kRequestElementsMax = 250'000;
 inline constexpr size_t kMessageSizeMax = 256 * kMiB;
 inline constexpr size_t kFetchSizeMax = 1024 * kMiB;
 
-inline constexpr size_t kArenaKeptMax =
+inline constexpr size_t kArenaRetainedMax =
     256 * kKiB;  // memory that an arena keeps for the next message of its connection
 
 inline constexpr size_t kStringSizeMax = 32767;    // an int16 length, as old versions encode it
@@ -60,7 +60,7 @@ inline constexpr size_t kInlineConvertedMax = 16 * kKiB;
 // gets their errors when it sends them again.
 inline constexpr size_t kRecordErrorsMax = 10'000;
 // Producers that have to send a refused batch again before their next ones are taken, in all partitions together.
-inline constexpr size_t kRefusedBatchesMax = 10'000;
+inline constexpr size_t kRejectedBatchesMax = 10'000;
 // Partitions in all fetch sessions together. When they are full, further clients fetch without a session.
 inline constexpr size_t kFetchSessionPartitionsMax = 200'000;
 
@@ -89,7 +89,7 @@ inline constexpr size_t kMaxMessageBytesDefault = kMiB + kBatchOverhead;
 inline constexpr size_t kBatchUncompressedSizeMax = 128 * kMiB;
 inline constexpr int kZstdWindowLogMax = 27;
 // Memory that a reusable buffer or decompressor keeps between two batches; a larger one is freed.
-inline constexpr size_t kScratchKeptSizeMax = 16 * kMiB;
+inline constexpr size_t kScratchRetainedSizeMax = 16 * kMiB;
 
 // --- Connections
 
@@ -103,8 +103,8 @@ inline constexpr size_t kReceiveBuffersExpectedMax = 32 * kMiB;
 inline constexpr size_t kFrameCopiedMax = 4 * kKiB;  // smaller frames are copied out of the receive buffer
 inline constexpr size_t kRequestsInFlightMax = 32;   // begun, without a response yet; per connection
 inline constexpr size_t kOutputUnsentMax = kMiB;     // per connection; beyond it no further request is begun
-inline constexpr size_t kBlocksKeptMax = 16 * kMiB;  // free in the pool of buffers
-inline constexpr size_t kRequestsKeptMax = 256;      // free in the pool of requests
+inline constexpr size_t kPooledBlockBytesMax = 16 * kMiB;  // free in the pool of buffers
+inline constexpr size_t kPooledRequestsMax = 256;      // free in the pool of requests
 
 // --- The log
 
@@ -125,7 +125,7 @@ inline constexpr size_t kSegmentsPerPartitionMax = 1'000'000;
 inline constexpr int64_t kSegmentSizeMax = INT32_MAX;  // positions in an index are int32
 // Unsynced bytes that one partition keeps in memory, to write them again if the sync fails. With more than that, a
 // failed sync takes the partition offline.
-inline constexpr size_t kUnsyncedKeptMax = 64 * kMiB;
+inline constexpr size_t kUnsyncedRetainedMax = 64 * kMiB;
 // Memory for the keys of one compaction pass, 24 bytes each. More keys take more passes. Kafka's number.
 inline constexpr size_t kCleanerMapSizeMax = 128 * kMiB;
 
@@ -164,7 +164,7 @@ inline constexpr size_t kPeersMax = 10'000;                              // node
 inline constexpr size_t kUnauthenticatedPeersMax = 64;                   // connections that have not authenticated yet
 inline constexpr size_t kPeerPartitionsMax = 100;                        // in a request about a transaction
 inline constexpr size_t kPeerInFlightSizeMax = 2 * kPeerMessageSizeMax;  // unacknowledged bytes sent to one node
-inline constexpr size_t kPeerEarlyMax = 10'000;  // messages of a node that have overtaken others
+inline constexpr size_t kPeerOutOfOrderMax = 10'000;  // messages of a node that have overtaken others
 
 // --- Settings and their files
 
@@ -177,7 +177,7 @@ inline constexpr size_t kSettingListMax = 1000;            // entries of a list
 // --- Groups
 
 // Names of groups, members, instances and protocols. Records store their lengths in 16 bits.
-inline constexpr size_t kGroupTextSizeMax = 15 * kKiB;
+inline constexpr size_t kGroupStringSizeMax = 15 * kKiB;
 // Subscriptions by regular expression. When topics change, the expression is matched against each of them, which takes
 // at most one step for each pair of instruction and character.
 inline constexpr size_t kPatternSizeMax = 8 * kKiB;
@@ -210,14 +210,14 @@ static_assert(kPeerPartitionsMax * (kTopicNameSizeMax + 64) + kStringSizeMax < k
               "requests about a transaction do not take the data connection");
 static_assert(size_t{kPartitionsMax} * (kTopicNameSizeMax + 128) <= kCheckpointFileSizeMax, "all can be remembered");
 static_assert(size_t{kPartitionsMax} <= kRequestElementsMax, "one request may name all");
-static_assert(2 * kGroupTextSizeMax < kStringSizeMax, "a member's id is made of its client's or instance's");
+static_assert(2 * kGroupStringSizeMax < kStringSizeMax, "a member's id is made of its client's or instance's");
 static_assert(kTransactionRecordSizeMax + kStringSizeMax < kMaxMessageBytesDefault, "a transaction can always end");
 static_assert(kMaxMessageBytesDefault <= kBatchSizeMax && kBatchSizeMax <= kFrameSizeMax);
 static_assert(kBatchSizeMax <= kBatchUncompressedSizeMax &&
               size_t{1} << kZstdWindowLogMax == kBatchUncompressedSizeMax);
 static_assert(kBatchSizeMax <= kSegmentSizeMax, "a batch fits a segment");
 static_assert(kMetadataBatchSizeMax < kBatchSizeMax);
-static_assert(kScratchKeptSizeMax < kBatchUncompressedSizeMax);
+static_assert(kScratchRetainedSizeMax < kBatchUncompressedSizeMax);
 static_assert(kReceiveBufferMin <= kReceivedBeforeHeaderMax);
 static_assert(kClientIdSizeMax + 16 < kReceivedBeforeHeaderMax, "every header without tags is read");
 static_assert(kFrameCopiedMax < kReceiveBufferMin);

@@ -11,10 +11,10 @@
 namespace ottla {
 namespace {
 
-constexpr bool is_blank_character(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '\f'; }
+constexpr bool is_whitespace_character(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '\f'; }
 constexpr char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
-bool same_any_case(std::string_view a, std::string_view b) {
+bool equals_ignore_case(std::string_view a, std::string_view b) {
   return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_lower(x) == to_lower(y); });
 }
 
@@ -22,7 +22,7 @@ bool same_any_case(std::string_view a, std::string_view b) {
 bool among(std::string_view value, std::string_view words, bool any_case) {
   while (!words.empty()) {
     const std::string_view word = words.substr(0, words.find(' '));
-    if (any_case ? same_any_case(word, value) : word == value) return true;
+    if (any_case ? equals_ignore_case(word, value) : word == value) return true;
     words.remove_prefix(std::min(words.size(), word.size() + 1));
   }
   return false;
@@ -62,7 +62,7 @@ bool is_valid(const Setting& setting, std::string_view value) {
     if (!number || *number < setting.lowest || *number > setting.highest) return false;
   } else if (setting.type == SettingType::list) {
     if (!is_well_formed_list(setting, value)) return false;
-  } else if (!setting.words.empty() && !among(trim_blanks(value), setting.words, setting.any_case)) {
+  } else if (!setting.words.empty() && !among(trim_whitespace(value), setting.words, setting.any_case)) {
     return false;
   }
   return setting.rule == nullptr || setting.rule->holds(value);
@@ -75,7 +75,7 @@ bool is_kafka_default(const Setting& setting, std::string_view value) {
   if (setting.type == SettingType::boolean) return read_boolean(value) == read_boolean(text);
   if (is_integer(setting.type)) return read_integer(value) == read_integer(text);
   if (setting.type == SettingType::float64) return read_double(value) == read_double(text);
-  return trim_blanks(value) == text;
+  return trim_whitespace(value) == text;
 }
 
 std::string_view unit_of(std::string_view name) {
@@ -109,32 +109,32 @@ std::string number_text(double number) {
 
 }  // namespace
 
-std::string_view trim_blanks(std::string_view text) {
-  while (!text.empty() && is_blank_character(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank_character(text.back())) text.remove_suffix(1);
+std::string_view trim_whitespace(std::string_view text) {
+  while (!text.empty() && is_whitespace_character(text.front())) text.remove_prefix(1);
+  while (!text.empty() && is_whitespace_character(text.back())) text.remove_suffix(1);
   return text;
 }
 
-bool SettingList::is_blank(std::string_view text) { return trim_blanks(text).empty(); }
+bool SettingList::is_blank(std::string_view text) { return trim_whitespace(text).empty(); }
 
 std::optional<std::string_view> SettingList::next() {
   if (done_) return std::nullopt;
   const size_t comma = rest_.find(',');
-  const std::string_view part = trim_blanks(rest_.substr(0, comma));
+  const std::string_view part = trim_whitespace(rest_.substr(0, comma));
   done_ = comma == std::string_view::npos;
   if (!done_) rest_.remove_prefix(comma + 1);
   return part;
 }
 
 std::optional<bool> read_boolean(std::string_view text) {
-  text = trim_blanks(text);
-  if (same_any_case(text, "true")) return true;
-  if (same_any_case(text, "false")) return false;
+  text = trim_whitespace(text);
+  if (equals_ignore_case(text, "true")) return true;
+  if (equals_ignore_case(text, "false")) return false;
   return std::nullopt;
 }
 
 std::optional<int64_t> read_integer(std::string_view text) {
-  text = trim_blanks(text);
+  text = trim_whitespace(text);
   if (text.size() > 1 && text[0] == '+' && text[1] != '-') text.remove_prefix(1);
   int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -143,7 +143,7 @@ std::optional<int64_t> read_integer(std::string_view text) {
 }
 
 std::optional<double> read_double(std::string_view text) {
-  text = trim_blanks(text);
+  text = trim_whitespace(text);
   double number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size() || !std::isfinite(number)) return std::nullopt;
@@ -185,8 +185,8 @@ Result<void, SettingError> check_setting(const Setting& setting, std::string_vie
                                                                     std::string(setting.support_reason)});
   }
   // An empty value is fine where the default is empty, too.
-  const bool is_none = trim_blanks(value).empty() && setting.kafka_default.text() == "";
-  if (!setting.allowed.empty() && !is_none && !all_among(setting, trim_blanks(value), setting.allowed)) {
+  const bool is_none = trim_whitespace(value).empty() && setting.kafka_default.text() == "";
+  if (!setting.allowed.empty() && !is_none && !all_among(setting, trim_whitespace(value), setting.allowed)) {
     return Failure(SettingError{ErrorCode::unsupported_setting, std::string(name) + ": " + shown + " is refused: " +
                                                                     std::string(setting.allowed_reason) +
                                                                     "; allowed: " + comma_separated(setting.allowed)});

@@ -81,7 +81,7 @@ class SettingDefault {
 };
 
 // A check for values that a list of words or a range cannot describe.
-struct SettingRule {
+struct SettingValidator {
   bool (*holds)(std::string_view value);
   std::string_view expects;  // what a good value is: completes the sentence "expects ..."
 };
@@ -108,7 +108,7 @@ struct Setting {
   double highest = std::numeric_limits<double>::max();
   std::string_view words = {};  // the legal values, or legal elements of a list, separated by spaces
   bool any_case = false;        // whether words match in upper and lower case alike
-  const SettingRule* rule = nullptr;
+  const SettingValidator* rule = nullptr;
 
   // Node settings that apply when this one is not set, separated by spaces; the first that is set wins.
   std::string_view fallbacks = {};
@@ -179,7 +179,7 @@ class SettingList {
 std::optional<bool> read_boolean(std::string_view text);
 std::optional<int64_t> read_integer(std::string_view text);
 std::optional<double> read_double(std::string_view text);
-std::string_view trim_blanks(std::string_view text);
+std::string_view trim_whitespace(std::string_view text);
 
 // Describes the legal values: "a whole number of milliseconds, at least 1". For errors and SETTINGS.md.
 std::string expected_value(const Setting& setting);

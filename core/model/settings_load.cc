@@ -20,7 +20,7 @@ bool contains(SettingList list, std::string_view name) {
   return false;
 }
 
-void check_listener(const SettingValues& node, const ListenerText& listener, std::vector<SettingError>& errors) {
+void check_listener(const SettingValues& node, const ParsedListener& listener, std::vector<SettingError>& errors) {
   const std::string name(listener.name);
   const std::string_view protocol = listener_protocol(node, listener.name);
   if (protocol.empty()) {
@@ -64,7 +64,7 @@ void check_listener(const SettingValues& node, const ListenerText& listener, std
 
 // Whether a client that connects to the endpoint can arrive at one of the node's listeners. A listener without a host
 // accepts connections to every name of the machine, so any host fits it.
-bool listens_at(const SettingValues& node, const EndpointText& endpoint) {
+bool listens_at(const SettingValues& node, const ParsedEndpoint& endpoint) {
   for (const auto& setting : {settings::kListeners, settings::kAdvertisedListeners}) {
     SettingList list = node.get(setting);
     while (const auto part = list.next()) {
@@ -105,7 +105,7 @@ void check_listeners(const SettingValues& node, std::vector<SettingError>& error
 }
 
 // Other nodes call a broker at one of its listeners for clients, if it is no controller.
-void check_listener_for_nodes(const SettingValues& node, std::vector<SettingError>& errors) {
+void check_inter_broker_listener(const SettingValues& node, std::vector<SettingError>& errors) {
   SettingList list = node.get(settings::kListeners);
   const auto first = list.next();
   if (!first.has_value()) return;
@@ -135,7 +135,7 @@ void check_listener_roles(const SettingValues& node, std::vector<SettingError>& 
                            "listeners that controller.listener.names has"));
     }
   }
-  if (!has_role(node, "controller") && !node.get(settings::kSecure)) check_listener_for_nodes(node, errors);
+  if (!has_role(node, "controller") && !node.get(settings::kSecure)) check_inter_broker_listener(node, errors);
 }
 
 // A controller must find itself among the voters, at an address where it listens. A broker alone never votes.

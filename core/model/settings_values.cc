@@ -107,7 +107,7 @@ Result<const Setting*, SettingError> SettingValues::set(std::string_view name, s
   }
   OTTLA_TRY_DONE(check_setting(setting, name, value));
   OTTLA_TRY_DONE(check_limits(setting, name, value));
-  if (setting.type != SettingType::password) value = trim_blanks(value);
+  if (setting.type != SettingType::password) value = trim_whitespace(value);
 
   auto at = entries_.begin() + (first_of(name) - entries_.begin());
   while (at != entries_.end() && at->name == name && at->origin < origin) ++at;
@@ -130,7 +130,7 @@ std::optional<int64_t> SettingValues::limit(std::string_view node_setting) const
 Result<void, SettingError> SettingValues::check_limits(const Setting& setting, std::string_view name,
                                                        std::string_view value) const {
   const auto refuse = [&](std::string_view limit_name, const char* allows, int64_t allowed) {
-    return Failure(SettingError{ErrorCode::bad_setting, std::string(name) + ": " + std::string(trim_blanks(value)) +
+    return Failure(SettingError{ErrorCode::bad_setting, std::string(name) + ": " + std::string(trim_whitespace(value)) +
                                                             " is not valid; " + std::string(limit_name) + " allows " +
                                                             allows + " " + std::to_string(allowed)});
   };

@@ -7,20 +7,20 @@
 
 namespace ottla {
 
-std::optional<TopicNameFault> topic_name_fault(std::string_view name) {
-  if (name.empty()) return TopicNameFault::empty;
-  if (name == "." || name == "..") return TopicNameFault::only_dots;
-  if (name.size() > limits::kTopicNameSizeMax) return TopicNameFault::too_long;
-  if (!std::all_of(name.begin(), name.end(), is_topic_name_character)) return TopicNameFault::illegal_character;
+std::optional<TopicNameError> validate_topic_name(std::string_view name) {
+  if (name.empty()) return TopicNameError::empty;
+  if (name == "." || name == "..") return TopicNameError::only_dots;
+  if (name.size() > limits::kTopicNameSizeMax) return TopicNameError::too_long;
+  if (!std::all_of(name.begin(), name.end(), is_topic_name_character)) return TopicNameError::illegal_character;
   return std::nullopt;
 }
 
-std::string_view topic_name_fault_text(TopicNameFault fault) {
+std::string_view topic_name_error_message(TopicNameError fault) {
   switch (fault) {
-    case TopicNameFault::empty: return "is empty";
-    case TopicNameFault::too_long: return "is longer than 249 characters";
-    case TopicNameFault::only_dots: return "is '.' or '..', which name folders of their own";
-    case TopicNameFault::illegal_character: return "has a character other than a-z, A-Z, 0-9, '.', '_' and '-'";
+    case TopicNameError::empty: return "is empty";
+    case TopicNameError::too_long: return "is longer than 249 characters";
+    case TopicNameError::only_dots: return "is '.' or '..', which name folders of their own";
+    case TopicNameError::illegal_character: return "has a character other than a-z, A-Z, 0-9, '.', '_' and '-'";
   }
   OTTLA_UNREACHABLE("a topic name fault without a text");
 }

@@ -7,13 +7,13 @@
 
 namespace ottla {
 
-enum class TopicNameFault : uint8_t { empty, too_long, only_dots, illegal_character };
+enum class TopicNameError : uint8_t { empty, too_long, only_dots, illegal_character };
 
 // Checks a name. Legal names have 1 to 249 characters of a-z A-Z 0-9 . _ - and are neither "." nor "..".
-std::optional<TopicNameFault> topic_name_fault(std::string_view name);
+std::optional<TopicNameError> validate_topic_name(std::string_view name);
 
 // A message for a person, to be put after the name.
-std::string_view topic_name_fault_text(TopicNameFault fault);
+std::string_view topic_name_error_message(TopicNameError fault);
 
 constexpr bool is_topic_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
@@ -27,10 +27,10 @@ bool topic_names_collide(std::string_view a, std::string_view b);
 // They cannot create them, and write to them only through coordinators.
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";  // only a log; no image has it as a topic
 inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
-inline constexpr std::string_view kTransactionsTopic = "__transaction_state";
-inline constexpr std::string_view kSharesTopic = "__share_group_state";
+inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
+inline constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
 constexpr bool is_internal_topic(std::string_view name) {
-  return name == kOffsetsTopic || name == kTransactionsTopic || name == kSharesTopic;
+  return name == kOffsetsTopic || name == kTransactionStateTopic || name == kShareGroupStateTopic;
 }
 
 }  // namespace ottla

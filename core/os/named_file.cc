@@ -9,7 +9,7 @@
 
 namespace ottla {
 
-Result<std::string, std::string> read_named_file(const std::string& path, size_t size_max) {
+Result<std::string, std::string> read_user_file(const std::string& path, size_t size_max) {
   const auto cannot = [&] { return Failure("cannot read " + path + ": " + std::strerror(errno)); };
   const FileDescriptor file(retry_interrupted([&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC); }));
   if (!file.is_open()) return cannot();

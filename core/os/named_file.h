@@ -9,6 +9,6 @@
 namespace ottla {
 
 // The error names the file, and what is wrong with it.
-Result<std::string, std::string> read_named_file(const std::string& path, size_t size_max);
+Result<std::string, std::string> read_user_file(const std::string& path, size_t size_max);
 
 }  // namespace ottla

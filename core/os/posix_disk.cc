@@ -95,7 +95,7 @@ IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open(std::string directory, Sync
   return std::unique_ptr<PosixDisk>(new PosixDisk(std::move(root), std::move(directory), syncs));
 }
 
-IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open_or_make(std::string directory, Syncs syncs) {
+IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open_or_create(std::string directory, Syncs syncs) {
   const bool made = ::mkdir(directory.c_str(), kDirectoryMode) == 0;
   if (!made && errno != EEXIST) return last_os_failure(IoOperation::make_directory);
   if (syncs == Syncs::not_at_all) return open(std::move(directory), syncs);

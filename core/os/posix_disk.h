@@ -23,7 +23,7 @@ class PosixDisk final : public Disk {
   // Opens `directory`, a path as people give it. It must exist.
   static IoResult<std::unique_ptr<PosixDisk>> open(std::string directory, Syncs syncs = Syncs::to_disk);
   // Like open(), but creates the directory durably if only its last name is missing.
-  static IoResult<std::unique_ptr<PosixDisk>> open_or_make(std::string directory, Syncs syncs = Syncs::to_disk);
+  static IoResult<std::unique_ptr<PosixDisk>> open_or_create(std::string directory, Syncs syncs = Syncs::to_disk);
 
   IoResult<FilePtr> create(std::string_view path) override;
   IoResult<FilePtr> open(std::string_view path, Access access) override;

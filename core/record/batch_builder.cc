@@ -150,7 +150,7 @@ BytesView BatchBuilder::finish() {
     const size_t compressed = out_->size() - start_ - kHeaderSize;
     const auto ratio = static_cast<uint32_t>(std::min<size_t>(compressed * 1000 / plain_.size(), 2000));
     compressed_per_mille_[codec] = (compressed_per_mille_[codec] * 7 + ratio + 7) / 8;
-    if (plain_.capacity() > limits::kScratchKeptSizeMax) plain_ = BytesBuffer();
+    if (plain_.capacity() > limits::kScratchRetainedSizeMax) plain_ = BytesBuffer();
   }
   const size_t size = out_->size() - start_;
   OTTLA_ASSERT(size <= limits::kBatchSizeMax, size);

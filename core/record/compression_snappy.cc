@@ -40,7 +40,7 @@ class SnappyDecompressor final : public Decompressor {
   void start(BytesView compressed) override {
     rest_ = compressed;
     pending_ = {};
-    if (block_.capacity() > limits::kScratchKeptSizeMax) block_ = BytesBuffer();
+    if (block_.capacity() > limits::kScratchRetainedSizeMax) block_ = BytesBuffer();
     framed_ =
         compressed.size() >= kSnappyMagic.size() && compressed.first(kSnappyMagic.size()) == BytesView(kSnappyMagic);
     started_ = false;

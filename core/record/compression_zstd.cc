@@ -22,7 +22,7 @@ class ZstdDecompressor final : public Decompressor {
   ~ZstdDecompressor() override { ZSTD_freeDCtx(context_); }
 
   void start(BytesView compressed) override {
-    if (ZSTD_sizeof_DCtx(context_) > limits::kScratchKeptSizeMax) {
+    if (ZSTD_sizeof_DCtx(context_) > limits::kScratchRetainedSizeMax) {
       ZSTD_freeDCtx(context_);
       make_context();
     }

@@ -21,7 +21,7 @@ RecordWindow::RecordWindow(DecompressionScratch& scratch, const BatchView& batch
       total_max_(uncompressed_size_max) {
   OTTLA_ASSERT(!scratch.lent_);
   scratch.lent_ = true;
-  if (buffer_.capacity() > limits::kScratchKeptSizeMax) buffer_ = BytesBuffer();
+  if (buffer_.capacity() > limits::kScratchRetainedSizeMax) buffer_ = BytesBuffer();
   if (buffer_.size() < kSize) buffer_.resize(kSize);
   stream_.start(batch.body());
 }

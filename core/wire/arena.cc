@@ -28,7 +28,7 @@ void Arena::reset() {
   // The newest block is larger than all earlier ones together. So next time, the same message fits it alone.
   drop(blocks_->next);
   blocks_->next = nullptr;
-  if (blocks_->size > limits::kArenaKeptMax) {
+  if (blocks_->size > limits::kArenaRetainedMax) {
     drop(blocks_);
     blocks_ = nullptr;
     at_ = end_ = nullptr;

@@ -58,7 +58,7 @@ class Arena {
     return std::string_view(to, text.size());
   }
 
-  // Invalidates everything that was taken. Keeps up to limits::kArenaKeptMax bytes for the next message.
+  // Invalidates everything that was taken. Keeps up to limits::kArenaRetainedMax bytes for the next message.
   void reset();
   // The number of bytes that the arena has allocated.
   [[nodiscard]] size_t capacity() const;

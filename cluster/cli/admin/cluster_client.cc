@@ -92,7 +92,7 @@ std::string client_file(const std::string& config, const std::string& bootstrap)
 }
 
 std::vector<Property> read_client_file(const std::string& file) {
-  const auto text = read_named_file(file, limits::kPropertiesSizeMax);
+  const auto text = read_user_file(file, limits::kPropertiesSizeMax);
   if (!text.ok()) throw CommandError("--command-config: " + text.error());
   auto properties = parse_properties(*text);
   if (properties.ok()) return std::move(*properties);

@@ -62,7 +62,7 @@ std::vector<TransactionDescription> describe_transactions(ClusterClient& client,
 TransactionList fetch_transactions(ClusterClient& client) {
   using Response = wire::ListTransactionsResponse;
   std::vector<TransactionDescription> all;
-  MissingNodes missing = for_each_coordinator(client, kTransactionsTopic, [&](BrokerId node) {
+  MissingNodes missing = for_each_coordinator(client, kTransactionStateTopic, [&](BrokerId node) {
     const auto response = client.send_to<Response>(node, wire::ListTransactionsRequest(),
                                                    [](const Response& received) { return received.error_code; });
     if (response.error_code != 0) {

@@ -223,7 +223,7 @@ void list_users(const UserOptions& options) {
 void reset_admin(const UserOptions& options) {
   const std::string& directory = options.data;
   const auto disk = PosixDisk::open(directory);
-  if (!disk.ok() || !(*disk)->status(kSecureFolder).ok())
+  if (!disk.ok() || !(*disk)->status(kSecretsDirectoryName).ok())
     throw CommandError(directory + " has no secure node's data; --data names the first directory of log.dirs");
   const auto lock = (*disk)->lock();
   if (!lock.ok())
@@ -241,7 +241,7 @@ void reset_admin(const UserOptions& options) {
   if (const auto renewed = SecureFiles::renew_password(folder, entropy); !renewed.ok())
     throw CommandError(renewed.error());
   print_message(options, "The next start of the node gives the admin a new password, and writes it to " + directory +
-                             "/" + std::string(kSecureFolder) + "/admin.properties.");
+                             "/" + std::string(kSecretsDirectoryName) + "/admin.properties.");
 }
 
 }  // namespace

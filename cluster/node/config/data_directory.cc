@@ -34,7 +34,7 @@ Result<ClaimedDirectory, StartError> take(std::string name, std::unique_ptr<Posi
 }  // namespace
 
 Result<ClaimedDirectory, StartError> claim_directory(const std::string& name) {
-  auto disk = PosixDisk::open_or_make(name);
+  auto disk = PosixDisk::open_or_create(name);
   if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
   if (const IoResult<> claimed = (*disk)->claim(); !claimed.ok()) return Failure(cannot_use(name, claimed.error()));
   return ClaimedDirectory{.name = name, .disk = std::move(*disk)};
@@ -59,7 +59,7 @@ Result<ClaimedDirectory, StartError> make_new_directory(const std::string& first
   const auto is_new = [](const Owner& owner) { return !owner.has_value(); };
   for (int number = 1; number <= kDirectoriesMax; ++number) {
     std::string name = name_of(first, number);
-    auto disk = PosixDisk::open_or_make(name);
+    auto disk = PosixDisk::open_or_create(name);
     if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
     OTTLA_TRY(ClaimedDirectory found, take(std::move(name), std::move(*disk), is_new));
     if (found.disk != nullptr) return found;

@@ -37,7 +37,7 @@ class Part {
     set(settings::kListeners.name, listeners);
     if (is_configured(settings::kAdvertisedListeners.name)) set(settings::kAdvertisedListeners.name, advertised);
     if (const auto metrics = all_.find(settings::kMetricsListener); metrics.has_value()) {
-      const EndpointText at = *read_endpoint(*metrics);
+      const ParsedEndpoint at = *read_endpoint(*metrics);
       set(settings::kMetricsListener.name, address_text(std::string(at.host), next(at.port)));
     }
     if (error_.has_value()) return Failure(*error_);

@@ -14,7 +14,7 @@ namespace {
 
 char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
-ListenerText read(std::string_view text) {
+ParsedListener read(std::string_view text) {
   const auto listener = read_listener(text);
   OTTLA_ASSERT(listener.has_value(), text);
   return *listener;
@@ -28,10 +28,10 @@ bool is_controllers(const SettingValues& node, std::string_view name) {
   return false;
 }
 
-std::optional<ListenerText> advertised(const SettingValues& node, std::string_view name) {
+std::optional<ParsedListener> advertised(const SettingValues& node, std::string_view name) {
   SettingList list = node.get(settings::kAdvertisedListeners);
   while (const auto part = list.next()) {
-    const ListenerText listener = read(*part);
+    const ParsedListener listener = read(*part);
     if (same_listener(listener.name, name)) return listener;
   }
   return std::nullopt;
@@ -54,14 +54,14 @@ std::vector<Endpoint> endpoints(const SettingValues& node, bool of_controller) {
       node.profile() == SettingProfile::node && node.origin(settings::kListeners.name) == ConfigSource::default_config;
   SettingList list = node.get(settings::kListeners);
   while (const auto part = list.next()) {
-    const ListenerText listener = read(*part);
+    const ParsedListener listener = read(*part);
     if (is_controllers(node, listener.name) != of_controller) continue;
     Endpoint endpoint;
     endpoint.name = listener.name;
     std::transform(endpoint.name.begin(), endpoint.name.end(), endpoint.name.begin(), to_upper);
     endpoint.host = listener.host;
     endpoint.port = listener.port;
-    const ListenerText announced = advertised(node, listener.name).value_or(listener);
+    const ParsedListener announced = advertised(node, listener.name).value_or(listener);
     // Clients cannot connect to "all addresses".
     const bool everywhere = announced.host == "0.0.0.0" || announced.host == "::";
     endpoint.advertised_host = everywhere ? std::string_view() : announced.host;
@@ -86,7 +86,7 @@ bool is_this_machine(std::string_view host) {
 }
 
 // Whether this node accepts connections at that address.
-bool listens_at(const SettingValues& node, const EndpointText& at) {
+bool listens_at(const SettingValues& node, const ParsedEndpoint& at) {
   bool has_port = false;
   SettingList list = node.get(settings::kListeners);
   while (const auto part = list.next()) has_port |= read(*part).port == at.port;
@@ -115,7 +115,7 @@ BrokerId chosen_id(const SettingValues& node) {
 
 std::vector<std::string> cluster_to_join(const SettingValues& node) {
   std::vector<std::string> addresses;
-  const auto add = [&](const EndpointText& at) { addresses.push_back(address_text(std::string(at.host), at.port)); };
+  const auto add = [&](const ParsedEndpoint& at) { addresses.push_back(address_text(std::string(at.host), at.port)); };
   SettingList join = node.get(settings::kJoin);
   while (const auto part = join.next()) add(*read_endpoint(*part));
   if (!addresses.empty() || has_role(node, "controller")) return addresses;
@@ -131,12 +131,12 @@ std::vector<std::string> cluster_to_join(const SettingValues& node) {
 std::vector<VoterAddress> first_voters(const SettingValues& node) {
   std::vector<VoterAddress> voters;
   if (!cluster_to_join(node).empty()) return voters;
-  const auto add = [&](BrokerId id, const EndpointText& at) {
+  const auto add = [&](BrokerId id, const ParsedEndpoint& at) {
     voters.push_back({id, address_text(std::string(at.host), at.port)});
   };
   SettingList list = node.get(settings::kControllerQuorumVoters);
   while (const auto part = list.next()) {
-    const VoterText voter = *read_voter(*part);
+    const ParsedVoter voter = *read_voter(*part);
     add(BrokerId(voter.id), voter.endpoint);
   }
   if (voters.size() == 1) return {};  // check_node_settings has found that it is this node
@@ -144,7 +144,7 @@ std::vector<VoterAddress> first_voters(const SettingValues& node) {
   SettingList servers = node.get(settings::kControllerQuorumBootstrapServers);
   size_t others = 0;
   while (const auto part = servers.next()) {
-    const EndpointText server = *read_endpoint(*part);
+    const ParsedEndpoint server = *read_endpoint(*part);
     add(kNoBroker, server);
     others += listens_at(node, server) ? 0 : 1;
   }

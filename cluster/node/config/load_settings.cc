@@ -8,7 +8,7 @@ namespace ottla {
 namespace {
 
 void load_file(const std::string& path, LoadedSettings& loaded) {
-  const auto text = read_named_file(path, limits::kPropertiesSizeMax);
+  const auto text = read_user_file(path, limits::kPropertiesSizeMax);
   if (!text.ok()) {
     loaded.errors.push_back(text.error());
     return;
@@ -31,8 +31,8 @@ void assign(const std::string& assignment, LoadedSettings& loaded) {
     loaded.errors.push_back("--set " + assignment + ": expects name=value");
     return;
   }
-  const std::string_view name = trim_blanks(std::string_view(assignment).substr(0, equals));
-  const std::string_view value = trim_blanks(std::string_view(assignment).substr(equals + 1));
+  const std::string_view name = trim_whitespace(std::string_view(assignment).substr(0, equals));
+  const std::string_view value = trim_whitespace(std::string_view(assignment).substr(equals + 1));
   const auto set = loaded.values.set(name, value, ConfigSource::static_broker);
   if (!set.ok()) {
     loaded.errors.push_back("--set: " + set.error().text);

@@ -22,7 +22,7 @@ class FilesRead final : public Job {
     for (const std::string& path : paths_) {
       std::error_code error;
       if (!std::filesystem::is_regular_file(path, error)) continue;  // a pipe would keep the thread waiting
-      if (auto text = read_named_file(path, limits::kPropertiesSizeMax); text.ok()) texts_[path] = std::move(*text);
+      if (auto text = read_user_file(path, limits::kPropertiesSizeMax); text.ok()) texts_[path] = std::move(*text);
     }
     return Step::done;
   }

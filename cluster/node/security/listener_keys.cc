@@ -78,7 +78,7 @@ class KeyReader {
   }
   Result<std::string, std::string> file(const settings::TextSetting& named_by, const std::string& path) {
     if (keys_.files.contains(path)) return keys_.files[path];
-    const auto read = read_named_file(path, limits::kPropertiesSizeMax);
+    const auto read = read_user_file(path, limits::kPropertiesSizeMax);
     if (!read.ok()) return Failure(std::string(named_by.name) + ": " + read.error());
     return keys_.files[path] = *read;
   }

@@ -220,7 +220,7 @@ Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateR
   const auto invitation = invitations_.extract(hash_of_invitation(request.secret));
   // A node that was removed must not come back by an invitation that it has made before.
   if (!invitation || invitation.mapped().ends <= monotonic_now() || !members_.has(invitation.mapped().host)) {
-    if (refused_invitations_.may_log(monotonic_now()))
+    if (refused_invitations_.try_acquire(monotonic_now()))
       sink_.warn("refused a node whose invitation is not valid",
                  {{"suppressed", refused_invitations_.take_suppressed_count()}});
     return Failure(std::string(

@@ -56,7 +56,7 @@ Result<void, std::string> set_listeners(SettingValues& node, const SecureFolder&
 bool is_unused(const std::string& directory) {
   std::error_code error;
   for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
-    if (!comes_before_data(at->path().filename().native())) return false;
+    if (!is_allowed_in_unformatted_directory(at->path().filename().native())) return false;
   }
   return !error;
 }

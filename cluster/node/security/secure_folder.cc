@@ -25,12 +25,12 @@ bool sync_folder(const std::string& path) {
 }  // namespace
 
 SecureFolder::SecureFolder(const std::string& data_directory)
-    : folder_(data_directory + "/" + std::string(kSecureFolder)) {}
+    : folder_(data_directory + "/" + std::string(kSecretsDirectoryName)) {}
 
 bool SecureFolder::has(std::string_view file) const { return ::access(path(file).c_str(), F_OK) == 0; }
 
 Result<std::string, std::string> SecureFolder::read(std::string_view file) const {
-  return read_named_file(path(file), limits::kPropertiesSizeMax);
+  return read_user_file(path(file), limits::kPropertiesSizeMax);
 }
 
 Result<void, std::string> SecureFolder::write(std::string_view file, const std::string& text) const {

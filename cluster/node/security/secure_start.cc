@@ -64,7 +64,7 @@ Result<SecureStart, StartError> prepare_start(SettingValues& node, const Setting
       return misuse(data + " has the data of another cluster; an invited node needs an empty directory (log.dirs)");
     using Text = Result<std::string, std::string>;
     const Text token =
-        source.token_file.empty() ? Text(source.token) : read_named_file(source.token_file, limits::kTokenSizeMax);
+        source.token_file.empty() ? Text(source.token) : read_user_file(source.token_file, limits::kTokenSizeMax);
     if (!token.ok()) return misuse("--token-file: " + token.error());
     // This comes first, because the token works only once.
     if (const auto closed = files->close_new_directories(); !closed.ok()) return misuse(closed.error());

@@ -153,7 +153,7 @@ class ResponseBuilder {
   }
 
   ErrorCode why_missing(std::string_view name) const {
-    if (topic_name_fault(name)) return ErrorCode::invalid_topic_exception;
+    if (validate_topic_name(name)) return ErrorCode::invalid_topic_exception;
     if (created_ != nullptr) {
       for (const Created::Topic& topic : created_->topics) {
         if (topic.name != wire::String(name)) continue;
@@ -254,7 +254,7 @@ std::optional<Bytes> creation_of_missing(const Services& services, RequestContex
         RequestAuthorizer(services, context).quiet().find_topic(AclOperation::describe, name.view());
     if (!found.allowed || found.image != nullptr) continue;
     // Internal topics are created when a coordinator is needed, with the settings that it needs (internal_topics.h).
-    if (topic_name_fault(name) || is_internal_topic(name)) continue;
+    if (validate_topic_name(name) || is_internal_topic(name)) continue;
     if (count == limits::kAutoCreatedTopicsMax) break;  // the client requests the others again
     auto& topic = topics[count++];
     topic.name = name;

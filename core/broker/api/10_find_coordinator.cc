@@ -29,7 +29,7 @@ constexpr std::string_view kNone = "No coordinator is available.";
 // Empty: such keys have no coordinator.
 std::string_view topic_of(int8_t key_type) {
   if (key_type == kGroup) return kOffsetsTopic;
-  return key_type == kTransaction ? kTransactionsTopic : std::string_view();
+  return key_type == kTransaction ? kTransactionStateTopic : std::string_view();
 }
 
 ErrorCode authorize(const RequestAuthorizer& auth, int8_t key_type, std::string_view key) {

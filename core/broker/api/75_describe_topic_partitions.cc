@@ -38,7 +38,7 @@ class Page {
   }
   bool add_unknown(std::string_view name) {
     return add_refused(
-        name, topic_name_fault(name) ? ErrorCode::invalid_topic_exception : ErrorCode::unknown_topic_or_partition);
+        name, validate_topic_name(name) ? ErrorCode::invalid_topic_exception : ErrorCode::unknown_topic_or_partition);
   }
   bool add_refused(std::string_view name, ErrorCode error) {
     if (capacity_ == 0) return end_at(name, 0);

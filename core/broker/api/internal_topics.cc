@@ -30,7 +30,7 @@ Plan plan_of(const SettingValues& node, std::string_view topic, int64_t replicas
              {"compression.type", "producer"},
              {"segment.bytes", std::to_string(node.get(settings::kOffsetsTopicSegmentBytes))}}};
   }
-  OTTLA_ASSERT(topic == kTransactionsTopic);
+  OTTLA_ASSERT(topic == kTransactionStateTopic);
   const int64_t replication_factor = capped(settings::kTransactionStateLogReplicationFactor);
   return {node.get(settings::kTransactionStateLogNumPartitions),
           replication_factor,

@@ -21,7 +21,7 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
 // that still starts would leave it with too few replicas for ever.
 bool may_make_internal_topic(const Services& services, std::string_view topic);
 
-// The request that creates `topic`, which is kOffsetsTopic or kTransactionsTopic. Its replication factor is that of its
+// The request that creates `topic`, which is kOffsetsTopic or kTransactionStateTopic. Its replication factor is that of its
 // setting, capped at the number of voters.
 ForwardedRequest internal_topic_creation(const Services& services, const RequestContext& context,
                                          std::string_view topic);

@@ -63,7 +63,7 @@ struct BlockPool::Shared {
     const std::shared_ptr<Shared> pool = std::move(block->pool);
     const size_t size = kSizes[block->size_class];
     if (!pool->open.load(std::memory_order_relaxed) ||
-        pool->kept.fetch_add(size, std::memory_order_relaxed) + size > limits::kBlocksKeptMax) {
+        pool->kept.fetch_add(size, std::memory_order_relaxed) + size > limits::kPooledBlockBytesMax) {
       if (pool->open.load(std::memory_order_relaxed)) pool->kept.fetch_sub(size, std::memory_order_relaxed);
       Block::destroy(block);
       return;

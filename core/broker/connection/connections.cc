@@ -36,7 +36,7 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
 void Connections::authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator,
                                        const SaslStep& step) {
   if (step.outcome == SaslStep::Outcome::done) return pending_.erase(connection.id_);
-  if (!failure_log_.may_log(now_)) return;
+  if (!failure_log_.try_acquire(now_)) return;
   sink_.warn("authentication failed", {{"user", authenticator.user()},
                                        {"client", connection.host_},
                                        {"why", step.why},

@@ -84,7 +84,7 @@ void RequestPool::give_back(RequestContext* context) {
   --out_;
   context->start_ = {};
   context->arena_.reset();
-  if (free_.size() < limits::kRequestsKeptMax) {
+  if (free_.size() < limits::kPooledRequestsMax) {
     free_.push_back(context);
   } else {
     delete context;

@@ -25,7 +25,7 @@ TransactionCoordinators::TransactionCoordinators(const Options& options, Instant
                 .producer_ids = this,
                 .sink = options.sink}),
       shards_({.self = options.self,
-               .topic = kTransactionsTopic,
+               .topic = kTransactionStateTopic,
                .factory = this,
                .replicas = options.replicas,
                .parking = options.parking,

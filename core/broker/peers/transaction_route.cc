@@ -129,7 +129,7 @@ void TransactionRoute::send_markers(BrokerId leader, WriteMarkersRequest request
 }
 
 bool TransactionRoute::check(const TransactionCheck& check, const TransactionChecked& checked) {
-  const TopicImage* topic = services_.image->find_topic(kTransactionsTopic);
+  const TopicImage* topic = services_.image->find_topic(kTransactionStateTopic);
   if (topic == nullptr) return false;
   const BrokerId coordinator = topic->find(coordinating_partition(check.id, topic->partitions.size()))->leader;
   if (coordinator == kNoBroker || coordinator == services_.self) return false;

@@ -31,7 +31,7 @@ class RefusedBatches {
  public:
   void refused(const Log& log, const BatchView& batch, ErrorCode why) {
     if (batch.producer_id() == kNoProducer || batch.base_sequence() == kNoSequence) return;
-    if (batches_.size() >= limits::kRefusedBatchesMax) batches_.clear();
+    if (batches_.size() >= limits::kRejectedBatchesMax) batches_.clear();
     const Refused now{.sequence = batch.base_sequence(), .why = why};
     const auto [known, is_new] = batches_.try_emplace(key_of(log, batch), now);
     if (!is_new && !is_next(log, batch, *known)) *known = now;

@@ -108,7 +108,7 @@ class Attacker {
       broker->tick(host_.now() + Duration::from_ms(turn), host_.wall());
       broker->take_effects(effects);
       for (auto& [id, job] : effects.jobs) {
-        run_to_end(*job);
+        run_to_completion(*job);
         broker->completed(id, std::move(job));
       }
     }

@@ -116,7 +116,7 @@ void BrokerHost::run_jobs(std::string_view but) {
       jobs_.emplace_back(id, std::move(job));
       continue;
     }
-    run_to_end(*job);
+    run_to_completion(*job);
     broker_->completed(id, std::move(job));
   }
 }

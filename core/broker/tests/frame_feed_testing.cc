@@ -40,7 +40,7 @@ void FrameFeed::end() {
 void FrameFeed::run_jobs() {
   jobs_run_ += jobs_.size();
   for (auto& [id, job] : jobs_) {
-    run_to_end(*job);
+    run_to_completion(*job);
     host_.broker().completed(id, std::move(job));
   }
   jobs_.clear();

@@ -247,7 +247,7 @@ TEST(Hostile, ten_million_unknown_tags_are_refused_and_take_no_memory) {
   EXPECT_TRUE(host.received(connection).empty());
   host.disconnect(connection);
   expect_alive(host, host.connect());
-  EXPECT_LT(memory_in_use(), before + limits::kBlocksKeptMax + 1'000'000);  // the pool of buffers keeps some
+  EXPECT_LT(memory_in_use(), before + limits::kPooledBlockBytesMax + 1'000'000);  // the pool of buffers keeps some
 }
 
 }  // namespace

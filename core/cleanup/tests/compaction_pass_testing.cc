@@ -145,7 +145,7 @@ bool FakeLog::compact(Timestamp now, const LogSettings& settings, size_t map_siz
   auto pass = std::make_unique<CompactionPass>(std::move(made));
   for (;;) {
     CompactionJob job(std::move(pass));
-    run_to_end(job);
+    run_to_completion(job);
     pass = job.take_pass();
     if (job.progress() == CompactionPass::Progress::failed) return false;
     if (job.progress() == CompactionPass::Progress::finished) break;

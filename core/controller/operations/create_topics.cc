@@ -131,8 +131,8 @@ class Creation {
     if (name == kMetadataTopic) {
       return {ErrorCode::invalid_request, "The topic " + std::string(name) + " is the cluster's own."};
     }
-    if (const auto fault = topic_name_fault(name)) {
-      return {ErrorCode::invalid_topic_exception, "The topic name " + std::string(topic_name_fault_text(*fault)) + "."};
+    if (const auto fault = validate_topic_name(name)) {
+      return {ErrorCode::invalid_topic_exception, "The topic name " + std::string(topic_name_error_message(*fault)) + "."};
     }
     if (operation_.image.find_topic(name) != nullptr) {
       return {ErrorCode::topic_already_exists, "Topic '" + std::string(name) + "' already exists."};

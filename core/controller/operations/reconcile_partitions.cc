@@ -27,7 +27,7 @@ size_t target_replication_factor(const Operation& operation, const ReplicaPlacer
     return static_cast<size_t>(operation.node.get(one));
   };
   if (topic.name == kOffsetsTopic) return setting(settings::kOffsetsTopicReplicationFactor);
-  if (topic.name == kTransactionsTopic) return setting(settings::kTransactionStateLogReplicationFactor);
+  if (topic.name == kTransactionStateTopic) return setting(settings::kTransactionStateLogReplicationFactor);
   return topic.default_replication_factor ? static_cast<size_t>(placer.default_factor(operation.node)) : 0;
 }
 

@@ -10,7 +10,7 @@ namespace {
 
 // These texts become parts of records, which have 16 bits for the length of each.
 bool fits(const wire::JoinGroupRequest& request, const GroupClient& client) {
-  constexpr size_t kMax = limits::kGroupTextSizeMax;
+  constexpr size_t kMax = limits::kGroupStringSizeMax;
   return request.member_id.size() <= kMax && request.group_instance_id.or_empty().size() <= kMax &&
          request.protocol_type.size() <= kMax && client.id.size() <= kMax &&
          std::all_of(request.protocols.begin(), request.protocols.end(),
@@ -20,7 +20,7 @@ bool fits(const wire::JoinGroupRequest& request, const GroupClient& client) {
 }  // namespace
 
 ErrorCode check_join(const wire::JoinGroupRequest& request, const GroupClient& client, const GroupSettings& settings) {
-  if (request.group_id.empty() || request.group_id.size() > limits::kGroupTextSizeMax)
+  if (request.group_id.empty() || request.group_id.size() > limits::kGroupStringSizeMax)
     return ErrorCode::invalid_group_id;
   const Duration session = Duration::from_ms(request.session_timeout_ms);
   if (session < settings.session_timeout_min || session > settings.session_timeout_max) {

@@ -92,7 +92,7 @@ ConsumerGroups::Failure ConsumerGroups::check(const wire::ConsumerGroupHeartbeat
 
 ConsumerGroups::Failure ConsumerGroups::validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
                                                          wire::Version version) const {
-  constexpr size_t kMax = limits::kGroupTextSizeMax;
+  constexpr size_t kMax = limits::kGroupStringSizeMax;
   const auto invalid = [](std::string why) { return Failure{ErrorCode::invalid_request, std::move(why)}; };
   if (request.group_id.empty()) return invalid("GroupId can't be empty.");
   if (request.group_id.size() > kMax || request.member_id.size() > kMax ||
@@ -203,7 +203,7 @@ void ConsumerGroups::apply_request(const wire::ConsumerGroupHeartbeatRequest& re
   if (request.rack_id) member.rack = std::string(request.rack_id->view());
   if (request.rebalance_timeout_ms != -1) member.rebalance_timeout = Duration::from_ms(request.rebalance_timeout_ms);
   if (request.server_assignor) member.assignor = std::string(request.server_assignor->view());
-  member.client_id = client.id.substr(0, limits::kGroupTextSizeMax);
+  member.client_id = client.id.substr(0, limits::kGroupStringSizeMax);
   member.client_host = client.host;
   member.classic.reset();
   if (request.subscribed_topic_regex) {

@@ -82,13 +82,13 @@ class OtherJob final : public Job {
 
 TEST(Job, runs_to_its_end_and_returns_as_its_own_class) {
   const JobResult result = std::make_unique<SumUpTo>(4);
-  run_to_end(*result);
+  run_to_completion(*result);
   EXPECT_EQ(finished<SumUpTo>(*result).sum(), 10);
 }
 
 TEST(Job, finished_asserts_if_the_class_is_wrong) {
   const JobResult result = std::make_unique<SumUpTo>(1);
-  run_to_end(*result);
+  run_to_completion(*result);
   EXPECT_DEATH((void)finished<OtherJob>(*result), "other");
 }
 

@@ -18,7 +18,7 @@ constexpr std::string_view kMetadataTopicId = "topic_id: ";
 FormatResult<OffsetCheckpointLine> read_offset_line(std::string_view line) {
   const auto topic = take_until(line, ' ');
   const auto partition_text = topic ? take_until(line, ' ') : std::nullopt;
-  if (!partition_text || topic_name_fault(*topic)) return Failure(FormatFlaw::bad_text);
+  if (!partition_text || validate_topic_name(*topic)) return Failure(FormatFlaw::bad_text);
   const auto partition = read_decimal(*partition_text, INT32_MAX);
   const auto offset = read_decimal(line);
   if (!partition || !offset) return Failure(FormatFlaw::bad_number);

@@ -80,7 +80,7 @@ FormatResult<DirectoryCheckpoint> decode_directory_checkpoint(BytesView bytes) {
     if (oldest != kUnknownOldest) at.oldest = oldest;
     if (body.failed()) return Failure(FormatFlaw::size_mismatch);
     std::copy(id.begin(), id.end(), at.topic_id.bytes.begin());
-    if (topic_name_fault(at.partition.topic)) return Failure(FormatFlaw::bad_text);
+    if (validate_topic_name(at.partition.topic)) return Failure(FormatFlaw::bad_text);
     if (at.partition.partition < PartitionIndex(0) || !is_valid(at)) return Failure(FormatFlaw::bad_number);
     if (!checkpoint.partitions.empty() && checkpoint.partitions.back().partition >= at.partition) {
       return Failure(FormatFlaw::not_ascending);

@@ -38,7 +38,7 @@ std::optional<FolderParts> split_folder(std::string_view name) {
   if (dash == std::string_view::npos) return std::nullopt;
   const auto partition = read_decimal(name.substr(dash + 1), INT32_MAX);
   const std::string_view topic = name.substr(0, dash);
-  if (!partition || topic_name_fault(topic)) return std::nullopt;
+  if (!partition || validate_topic_name(topic)) return std::nullopt;
   return FolderParts{topic, PartitionIndex(static_cast<int32_t>(*partition))};
 }
 

@@ -76,12 +76,12 @@ IoResult<> SealJob::write_all() {
 }
 
 IoResult<> SealJob::put_auxiliary_files_in_place() {
-  if (input_.snapshot.has_value()) OTTLA_TRY_DONE(put_in_place(*input_.disk, snapshot_path()));
-  if (input_.epochs.has_value()) OTTLA_TRY_DONE(put_in_place(*input_.disk, path_of(kLeaderEpochFile)));
+  if (input_.snapshot.has_value()) OTTLA_TRY_DONE(commit_replacement(*input_.disk, snapshot_path()));
+  if (input_.epochs.has_value()) OTTLA_TRY_DONE(commit_replacement(*input_.disk, path_of(kLeaderEpochFile)));
   return {};
 }
 
-IoResult<> SealJob::put_side_file_in_place() { return put_in_place(*input_.disk, path_of(kSideFile)); }
+IoResult<> SealJob::put_side_file_in_place() { return commit_replacement(*input_.disk, path_of(kSideFile)); }
 
 Job::Step SealAllJob::step() {
   if (at_ < seals_.size()) {

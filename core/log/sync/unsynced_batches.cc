@@ -9,7 +9,7 @@ namespace ottla {
 void UnsyncedBatches::push(const std::array<uint8_t, batch_format::kHeaderSize>& header, Bytes body,
                            Offset base_offset) {
   const size_t added = header.size() + body.size();
-  if (size_ + added > limits::kUnsyncedKeptMax) {
+  if (size_ + added > limits::kUnsyncedRetainedMax) {
     // A partial suffix is useless. (The batch is whole below the durable end once its base is.)
     return forget(base_offset + 1);
   }

@@ -39,7 +39,7 @@ class UnsyncedBatches {
   std::vector<UnsyncedBatch> take();
 
   // False when a batch between the durable end and the log end is missing here: there was more than
-  // limits::kUnsyncedKeptMax.
+  // limits::kUnsyncedRetainedMax.
   [[nodiscard]] bool complete() const { return !missing_end_.has_value(); }
   [[nodiscard]] size_t count() const { return count_; }
   [[nodiscard]] size_t size() const { return size_; }

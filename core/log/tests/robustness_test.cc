@@ -98,7 +98,7 @@ void push(UnsyncedBatches& batches, int64_t offset, size_t size) {
 
 TEST(LogRobustness, an_unsynced_suffix_that_was_too_long_becomes_complete_without_a_pause) {
   UnsyncedBatches batches;
-  push(batches, 0, limits::kUnsyncedKeptMax - 1000);
+  push(batches, 0, limits::kUnsyncedRetainedMax - 1000);
   EXPECT_TRUE(batches.complete());
   push(batches, 1, 2000);
   EXPECT_FALSE(batches.complete());

@@ -2,9 +2,9 @@
 
 producer_and_consumer("bootstrap.servers", list, kRequired,
                       "Brokers that the client contacts first, each as host:port.")
-    .follows(setting_rules::kEndpoints).built(),
+    .follows(setting_validators::kEndpoints).built(),
 admin("bootstrap.servers", list, "", "Brokers that the client contacts first, each as host:port.")
-    .follows(setting_rules::kEndpoints),
+    .follows(setting_validators::kEndpoints),
 admin("bootstrap.controllers", list, "", "Controllers that the client contacts instead of brokers.")
     .refused("requests for controllers go through a broker"),
 clients("bootstrap.resolve.timeout.ms", int64, "0",
@@ -17,7 +17,7 @@ producer_and_consumer("client.rack", string, "", "The client's rack, named as in
 clients("metadata.max.age.ms", int64, "300000", "Age at which the client fetches metadata again.").at_least(0).built(),
 clients("metadata.recovery.strategy", string, "rebootstrap",
         "What the client does when no known broker responds: start again from the bootstrap servers, or go on trying.")
-    .one_of_any_case("rebootstrap none"),
+    .one_of_ignore_case("rebootstrap none"),
 clients("metadata.recovery.rebootstrap.trigger.ms", int64, "300000",
         "How long the client goes without metadata before it starts again from the bootstrap servers.").at_least(0),
 clients("metadata.cluster.check.enable", boolean, "true",

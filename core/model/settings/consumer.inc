@@ -4,9 +4,9 @@ consumer("group.id", string, nullptr, "The group the consumer belongs to.")
     .no_effect("a group belongs to one consumer, not to the connection; name it when you open the consumer"),
 consumer("group.instance.id", string, nullptr,
          "A fixed name for this member, so that the group does not rebalance when the member restarts.")
-    .follows(setting_rules::kNotEmpty).built(),
+    .follows(setting_validators::kNotEmpty).built(),
 consumer("group.protocol", string, "classic", "Protocol by which members of the group share partitions.")
-    .one_of_any_case("classic consumer")
+    .one_of_ignore_case("classic consumer")
     .ours("consumer", "a rebalance stops nobody; brokers and groups that know only the classic protocol get that").built(),
 consumer("group.remote.assignor", string, nullptr,
          "Name of the coordinator's assignor to use, with group.protocol=consumer."),
@@ -34,7 +34,7 @@ consumer("enable.auto.commit", boolean, "true", "Commits the offsets of polled r
 consumer("auto.commit.interval.ms", int32, "5000", "Time between automatic commits.").at_least(0).built(),
 consumer("auto.offset.reset", string, "latest",
          "Where the consumer starts without a committed offset; by_duration goes back by a span of time.")
-    .follows(setting_rules::kOffsetReset)
+    .follows(setting_validators::kOffsetReset)
     .ours("earliest", "a new group reads everything that is there").built(),
 consumer("isolation.level", string, "read_uncommitted",
          "Whether the consumer sees records of open and aborted transactions.")
@@ -61,7 +61,7 @@ consumer("internal.throw.on.fetch.stable.offset.unsupported", boolean, "false",
          "Fails on brokers that cannot wait for stable offsets.")
     .no_effect("the client always asks for stable offsets"),
 consumer("share.acknowledgement.mode", string, "implicit", "How records of a share group are acknowledged.")
-    .one_of_any_case("implicit explicit").no_effect(kNoShareGroups),
+    .one_of_ignore_case("implicit explicit").no_effect(kNoShareGroups),
 consumer("share.acquire.mode", string, "batch_optimized",
          "How many records of a share group the consumer takes at once.")
-    .one_of_any_case("batch_optimized record_limit").no_effect(kNoShareGroups),
+    .one_of_ignore_case("batch_optimized record_limit").no_effect(kNoShareGroups),

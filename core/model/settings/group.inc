@@ -34,7 +34,7 @@ group("share.partition.max.record.locks", int32, "2000",
     .falls_back_to("group.share.partition.max.record.locks").no_effect(kNoShareGroups)
     .limited_by("group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks"),
 group("share.auto.offset.reset", string, "latest", "Where a share group starts to read.").no_effect(kNoShareGroups)
-    .follows(setting_rules::kShareOffsetReset),
+    .follows(setting_validators::kShareOffsetReset),
 group("share.isolation.level", string, "read_uncommitted", "Whether a share group sees records of open transactions.")
     .one_of("read_committed read_uncommitted").no_effect(kNoShareGroups),
 group("share.renew.acknowledge.enable", boolean, "true",
@@ -77,7 +77,7 @@ group("streams.num.warmup.replicas", int32, "2", "Number of warm-up replicas tha
     .falls_back_to("group.streams.num.warmup.replicas").no_effect(kNoStreamsGroups)
     .limited_by("", "group.streams.max.warmup.replicas"),
 group("streams.rack.aware.assignment.tags", list, "", "Tags of members; standby tasks are spread over their values.")
-    .follows(setting_rules::kDistinct).falls_back_to("group.streams.rack.aware.assignment.tags")
+    .follows(setting_validators::kDistinct).falls_back_to("group.streams.rack.aware.assignment.tags")
     .no_effect(kNoStreamsGroups),
 group("streams.acceptable.recovery.lag", int64, "10000", "Lag below which a replica of a task counts as caught up.")
     .at_least(0)

@@ -11,15 +11,15 @@ node("broker.id", int32, "-1", "The older name of node.id.").at_least(-1)
 node("broker.rack", string, nullptr,
      "The node's rack. Replicas are spread over racks, and consumers can prefer replicas in their own."),
 node("controller.listener.names", list, kRequired, "Names of the listeners for the quorum. Only nodes use them.")
-    .follows(setting_rules::kListenerNames).ours("CONTROLLER", "the name that Kafka's examples use"),
+    .follows(setting_validators::kListenerNames).ours("CONTROLLER", "the name that Kafka's examples use"),
 node("controller.quorum.voters", list, "",
      "The nodes that bootstrap the cluster together, each as id@host:port. They vote on metadata at first. A node that "
      "bootstraps a cluster alone needs none.")
-    .follows(setting_rules::kVoters),
+    .follows(setting_validators::kVoters),
 node("controller.quorum.bootstrap.servers", list, "",
      "The same as controller.quorum.voters, each as host:port; the nodes are asked for their ids. To a node that is only "
      "a broker, these are nodes of the cluster that it joins.")
-    .follows(setting_rules::kEndpoints),
+    .follows(setting_validators::kEndpoints),
 node("controller.quorum.election.timeout.ms", int32, "1000", "Longest wait for votes before a new election.")
     .at_least(1)
     .not_yet(kOneNode),
@@ -96,7 +96,7 @@ node("unstable.api.versions.enable", boolean, "false", "Offers API versions that
 node("unstable.feature.versions.enable", boolean, "false", "Allows feature levels that are not final.")
     .refused("no unfinished feature levels are built"),
 node("early.start.listeners", list, nullptr, "Listeners that open before the node has the cluster's metadata.")
-    .follows(setting_rules::kListenerNames)
+    .follows(setting_validators::kListenerNames)
     .not_yet(kOneNode),
 everywhere("config.providers", list, "", "Classes that fetch values from elsewhere, as ${file:...}.")
     .refused("values are used as they are written; a reference to a provider would become the value"),

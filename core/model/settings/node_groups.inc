@@ -54,10 +54,10 @@ node("group.consumer.max.heartbeat.interval.ms", int32, "15000",
      "Highest value that a group can set consumer.heartbeat.interval.ms to.").at_least(1),
 node("group.consumer.max.size", int32, kUnlimited, "Maximum number of members of a consumer group.").at_least(1),
 node("group.consumer.assignors", list, "uniform,range", "Assignors that members can choose; the first is the default.")
-    .follows(setting_rules::kConsumerAssignors),
+    .follows(setting_validators::kConsumerAssignors),
 node("group.consumer.migration.policy", string, "bidirectional",
      "Whether groups can change between the classic and the consumer protocol while they have members.")
-    .one_of_any_case("bidirectional upgrade downgrade disabled"),
+    .one_of_ignore_case("bidirectional upgrade downgrade disabled"),
 node("group.consumer.assignment.interval.ms", int32, "1000",
      "Minimum time between two assignments of a consumer group.")
     .at_least(0)

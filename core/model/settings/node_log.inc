@@ -1,10 +1,10 @@
 // Data directories, and defaults for topics.
 
 node("log.dir", list, "/tmp/kafka-logs", "A data directory; log.dirs takes precedence.")
-    .follows(setting_rules::kNotEmpty)
+    .follows(setting_validators::kNotEmpty)
     .ours("ottla-data", nullptr,
           "data that must survive does not belong in /tmp; embedded clusters use a temporary directory"),
-node("log.dirs", list, nullptr, "Data directories, separated by commas.").follows(setting_rules::kNotEmpty)
+node("log.dirs", list, nullptr, "Data directories, separated by commas.").follows(setting_validators::kNotEmpty)
     .falls_back_to("log.dir"),
 node("cordoned.log.dirs", list, "", "Data directories that get no new partitions; *: all.").per_broker()
     .not_yet("the node does not report cordoned directories to the controller yet"),
@@ -83,7 +83,7 @@ node("min.insync.replicas", int32, "1",
 node("compression.type", string, "producer", "Compression of stored batches; producer: as the producer sent them.")
     .one_of("uncompressed zstd lz4 snappy gzip producer").cluster_wide(),
 node("compression.gzip.level", int32, "-1", "Level of gzip where the broker compresses; -1: the library's default.")
-    .follows(setting_rules::kGzipLevel).cluster_wide(),
+    .follows(setting_validators::kGzipLevel).cluster_wide(),
 node("compression.lz4.level", int32, "9", "Level of lz4 where the broker compresses.").between(1, 17).cluster_wide(),
 node("compression.zstd.level", int32, "3", "Level of zstd where the broker compresses.").between(-131072, 22)
     .cluster_wide(),

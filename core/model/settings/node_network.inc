@@ -1,17 +1,17 @@
 // Listeners, connections and requests.
 
 node("listeners", list, "PLAINTEXT://:9092", "Addresses clients connect to, each as NAME://host:port.")
-    .follows(setting_rules::kListeners).per_broker()
+    .follows(setting_validators::kListeners).per_broker()
     .ours("PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", "PLAINTEXT://127.0.0.1:0",
           "unencrypted listeners stay on loopback unless ottla.insecure.listeners allows others. Other nodes call a node "
           "at the listener of controller.listener.names, or at the first if there is none. Embedded clusters use a free "
           "port"),
 node("advertised.listeners", list, nullptr, "Addresses that are advertised to clients, if they differ from listeners.")
-    .follows(setting_rules::kListeners).falls_back_to("listeners"),
+    .follows(setting_validators::kListeners).falls_back_to("listeners"),
 node("listener.security.protocol.map", string,
      "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
      "The security protocol of each listener. Controller listeners are PLAINTEXT by default.")
-    .follows(setting_rules::kProtocolMap),
+    .follows(setting_validators::kProtocolMap),
 node("socket.send.buffer.bytes", int32, "102400", "Send buffer of a client connection; -1 leaves it to the system.")
     .at_least(-1).ours("-1", "the system adapts buffers to each connection; a fixed size would limit its speed"),
 node("socket.receive.buffer.bytes", int32, "102400",
@@ -26,7 +26,7 @@ node("max.connections", int32, kUnlimited, "Maximum number of client connections
 node("max.connections.per.ip", int32, kUnlimited, "Maximum number of client connections from one address.").at_least(0)
     .cluster_wide(),
 node("max.connections.per.ip.overrides", string, "", "Exceptions to max.connections.per.ip, each as address:count.")
-    .follows(setting_rules::kCountPerAddress).cluster_wide(),
+    .follows(setting_validators::kCountPerAddress).cluster_wide(),
 node("max.connection.creation.rate", int32, kUnlimited,
      "Maximum number of new client connections per second, to the node or to one listener.")
     .at_least(0).cluster_wide().any_listener(),

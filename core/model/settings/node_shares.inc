@@ -65,7 +65,7 @@ node("group.share.dlq.manager.class.name", string, "org.apache.kafka.server.shar
 node("errors.deadletterqueue.auto.create.topics.enable", boolean, "false",
      "Creates topics for records that could not be delivered.").refused(kNoShareGroups),
 node("errors.deadletterqueue.topic.name.prefix", string, "dlq.", "Prefix of the topics for undelivered records.")
-    .follows(setting_rules::kTopicNameStart)
+    .follows(setting_validators::kTopicNamePrefix)
     .no_effect(kNoShareGroups),
 
 node("share.coordinator.state.topic.num.partitions", int32, "50", "Partitions of __share_group_state.").at_least(1)

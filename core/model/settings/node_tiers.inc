@@ -3,9 +3,9 @@
 node("remote.log.storage.system.enable", boolean, "false", "Turns tiered storage on.").refused(kNoTiers),
 node("remote.log.storage.manager.impl.prefix", string, "rsm.config.",
      "Prefix of the settings for the class that stores segments.")
-    .follows(setting_rules::kNotEmpty).no_effect(kNoTiers),
+    .follows(setting_validators::kNotEmpty).no_effect(kNoTiers),
 node("remote.log.metadata.manager.impl.prefix", string, "rlmm.config.",
-     "Prefix of the settings for the class that keeps remote metadata.").follows(setting_rules::kNotEmpty)
+     "Prefix of the settings for the class that keeps remote metadata.").follows(setting_validators::kNotEmpty)
     .no_effect(kNoTiers),
 node("remote.log.storage.manager.class.name", string, nullptr, "The class that stores segments.").refused(kNoTiers),
 node("remote.log.storage.manager.class.path", string, nullptr, "Class path of the class that stores segments.")

@@ -10,7 +10,7 @@ node("ottla.insecure.listeners", boolean, "false",
      "Allows listeners without TLS or authentication on addresses other than loopback. Everyone who can reach them can read and write."),
 node("ottla.join", list, "",
      "Nodes of a running cluster, each as host:port. This node joins that cluster, and never bootstraps one.")
-    .follows(setting_rules::kEndpoints),
+    .follows(setting_validators::kEndpoints),
 node("ottla.log.format", string, "logfmt", "Format of the program's log lines.")
     .one_of("logfmt json"),
 node("ottla.log.idle.ms", int64, "300000",
@@ -20,7 +20,7 @@ node("ottla.log.level", string, "info", "Lowest level of log lines that the prog
     .one_of("debug info warn error"),
 node("ottla.metrics.listener", string, nullptr,
      "Address for metrics over HTTP, as host:port. The page /metrics has the format of Prometheus and needs no authentication.")
-    .follows(setting_rules::kLoopbackEndpoint),
+    .follows(setting_validators::kLoopbackEndpoint),
 node("ottla.secure", boolean, "false",
      "Makes the cluster secure, for good: TLS, authentication and ACLs. The first start makes certificates, and the file "
      "ottla.secure/admin.properties in the data directory, with which the admin authenticates."),

@@ -10,11 +10,11 @@ producer("batch.size", int32, "16384", "Size at which a batch is sent at once.")
 producer("linger.ms", int64, "5", "How long a batch waits for more records.").at_least(0).built(),
 producer("buffer.memory", int64, "33554432", "Memory for records that are not yet acknowledged.").at_least(0).built(),
 producer("buffer.memory.allocation.strategy", string, "full",
-         "Whether a batch takes its memory at once or as it grows.").one_of_any_case("full incremental")
+         "Whether a batch takes its memory at once or as it grows.").one_of_ignore_case("full incremental")
     .no_effect("a batch always takes memory as it grows"),
 producer("compression.type", string, "none", "Compression of batches.").one_of("none gzip snappy lz4 zstd").built(),
 producer("compression.gzip.level", int32, "-1", "Level of gzip; -1: the library's default.")
-    .follows(setting_rules::kGzipLevel),
+    .follows(setting_validators::kGzipLevel),
 producer("compression.lz4.level", int32, "9", "Level of lz4.").between(1, 17),
 producer("compression.zstd.level", int32, "3", "Level of zstd.").between(-131072, 22),
 producer("max.request.size", int32, "1048576", "Largest size of a request, and of a record.").at_least(0).built(),
@@ -45,7 +45,7 @@ producer("value.serializer", class_name, kRequired, "A class that encodes values
     .ours(nullptr, "records are bytes, which the program itself encodes")
     .no_effect("records are bytes, which the program itself encodes"),
 producer("transactional.id", string, nullptr, "Identifies the producer of transactions across restarts.")
-    .follows(setting_rules::kNotEmpty),
+    .follows(setting_validators::kNotEmpty),
 producer("transaction.timeout.ms", int32, "60000", "Time after which an open transaction is aborted.").at_least(1)
     .built(),
 producer("transaction.two.phase.commit.enable", boolean, "false", "Lets an external coordinator end the transactions.")

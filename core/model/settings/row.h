@@ -59,12 +59,12 @@ struct Row : Setting {
     r.words = list_of;
     return r;
   }
-  constexpr Row one_of_any_case(std::string_view list_of) const {
+  constexpr Row one_of_ignore_case(std::string_view list_of) const {
     Row r = one_of(list_of);
     r.any_case = true;
     return r;
   }
-  constexpr Row follows(const SettingRule& text_rule) const {
+  constexpr Row follows(const SettingValidator& text_rule) const {
     Row r = *this;
     r.rule = &text_rule;
     return r;

@@ -85,7 +85,7 @@ bool is_listener_name(std::string_view name) {
   });
 }
 
-std::optional<EndpointText> read_endpoint(std::string_view text) {
+std::optional<ParsedEndpoint> read_endpoint(std::string_view text) {
   const size_t colon = text.rfind(':');
   if (colon == std::string_view::npos) return std::nullopt;
   const auto port = number_of<uint16_t>(text.substr(colon + 1));
@@ -97,27 +97,27 @@ std::optional<EndpointText> read_endpoint(std::string_view text) {
     return std::nullopt;
   }
   if (!is_host(host)) return std::nullopt;
-  return EndpointText{host, *port};
+  return ParsedEndpoint{host, *port};
 }
 
-std::optional<ListenerText> read_listener(std::string_view text) {
+std::optional<ParsedListener> read_listener(std::string_view text) {
   const size_t slashes = text.find("://");
   if (slashes == std::string_view::npos || !is_listener_name(text.substr(0, slashes))) return std::nullopt;
   const auto endpoint = read_endpoint(text.substr(slashes + 3));
   if (!endpoint) return std::nullopt;
-  return ListenerText{text.substr(0, slashes), endpoint->host, endpoint->port};
+  return ParsedListener{text.substr(0, slashes), endpoint->host, endpoint->port};
 }
 
-std::optional<VoterText> read_voter(std::string_view text) {
+std::optional<ParsedVoter> read_voter(std::string_view text) {
   const size_t at = text.find('@');
   if (at == std::string_view::npos) return std::nullopt;
   const auto id = number_of<int32_t>(text.substr(0, at));
   const auto endpoint = read_endpoint(text.substr(at + 1));
   if (!id || *id < 0 || !endpoint || endpoint->host.empty() || endpoint->port == 0) return std::nullopt;
-  return VoterText{*id, *endpoint};
+  return ParsedVoter{*id, *endpoint};
 }
 
-namespace setting_rules {
+namespace setting_validators {
 
 bool are_listeners(std::string_view value) {
   return each(value, [](std::string_view part) { return read_listener(part).has_value(); });
@@ -150,7 +150,7 @@ bool are_voters(std::string_view value) {
 }
 
 bool are_throttled_replicas(std::string_view value) {
-  if (trim_blanks(value) == "*") return true;
+  if (trim_whitespace(value) == "*") return true;
   return each(value, [](std::string_view part) {
     const size_t colon = part.find(':');
     if (colon == std::string_view::npos) return false;
@@ -169,9 +169,9 @@ bool are_counts_of_addresses(std::string_view value) {
   });
 }
 
-bool is_not_empty(std::string_view value) { return !trim_blanks(value).empty(); }
+bool is_not_empty(std::string_view value) { return !trim_whitespace(value).empty(); }
 
-bool is_topic_name_start(std::string_view value) {
+bool is_topic_name_prefix(std::string_view value) {
   return value.size() <= limits::kTopicNameSizeMax && std::all_of(value.begin(), value.end(), is_topic_name_character);
 }
 
@@ -195,12 +195,12 @@ bool are_consumer_assignors(std::string_view value) {
 }
 
 bool is_share_offset_reset(std::string_view value) {
-  value = trim_blanks(value);
+  value = trim_whitespace(value);
   if (value.starts_with(kByDuration)) return read_iso_duration(value.substr(kByDuration.size())).has_value();
   return value == "earliest" || value == "latest";
 }
 
-bool is_offset_reset(std::string_view value) { return trim_blanks(value) == "none" || is_share_offset_reset(value); }
+bool is_offset_reset(std::string_view value) { return trim_whitespace(value) == "none" || is_share_offset_reset(value); }
 
-}  // namespace setting_rules
+}  // namespace setting_validators
 }  // namespace ottla

@@ -12,26 +12,26 @@
 namespace ottla {
 
 // "NAME://host:port". An empty host is every interface, port 0 is any free port. IPv6 addresses are in brackets.
-struct ListenerText {
+struct ParsedListener {
   std::string_view name;
   std::string_view host;  // without brackets
   uint16_t port;
 };
-std::optional<ListenerText> read_listener(std::string_view text);
+std::optional<ParsedListener> read_listener(std::string_view text);
 
 // "host:port".
-struct EndpointText {
+struct ParsedEndpoint {
   std::string_view host;
   uint16_t port;
 };
-std::optional<EndpointText> read_endpoint(std::string_view text);
+std::optional<ParsedEndpoint> read_endpoint(std::string_view text);
 
 // "id@host:port".
-struct VoterText {
+struct ParsedVoter {
   int32_t id;
-  EndpointText endpoint;
+  ParsedEndpoint endpoint;
 };
-std::optional<VoterText> read_voter(std::string_view text);
+std::optional<ParsedVoter> read_voter(std::string_view text);
 
 // A span of time in the form of ISO 8601 that Java reads: P1DT2H3M4.5S, with at least one of its parts.
 std::optional<Duration> read_iso_duration(std::string_view text);
@@ -41,7 +41,7 @@ inline constexpr std::string_view kByDuration = "by_duration:";
 
 bool is_listener_name(std::string_view name);
 
-namespace setting_rules {
+namespace setting_validators {
 
 bool are_listeners(std::string_view value);
 bool are_listener_names(std::string_view value);
@@ -52,36 +52,36 @@ bool are_voters(std::string_view value);
 bool are_throttled_replicas(std::string_view value);
 bool are_counts_of_addresses(std::string_view value);
 bool is_not_empty(std::string_view value);
-bool is_topic_name_start(std::string_view value);
+bool is_topic_name_prefix(std::string_view value);
 bool is_gzip_level(std::string_view value);
 bool are_distinct(std::string_view value);
 bool are_consumer_assignors(std::string_view value);
 bool is_share_offset_reset(std::string_view value);
 bool is_offset_reset(std::string_view value);
 
-inline constexpr SettingRule kListeners{are_listeners, "addresses as NAME://host:port, separated by commas"};
-inline constexpr SettingRule kListenerNames{are_listener_names, "names of listeners, separated by commas"};
-inline constexpr SettingRule kProtocolMap{
+inline constexpr SettingValidator kListeners{are_listeners, "addresses as NAME://host:port, separated by commas"};
+inline constexpr SettingValidator kListenerNames{are_listener_names, "names of listeners, separated by commas"};
+inline constexpr SettingValidator kProtocolMap{
     are_protocols_of_listeners,
     "pairs as NAME:PROTOCOL, separated by commas; protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL"};
-inline constexpr SettingRule kEndpoints{are_endpoints, "addresses as host:port, separated by commas"};
-inline constexpr SettingRule kLoopbackEndpoint{is_loopback_endpoint,
+inline constexpr SettingValidator kEndpoints{are_endpoints, "addresses as host:port, separated by commas"};
+inline constexpr SettingValidator kLoopbackEndpoint{is_loopback_endpoint,
                                                "an address of this machine alone, as 127.0.0.1:port"};
-inline constexpr SettingRule kVoters{are_voters, "voters as id@host:port, separated by commas"};
-inline constexpr SettingRule kThrottledReplicas{are_throttled_replicas,
+inline constexpr SettingValidator kVoters{are_voters, "voters as id@host:port, separated by commas"};
+inline constexpr SettingValidator kThrottledReplicas{are_throttled_replicas,
                                                 "replicas as partition:broker, separated by commas, or * for all"};
-inline constexpr SettingRule kCountPerAddress{are_counts_of_addresses,
+inline constexpr SettingValidator kCountPerAddress{are_counts_of_addresses,
                                               "exceptions as address:count, separated by commas"};
-inline constexpr SettingRule kNotEmpty{is_not_empty, "a value that is not empty"};
-inline constexpr SettingRule kTopicNameStart{is_topic_name_start,
+inline constexpr SettingValidator kNotEmpty{is_not_empty, "a value that is not empty"};
+inline constexpr SettingValidator kTopicNamePrefix{is_topic_name_prefix,
                                              "the beginning of a topic name: letters, digits, '.', '_' and '-'"};
-inline constexpr SettingRule kGzipLevel{is_gzip_level, "-1, or a level from 1 to 9"};
-inline constexpr SettingRule kDistinct{are_distinct, "a list without duplicates"};
-inline constexpr SettingRule kConsumerAssignors{are_consumer_assignors, "uniform, range, or both"};
-inline constexpr SettingRule kShareOffsetReset{is_share_offset_reset,
+inline constexpr SettingValidator kGzipLevel{is_gzip_level, "-1, or a level from 1 to 9"};
+inline constexpr SettingValidator kDistinct{are_distinct, "a list without duplicates"};
+inline constexpr SettingValidator kConsumerAssignors{are_consumer_assignors, "uniform, range, or both"};
+inline constexpr SettingValidator kShareOffsetReset{is_share_offset_reset,
                                                "earliest, latest, or by_duration:PnDTnHnMnS with a number for each n"};
-inline constexpr SettingRule kOffsetReset{is_offset_reset,
+inline constexpr SettingValidator kOffsetReset{is_offset_reset,
                                           "earliest, latest, none, or by_duration:PnDTnHnMnS with a number for each n"};
 
-}  // namespace setting_rules
+}  // namespace setting_validators
 }  // namespace ottla

@@ -10,7 +10,7 @@ node("principal.builder.class", class_name,
      "A class that determines the principal of a connection.").per_broker().any_listener().refused(kNoJava),
 everywhere("security.providers", string, nullptr, "Java classes that provide cryptography.").refused(kNoJava),
 clients("security.protocol", string, "PLAINTEXT", "The client's security protocol.")
-    .one_of_any_case("PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL").built(),
+    .one_of_ignore_case("PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL").built(),
 
 node("ssl.client.auth", string, "none",
      "Whether clients must show a certificate. A SASL_SSL listener takes it only with its own prefix.")

@@ -45,7 +45,7 @@ topic("min.insync.replicas", int32, "1", "Minimum number of in-sync replicas for
 topic("compression.type", string, "producer", "Compression of stored batches; producer: as the producer sent them.")
     .one_of("uncompressed zstd lz4 snappy gzip producer").falls_back_to("compression.type"),
 topic("compression.gzip.level", int32, "-1", "Level of gzip where the broker compresses; -1: the library's default.")
-    .follows(setting_rules::kGzipLevel).falls_back_to("compression.gzip.level"),
+    .follows(setting_validators::kGzipLevel).falls_back_to("compression.gzip.level"),
 topic("compression.lz4.level", int32, "9", "Level of lz4 where the broker compresses.").between(1, 17)
     .falls_back_to("compression.lz4.level"),
 topic("compression.zstd.level", int32, "3", "Level of zstd where the broker compresses.").between(-131072, 22)
@@ -61,11 +61,11 @@ topic("message.timestamp.after.max.ms", int64, "3600000", "How far in the future
     .at_least(0).falls_back_to("log.message.timestamp.after.max.ms"),
 topic("leader.replication.throttled.replicas", list, "",
       "Replicas for which the leader is throttled, each as partition:broker; *: all.")
-    .follows(setting_rules::kThrottledReplicas)
+    .follows(setting_validators::kThrottledReplicas)
     .not_yet(kOneNode),
 topic("follower.replication.throttled.replicas", list, "",
       "Replicas that are throttled as followers, each as partition:broker; *: all.")
-    .follows(setting_rules::kThrottledReplicas)
+    .follows(setting_validators::kThrottledReplicas)
     .not_yet(kOneNode),
 topic("remote.storage.enable", boolean, "false", "Keeps old segments in remote storage.").refused(kNoTiers),
 topic("local.retention.ms", int64, "-2", "Age up to which tiered records also stay on local disks.").at_least(-2)

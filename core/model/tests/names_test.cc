@@ -13,17 +13,17 @@ namespace {
 
 TEST(TopicName, follows_kafkas_rules) {
   for (const char* name : {"a", "A-b_c.9", "...", "__consumer_offsets", "-"})
-    EXPECT_FALSE(topic_name_fault(name)) << name;
-  EXPECT_FALSE(topic_name_fault(std::string(249, 'x')));
-  EXPECT_EQ(topic_name_fault(""), TopicNameFault::empty);
-  EXPECT_EQ(topic_name_fault("."), TopicNameFault::only_dots);
-  EXPECT_EQ(topic_name_fault(".."), TopicNameFault::only_dots);
-  EXPECT_EQ(topic_name_fault(std::string(250, 'x')), TopicNameFault::too_long);
+    EXPECT_FALSE(validate_topic_name(name)) << name;
+  EXPECT_FALSE(validate_topic_name(std::string(249, 'x')));
+  EXPECT_EQ(validate_topic_name(""), TopicNameError::empty);
+  EXPECT_EQ(validate_topic_name("."), TopicNameError::only_dots);
+  EXPECT_EQ(validate_topic_name(".."), TopicNameError::only_dots);
+  EXPECT_EQ(validate_topic_name(std::string(250, 'x')), TopicNameError::too_long);
   for (const char* name : {"a b", "a/b", "\xc3\xbc", "a\n", "a:b", "../etc"}) {
-    EXPECT_EQ(topic_name_fault(name), TopicNameFault::illegal_character) << name;
+    EXPECT_EQ(validate_topic_name(name), TopicNameError::illegal_character) << name;
   }
-  EXPECT_EQ(topic_name_fault(std::string_view("a\0b", 3)), TopicNameFault::illegal_character);
-  EXPECT_EQ(topic_name_fault_text(TopicNameFault::too_long), "is longer than 249 characters");
+  EXPECT_EQ(validate_topic_name(std::string_view("a\0b", 3)), TopicNameError::illegal_character);
+  EXPECT_EQ(topic_name_error_message(TopicNameError::too_long), "is longer than 249 characters");
 }
 
 TEST(TopicName, collides_with_names_that_give_metrics_the_same_name) {

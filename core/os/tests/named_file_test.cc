@@ -16,9 +16,9 @@ TEST(NamedFile, is_read_whole_unless_it_is_too_large) {
   const std::string path = directory / "file";
   const std::string text(100'000, 'x');
   std::ofstream(path) << text;
-  EXPECT_EQ(read_named_file(path, text.size()).value(), text);
-  EXPECT_EQ(read_named_file(path, 64 * 1024).error(), path + " has more than 64 KiB, so it cannot be the right file");
-  EXPECT_NE(read_named_file("/dev/zero", 1024).error().find("more than 1 KiB"), std::string::npos);
+  EXPECT_EQ(read_user_file(path, text.size()).value(), text);
+  EXPECT_EQ(read_user_file(path, 64 * 1024).error(), path + " has more than 64 KiB, so it cannot be the right file");
+  EXPECT_NE(read_user_file("/dev/zero", 1024).error().find("more than 1 KiB"), std::string::npos);
 }
 
 TEST(NamedFile, may_be_a_pipe) {
@@ -26,14 +26,14 @@ TEST(NamedFile, may_be_a_pipe) {
   const std::string path = directory / "pipe";
   ASSERT_EQ(::mkfifo(path.c_str(), 0600), 0);
   std::thread writer([&] { std::ofstream(path) << "a=1\n"; });
-  const auto text = read_named_file(path, 1024);
+  const auto text = read_user_file(path, 1024);
   writer.join();
   EXPECT_EQ(text.value(), "a=1\n");
 }
 
 TEST(NamedFile, that_cannot_be_read_is_named_with_the_reason) {
-  EXPECT_EQ(read_named_file("/no/such/file", 1024).error(), "cannot read /no/such/file: No such file or directory");
-  EXPECT_EQ(read_named_file("/", 1024).error(), "cannot read /: Is a directory");
+  EXPECT_EQ(read_user_file("/no/such/file", 1024).error(), "cannot read /no/such/file: No such file or directory");
+  EXPECT_EQ(read_user_file("/", 1024).error(), "cannot read /: Is a directory");
 }
 
 }  // namespace

@@ -76,24 +76,24 @@ TEST_F(PosixDiskTest, opens_only_directories) {
   EXPECT_IO_ERROR(not_found, PosixDisk::open(directory() / "no"));
   create("file");
   EXPECT_IO_ERROR(wrong_kind, PosixDisk::open(directory() / "file"));
-  EXPECT_IO_ERROR(wrong_kind, PosixDisk::open_or_make(directory() / "file"));
-  EXPECT_IO_ERROR(not_found, PosixDisk::open_or_make(directory() / "no/deeper"));
+  EXPECT_IO_ERROR(wrong_kind, PosixDisk::open_or_create(directory() / "file"));
+  EXPECT_IO_ERROR(not_found, PosixDisk::open_or_create(directory() / "no/deeper"));
 }
 
 TEST_F(PosixDiskTest, creates_a_missing_directory_and_accepts_an_existing_one) {
   const std::string path = directory() / "data";
-  auto made = PosixDisk::open_or_make(path);
+  auto made = PosixDisk::open_or_create(path);
   EXPECT_IO_OK(made);
   EXPECT_EQ(made.value()->name(), path);
   EXPECT_IO_OK(made.value()->create("a"));
-  auto again = PosixDisk::open_or_make(path + "/");
+  auto again = PosixDisk::open_or_create(path + "/");
   EXPECT_IO_OK(again);
   EXPECT_EQ(again.value()->list("").value().size(), 1u);
 }
 
 TEST_F(PosixDiskTest, stays_with_its_directory_when_somebody_renames_it) {
   const std::string path = directory() / "data";
-  auto disk = PosixDisk::open_or_make(path).value();
+  auto disk = PosixDisk::open_or_create(path).value();
   std::filesystem::rename(path, directory() / "moved");
   std::filesystem::create_directory(path);
   EXPECT_IO_OK(disk->create("a"));

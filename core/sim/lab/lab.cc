@@ -285,7 +285,7 @@ SimClient& Lab::admin() {
 }
 
 void Lab::make_coordinators() {
-  for (const auto& [type, topic] : {std::pair(int8_t{0}, kOffsetsTopic), std::pair(int8_t{1}, kTransactionsTopic)}) {
+  for (const auto& [type, topic] : {std::pair(int8_t{0}, kOffsetsTopic), std::pair(int8_t{1}, kTransactionStateTopic)}) {
     const auto is_there = std::make_shared<bool>(false);  // the response may come after a rewind has stopped
     const auto in_flight = std::make_shared<bool>(false);
     (void)world_.wait([&, type = type, topic = topic] {

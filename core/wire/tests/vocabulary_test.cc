@@ -94,7 +94,7 @@ TEST(Arena, keeps_one_block_for_the_next_message_unless_it_is_large) {
   (void)arena.take(kept);
   EXPECT_EQ(arena.capacity(), kept);
   arena.reset();
-  (void)arena.take(limits::kArenaKeptMax + 1);
+  (void)arena.take(limits::kArenaRetainedMax + 1);
   arena.reset();
   EXPECT_EQ(arena.capacity(), 0U);
 }

@@ -165,7 +165,7 @@ std::string GroupWorkload::unsettled(const std::string& group) const {
 }
 
 void GroupWorkload::check() {
-  compacted_ = compacted_count(kOffsetsTopic) + compacted_count(kTransactionsTopic);
+  compacted_ = compacted_count(kOffsetsTopic) + compacted_count(kTransactionStateTopic);
   settle();
   // A group that only seemed to have settled changes again within this time.
   if (!violated()) world_.run(Duration::from_ms(500));

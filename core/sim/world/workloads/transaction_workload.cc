@@ -89,9 +89,9 @@ void TransactionWorkload::use_up_epochs(const std::string& id) {
   builder.start({}, out);
   const Timestamp now = world_.machine().wall_clock().at(world_.clock().now());
   builder.append({.timestamp = now, .key = records[0].key, .value = records[0].value});
-  const size_t partition_count = world_.machine().broker().image()->find_topic(kTransactionsTopic)->partitions.size();
+  const size_t partition_count = world_.machine().broker().image()->find_topic(kTransactionStateTopic)->partitions.size();
   TransactionRequestFields fields;
-  fields.partition = {std::string(kTransactionsTopic), coordinating_partition(id, partition_count)};
+  fields.partition = {std::string(kTransactionStateTopic), coordinating_partition(id, partition_count)};
   fields.batch = builder.finish().text();
   request_until<wire::ProduceRequest, wire::ProduceResponse>(
       administrator_, [&](wire::ProduceRequest& request, wire::Arena& arena) { fields.fill(request, arena); },
@@ -168,7 +168,7 @@ void TransactionWorkload::quiesce() {
 }
 
 void TransactionWorkload::check() {
-  compacted_ = compacted_count(kTransactionsTopic) + compacted_count(kOffsetsTopic);
+  compacted_ = compacted_count(kTransactionStateTopic) + compacted_count(kOffsetsTopic);
   SimClient& client = world_.add_client("verifier");
   for (const TopicPartition& partition : partitions_) {
     // Readers of committed records reach the end once no transaction is open. That may take the timeout of a producer
