@@ -80,7 +80,7 @@ struct EmbeddedCluster::Parts {
   size_t node_count;
   LogSink& sink;
   PosixEntropy entropy;
-  std::optional<SecureFiles> secure;
+  std::optional<SecuritySetup> secure;
   std::optional<JobThreads> jobs;
   std::unique_ptr<LoopThread> thread;
   std::unique_ptr<LocalNodes> nodes;
@@ -111,9 +111,9 @@ Result<void, ClusterError> EmbeddedCluster::Parts::choose_directory() {
 }
 
 Result<void, ClusterError> EmbeddedCluster::Parts::make_secure() {
-  auto files = SecureFiles::configure(settings, {});
+  auto files = SecuritySetup::configure(settings, {});
   if (!files.ok()) return Failure(ClusterError{ErrorCode::bad_setting, files.error()});
-  const auto locked = claim_directory(first_directory(settings));
+  const auto locked = lock_data_directory(first_directory(settings));
   if (!locked.ok()) return Failure(ClusterError{locked.error().code, locked.error().text});
   const auto made = secure.emplace(std::move(*files)).make(entropy);
   if (made.ok()) return {};
@@ -145,7 +145,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::start_nodes() {
     }
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
     if (failure || !nodes->ready()) return failure.has_value();
-    const auto finished = SecureFiles::finish(secure ? &*secure : nullptr, *nodes->node(1));
+    const auto finished = SecuritySetup::finish(secure ? &*secure : nullptr, *nodes->node(1));
     if (!finished.ok()) failure.emplace(ClusterError{ErrorCode::bad_setting, finished.error()});
     return true;
   });
@@ -216,7 +216,7 @@ Result<std::unique_ptr<EmbeddedCluster>, ClusterError> EmbeddedCluster::open(con
 
 Result<void, ClusterError> EmbeddedCluster::start() {
   OTTLA_TRY_DONE(parts_->choose_directory());
-  if (SecureFiles::is_enabled(parts_->settings)) OTTLA_TRY_DONE(parts_->make_secure());
+  if (SecuritySetup::is_enabled(parts_->settings)) OTTLA_TRY_DONE(parts_->make_secure());
   SettingList directories = parts_->settings.get(settings::kLogDirs);
   data_directory_ = absolute(directories.next().value_or(""));
   try {

@@ -102,7 +102,7 @@ Result<KeyPair, std::string> make_key_pair() {
   return KeyPair{pem_of(key.get()), public_key.written()};
 }
 
-Result<std::string, std::string> make_authority(const std::string& name) {
+Result<std::string, std::string> make_ca(const std::string& name) {
   OTTLA_TRY(const KeyPair keys, make_key_pair());
   OTTLA_TRY(const std::string certificate,
             issue_certificate(keys.private_key, keys.public_key, {.name = name, .days = kCaValidityDays}));
@@ -148,7 +148,7 @@ Result<CertificateInfo, std::string> read_certificate(const std::string& text) {
                          Duration::from_s(int64_t{days} * kDay + seconds)};
 }
 
-Result<std::string, std::string> pem_of_store(const std::string& store, const std::string& password) {
+Result<std::string, std::string> keystore_to_pem(const std::string& store, const std::string& password) {
   if (store.starts_with("\xFE\xED\xFE\xED")) {
     return Failure(
         std::string("is in Java's format JKS; this converts it: keytool -importkeystore -srckeystore FILE "

@@ -16,7 +16,7 @@ struct KeyPair {
 Result<KeyPair, std::string> make_key_pair();
 
 // Returns the certificate of a new CA, followed by its private key. It is valid for a hundred years.
-Result<std::string, std::string> make_authority(const std::string& name);
+Result<std::string, std::string> make_ca(const std::string& name);
 // Whether a name or address can be used in a certificate.
 Result<void, std::string> check_host_name(const std::string& name);
 // For a server that clients reach at these names or addresses.
@@ -36,6 +36,6 @@ struct CertificateInfo {
 Result<CertificateInfo, std::string> read_certificate(const std::string& text);
 
 // Converts a key store or trust store in PEM or PKCS12 to PEM. The error for JKS says how to convert it.
-Result<std::string, std::string> pem_of_store(const std::string& store, const std::string& password);
+Result<std::string, std::string> keystore_to_pem(const std::string& store, const std::string& password);
 
 }  // namespace ottla

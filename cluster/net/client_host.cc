@@ -23,7 +23,7 @@ Result<std::string, std::string> read_store(const ClientNetwork::Encryption::Sto
   if (store.file.empty()) return store.pem;
   const auto bytes = read_user_file(store.file, limits::kPropertiesSizeMax);
   if (!bytes.ok()) return Failure(setting + ": " + bytes.error());
-  auto pem = pem_of_store(*bytes, store.password);
+  auto pem = keystore_to_pem(*bytes, store.password);
   if (!pem.ok()) return Failure(setting + ": " + store.file + ": " + pem.error());
   return pem;
 }

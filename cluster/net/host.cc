@@ -30,8 +30,8 @@ std::vector<FileDescriptor> Host::release_listeners() {
   return sockets;
 }
 
-HostCounts Host::counts() const {
-  HostCounts counts = counts_;
+HostStats Host::counts() const {
+  HostStats counts = counts_;
   counts.connections = connections_.size();
   return counts;
 }
@@ -214,9 +214,9 @@ void Host::serve(ClientSocket& connection) {
 // yet.
 bool Host::came_from_peer(ClientSocket& connection) {
   if (!connection.readable()) return true;
-  std::array<uint8_t, kPeerGreeting.size()> first{};
+  std::array<uint8_t, kConnectionPreface.size()> first{};
   const ClientSocket::Read seen = connection.peek(first);
-  const bool fits = !seen.ended && std::equal(first.begin(), first.begin() + seen.size, kPeerGreeting.begin());
+  const bool fits = !seen.ended && std::equal(first.begin(), first.begin() + seen.size, kConnectionPreface.begin());
   if (fits && seen.size == first.size()) {
     AcceptedSocket socket{connection.release(), connection.address()};
     drop(connection);

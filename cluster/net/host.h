@@ -32,7 +32,7 @@
 
 namespace ottla {
 
-struct HostCounts {
+struct HostStats {
   size_t connections = 0;
   uint64_t accepted = 0;
   uint64_t rejected = 0;       // their address or their listener had too many connections
@@ -40,7 +40,7 @@ struct HostCounts {
   uint64_t turns = 0;
 };
 
-class Host final : public LoopMember, private ClientSocket::Owner {
+class Host final : public EventHandler, private ClientSocket::Owner {
  public:
   static constexpr Duration kClosingMax = Duration::from_s(10);
 
@@ -69,7 +69,7 @@ class Host final : public LoopMember, private ClientSocket::Owner {
     poked_ = true;
   }
   [[nodiscard]] bool paused() const { return paused_; }
-  [[nodiscard]] HostCounts counts() const;
+  [[nodiscard]] HostStats counts() const;
 
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override;
@@ -121,7 +121,7 @@ class Host final : public LoopMember, private ClientSocket::Owner {
   std::vector<std::pair<Instant, ConnectionId>> closing_;
   LogRateLimiter rejection_log_;
   Effects effects_;
-  HostCounts counts_;
+  HostStats counts_;
   uint64_t next_id_ = 1;
   bool poked_ = true;
   bool draining_ = false;

@@ -57,7 +57,7 @@ void Loop::PipeSignal::restore_action() {
 Loop::Loop() : events_(port_), scope_(events_) { pipe_signal_.restore_action(); }
 Loop::~Loop() noexcept(false) = default;
 
-void Loop::leave(LoopMember& member) {
+void Loop::leave(EventHandler& member) {
   const auto at = std::find(members_.begin(), members_.end(), &member);
   if (at != members_.end()) members_.erase(at);
 }
@@ -84,7 +84,7 @@ void Loop::run_until(const std::function<bool()>& done) {
 void Loop::take_turns() {
   const Instant now = monotonic_now();
   for (size_t at = 0; at < members_.size(); ++at) {
-    LoopMember& member = *members_[at];
+    EventHandler& member = *members_[at];
     if (member.wants_turn() || member.next_deadline() <= now) member.turn(now);
     // The member left during its turn, so the others have moved. They get theirs in the next round.
     if (at >= members_.size() || members_[at] != &member) return;
@@ -92,12 +92,12 @@ void Loop::take_turns() {
 }
 
 bool Loop::anyone_wants_turn() const {
-  return std::any_of(members_.begin(), members_.end(), [](const LoopMember* member) { return member->wants_turn(); });
+  return std::any_of(members_.begin(), members_.end(), [](const EventHandler* member) { return member->wants_turn(); });
 }
 
 void Loop::set_alarm() {
   Instant wanted = Instant::never();
-  for (const LoopMember* member : members_) wanted = std::min(wanted, member->next_deadline());
+  for (const EventHandler* member : members_) wanted = std::min(wanted, member->next_deadline());
   if (wanted >= alarm_at_) return;
   alarm_at_ = wanted;
   const Duration delay = std::max(wanted - monotonic_now(), Duration());

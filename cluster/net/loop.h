@@ -22,9 +22,9 @@
 
 namespace ottla {
 
-class LoopMember {
+class EventHandler {
  public:
-  virtual ~LoopMember() = default;
+  virtual ~EventHandler() = default;
   // Called when wants_turn() is true or the deadline has come. A member may leave the loop here, and others may join.
   virtual void turn(Instant now) = 0;
   [[nodiscard]] virtual bool wants_turn() const = 0;
@@ -38,8 +38,8 @@ class Loop {
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
 
-  void join(LoopMember& member) { members_.push_back(&member); }
-  void leave(LoopMember& member);
+  void join(EventHandler& member) { members_.push_back(&member); }
+  void leave(EventHandler& member);
 
   // Runs until `done` returns true after a round of turns.
   void run_until(const std::function<bool()>& done);
@@ -80,7 +80,7 @@ class Loop {
   kj::UnixEventPort port_;
   kj::EventLoop events_;
   kj::WaitScope scope_;
-  std::vector<LoopMember*> members_;
+  std::vector<EventHandler*> members_;
   // KJ's timer. When a deadline moves away, the timer stays and fires too early, which is cheaper than moving it each
   // time.
   kj::Promise<void> alarm_ = nullptr;

@@ -12,7 +12,7 @@
 namespace ottla {
 
 // The first bytes of a connection from another node. As a request of Kafka's protocol they would have a negative size.
-inline constexpr std::array<uint8_t, 8> kPeerGreeting{0x89, 'O', 'T', 'T', 'L', 'A', '\r', '\n'};
+inline constexpr std::array<uint8_t, 8> kConnectionPreface{0x89, 'O', 'T', 'T', 'L', 'A', '\r', '\n'};
 
 class PeerTransport {
  public:

@@ -71,7 +71,7 @@ struct Node::Parts {
 
   std::optional<StartError> claimed;  // another cluster treats this node as its member
 
-  void use(SettingValues& settings, ClaimedDirectory own);
+  void use(SettingValues& settings, LockedDirectory own);
   void on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant started);
   [[nodiscard]] std::vector<Disk*> all_disks() const;
   void listen(const SettingValues& settings, std::vector<BoundListener> clients,
@@ -79,7 +79,7 @@ struct Node::Parts {
   void serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address, FileDescriptor socket);
 };
 
-void Node::Parts::use(SettingValues& settings, ClaimedDirectory own) {
+void Node::Parts::use(SettingValues& settings, LockedDirectory own) {
   const auto set = settings.set(settings::kLogDirs.name, own.name, ConfigSource::static_broker);
   OTTLA_ASSERT(set.ok(), own.name);
   disks.push_back(std::move(own.disk));
@@ -147,7 +147,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   if (!chooses) {
     OTTLA_TRY(parts->disks, open_disks(settings, options.open_disk));
   } else {
-    OTTLA_TRY(ClaimedDirectory left, find_previous_directory(directory, chosen_id(settings)));
+    OTTLA_TRY(LockedDirectory left, find_previous_directory(directory, chosen_id(settings)));
     if (left.disk != nullptr) parts->use(settings, std::move(left));
   }
 
@@ -180,7 +180,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     }
     OTTLA_TRY(parts->origin, find_membership(loop, options, owner, clients, controllers, broker));
     if (parts->disks.empty()) {
-      OTTLA_TRY(ClaimedDirectory fresh, make_new_directory(directory));
+      OTTLA_TRY(LockedDirectory fresh, make_new_directory(directory));
       parts->use(settings, std::move(fresh));
     }
   }

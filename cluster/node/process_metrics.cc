@@ -42,7 +42,7 @@ double open_descriptors() {
 
 }  // namespace
 
-void write_host_metrics(std::string& page, const HostCounts& counts) {
+void write_host_metrics(std::string& page, const HostStats& counts) {
   add(page, "ottla_sockets", "gauge", "Open connections.", static_cast<double>(counts.connections));
   add(page, "ottla_sockets_accepted_total", "counter", "Connections accepted.", static_cast<double>(counts.accepted));
   add(page, "ottla_sockets_rejected_total", "counter",
@@ -54,16 +54,16 @@ void write_host_metrics(std::string& page, const HostCounts& counts) {
   add(page, "ottla_turns_total", "counter", "Turns of the event loop.", static_cast<double>(counts.turns));
 }
 
-void write_link_metrics(std::string& page, const LinkCounts& counts) {
+void write_link_metrics(std::string& page, const LinkStats& counts) {
   add(page, "ottla_links", "gauge", "Open links to other nodes.", static_cast<double>(counts.open));
   add(page, "ottla_links_opened_total", "counter", "Links opened by either node.", static_cast<double>(counts.opened));
   add(page, "ottla_link_connects_failed_total", "counter",
       "Connection attempts to other nodes that failed or were rejected.", static_cast<double>(counts.connects_failed));
   add(page, "ottla_link_connects_rejected_total", "counter",
       "Connection attempts from other nodes that this one rejected.", static_cast<double>(counts.connects_rejected));
-  const auto by_kind = [&](const char* name, const char* help, uint64_t LinkCounts::Traffic::*number) {
+  const auto by_kind = [&](const char* name, const char* help, uint64_t LinkStats::Traffic::*number) {
     page += std::string("# HELP ") + name + " " + help + "\n# TYPE " + name + " counter\n";
-    const auto line = [&](const char* labels, const LinkCounts::Traffic& traffic) {
+    const auto line = [&](const char* labels, const LinkStats::Traffic& traffic) {
       page += std::string(name) + labels + std::to_string(traffic.*number) + "\n";
     };
     line("{connection=\"control\",direction=\"out\"} ", counts.control_sent);
@@ -71,8 +71,8 @@ void write_link_metrics(std::string& page, const LinkCounts& counts) {
     line("{connection=\"data\",direction=\"out\"} ", counts.data_sent);
     line("{connection=\"data\",direction=\"in\"} ", counts.data_received);
   };
-  by_kind("ottla_link_messages_total", "Messages between this node and others.", &LinkCounts::Traffic::messages);
-  by_kind("ottla_link_bytes_total", "Bytes of these messages.", &LinkCounts::Traffic::bytes);
+  by_kind("ottla_link_messages_total", "Messages between this node and others.", &LinkStats::Traffic::messages);
+  by_kind("ottla_link_bytes_total", "Bytes of these messages.", &LinkStats::Traffic::bytes);
   char text[512];
   (void)std::snprintf(text, sizeof(text),
                       "# HELP %s Time until the other node acknowledged a message. An acknowledgement may wait 5 ms "

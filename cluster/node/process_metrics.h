@@ -9,8 +9,8 @@
 
 namespace ottla {
 
-void write_host_metrics(std::string& page, const HostCounts& counts);
-void write_link_metrics(std::string& page, const LinkCounts& counts);
+void write_host_metrics(std::string& page, const HostStats& counts);
+void write_link_metrics(std::string& page, const LinkStats& counts);
 void write_process_metrics(std::string& page);
 
 }  // namespace ottla

@@ -63,7 +63,7 @@ std::string joined(const std::vector<std::string>& parts) {
 
 class Program {
  public:
-  Program(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, SecureStart secure, Instant begun)
+  Program(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, StartupSecurity secure, Instant begun)
       : loaded_(loaded),
         secure_(std::move(secure)),
         open_disk_(open_disk),
@@ -83,12 +83,12 @@ class Program {
       if (secure_.files) secure_.files->undo();
       return stopping_ ? kNodeStopped : print_error(started.error(), kNodeFailed);
     }
-    std::optional<StartReport> report;
+    std::optional<StartupLogger> report;
     if (links_ != nullptr) report.emplace(loop_, *nodes_->nodes().front(), loaded_.values, sink_);
     loop_.run_until([this] { return stopping_ || nodes_->ready() || failure(); });
     if (!stopping_ && !failure()) {
       if (report.has_value()) report->end();
-      const auto finished = SecureFiles::finish(secure_.files ? &*secure_.files : nullptr, *nodes_->node(1));
+      const auto finished = SecuritySetup::finish(secure_.files ? &*secure_.files : nullptr, *nodes_->node(1));
       if (!finished.ok()) return print_error(finished.error(), kNodeFailed);
       print_ready();
     }
@@ -176,7 +176,7 @@ class Program {
   }
 
   LoadedSettings& loaded_;
-  SecureStart secure_;
+  StartupSecurity secure_;
   const OpenDisk& open_disk_;
   size_t node_count_;
   Instant begun_;
@@ -195,10 +195,10 @@ class Program {
 int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t node_count) {
   const Instant begun = monotonic_now();
   LoadedSettings loaded = read_node_settings(source);
-  SecureStart secure;
+  StartupSecurity secure;
   if (loaded.errors.empty()) {
     PosixEntropy entropy;
-    auto prepared = prepare_start(loaded.values, source, node_count, entropy);
+    auto prepared = prepare_startup(loaded.values, source, node_count, entropy);
     if (!prepared.ok())
       return print_error(prepared.error().text,
                          prepared.error().code == ErrorCode::bad_setting ? kNodeMisused : kNodeFailed);

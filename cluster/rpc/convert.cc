@@ -26,7 +26,7 @@ bool take(std::optional<T> read, PeerMessage& message) {
   return true;
 }
 
-bool read_kind(peer::Message::Reader from, const MessageMemory& memory, PeerMessage& message) {
+bool read_kind(peer::Message::Reader from, const MessageBuffers& memory, PeerMessage& message) {
   switch (from.which()) {
     case peer::Message::QUORUM: return take(read_quorum(from.getQuorum()), message);
     case peer::Message::CONTROLLER_REQUEST: return take(read_request(from.getControllerRequest()), message);
@@ -69,7 +69,7 @@ void write(const PeerNode& node, peer::Node::Builder to) {
 }
 
 // Cap'n Proto checks a pointer when it is followed, and throws if it is wrong.
-std::optional<PeerMessage> read(peer::Message::Reader from, const MessageMemory& memory) {
+std::optional<PeerMessage> read(peer::Message::Reader from, const MessageBuffers& memory) {
   std::optional<PeerMessage> result;
   const auto failure = kj::runCatchingExceptions([&] {
     PeerMessage message;

@@ -26,7 +26,7 @@ void write(const CertificateResponse& value, peer::CertificateResponse::Builder 
 
 // Nothing if the bytes are malformed, a list is longer than core allows, or the kind of message is unknown. The result
 // keeps nothing of the reader's memory but the batches that `memory` keeps.
-std::optional<PeerMessage> read(peer::Message::Reader from, const MessageMemory& memory = {});
+std::optional<PeerMessage> read(peer::Message::Reader from, const MessageBuffers& memory = {});
 std::optional<PeerNode> read(peer::Node::Reader from);
 // These throw, as Cap'n Proto's own readers do.
 CertificateRequest read(peer::CertificateRequest::Reader from);

@@ -31,7 +31,7 @@ std::optional<TransactionCheck> read_check(peer::TransactionCheck::Reader from);
 std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reader from);
 std::optional<TransactionCheckResult> read_check_result(peer::TransactionCheckResult::Reader from);
 std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message,
-                                                   const MessageMemory& memory);
+                                                   const MessageBuffers& memory);
 
 // --- Values
 

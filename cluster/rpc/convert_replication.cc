@@ -67,7 +67,7 @@ ReplicationResponse::Partition read_response_partition(peer::ReplicationResponse
 
 // A message may refer to bytes that begin at a word.
 bool can_be_lent(const Bytes& batches) {
-  return batches.size() >= MessageMemory::kKeptMin &&
+  return batches.size() >= MessageBuffers::kKeptMin &&
          reinterpret_cast<uintptr_t>(batches.data()) % alignof(capnp::word) == 0;
 }
 
@@ -92,7 +92,7 @@ void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder me
   }
 }
 ReplicationBatches::Partition read_batches_partition(peer::ReplicationBatchesPartition::Reader from,
-                                                     const MessageMemory& memory) {
+                                                     const MessageBuffers& memory) {
   return {.stream = read_stream(from.getStream()),
           .start = Offset(from.getStart()),
           .batches = memory.keep({from.getBatches().begin(), from.getBatches().size()}),
@@ -133,7 +133,7 @@ void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to
 }
 
 std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message,
-                                                   const MessageMemory& memory) {
+                                                   const MessageBuffers& memory) {
   const auto read_all = [](auto list, auto read_one) { return read_list(list, limits::kPartitionsMax, read_one); };
   switch (message.which()) {
     case peer::ReplicationMessage::REQUEST: {

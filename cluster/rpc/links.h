@@ -48,7 +48,7 @@ struct NodeDescription {
 };
 
 // What the links have done since the process began.
-struct LinkCounts {
+struct LinkStats {
   struct Traffic {
     uint64_t messages = 0;
     uint64_t bytes = 0;
@@ -124,7 +124,7 @@ class Links : public PeerTransport {
   // Sets the description of this node. It has no links before start().
   virtual void set_self(PeerNode self) = 0;
   virtual void start(PeerNode self, PeerListener& listener) = 0;
-  [[nodiscard]] virtual LinkCounts counts() const { return {}; }
+  [[nodiscard]] virtual LinkStats counts() const { return {}; }
 
   // --- In a secure cluster. Nodes of one process need none of this.
   // From now on the authenticator checks each connection. It lives as long as the loop runs these links.

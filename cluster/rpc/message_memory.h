@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-class MessageMemory {
+class MessageBuffers {
  public:
   // Smaller parts are copied, so that they do not keep a whole message.
   static constexpr size_t kKeptMin = size_t{4} * 1024;
@@ -30,21 +30,21 @@ class MessageMemory {
   }
 
  private:
-  friend class KeptMessage;
+  friend class RetainedMessage;
   std::vector<const Bytes*> messages_;
 };
 
 // Reads a message where it lies, and is in the memory as long as it lives.
-class KeptMessage final : public capnp::FlatArrayMessageReader {
+class RetainedMessage final : public capnp::FlatArrayMessageReader {
  public:
   // `message` is a multiple of words, and aligned like one.
-  KeptMessage(Bytes message, std::shared_ptr<MessageMemory> memory, capnp::ReaderOptions options)
+  RetainedMessage(Bytes message, std::shared_ptr<MessageBuffers> memory, capnp::ReaderOptions options)
       : FlatArrayMessageReader(words_of(message), options), bytes_(std::move(message)), memory_(std::move(memory)) {
     memory_->messages_.push_back(&bytes_);
   }
-  ~KeptMessage() noexcept(false) override { std::erase(memory_->messages_, &bytes_); }
-  KeptMessage(const KeptMessage&) = delete;
-  KeptMessage& operator=(const KeptMessage&) = delete;
+  ~RetainedMessage() noexcept(false) override { std::erase(memory_->messages_, &bytes_); }
+  RetainedMessage(const RetainedMessage&) = delete;
+  RetainedMessage& operator=(const RetainedMessage&) = delete;
 
  private:
   static kj::ArrayPtr<const capnp::word> words_of(const Bytes& bytes) {
@@ -52,7 +52,7 @@ class KeptMessage final : public capnp::FlatArrayMessageReader {
   }
 
   const Bytes bytes_;
-  const std::shared_ptr<MessageMemory> memory_;
+  const std::shared_ptr<MessageBuffers> memory_;
 };
 
 }  // namespace ottla

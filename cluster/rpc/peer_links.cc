@@ -497,7 +497,7 @@ void PeerLinks::send_over_link(Peer& peer, const PeerMessage& message) {
     sink_.warn("a node takes no messages, so its link is closed", {{"node", peer.id.value()}});
     return link_ended(peer);
   }
-  const auto try_send = [&](PeerConnection& connection, size_t size_max, LinkCounts::Traffic& count) {
+  const auto try_send = [&](PeerConnection& connection, size_t size_max, LinkStats::Traffic& count) {
     PeerConnection::Delivery delivery = connection.begin_delivery(link.last_sent + 1);
     std::vector<Bytes> lent;
     write(message, delivery.initMessage(), &lent);
@@ -519,8 +519,8 @@ void PeerLinks::on_ack(Duration took) {
   counts_.ack_time = counts_.ack_time + took;
 }
 
-LinkCounts PeerLinks::counts() const {
-  LinkCounts counts = counts_;
+LinkStats PeerLinks::counts() const {
+  LinkStats counts = counts_;
   counts.open = static_cast<size_t>(
       std::count_if(peers_.begin(), peers_.end(), [](const auto& each) { return each.second.link != nullptr; }));
   return counts;

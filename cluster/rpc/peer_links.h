@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-class PeerLinks final : public Links, private LoopMember, private PeerConnection::Owner {
+class PeerLinks final : public Links, private EventHandler, private PeerConnection::Owner {
  public:
   PeerLinks(Loop& loop, JobThreads& threads, LogSink& sink, Duration timeout);
   ~PeerLinks() override;
@@ -28,7 +28,7 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   void describe_node(const std::string& address, Callback<NodeDescription> callback) override;
   void enroll(const std::string& address, RegisterBroker broker, Callback<ControllerResponse> callback) override;
 
-  [[nodiscard]] LinkCounts counts() const override;
+  [[nodiscard]] LinkStats counts() const override;
   void set_authenticator(PeerAuthenticator& authenticator) override { authenticator_ = &authenticator; }
   void drop_former_members() override;
   void send_certificate_request(const std::string& address, const CertificateRequest& certificate_request,
@@ -107,7 +107,7 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
   static bool is_address(std::string_view text);
   static bool has_timed_out(Instant& deadline, Instant now);
 
-  // --- LoopMember
+  // --- EventHandler
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override;
   [[nodiscard]] Instant next_deadline() const override;
@@ -181,7 +181,7 @@ class PeerLinks final : public Links, private LoopMember, private PeerConnection
       enrollments_;  // new nodes that wait for an id, by correlation id
   uint64_t last_number_ = 0;
   std::deque<PeerEvent> events_;
-  LinkCounts counts_;
+  LinkStats counts_;
 };
 
 }  // namespace ottla

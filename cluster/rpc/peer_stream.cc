@@ -54,10 +54,10 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
       next_tls_(std::move(tls)),
       awaits_handshake_(next_tls_ != nullptr),
       is_unauthenticated_(side == Side::callee),
-      greeting_left_(side == Side::callee ? kPeerGreeting.size() : 0),
+      greeting_left_(side == Side::callee ? kConnectionPreface.size() : 0),
       message_size_max_(limits::kUnauthenticatedPeerSizeMax),
       received_max_(limits::kUnauthenticatedPeerSizeMax) {
-  if (side == Side::caller) written_.append({kPeerGreeting.data(), kPeerGreeting.size()});
+  if (side == Side::caller) written_.append({kConnectionPreface.data(), kConnectionPreface.size()});
   if (awaits_handshake_ && !written_.empty()) output().push({{}, written_.freeze(), {}});
 }
 
@@ -66,8 +66,8 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
 // The callee's host has seen the whole greeting before it gave the connection away.
 PeerStream::Handshake PeerStream::greet() {
   if (std::exchange(greeting_left_, 0) != 0) {
-    std::array<uint8_t, kPeerGreeting.size()> first{};
-    return read(first).size == first.size() && first == kPeerGreeting ? Handshake::done : Handshake::failed;
+    std::array<uint8_t, kConnectionPreface.size()> first{};
+    return read(first).size == first.size() && first == kConnectionPreface ? Handshake::done : Handshake::failed;
   }
   const OutputQueue::State state = send(kSendMax).state;
   if (state == OutputQueue::State::broken) return Handshake::failed;
@@ -236,7 +236,7 @@ size_t PeerStream::next_size() const {
 kj::Maybe<kj::Own<capnp::MessageReader>> PeerStream::take_message(capnp::ReaderOptions options) {
   if (greeting_left_ != 0) {
     if (unread().size() < greeting_left_) return nullptr;
-    KJ_REQUIRE(unread().first(greeting_left_) == BytesView(kPeerGreeting.data(), kPeerGreeting.size()));
+    KJ_REQUIRE(unread().first(greeting_left_) == BytesView(kConnectionPreface.data(), kConnectionPreface.size()));
     take(greeting_left_);
     greeting_left_ = 0;
   }
@@ -247,7 +247,7 @@ kj::Maybe<kj::Own<capnp::MessageReader>> PeerStream::take_message(capnp::ReaderO
   if (!is_alone) take(size);
   // A reader counts what it follows, so that a small message cannot name the same bytes again and again.
   options.traversalLimitInWords = 4 * size / sizeof(capnp::word) + kSegmentsMax;
-  kj::Own<capnp::MessageReader> reader = kj::heap<KeptMessage>(std::move(message), memory_, options);
+  kj::Own<capnp::MessageReader> reader = kj::heap<RetainedMessage>(std::move(message), memory_, options);
   KJ_REQUIRE(!is_unauthenticated_ || is_allowed_unauthenticated(reader->getRoot<capnp::rpc::Message>()),
              "not allowed before authentication");
   return reader;

@@ -53,7 +53,7 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   [[nodiscard]] Instant next_deadline() const { return receipts_wait_until_; }
   // The next messages refer to these bytes, which are sent without copying them.
   void lend(std::vector<Bytes> bytes);
-  [[nodiscard]] const MessageMemory& memory() const { return *memory_; }
+  [[nodiscard]] const MessageBuffers& memory() const { return *memory_; }
 
   // --- capnp::MessageStream. No descriptors are passed.
   kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> tryReadMessage(kj::ArrayPtr<kj::AutoCloseFd> fd_space,
@@ -92,7 +92,7 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   size_t received_max_;  // in all, as long as the caller is unknown
   BytesBuffer input_;
   size_t taken_ = 0;  // bytes of the input that were used up
-  const std::shared_ptr<MessageMemory> memory_ = std::make_shared<MessageMemory>();
+  const std::shared_ptr<MessageBuffers> memory_ = std::make_shared<MessageBuffers>();
   BytesBuffer written_;
   std::vector<Bytes> lent_;  // in the order in which messages refer to them
   bool has_urgent_ = false;  // not only receipts were written

@@ -86,7 +86,7 @@ void add_config_option(CLI::App& command, std::string& file) {
 }
 
 std::string client_file(const std::string& config, const std::string& bootstrap) {
-  const SecureFolder folder(kDefaultData);
+  const SecretsDirectory folder(kDefaultData);
   const bool is_admin = config.empty() && bootstrap == kDefaultBootstrap && folder.has(secure_file::kAdminConfig);
   return is_admin ? folder.path(secure_file::kAdminConfig) : config;
 }

@@ -17,7 +17,7 @@ struct InviteOptions {
 };
 
 void print_invitation(const InviteOptions& options) {
-  const SecureFolder folder(options.data);
+  const SecretsDirectory folder(options.data);
   if (!folder.exists()) {
     throw CommandError(
         options.data +

@@ -230,7 +230,7 @@ void reset_admin(const UserOptions& options) {
     throw CommandError("the node in " + directory +
                        " runs. Stop it first, or run: ottla user add admin --command-config FILE");
   PosixEntropy entropy;
-  const SecureFolder folder(directory);
+  const SecretsDirectory folder(directory);
   const auto text = folder.read(secure_file::kMembers);
   const auto members = text.ok() ? Members::parse(*text) : std::nullopt;
   if (members ? !members->votes_alone : folder.has(secure_file::kInvited)) {
@@ -238,7 +238,7 @@ void reset_admin(const UserOptions& options) {
         "this node is not the only voter of its cluster, so it cannot decide that alone. A user who may alter the "
         "cluster can: ottla user add admin --command-config FILE");
   }
-  if (const auto renewed = SecureFiles::renew_password(folder, entropy); !renewed.ok())
+  if (const auto renewed = SecuritySetup::renew_password(folder, entropy); !renewed.ok())
     throw CommandError(renewed.error());
   print_message(options, "The next start of the node gives the admin a new password, and writes it to " + directory +
                              "/" + std::string(kSecretsDirectoryName) + "/admin.properties.");

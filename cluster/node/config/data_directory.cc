@@ -22,25 +22,25 @@ using Owner = std::optional<DirectoryOwner>;  // none: the directory is new
 
 // Takes the directory if no running node holds it, and its owner fits.
 template <class Fits>
-Result<ClaimedDirectory, StartError> take(std::string name, std::unique_ptr<PosixDisk> disk, Fits fits) {
+Result<LockedDirectory, StartError> take(std::string name, std::unique_ptr<PosixDisk> disk, Fits fits) {
   const IoResult<> claimed = disk->claim();
-  if (!claimed.ok() && claimed.error() == IoError::locked) return ClaimedDirectory();
+  if (!claimed.ok() && claimed.error() == IoError::locked) return LockedDirectory();
   if (!claimed.ok()) return Failure(cannot_use(name, claimed.error()));
   OTTLA_TRY(const Owner owner, Broker::find_meta_properties({disk.get()}));
-  if (!fits(owner)) return ClaimedDirectory();
-  return ClaimedDirectory{.name = std::move(name), .disk = std::move(disk)};
+  if (!fits(owner)) return LockedDirectory();
+  return LockedDirectory{.name = std::move(name), .disk = std::move(disk)};
 }
 
 }  // namespace
 
-Result<ClaimedDirectory, StartError> claim_directory(const std::string& name) {
+Result<LockedDirectory, StartError> lock_data_directory(const std::string& name) {
   auto disk = PosixDisk::open_or_create(name);
   if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
   if (const IoResult<> claimed = (*disk)->claim(); !claimed.ok()) return Failure(cannot_use(name, claimed.error()));
-  return ClaimedDirectory{.name = name, .disk = std::move(*disk)};
+  return LockedDirectory{.name = name, .disk = std::move(*disk)};
 }
 
-Result<ClaimedDirectory, StartError> find_previous_directory(const std::string& first, BrokerId node) {
+Result<LockedDirectory, StartError> find_previous_directory(const std::string& first, BrokerId node) {
   const auto is_previous = [&](const Owner& owner) {
     return owner.has_value() && owner->joined && (node == kNoBroker || owner->node == node);
   };
@@ -49,19 +49,19 @@ Result<ClaimedDirectory, StartError> find_previous_directory(const std::string& 
     auto disk = PosixDisk::open(name);
     if (!disk.ok() && disk.error() == IoError::not_found) continue;
     if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
-    OTTLA_TRY(ClaimedDirectory found, take(std::move(name), std::move(*disk), is_previous));
+    OTTLA_TRY(LockedDirectory found, take(std::move(name), std::move(*disk), is_previous));
     if (found.disk != nullptr) return found;
   }
-  return ClaimedDirectory();
+  return LockedDirectory();
 }
 
-Result<ClaimedDirectory, StartError> make_new_directory(const std::string& first) {
+Result<LockedDirectory, StartError> make_new_directory(const std::string& first) {
   const auto is_new = [](const Owner& owner) { return !owner.has_value(); };
   for (int number = 1; number <= kDirectoriesMax; ++number) {
     std::string name = name_of(first, number);
     auto disk = PosixDisk::open_or_create(name);
     if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
-    OTTLA_TRY(ClaimedDirectory found, take(std::move(name), std::move(*disk), is_new));
+    OTTLA_TRY(LockedDirectory found, take(std::move(name), std::move(*disk), is_new));
     if (found.disk != nullptr) return found;
   }
   return Failure(StartError{"log.dirs: " + first + " and the next " + std::to_string(kDirectoriesMax - 1) +

@@ -15,16 +15,16 @@
 
 namespace ottla {
 
-struct ClaimedDirectory {
+struct LockedDirectory {
   std::string name;
   std::unique_ptr<Disk> disk;  // locked for its next owner; null if there is no such directory
 };
 // Locks the named directory, and creates it if needed.
-Result<ClaimedDirectory, StartError> claim_directory(const std::string& name);
+Result<LockedDirectory, StartError> lock_data_directory(const std::string& name);
 // Finds a directory that `node` has used before; with kNoBroker, that of any node that has joined a cluster. `first` is
 // the name of the first directory. Blocks.
-Result<ClaimedDirectory, StartError> find_previous_directory(const std::string& first, BrokerId node);
+Result<LockedDirectory, StartError> find_previous_directory(const std::string& first, BrokerId node);
 // Finds an empty directory, or creates one.
-Result<ClaimedDirectory, StartError> make_new_directory(const std::string& first);
+Result<LockedDirectory, StartError> make_new_directory(const std::string& first);
 
 }  // namespace ottla

@@ -23,7 +23,7 @@ std::map<BrokerId, std::string> read_address_book(Disk& disk);
 bool has_address_book(const std::string& data_directory);
 
 // Keeps the file up to date.
-class AddressBook final : private LoopMember {
+class AddressBook final : private EventHandler {
  public:
   using FindAddress = std::function<std::string(BrokerId)>;
   // All outlive this object.

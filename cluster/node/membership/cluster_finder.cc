@@ -7,7 +7,7 @@
 namespace ottla {
 
 // Closes the connections of clients that come before the broker has started. They retry.
-class ClusterFinder::RejectingHandler final : public ProtocolHandler {
+class ClusterDiscovery::RejectingHandler final : public ProtocolHandler {
  public:
   void tick(Instant, Timestamp) override {}
   [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
@@ -28,7 +28,7 @@ class ClusterFinder::RejectingHandler final : public ProtocolHandler {
   Effects effects_;
 };
 
-ClusterFinder::ClusterFinder(Loop& loop, Links& links, Options options)
+ClusterDiscovery::ClusterDiscovery(Loop& loop, Links& links, Options options)
     : loop_(loop),
       links_(links),
       options_(std::move(options)),
@@ -41,14 +41,14 @@ ClusterFinder::ClusterFinder(Loop& loop, Links& links, Options options)
   loop_.join(*this);
 }
 
-ClusterFinder::~ClusterFinder() {
+ClusterDiscovery::~ClusterDiscovery() {
   loop_.leave(*this);
   *self_ = nullptr;
 }
 
-void ClusterFinder::listen(FileDescriptor socket) { host_->listen(ListenerId(0), "CONTROLLER", std::move(socket), {}); }
+void ClusterDiscovery::listen(FileDescriptor socket) { host_->listen(ListenerId(0), "CONTROLLER", std::move(socket), {}); }
 
-void ClusterFinder::turn(Instant now) {
+void ClusterDiscovery::turn(Instant now) {
   if (now_ == Instant()) {
     waits_until_ = now + kMemberTimeout;
     log_at_ = now + Duration::from_s(1);
@@ -76,7 +76,7 @@ void ClusterFinder::turn(Instant now) {
   options_.sink->info("waits for the other nodes, to join their cluster or to bootstrap one", {{"missing", missing}});
 }
 
-void ClusterFinder::on_description(size_t index, const NodeDescription& description) {
+void ClusterDiscovery::on_description(size_t index, const NodeDescription& description) {
   const PeerNode& node = description.node;
   Voter& voter = voters_[index];
   const bool is_self = node.incarnation == options_.self.incarnation;
@@ -107,7 +107,7 @@ void ClusterFinder::on_description(size_t index, const NodeDescription& descript
   conclude();
 }
 
-void ClusterFinder::on_duplicate_id(const std::string& address) {
+void ClusterDiscovery::on_duplicate_id(const std::string& address) {
   if (duplicate_until_ == Instant::never()) duplicate_until_ = now_ + kDuplicateIdTimeout;
   if (now_ >= duplicate_until_) error_ = duplicate_id_text(options_.self, address);
 }
@@ -118,7 +118,7 @@ std::string duplicate_id_text(const PeerNode& self, const std::string& other) {
          " cannot. A node that joins without a node.id is given a free one";
 }
 
-void ClusterFinder::conclude() {
+void ClusterDiscovery::conclude() {
   const BrokerId self = options_.self.id;
   const auto all = [&](const auto& holds) { return std::all_of(voters_.begin(), voters_.end(), holds); };
   const bool all_responded = all([&](const Voter& voter) { return voter.has_responded || voter.at.id == self; });

@@ -22,7 +22,7 @@ namespace ottla {
 // The error for a node whose id another running node has.
 std::string duplicate_id_text(const PeerNode& self, const std::string& other);
 
-class ClusterFinder final : private LoopMember {
+class ClusterDiscovery final : private EventHandler {
  public:
   struct Options {
     PeerNode self;                     // with the cluster that its directories name, if they do
@@ -36,8 +36,8 @@ class ClusterFinder final : private LoopMember {
     std::vector<VoterAddress> voters;  // all with known ids. If this node is missing, it joins and does not bootstrap
     bool existed = false;              // the cluster was bootstrapped before
   };
-  ClusterFinder(Loop& loop, Links& links, Options options);
-  ~ClusterFinder() override;
+  ClusterDiscovery(Loop& loop, Links& links, Options options);
+  ~ClusterDiscovery() override;
 
   // Accepts connections from other nodes on this socket.
   void listen(FileDescriptor socket);
@@ -85,7 +85,7 @@ class ClusterFinder final : private LoopMember {
   Instant waits_until_;
   Instant now_;
   // The links may call back after the finder is destroyed. This is null then.
-  std::shared_ptr<ClusterFinder*> self_ = std::make_shared<ClusterFinder*>(this);
+  std::shared_ptr<ClusterDiscovery*> self_ = std::make_shared<ClusterDiscovery*>(this);
 };
 
 }  // namespace ottla

@@ -17,7 +17,7 @@
 
 namespace ottla {
 
-class ClusterJoiner final : private LoopMember {
+class ClusterJoiner final : private EventHandler {
  public:
   struct Options {
     PeerNode self;                   // with its id and its cluster, as far as it has them

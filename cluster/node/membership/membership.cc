@@ -27,14 +27,14 @@ void keep_id(SettingValues& node, BrokerId id) {
 }
 
 // Bootstraps a cluster with the other voters, or rejoins it.
-Result<ClusterFinder::Found, StartError> find_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
+Result<ClusterDiscovery::Found, StartError> find_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
                                                       std::vector<VoterAddress> voters,
                                                       std::vector<BoundListener>& clients,
                                                       std::vector<BoundListener>& controllers) {
   const bool ids_known =
       std::all_of(voters.begin(), voters.end(), [](const auto& each) { return each.id != kNoBroker; });
-  if (ids_known && !self.cluster.empty()) return ClusterFinder::Found{self.cluster, std::move(voters), true};
-  ClusterFinder finder(loop, *options.links,
+  if (ids_known && !self.cluster.empty()) return ClusterDiscovery::Found{self.cluster, std::move(voters), true};
+  ClusterDiscovery finder(loop, *options.links,
                        {.self = self,
                         .voters = std::move(voters),
                         .entropy = options.entropy,
@@ -116,7 +116,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
       options.links->add(id, address);
     }
   } else if (!voters.empty()) {
-    OTTLA_TRY(const ClusterFinder::Found found, find_cluster(loop, options, self, voters, clients, controllers));
+    OTTLA_TRY(const ClusterDiscovery::Found found, find_cluster(loop, options, self, voters, clients, controllers));
     if (found.existed) origin = NodeOrigin::joined;
     broker.cluster_id = found.cluster_id;
     for (const VoterAddress& voter : found.voters) {

@@ -1,5 +1,5 @@
 // Finds out which node this is and to which cluster it belongs, before its broker starts. There are three cases:
-//   it bootstraps a cluster with the other nodes in its settings     ClusterFinder
+//   it bootstraps a cluster with the other nodes in its settings     ClusterDiscovery
 //   it joins a cluster                                               ClusterJoiner
 //   it bootstraps a cluster alone                                    no requests
 //

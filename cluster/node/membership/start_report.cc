@@ -5,20 +5,20 @@
 
 namespace ottla {
 
-StartReport::StartReport(Loop& loop, const Node& node, const SettingValues& settings, LogSink& sink)
+StartupLogger::StartupLogger(Loop& loop, const Node& node, const SettingValues& settings, LogSink& sink)
     : loop_(loop), node_(node), settings_(settings), sink_(sink), log_at_(monotonic_now() + kFirstWait) {
   loop_.join(*this);
 }
 
-StartReport::~StartReport() { loop_.leave(*this); }
+StartupLogger::~StartupLogger() { loop_.leave(*this); }
 
-std::string StartReport::voters() const {
+std::string StartupLogger::voters() const {
   std::string ids;
   for (const BrokerId voter : node_.broker().voters()) ids += (ids.empty() ? "" : ", ") + std::to_string(voter.value());
   return ids;
 }
 
-void StartReport::turn(Instant now) {
+void StartupLogger::turn(Instant now) {
   if (is_over_ || now < log_at_) return;
   log_at_ = now + kLogInterval;
   const BrokerId leader = node_.broker().quorum().leader;
@@ -31,7 +31,7 @@ void StartReport::turn(Instant now) {
   }
 }
 
-void StartReport::end() {
+void StartupLogger::end() {
   is_over_ = true;
   std::string_view what = "has rejoined its cluster";
   if (node_.origin() == NodeOrigin::bootstrapped) what = "has bootstrapped a cluster";

@@ -7,11 +7,11 @@
 
 namespace ottla {
 
-class StartReport final : private LoopMember {
+class StartupLogger final : private EventHandler {
  public:
   // All outlive this object.
-  StartReport(Loop& loop, const Node& node, const SettingValues& settings, LogSink& sink);
-  ~StartReport() override;
+  StartupLogger(Loop& loop, const Node& node, const SettingValues& settings, LogSink& sink);
+  ~StartupLogger() override;
   // The node is ready.
   void end();
 

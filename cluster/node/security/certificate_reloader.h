@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-class CertificateReloader final : private LoopMember {
+class CertificateReloader final : private EventHandler {
  public:
   // All outlive this object. Listeners whose certificates are inline in the settings are skipped. `renew`
   // makes new files if that is due, on another thread, and returns what went wrong.

@@ -84,7 +84,7 @@ Result<CertificateResponse, std::string> redeem_token(const Token& token, const 
 
 }  // namespace
 
-Result<Invitation, std::string> invite(const SecureFolder& folder, Entropy& entropy) {
+Result<Invitation, std::string> invite(const SecretsDirectory& folder, Entropy& entropy) {
   OTTLA_TRY(const std::string own, folder.read(secure_file::kNode));
   OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodesTrust));
   OTTLA_TRY(const std::string address, folder.read(secure_file::kAddress));
@@ -104,7 +104,7 @@ Result<Invitation, std::string> invite(const SecureFolder& folder, Entropy& entr
 }
 
 Result<void, std::string> accept_invitation(const std::string& text, const SettingValues& node,
-                                            const SecureFiles& files, const Incarnation& incarnation) {
+                                            const SecuritySetup& files, const Incarnation& incarnation) {
   OTTLA_TRY(const Token token, read_token(text));
   OTTLA_TRY(const KeyPair for_links, make_key_pair());
   OTTLA_TRY(const KeyPair for_clients, make_key_pair());

@@ -44,8 +44,8 @@ class KeyReader {
                     "anybody"));
   }
 
-  Result<SignedTokens::Options, std::string> tokens() {
-    SignedTokens::Options options{text(settings::kTokenIssuer), list(settings::kTokenAudiences),
+  Result<JwtValidator::Options, std::string> tokens() {
+    JwtValidator::Options options{text(settings::kTokenIssuer), list(settings::kTokenAudiences),
                                   text(settings::kTokenSubjectClaim),
                                   Duration::from_s(node_.get(settings::kTokenClockSkewSeconds, keys_.listener))};
     if (!options.issuer.empty() && !options.audiences.empty()) return options;
@@ -88,7 +88,7 @@ class KeyReader {
     if (text(location).empty()) return std::string();
     OTTLA_TRY(const std::string bytes, file(location, text(location)));
     if (text(type) == "PEM") return bytes;
-    auto pem = pem_of_store(bytes, text(password));
+    auto pem = keystore_to_pem(bytes, text(password));
     if (!pem.ok()) return Failure(std::string(location.name) + ": " + text(location) + ": " + pem.error());
     return pem;
   }
@@ -120,8 +120,8 @@ Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, 
     keys.tls = std::move(*server);
   }
   if (std::ranges::count(endpoint.mechanisms, kBearerMechanism) != 0) {
-    OTTLA_TRY(SignedTokens::Options options, reader.tokens());
-    keys.tokens = std::make_shared<SignedTokens>(std::move(options));
+    OTTLA_TRY(JwtValidator::Options options, reader.tokens());
+    keys.tokens = std::make_shared<JwtValidator>(std::move(options));
     OTTLA_TRY_DONE(reader.take_token_keys());
   }
   return keys;

@@ -23,7 +23,7 @@ struct ListenerKeys {
   std::string listener;
   Files files;                           // all that the keys came from
   std::shared_ptr<TlsServer> tls;        // null: plain text
-  std::shared_ptr<SignedTokens> tokens;  // null: it offers no OAUTHBEARER
+  std::shared_ptr<JwtValidator> tokens;  // null: it offers no OAUTHBEARER
 };
 
 // Whether ssl.client.auth requires certificates, but not at this listener. As in Kafka (KIP-684), a SASL listener

@@ -16,7 +16,7 @@ namespace {
 class SecretsWrite final : public Job {
  public:
   static constexpr std::string_view kName = "write secrets";
-  SecretsWrite(SecureFolder folder, SecureFolder::Files files) : folder_(std::move(folder)), left_(std::move(files)) {}
+  SecretsWrite(SecretsDirectory folder, SecretsDirectory::Files files) : folder_(std::move(folder)), left_(std::move(files)) {}
   Step step() override {
     const auto written = folder_.write(left_.begin()->first, left_.begin()->second);
     if (written.ok()) left_.erase(left_.begin());
@@ -24,18 +24,18 @@ class SecretsWrite final : public Job {
     return written.ok() && !left_.empty() ? Step::more : Step::done;
   }
   [[nodiscard]] std::string_view name() const override { return kName; }
-  [[nodiscard]] const SecureFolder::Files& left() const { return left_; }
+  [[nodiscard]] const SecretsDirectory::Files& left() const { return left_; }
   [[nodiscard]] const std::string& error() const { return error_; }
 
  private:
-  SecureFolder folder_;
-  SecureFolder::Files left_;
+  SecretsDirectory folder_;
+  SecretsDirectory::Files left_;
   std::string error_;
 };
 
 }  // namespace
 
-NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files,
+NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecuritySetup& files,
                                      LogSink& sink)
     : loop_(loop), links_(links), files_(files), sink_(sink), submitter_(threads, [&loop] { loop.wake(); }) {
   links_.set_authenticator(*this);
@@ -45,7 +45,7 @@ NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& lin
 NodeAuthenticator::~NodeAuthenticator() { loop_.leave(*this); }
 
 Result<void, std::string> NodeAuthenticator::open() {
-  const SecureFolder& folder = files_.folder();
+  const SecretsDirectory& folder = files_.folder();
   if (folder.has(secure_file::kNodesAuthority) && folder.has(secure_file::kAuthority)) {
     OTTLA_TRY(nodes_authority_, folder.read(secure_file::kNodesAuthority));
     OTTLA_TRY(clients_authority_, folder.read(secure_file::kAuthority));
@@ -74,7 +74,7 @@ Result<void, std::string> NodeAuthenticator::open() {
 }
 
 Result<void, std::string> NodeAuthenticator::attach(const Node& node, BrokerId id) {
-  const SecureFolder& folder = files_.folder();
+  const SecretsDirectory& folder = files_.folder();
   const std::string& cluster = node.broker().cluster_id();
   if (server_ == nullptr) {
     OTTLA_TRY(const KeyPair keys, make_key_pair());
@@ -198,7 +198,7 @@ CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, cons
   if (request.what == CertificateRequest::What::invite) return invite(requester, request.secret);
   if (request.what == CertificateRequest::What::renew) {
     const auto made =
-        issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateDays);
+        issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateValidityDays);
     return made.ok() ? CertificateResponse{.server_certificate = *made} : CertificateResponse{.refusal = made.error()};
   }
   if (!votes(requester.id)) return {.refusal = "only a voter gets the CA keys"};
@@ -258,7 +258,7 @@ Result<CertificateResponse, std::string> NodeAuthenticator::certify(const Certif
       .nodes_authority = of_nodes.pem, .clients_authority = of_clients.pem, .sasl_secret = files_.sasl_secret()};
   OTTLA_TRY(response.node_certificate, issue_node_certificate(nodes_authority_, request.node_key, name_of(identity)));
   OTTLA_TRY(response.server_certificate,
-            issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateDays));
+            issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateValidityDays));
   return response;
 }
 

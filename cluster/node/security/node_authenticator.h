@@ -22,10 +22,10 @@ inline constexpr Duration kInvitationTime = Duration::from_s(int64_t{30} * 60);
 // What the controller keeps of an invitation's secret.
 std::string hash_of_invitation(const std::string& secret);
 
-class NodeAuthenticator final : public PeerAuthenticator, private LoopMember {
+class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
  public:
   // All outlive this object.
-  NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecureFiles& files, LogSink& sink);
+  NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecuritySetup& files, LogSink& sink);
   ~NodeAuthenticator() override;
 
   // Reads the node's files, before the links are used. Errors are messages for the user.
@@ -67,7 +67,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private LoopMember {
 
   Loop& loop_;
   Links& links_;
-  const SecureFiles& files_;
+  const SecuritySetup& files_;
   LogSink& sink_;
   const Node* node_ = nullptr;
 
@@ -87,7 +87,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private LoopMember {
   size_t request_count_ = 0;  // requests go to the voters in turn
   LogRateLimiter refused_invitations_;
   std::string last_warning_;  // the last that was logged
-  SecureFolder::Files unwritten_;
+  SecretsDirectory::Files unwritten_;
   bool writes_ = false;
   JobThreads::Submitter submitter_;
   JobThreads::Submitter::Finished finished_;

@@ -20,7 +20,7 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kRenewedAt = Duration::from_s(int64_t{kServerCertificateDays} * 24 * 3600 / 3);
+constexpr Duration kRenewedAt = Duration::from_s(int64_t{kServerCertificateValidityDays} * 24 * 3600 / 3);
 constexpr uint16_t kUsualPort = 9092;
 
 bool is_chosen(const SettingValues& node, std::string_view name) {
@@ -35,13 +35,13 @@ Result<void, std::string> set_unless_chosen(SettingValues& node, std::string_vie
 }
 
 // A node that joins on the machine of another takes the next free port, and keeps it.
-uint16_t default_port(const SettingValues& node, const SecureFolder& folder) {
+uint16_t default_port(const SettingValues& node, const SecretsDirectory& folder) {
   if (const auto noted = folder.read(secure_file::kInvited); noted.ok())
     return static_cast<uint16_t>(read_integer(*noted).value_or(kUsualPort));
   return folder.exists() || cluster_to_join(node).empty() ? kUsualPort : find_free_port(kUsualPort);
 }
 
-Result<void, std::string> set_listeners(SettingValues& node, const SecureFolder& folder,
+Result<void, std::string> set_listeners(SettingValues& node, const SecretsDirectory& folder,
                                         const std::vector<std::string>& names) {
   if (node.profile() == SettingProfile::embedded)
     return set_unless_chosen(node, settings::kListeners.name, "SASL_SSL://127.0.0.1:0");
@@ -80,10 +80,10 @@ Result<void, std::string> make_private(const std::string& directory, bool is_own
 }
 
 // The key comes last: without it, the next start makes both files anew.
-Result<void, std::string> make_authority_files(const SecureFolder& folder, std::string_view with_key,
+Result<void, std::string> make_authority_files(const SecretsDirectory& folder, std::string_view with_key,
                                                std::string_view without, const std::string& name) {
   if (folder.has(with_key)) return {};
-  OTTLA_TRY(const std::string authority, make_authority(name));
+  OTTLA_TRY(const std::string authority, make_ca(name));
   OTTLA_TRY(const CertificateInfo info, read_certificate(authority));
   OTTLA_TRY_DONE(folder.write(without, info.pem));
   return folder.write(with_key, authority);
@@ -95,17 +95,17 @@ std::string first_directory(const SettingValues& node) {
   return std::string(node.get(settings::kLogDirs).next().value_or("."));
 }
 
-bool SecureFiles::is_enabled(const SettingValues& node) {
-  return node.get(settings::kSecure) || SecureFolder(first_directory(node)).exists();
+bool SecuritySetup::is_enabled(const SettingValues& node) {
+  return node.get(settings::kSecure) || SecretsDirectory(first_directory(node)).exists();
 }
 
-Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std::vector<std::string> names) {
+Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node, std::vector<std::string> names) {
   if (!has_role(node, "broker")) {
     return Failure(
         std::string("process.roles: the nodes of a secure cluster connect to each other at the client port, so none "
                     "can be only a controller; expects broker, or broker,controller"));
   }
-  SecureFiles files(node);
+  SecuritySetup files(node);
   SettingList directories = node.get(settings::kLogDirs);
   while (const auto one = directories.next()) files.directories_.emplace_back(*one);
   if (const auto before = files.folder_.read(secure_file::kNames); before.ok() && names.empty()) {
@@ -139,12 +139,12 @@ Result<SecureFiles, std::string> SecureFiles::configure(SettingValues& node, std
   return files;
 }
 
-Result<void, std::string> SecureFiles::close_new_directories() const {
+Result<void, std::string> SecuritySetup::close_new_directories() const {
   for (const std::string& directory : directories_) OTTLA_TRY_DONE(make_private(directory, false));
   return {};
 }
 
-Result<void, std::string> SecureFiles::make(Entropy& entropy) {
+Result<void, std::string> SecuritySetup::make(Entropy& entropy) {
   OTTLA_TRY_DONE(close_new_directories());
   if (!folder_.exists()) {
     OTTLA_TRY_DONE(folder_.make({{secure_file::kNewPassword, make_password(entropy)}}));
@@ -161,7 +161,7 @@ Result<void, std::string> SecureFiles::make(Entropy& entropy) {
   return renew_certificate();
 }
 
-Result<void, std::string> SecureFiles::make_bootstrap_files(Entropy& entropy) const {
+Result<void, std::string> SecuritySetup::make_bootstrap_files(Entropy& entropy) const {
   if (!folder_.has(secure_file::kSaslSecret))
     OTTLA_TRY_DONE(folder_.write(secure_file::kSaslSecret, make_password(entropy)));
   OTTLA_TRY_DONE(make_authority_files(folder_, secure_file::kAuthority, secure_file::kTrust,
@@ -170,7 +170,7 @@ Result<void, std::string> SecureFiles::make_bootstrap_files(Entropy& entropy) co
                               "Ottla's authority for nodes");
 }
 
-void SecureFiles::apply_to(NodeOptions& options) const {
+void SecuritySetup::apply_to(NodeOptions& options) const {
   for (const std::string_view name : {settings::kSuperUsers.name, settings::kAllowEveryoneIfNoAclFound.name}) {
     if (is_chosen(*options.settings, name))
       options.sink->warn("a secure cluster does not follow this setting; `ottla acl allow` grants permissions",
@@ -184,19 +184,19 @@ void SecureFiles::apply_to(NodeOptions& options) const {
   };
 }
 
-void SecureFiles::undo() const {
+void SecuritySetup::undo() const {
   std::error_code ignored;  // the start fails for a better reason
   if (has_made_folder_) std::filesystem::remove_all(folder_.path(""), ignored);
 }
 
-Result<void, std::string> SecureFiles::finish(SecureFiles* files, const Node& node) {
+Result<void, std::string> SecuritySetup::finish(SecuritySetup* files, const Node& node) {
   if (files == nullptr && !node.broker().is_secure()) return {};
   if (files == nullptr) {
     return Failure(std::string(
         "the cluster is secure, and the folder ottla.secure is missing in the data directory. Bring it back from a "
         "backup, or start the node with --secure: that makes new certificates and a new password for the admin"));
   }
-  const SecureFolder& folder = files->folder_;
+  const SecretsDirectory& folder = files->folder_;
   if (!node.broker().is_secure())
     return Failure(folder.path("") +
                    " belongs to another cluster than the data beside it. Remove it, and start with --secure");
@@ -211,7 +211,7 @@ Result<void, std::string> SecureFiles::finish(SecureFiles* files, const Node& no
   return folder.remove(secure_file::kNewPassword);
 }
 
-Result<void, std::string> SecureFiles::renew_password(const SecureFolder& folder, Entropy& entropy) {
+Result<void, std::string> SecuritySetup::renew_password(const SecretsDirectory& folder, Entropy& entropy) {
   OTTLA_TRY_DONE(folder.write(secure_file::kNewPassword, make_password(entropy)));
   // Root may help a node that runs as somebody else, who has to read the file.
   const std::string path = folder.path(secure_file::kNewPassword);
@@ -223,25 +223,25 @@ Result<void, std::string> SecureFiles::renew_password(const SecureFolder& folder
 
 // --- The certificate that clients see
 
-std::string SecureFiles::server_file(const std::string& certificate, const std::string& key) const {
+std::string SecuritySetup::server_file(const std::string& certificate, const std::string& key) const {
   std::string text = "For";
   for (const std::string& name : names_) text += " " + name;
   return text + "\n" + certificate + key;
 }
 
-bool SecureFiles::is_due(const std::string& text) const {
+bool SecuritySetup::is_due(const std::string& text) const {
   if (!has_own_certificate_) return false;
   const auto info = read_certificate(text);
   return !info.ok() || info->time_left <= kRenewedAt || !text.starts_with(server_file("", ""));
 }
 
-Result<void, std::string> SecureFiles::renew_certificate() const {
+Result<void, std::string> SecuritySetup::renew_certificate() const {
   const auto server = folder_.read(secure_file::kServer);
   if (!is_due(server.ok() ? *server : "") || !folder_.has(secure_file::kAuthority)) return {};
   OTTLA_TRY(const std::string authority, folder_.read(secure_file::kAuthority));
   OTTLA_TRY(const KeyPair keys, make_key_pair());
   OTTLA_TRY(const std::string certificate,
-            issue_server_certificate(authority, keys.public_key, names_, kServerCertificateDays));
+            issue_server_certificate(authority, keys.public_key, names_, kServerCertificateValidityDays));
   return folder_.write(secure_file::kServer, server_file(certificate, keys.private_key));
 }
 

@@ -15,17 +15,17 @@
 namespace ottla {
 
 // The validity of the server certificate that clients see. A new one is due when a third of that is left.
-inline constexpr int kServerCertificateDays = 365;
+inline constexpr int kServerCertificateValidityDays = 365;
 
 std::string first_directory(const SettingValues& node);
 
-class SecureFiles {
+class SecuritySetup {
  public:
   // Whether the node is to be secure, or was made so before.
   static bool is_enabled(const SettingValues& node);
   // Fills in the settings that the user has not set. `names` are the host names at which clients reach the node; empty:
   // those of the last start.
-  static Result<SecureFiles, std::string> configure(SettingValues& node, std::vector<std::string> names);
+  static Result<SecuritySetup, std::string> configure(SettingValues& node, std::vector<std::string> names);
 
   // Closes empty data directories to other users; finish() closes the rest. Fails for one that cannot be closed.
   [[nodiscard]] Result<void, std::string> close_new_directories() const;
@@ -37,11 +37,11 @@ class SecureFiles {
   void undo() const;
   // The node is ready, and must stop if this fails. `files` is null for a node that was not started as a secure
   // one.
-  static Result<void, std::string> finish(SecureFiles* files, const Node& node);
+  static Result<void, std::string> finish(SecuritySetup* files, const Node& node);
   // The next start gives the admin a new password.
-  static Result<void, std::string> renew_password(const SecureFolder& folder, Entropy& entropy);
+  static Result<void, std::string> renew_password(const SecretsDirectory& folder, Entropy& entropy);
 
-  [[nodiscard]] const SecureFolder& folder() const { return folder_; }
+  [[nodiscard]] const SecretsDirectory& folder() const { return folder_; }
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
   [[nodiscard]] const std::string& sasl_secret() const { return sasl_secret_; }
   // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
@@ -49,12 +49,12 @@ class SecureFiles {
   [[nodiscard]] bool is_due(const std::string& server_file) const;
 
  private:
-  explicit SecureFiles(const SettingValues& node) : folder_(first_directory(node)) {}
+  explicit SecuritySetup(const SettingValues& node) : folder_(first_directory(node)) {}
   Result<void, std::string> make_bootstrap_files(Entropy& entropy) const;
   // If that is due, and this node has the CA's key. Any thread may call this.
   [[nodiscard]] Result<void, std::string> renew_certificate() const;
 
-  SecureFolder folder_;
+  SecretsDirectory folder_;
   std::vector<std::string> directories_;  // of log.dirs
   std::string given_names_;               // as their file has them
   std::vector<std::string> names_;

@@ -24,25 +24,25 @@ bool sync_folder(const std::string& path) {
 
 }  // namespace
 
-SecureFolder::SecureFolder(const std::string& data_directory)
+SecretsDirectory::SecretsDirectory(const std::string& data_directory)
     : folder_(data_directory + "/" + std::string(kSecretsDirectoryName)) {}
 
-bool SecureFolder::has(std::string_view file) const { return ::access(path(file).c_str(), F_OK) == 0; }
+bool SecretsDirectory::has(std::string_view file) const { return ::access(path(file).c_str(), F_OK) == 0; }
 
-Result<std::string, std::string> SecureFolder::read(std::string_view file) const {
+Result<std::string, std::string> SecretsDirectory::read(std::string_view file) const {
   return read_user_file(path(file), limits::kPropertiesSizeMax);
 }
 
-Result<void, std::string> SecureFolder::write(std::string_view file, const std::string& text) const {
+Result<void, std::string> SecretsDirectory::write(std::string_view file, const std::string& text) const {
   return write_secret(path(file), text);
 }
 
-Result<void, std::string> SecureFolder::remove(std::string_view file) const {
+Result<void, std::string> SecretsDirectory::remove(std::string_view file) const {
   if (::unlink(path(file).c_str()) == 0 && sync_folder(folder_)) return {};
   return Failure("cannot remove " + path(file) + ": " + std::strerror(errno));
 }
 
-Result<void, std::string> SecureFolder::make(const Files& files) const {
+Result<void, std::string> SecretsDirectory::make(const Files& files) const {
   const std::string next = folder_ + ".tmp";
   std::error_code ignored;  // mkdir() reports the error
   std::filesystem::remove_all(next, ignored);

@@ -31,10 +31,10 @@ inline constexpr std::string_view kAdminConfig = "admin.properties";
 
 }  // namespace secure_file
 
-class SecureFolder {
+class SecretsDirectory {
  public:
   using Files = std::map<std::string_view, std::string>;
-  explicit SecureFolder(const std::string& data_directory);
+  explicit SecretsDirectory(const std::string& data_directory);
 
   [[nodiscard]] std::string path(std::string_view file) const { return folder_ + "/" + std::string(file); }
   [[nodiscard]] bool exists() const { return has(""); }

@@ -16,8 +16,8 @@ auto misuse(std::string text) { return Failure(StartError{std::move(text), Error
 
 // A node that joins may have a directory beside those of others (data_directory.h). Only that directory shows whether
 // it is secure.
-Result<ClaimedDirectory, StartError> choose_directory(SettingValues& node, bool is_invited) {
-  OTTLA_TRY(ClaimedDirectory own, find_previous_directory(first_directory(node), chosen_id(node)));
+Result<LockedDirectory, StartError> choose_directory(SettingValues& node, bool is_invited) {
+  OTTLA_TRY(LockedDirectory own, find_previous_directory(first_directory(node), chosen_id(node)));
   if (own.disk == nullptr && is_invited) {
     OTTLA_TRY(own, make_new_directory(first_directory(node)));
   }
@@ -27,9 +27,9 @@ Result<ClaimedDirectory, StartError> choose_directory(SettingValues& node, bool 
 
 }  // namespace
 
-Result<SecureStart, StartError> prepare_start(SettingValues& node, const SettingsSource& source, size_t node_count,
+Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const SettingsSource& source, size_t node_count,
                                               Entropy& entropy) {
-  SecureStart start;
+  StartupSecurity start;
   const bool joins = node_count == 1 && !cluster_to_join(node).empty();
   const bool is_invited = joins && (!source.token.empty() || !source.token_file.empty());
   if (joins && node.origin(settings::kLogDirs.name) == ConfigSource::default_config) {
@@ -37,18 +37,18 @@ Result<SecureStart, StartError> prepare_start(SettingValues& node, const Setting
     if (start.directory.disk == nullptr && node.get(settings::kSecure)) return misuse(kHowToJoin);
     if (start.directory.disk == nullptr) return start;
   }
-  if (!is_invited && !SecureFiles::is_enabled(node)) return start;
+  if (!is_invited && !SecuritySetup::is_enabled(node)) return start;
   if (!first_voters(node).empty())
     return misuse(
         "a secure cluster is bootstrapped by one node, and the others join by invitation (ottla invite); expects "
         "settings "
         "that name no other voters");
-  auto files = SecureFiles::configure(node, source.names);
+  auto files = SecuritySetup::configure(node, source.names);
   if (!files.ok()) return misuse(files.error());
-  const SecureFolder& folder = files->folder();
+  const SecretsDirectory& folder = files->folder();
   const std::string data = first_directory(node);
   if (start.directory.disk == nullptr) {
-    OTTLA_TRY(start.directory, claim_directory(data));
+    OTTLA_TRY(start.directory, lock_data_directory(data));
   }
   if (!folder.exists() && has_address_book(data)) {
     return misuse(data +

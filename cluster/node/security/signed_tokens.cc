@@ -46,7 +46,7 @@ bool is_for(const Json& claims, const std::vector<std::string>& audiences) {
 
 }  // namespace
 
-Result<void, std::string> SignedTokens::take_keys(const std::string& json) {
+Result<void, std::string> JwtValidator::take_keys(const std::string& json) {
   const Json set = parse_json(json);
   const auto all = set.find("keys");
   if (all == set.end() || !all->is_array()) return Failure(std::string("expects a key set in JSON: {\"keys\": [...]}"));
@@ -64,7 +64,7 @@ Result<void, std::string> SignedTokens::take_keys(const std::string& json) {
   return {};
 }
 
-Result<std::string, std::string> SignedTokens::subject_of(std::string_view token, Timestamp now) const {
+Result<std::string, std::string> JwtValidator::subject_of(std::string_view token, Timestamp now) const {
   const auto refuse = [](const std::string& why) { return Failure("the token " + why); };
   if (std::ranges::count(token, '.') != 2) return refuse("is no JSON Web Token");
   const std::string_view signed_part = token.substr(0, token.rfind('.'));

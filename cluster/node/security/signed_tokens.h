@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-class SignedTokens final : public TokenCheck {
+class JwtValidator final : public TokenCheck {
  public:
   struct Options {
     std::string issuer;
@@ -18,7 +18,7 @@ class SignedTokens final : public TokenCheck {
     std::string subject_claim;
     Duration skew;  // by which the issuer's clock may differ
   };
-  explicit SignedTokens(Options options) : options_(std::move(options)) {}
+  explicit JwtValidator(Options options) : options_(std::move(options)) {}
 
   // Takes a key set (RFC 7517) in place of the last one. Keys of other kinds or for other uses are left out. Nothing
   // changes if this fails.

@@ -21,7 +21,7 @@ using namespace ottla;
 namespace {
 
 // Responds as a node does, but calls nobody back.
-class Callee final : public PeerConnection::Owner, private LoopMember {
+class Callee final : public PeerConnection::Owner, private EventHandler {
  public:
   explicit Callee(Loop& loop) : loop_(loop) { loop_.join(*this); }
   ~Callee() noexcept override { loop_.leave(*this); }
@@ -108,7 +108,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) abort();
   const FileDescriptor caller(ends[0]);
   FileDescriptor on_open(ends[1]);
-  if (::send(caller.number(), kPeerGreeting.data(), kPeerGreeting.size(), 0) < 0) abort();
+  if (::send(caller.number(), kConnectionPreface.data(), kConnectionPreface.size(), 0) < 0) abort();
   callee.serve(std::move(on_open), caller, {data, std::min(size, limits::kUnauthenticatedPeerSizeMax)});
   return 0;
 }

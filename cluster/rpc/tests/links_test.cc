@@ -72,7 +72,7 @@ TEST_F(LinksTest, take_no_promise_from_an_unauthenticated_client) {
   message.initRoot<capnp::rpc::Message>().initResolve().initCap().setSenderPromise(0);  // resolves to itself
   const auto words = capnp::messageToFlatArray(message);
   TestClient outsider(one->port());
-  outsider.send(std::string(kPeerGreeting.begin(), kPeerGreeting.end()) +
+  outsider.send(std::string(kConnectionPreface.begin(), kConnectionPreface.end()) +
                 std::string(words.asChars().begin(), words.asChars().end()));
   EXPECT_TRUE(
       loop_.run_until([&] { return has_ended(outsider); }, Duration::from_s(3)));  // the timeout is five seconds
@@ -112,8 +112,8 @@ TEST_F(LinksTest, count_what_they_carry) {
   for (uint64_t number = 1; number <= 3; ++number) one->send(2, number, 1000);
   one->send(2, 4, 100'000);
   expect([&] { return one->counts().acks == 4; });
-  const LinkCounts sent = one->counts();
-  const LinkCounts received = two->counts();
+  const LinkStats sent = one->counts();
+  const LinkStats received = two->counts();
   EXPECT_EQ(sent.open, 1U);
   EXPECT_EQ(received.opened, 1U);
   EXPECT_EQ(sent.control_sent.messages, 3U);

@@ -62,7 +62,7 @@ class LinkedNode {
   // Batches of partitions, in one message.
   void send_batches(int32_t to, uint64_t number, const std::vector<Bytes>& batches);
   [[nodiscard]] Links& links() { return *links_; }
-  [[nodiscard]] LinkCounts counts() const { return links_->counts(); }
+  [[nodiscard]] LinkStats counts() const { return links_->counts(); }
   [[nodiscard]] uint16_t port() const { return port_; }
   [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
@@ -78,7 +78,7 @@ class LinkedNode {
 };
 
 // A loop that a test runs until something holds.
-class TestLoop final : private LoopMember {
+class TestLoop final : private EventHandler {
  public:
   TestLoop() { loop.join(*this); }
   ~TestLoop() noexcept override { loop.leave(*this); }

@@ -56,7 +56,7 @@ class SecureLinks : public testing::Test {
   }
 
   TestLoop loop_;
-  const std::string authority_ = make_authority("nodes").value();
+  const std::string authority_ = make_ca("nodes").value();
   SecureNode one_{*this, 1, 1};
 };
 
