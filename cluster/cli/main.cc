@@ -12,7 +12,7 @@ namespace {
 
 constexpr int kDone = 0;
 constexpr int kFailed = 1;
-constexpr int kMisused = 2;  // the command line is wrong
+constexpr int kUsageError = 2;  // the command line is wrong
 
 struct Misuse : std::runtime_error {
   using std::runtime_error::runtime_error;
@@ -86,9 +86,9 @@ int run(int argc, char** argv) {
     program.parse(argc, argv);
   } catch (const Misuse& misuse) {
     std::fprintf(stderr, "ottla: %s\n", misuse.what());
-    return kMisused;
+    return kUsageError;
   } catch (const CLI::ParseError& error) {
-    return program.exit(error) == 0 ? kDone : kMisused;
+    return program.exit(error) == 0 ? kDone : kUsageError;
   }
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
     std::fputs("ottla: cannot write the output\n", stderr);

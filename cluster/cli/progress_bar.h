@@ -25,28 +25,28 @@ class ProgressBar {
   // `done` is at most the whole. The records so far and their size give the speed.
   void show(uint64_t done, uint64_t record_count, uint64_t size) {
     const Instant now = monotonic_now();
-    if (done < whole_ && (!is_watched_ || now - shown_ < Duration::from_ms(50))) return;
+    if (done < whole_ && (!is_terminal_ || now - shown_ < Duration::from_ms(50))) return;
     shown_ = now;
     is_open_ = done < whole_;
     const auto us = static_cast<double>((now - started_).us() + 1);
     constexpr size_t kWidth = 32;
     const size_t filled = is_open_ ? static_cast<size_t>(done * kWidth / whole_) : kWidth;
     const std::string bar = std::string(filled, '#') + std::string(kWidth - filled, '.');
-    std::fprintf(out_, "%s%-8s [%s] %3d %%  %6.2f M records/s  %6.1f MB/s%s", is_watched_ ? "\r" : "", what_,
+    std::fprintf(out_, "%s%-8s [%s] %3d %%  %6.2f M records/s  %6.1f MB/s%s", is_terminal_ ? "\r" : "", what_,
                  bar.c_str(), is_open_ ? static_cast<int>(done * 100 / whole_) : 100,
                  static_cast<double>(record_count) / us, static_cast<double>(size) / us, is_open_ ? "" : "\n");
     (void)std::fflush(out_);
   }
   // Prints a line of its own above the bar.
   void print_line(const std::string& line) const {
-    std::fprintf(out_, "%s%-78s\n", is_watched_ ? "\r" : "", line.c_str());
+    std::fprintf(out_, "%s%-78s\n", is_terminal_ ? "\r" : "", line.c_str());
   }
 
  private:
   FILE* out_;
   const char* what_;
   uint64_t whole_;
-  const bool is_watched_ = ::isatty(::fileno(out_)) != 0;
+  const bool is_terminal_ = ::isatty(::fileno(out_)) != 0;
   const Instant started_ = monotonic_now();
   Instant shown_;
   bool is_open_ = false;  // its line has no end yet

@@ -24,7 +24,7 @@ class CallbackSink final : public LogSink {
 
   // Whether the calling thread is inside the callback. It must not wait there for other threads that log, because they
   // wait for the callback to return.
-  [[nodiscard]] bool is_calling_here() const { return calling_ == std::this_thread::get_id(); }
+  [[nodiscard]] bool is_in_callback() const { return calling_ == std::this_thread::get_id(); }
 
  private:
   Callback callback_;

@@ -99,7 +99,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::choose_directory() {
   if (!made.ok()) return Failure(ClusterError{code_of(made.error().cause), made.error().text});
   directory.emplace(std::move(*made));
   // With several nodes, each creates its own subdirectory.
-  const std::string data = directory->path() + (node_count == 1 ? "/" + node_folder(1) : "");
+  const std::string data = directory->path() + (node_count == 1 ? "/" + node_directory_name(1) : "");
   const auto set = settings.set(settings::kLogDirs.name, data, ConfigSource::static_broker);
   // A comma in TMPDIR would split the path into two directories.
   SettingList list(data);

@@ -43,7 +43,7 @@ class EmbeddedCluster {
 
   // Whether the caller is inside this cluster's log callback. The cluster cannot be closed from there, because close()
   // waits for the callback.
-  [[nodiscard]] bool is_logging_here() const { return sink_.is_calling_here(); }
+  [[nodiscard]] bool is_logging_here() const { return sink_.is_in_callback(); }
 
   // --- One node. Nodes are numbered from 1
   enum class NodeState : uint8_t { running, paused, killed };

@@ -21,7 +21,7 @@ namespace {
 constexpr std::string_view kPrefix = "ottla-cluster-";
 constexpr std::string_view kPattern = "XXXXXX";
 constexpr const char* kLabel = ".ottla-ephemeral";
-constexpr int kMakeMax = 100;  // another process removes the new directory each time
+constexpr int kCreateAttemptsMax = 100;  // another process removes the new directory each time
 
 using Error = EphemeralDirectory::Error;
 
@@ -55,13 +55,13 @@ bool is_ephemeral_name(std::string_view name) {
 }
 
 // Whether Ottla created the directory: it has the label file, or is still empty.
-bool was_made_here(const std::string& path) {
+bool has_marker_file(const std::string& path) {
   std::error_code code;
   return std::filesystem::exists(path + "/" + kLabel, code) || std::filesystem::is_empty(path, code);
 }
 
 // Removes the label file last, so that a directory that was only partly removed is recognised later.
-std::error_code remove_whole(const std::string& path) {
+std::error_code remove_recursively(const std::string& path) {
   std::error_code code;
   for (std::filesystem::directory_iterator at(path, code), end; !code && at != end; at.increment(code)) {
     if (at->path().filename() != kLabel) std::filesystem::remove_all(at->path(), code);
@@ -78,8 +78,8 @@ void remove_abandoned(const std::string& parent) {
     if (!is_ephemeral_name(entry->d_name)) continue;
     const std::string path = parent + "/" + entry->d_name;
     const std::optional<FileDescriptor> directory = lock(path);
-    if (!directory || !is_ours(path, *directory) || !was_made_here(path)) continue;
-    (void)remove_whole(path);  // the next process tries again
+    if (!directory || !is_ours(path, *directory) || !has_marker_file(path)) continue;
+    (void)remove_recursively(path);  // the next process tries again
   }
 }
 
@@ -91,7 +91,7 @@ Result<EphemeralDirectory, Error> EphemeralDirectory::make() {
   const std::string parent = std::filesystem::absolute(parent_directory(), code).string();
   if (code) return failed(parent_directory(), os_error(IoOperation::open, code.value()));
   remove_abandoned(parent);
-  for (int attempt = 0; attempt < kMakeMax; ++attempt) {
+  for (int attempt = 0; attempt < kCreateAttemptsMax; ++attempt) {
     std::string path = parent + "/" + std::string(kPrefix) + std::string(kPattern);
     if (::mkdtemp(path.data()) == nullptr) {
       return failed(parent, os_error(IoOperation::make_directory, errno));
@@ -125,7 +125,7 @@ EphemeralDirectory::~EphemeralDirectory() { (void)remove(); }
 
 Result<void, Error> EphemeralDirectory::remove() {
   if (!locked_.is_open()) return {};
-  const std::error_code code = remove_whole(path_);
+  const std::error_code code = remove_recursively(path_);
   // Unlocks explicitly: closing the descriptor does not unlock while a forked child has a copy of it.
   ::flock(locked_.number(), LOCK_UN);
   locked_ = FileDescriptor();

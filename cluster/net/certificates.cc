@@ -17,11 +17,11 @@ constexpr int kCaValidityDays = 100 * 365;
 constexpr int kNodeValidityDays = 99 * 365;
 
 std::string pem_of(const X509* certificate) {
-  const SslMemory text;
+  const MemoryBio text;
   return OpenSsl::get().PEM_write_bio_X509(text.bio(), certificate) == 1 ? text.written() : "";
 }
 std::string pem_of(const EVP_PKEY* key) {
-  const SslMemory text;
+  const MemoryBio text;
   return OpenSsl::get().PEM_write_bio_PrivateKey(text.bio(), key, nullptr, nullptr, 0, nullptr, nullptr) == 1
              ? text.written()
              : "";
@@ -32,7 +32,7 @@ bool add(X509* to, X509* issuer, int what, const std::string& value) {
   const OpenSsl& ssl = OpenSsl::get();
   X509V3_CTX context;
   ssl.X509V3_set_ctx(&context, issuer, to, nullptr, nullptr, 0);
-  const SslOwned<X509_EXTENSION> extension(ssl.X509V3_EXT_conf_nid(nullptr, &context, what, value.c_str()),
+  const SslPtr<X509_EXTENSION> extension(ssl.X509V3_EXT_conf_nid(nullptr, &context, what, value.c_str()),
                                            ssl.X509_EXTENSION_free);
   return extension != nullptr && ssl.X509_add_ext(to, extension.get(), -1) == 1;
 }
@@ -49,10 +49,10 @@ Result<std::string, std::string> issue_certificate(const std::string& authority,
   OTTLA_TRY_DONE(OpenSsl::load());
   const OpenSsl& ssl = OpenSsl::get();
   const auto& [name, uses, names, days] = wanted;
-  const SslOwned<X509> made(ssl.X509_new(), ssl.X509_free);
-  const auto key = SslMemory(public_key).public_key();
-  const auto issuer = SslMemory(authority).next_certificate();
-  const auto issuer_key = SslMemory(authority).private_key();
+  const SslPtr<X509> made(ssl.X509_new(), ssl.X509_free);
+  const auto key = MemoryBio(public_key).public_key();
+  const auto issuer = MemoryBio(authority).next_certificate();
+  const auto issuer_key = MemoryBio(authority).private_key();
   ssl.ERR_clear_error();
   if (made == nullptr || key == nullptr) return Failure(std::string("the public key cannot be read"));
   if (issuer_key == nullptr || (issuer == nullptr) != uses.empty())
@@ -62,7 +62,7 @@ Result<std::string, std::string> issue_certificate(const std::string& authority,
   const std::string short_name = name.substr(0, kNameMax);
   const auto* text = reinterpret_cast<const unsigned char*>(short_name.c_str());
   uint64_t number = 0;
-  bool is_good = ssl.RAND_bytes(reinterpret_cast<unsigned char*>(&number), sizeof(number)) == 1 &&
+  bool succeeded = ssl.RAND_bytes(reinterpret_cast<unsigned char*>(&number), sizeof(number)) == 1 &&
                  ssl.ASN1_INTEGER_set_uint64(ssl.X509_get_serialNumber(made.get()), number >> 1 | 1) == 1 &&
                  ssl.X509_set_version(made.get(), X509_VERSION_3) == 1 &&
                  ssl.X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1 &&
@@ -73,18 +73,18 @@ Result<std::string, std::string> issue_certificate(const std::string& authority,
   ssl.X509_gmtime_adj(ssl.X509_getm_notBefore(made.get()), -kDay);
   ssl.X509_gmtime_adj(ssl.X509_getm_notAfter(made.get()), days * kDay);
   X509* signer = issuer == nullptr ? made.get() : issuer.get();
-  is_good = is_good && add(made.get(), signer, NID_subject_key_identifier, "hash");
+  succeeded = succeeded && add(made.get(), signer, NID_subject_key_identifier, "hash");
   if (issuer == nullptr) {
-    is_good = is_good && add(made.get(), signer, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
+    succeeded = succeeded && add(made.get(), signer, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
               add(made.get(), signer, NID_key_usage, "critical,keyCertSign,cRLSign");
   } else {
-    is_good = is_good && add(made.get(), signer, NID_basic_constraints, "critical,CA:FALSE") &&
+    succeeded = succeeded && add(made.get(), signer, NID_basic_constraints, "critical,CA:FALSE") &&
               add(made.get(), signer, NID_key_usage, "critical,digitalSignature") &&
               add(made.get(), signer, NID_ext_key_usage, uses) &&
               add(made.get(), signer, NID_authority_key_identifier, "keyid") &&
               (names.empty() || add(made.get(), signer, NID_subject_alt_name, names));
   }
-  if (!is_good || ssl.X509_sign(made.get(), issuer_key.get(), ssl.EVP_sha256()) == 0) {
+  if (!succeeded || ssl.X509_sign(made.get(), issuer_key.get(), ssl.EVP_sha256()) == 0) {
     ssl.ERR_clear_error();
     return Failure("OpenSSL cannot make a certificate for " + (names.empty() ? name : names));
   }
@@ -95,8 +95,8 @@ Result<std::string, std::string> issue_certificate(const std::string& authority,
 
 Result<KeyPair, std::string> make_key_pair() {
   OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
-  const SslOwned<EVP_PKEY> key(ssl->EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), ssl->EVP_PKEY_free);
-  const SslMemory public_key;
+  const SslPtr<EVP_PKEY> key(ssl->EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), ssl->EVP_PKEY_free);
+  const MemoryBio public_key;
   if (key == nullptr || ssl->PEM_write_bio_PUBKEY(public_key.bio(), key.get()) != 1)
     return Failure(std::string("OpenSSL cannot make a key"));
   return KeyPair{pem_of(key.get()), public_key.written()};
@@ -137,7 +137,7 @@ Result<std::string, std::string> issue_node_certificate(const std::string& autho
 
 Result<CertificateInfo, std::string> read_certificate(const std::string& text) {
   OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
-  const auto read = SslMemory(text).next_certificate();
+  const auto read = MemoryBio(text).next_certificate();
   int days = 0;
   int seconds = 0;
   if (read == nullptr || ssl->ASN1_TIME_diff(&days, &seconds, nullptr, ssl->X509_get0_notAfter(read.get())) != 1) {
@@ -156,7 +156,7 @@ Result<std::string, std::string> keystore_to_pem(const std::string& store, const
   }
   if (store.find("-----BEGIN ") != store.npos) return store;
   OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
-  const SslOwned<PKCS12> read(ssl->d2i_PKCS12_bio(SslMemory(store).bio(), nullptr), ssl->PKCS12_free);
+  const SslPtr<PKCS12> read(ssl->d2i_PKCS12_bio(MemoryBio(store).bio(), nullptr), ssl->PKCS12_free);
   EVP_PKEY* key = nullptr;
   X509* own = nullptr;
   STACK_OF(X509)* others = nullptr;
@@ -165,7 +165,7 @@ Result<std::string, std::string> keystore_to_pem(const std::string& store, const
   std::string pem = (key == nullptr ? "" : pem_of(key)) + (own == nullptr ? "" : pem_of(own));
   ssl->EVP_PKEY_free(key);
   ssl->X509_free(own);
-  const SslOwned<OPENSSL_STACK> rest(reinterpret_cast<OPENSSL_STACK*>(others), ssl->OPENSSL_sk_free);
+  const SslPtr<OPENSSL_STACK> rest(reinterpret_cast<OPENSSL_STACK*>(others), ssl->OPENSSL_sk_free);
   while (auto* next = static_cast<X509*>(ssl->OPENSSL_sk_shift(rest.get()))) {
     pem += pem_of(next);
     ssl->X509_free(next);

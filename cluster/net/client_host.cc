@@ -29,10 +29,10 @@ Result<std::string, std::string> read_store(const ClientNetwork::Encryption::Sto
 }
 
 Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::Encryption& wanted) {
-  TlsClient::Options options{.checks_name = wanted.checks_name,
+  TlsClient::Options options{.verify_hostname = wanted.verify_hostname,
                              .key_password = wanted.key_password,
-                             .enables_1_2 = wanted.knows_1_2,
-                             .enables_1_3 = wanted.knows_1_3,
+                             .enable_tls_1_2 = wanted.knows_1_2,
+                             .enable_tls_1_3 = wanted.knows_1_3,
                              .cipher_suites = wanted.cipher_suites};
   OTTLA_TRY(options.trusted, read_store(wanted.trusted, "ssl.truststore.location"));
   OTTLA_TRY(options.own, read_store(wanted.own, "ssl.keystore.location"));
@@ -110,7 +110,7 @@ void ClientHost::wait(Instant until) {
   std::vector<pollfd> polled;
   std::vector<ClientConnectionId> ids;
   for (const auto& [id, socket] : sockets_) {
-    const bool writes = socket.connecting ? socket.writes_next : !socket.output.empty();
+    const bool writes = socket.connecting ? socket.wants_writable : !socket.output.empty();
     polled.push_back({socket.descriptor.number(), static_cast<short>(writes ? POLLIN | POLLOUT : POLLIN), 0});
     ids.push_back(id);
   }
@@ -139,7 +139,7 @@ bool ClientHost::continue_handshake(ClientConnectionId id, Socket& socket) {
   using Outcome = TlsSession::Outcome;
   const Outcome outcome = socket.tls->continue_handshake();
   if (outcome == Outcome::done) return true;
-  socket.writes_next = outcome == Outcome::wants_write;
+  socket.wants_writable = outcome == Outcome::wants_write;
   if (outcome != Outcome::wants_read && outcome != Outcome::wants_write) {
     std::string why = "TLS: " + socket.tls->error();
     if (why.ends_with("local issuer certificate"))

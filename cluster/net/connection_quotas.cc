@@ -22,7 +22,7 @@ Instant ConnectionQuotas::Counter::available_at(int64_t open_max, int64_t rate_m
   return counts && in_window >= std::max<int64_t>(rate_max, 1) ? window_start + kWindow : now;
 }
 
-Instant ConnectionQuotas::may_accept_at(std::string_view listener, Instant now) const {
+Instant ConnectionQuotas::next_accept_time(std::string_view listener, Instant now) const {
   if (settings_ == nullptr) return now;
   const Instant available = all_.available_at(settings_->get(settings::kMaxConnections),
                                               settings_->get(settings::kMaxConnectionCreationRate), now);
@@ -37,7 +37,7 @@ Instant ConnectionQuotas::may_accept_at(std::string_view listener, Instant now) 
 
 bool ConnectionQuotas::count_opened(std::string_view listener, const std::string& address, Instant now) {
   int64_t& of_address = addresses_[address];
-  if (of_address >= address_max(address)) {
+  if (of_address >= max_connections_for(address)) {
     if (of_address == 0) addresses_.erase(address);
     return false;
   }
@@ -54,7 +54,7 @@ void ConnectionQuotas::count_closed(std::string_view listener, const std::string
   if (--at->second == 0) addresses_.erase(at);
 }
 
-int64_t ConnectionQuotas::address_max(std::string_view address) const {
+int64_t ConnectionQuotas::max_connections_for(std::string_view address) const {
   if (settings_ == nullptr) return std::numeric_limits<int64_t>::max();
   SettingList overrides(settings_->get(settings::kMaxConnectionsPerIpOverrides));
   while (const auto part = overrides.next()) {

@@ -25,7 +25,7 @@ class ConnectionQuotas {
   explicit ConnectionQuotas(const SettingValues* settings) : settings_(settings) {}
 
   // When the listener may accept its next connection: `now`, later, or never() if a connection must close first.
-  [[nodiscard]] Instant may_accept_at(std::string_view listener, Instant now) const;
+  [[nodiscard]] Instant next_accept_time(std::string_view listener, Instant now) const;
   // Counts a connection that was accepted. Returns false when its address has too many: close it, without
   // count_closed().
   [[nodiscard]] bool count_opened(std::string_view listener, const std::string& address, Instant now);
@@ -43,7 +43,7 @@ class ConnectionQuotas {
     void add(Instant now);
     [[nodiscard]] Instant available_at(int64_t open_max, int64_t rate_max, Instant now) const;
   };
-  [[nodiscard]] int64_t address_max(std::string_view address) const;
+  [[nodiscard]] int64_t max_connections_for(std::string_view address) const;
 
   const SettingValues* settings_;
   Counter all_;

@@ -18,9 +18,9 @@ void Host::listen(ListenerId id, std::string name, FileDescriptor socket, const 
                   ListenerSecurity security) {
   listener_names_.emplace(id.value(), name);
   listeners_.push_back(std::make_unique<Listener>(id, std::move(name), std::move(socket), options, loop_.port(),
-                                                  [this] { poked_ = true; }));
+                                                  [this] { turn_requested_ = true; }));
   listeners_.back()->security = std::move(security);
-  poked_ = true;
+  turn_requested_ = true;
 }
 
 std::vector<FileDescriptor> Host::release_listeners() {
@@ -38,7 +38,7 @@ HostStats Host::counts() const {
 
 bool Host::wants_turn() const {
   if (paused_) return false;
-  return poked_ || !scheduled_.empty() || !handshaking_.empty() || submitter_.any_finished() ||
+  return turn_requested_ || !scheduled_.empty() || !handshaking_.empty() || submitter_.any_finished() ||
          (peers_ != nullptr && peers_->has_events());
 }
 
@@ -54,11 +54,11 @@ Instant Host::next_deadline() const {
 
 void Host::turn(Instant now) {
   ++counts_.turns;
-  poked_ = false;
+  turn_requested_ = false;
   handler_.tick(now, wall_now());
   finish_jobs();
   if (peers_ != nullptr) peers_->deliver_events();
-  close_overdue(now);
+  close_expired(now);
   for (const auto& listener : listeners_) accept_clients(*listener, now);
   serving_.swap(scheduled_);
   for (const ConnectionId id : serving_) {
@@ -92,7 +92,7 @@ void Host::schedule(ClientSocket& connection) {
 
 void Host::run_handshakes() {
   if (handshaking_.empty()) return;
-  const Instant until = monotonic_now() + kHandshakesEachTurn;
+  const Instant until = monotonic_now() + kHandshakeTimePerTurn;
   while (!handshaking_.empty() && monotonic_now() < until) {
     ClientSocket* connection = find(handshaking_.front());
     handshaking_.pop_front();
@@ -128,7 +128,7 @@ void Host::drop(ClientSocket& connection) {
 void Host::accept_clients(Listener& listener, Instant now) {
   if (!listener.ready()) return;
   for (int taken = 0; taken < kAcceptMax; ++taken) {
-    const Instant available_at = quotas_.may_accept_at(listener.name(), now);
+    const Instant available_at = quotas_.next_accept_time(listener.name(), now);
     // The nodes of a secure cluster connect to the client port, and must not wait until a client leaves.
     const bool accepts_peers = listener.security.tls != nullptr && peers_ != nullptr && peers_->authenticates_peers();
     const bool is_over_quota = accepts_peers && available_at == Instant::never();
@@ -149,7 +149,7 @@ void Host::accept_clients(Listener& listener, Instant now) {
       return;
     }
   }
-  poked_ = true;  // more clients may be waiting
+  turn_requested_ = true;  // more clients may be waiting
 }
 
 void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_over_quota) {
@@ -195,7 +195,7 @@ void Host::forget(ClientSocket& connection) {
 
 // Sends before it reads: responses that are sent free memory for new requests.
 void Host::serve(ClientSocket& connection) {
-  if (connection.may_be_peer && came_from_peer(connection)) return;
+  if (connection.may_be_peer && try_hand_off_to_peer_transport(connection)) return;
   if (connection.is_over_quota) {
     ++counts_.rejected;
     if (rejection_log_.try_acquire(monotonic_now())) {
@@ -212,7 +212,7 @@ void Host::serve(ClientSocket& connection) {
 
 // Returns true if the connection comes from another node and was handed to the peer transport, or if that is not known
 // yet.
-bool Host::came_from_peer(ClientSocket& connection) {
+bool Host::try_hand_off_to_peer_transport(ClientSocket& connection) {
   if (!connection.readable()) return true;
   std::array<uint8_t, kConnectionPreface.size()> first{};
   const ClientSocket::Read seen = connection.peek(first);
@@ -253,14 +253,14 @@ bool Host::send_to(ClientSocket& connection) {
   if (sent.size != 0 && !connection.closing) {
     handler_.client_sent(connection.id(), sent.size);
     // The handler may want to read from this client again, or may have waited for this.
-    if (connection.reading_stopped || draining_) poked_ = true;
+    if (connection.reading_stopped || draining_) turn_requested_ = true;
   }
   if (sent.state == OutputQueue::State::more) schedule(connection);
   const bool done = connection.closing && sent.state == OutputQueue::State::empty;
   if (!done && sent.state != OutputQueue::State::broken) return true;
   if (!connection.closing) {
     handler_.client_closed(connection.id());
-    poked_ = true;
+    turn_requested_ = true;
   }
   forget(connection);
   return false;
@@ -287,7 +287,7 @@ void Host::perform(Instant now) {
     if (connection->output().empty()) {
       forget(*connection);
     } else {
-      closing_.emplace_back(now + kClosingMax, id);
+      closing_.emplace_back(now + kCloseTimeout, id);
     }
   }
   if (peers_ != nullptr && !effects_.messages.empty()) peers_->send(effects_.messages);
@@ -299,7 +299,7 @@ void Host::perform(Instant now) {
   touched_.clear();
 }
 
-void Host::close_overdue(Instant now) {
+void Host::close_expired(Instant now) {
   size_t due = 0;
   while (due < closing_.size() && closing_[due].first <= now) {
     ClientSocket* connection = find(closing_[due++].second);

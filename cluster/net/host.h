@@ -10,7 +10,7 @@
 //
 // The host keeps whatever the system does not take yet. The handler limits how much that becomes: it is notified of
 // what was sent, and stops reading from clients that do not read. A connection that the handler closes ends when
-// everything is sent, or after kClosingMax.
+// everything is sent, or after kCloseTimeout.
 #pragma once
 
 #include <deque>
@@ -42,7 +42,7 @@ struct HostStats {
 
 class Host final : public EventHandler, private ClientSocket::Owner {
  public:
-  static constexpr Duration kClosingMax = Duration::from_s(10);
+  static constexpr Duration kCloseTimeout = Duration::from_s(10);
 
   // The arguments must outlive the host. `settings` may be null: then there are no limits on connections.
   Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const SettingValues* settings, LogSink& sink);
@@ -58,15 +58,15 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void connect_peers(PeerTransport& peers) { peers_ = &peers; }
 
   // Gives the handler a turn soon. Call it after a call to the handler between turns.
-  void poke() { poked_ = true; }
+  void poke() { turn_requested_ = true; }
   // Gives the handler a turn after everything that is sent. A handler that stops waits for its last responses to be
   // sent.
-  void drain() { draining_ = poked_ = true; }
+  void drain() { draining_ = turn_requested_ = true; }
   // A paused host gives its handler no turns, as if its process were stopped. What others send waits in their sockets.
   void pause() { paused_ = true; }
   void resume() {
     paused_ = false;
-    poked_ = true;
+    turn_requested_ = true;
   }
   [[nodiscard]] bool paused() const { return paused_; }
   [[nodiscard]] HostStats counts() const;
@@ -83,7 +83,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   static constexpr Duration kAcceptRetry = Duration::from_ms(100);
   // A handshake costs as much as a hundred small requests. So handshakes get only a part of each turn, after the
   // established connections.
-  static constexpr Duration kHandshakesEachTurn = Duration::from_ms(2);
+  static constexpr Duration kHandshakeTimePerTurn = Duration::from_ms(2);
 
   using Connections = std::unordered_map<uint64_t, std::unique_ptr<ClientSocket>>;
 
@@ -95,13 +95,13 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void accept_clients(Listener& listener, Instant now);
   void open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_over_quota);
   void serve(ClientSocket& connection);
-  bool came_from_peer(ClientSocket& connection);
+  bool try_hand_off_to_peer_transport(ClientSocket& connection);
   bool read_from(ClientSocket& connection);
   bool send_to(ClientSocket& connection);
   void perform(Instant now);
   ClientSocket* find(ConnectionId id);
   void forget(ClientSocket& connection);
-  void close_overdue(Instant now);
+  void close_expired(Instant now);
 
   Loop& loop_;
   ProtocolHandler& handler_;
@@ -123,7 +123,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   Effects effects_;
   HostStats counts_;
   uint64_t next_id_ = 1;
-  bool poked_ = true;
+  bool turn_requested_ = true;
   bool draining_ = false;
   bool paused_ = false;
 };

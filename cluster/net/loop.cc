@@ -14,47 +14,47 @@ namespace ottla {
 
 namespace {
 
-sigset_t only_pipe_signal() {
+sigset_t sigpipe_set() {
   sigset_t set;
   ::sigemptyset(&set);
   ::sigaddset(&set, SIGPIPE);
   return set;
 }
 
-std::mutex pipe_action_mutex;  // one for the process, as the action is
+std::mutex sigpipe_action_mutex;  // one for the process, as the action is
 // Forks wait for the mutex. The system removes these handlers when the library is unloaded.
-[[maybe_unused]] const int forks_wait =
-    ::pthread_atfork([] { pipe_action_mutex.lock(); },  //
-                     [] { pipe_action_mutex.unlock(); }, [] { pipe_action_mutex.unlock(); });
+[[maybe_unused]] const int atfork_registration =
+    ::pthread_atfork([] { sigpipe_action_mutex.lock(); },  //
+                     [] { sigpipe_action_mutex.unlock(); }, [] { sigpipe_action_mutex.unlock(); });
 
 }  // namespace
 
-Loop::PipeSignal::PipeSignal() : turn_(pipe_action_mutex) {
-  const sigset_t pipe = only_pipe_signal();
+Loop::SigpipeGuard::SigpipeGuard() : turn_(sigpipe_action_mutex) {
+  const sigset_t pipe = sigpipe_set();
   sigset_t before;
   OTTLA_ASSERT(::pthread_sigmask(SIG_BLOCK, &pipe, &before) == 0);
   was_blocked_ = ::sigismember(&before, SIGPIPE) == 1;
   OTTLA_ASSERT(::sigaction(SIGPIPE, nullptr, &action_) == 0);
 }
 
-Loop::PipeSignal::~PipeSignal() {
+Loop::SigpipeGuard::~SigpipeGuard() {
   // The lock is still held when the loop could not be made, for lack of a descriptor for example.
   if (turn_.owns_lock()) restore_action();
   if (was_blocked_) return;
   // A signal that arrived while it was blocked was caused by this loop, so it must not reach the program now.
-  const sigset_t pipe = only_pipe_signal();
+  const sigset_t pipe = sigpipe_set();
   const timespec at_once{};
   while (::sigtimedwait(&pipe, nullptr, &at_once) == SIGPIPE) {
   }
   (void)::pthread_sigmask(SIG_UNBLOCK, &pipe, nullptr);
 }
 
-void Loop::PipeSignal::restore_action() {
+void Loop::SigpipeGuard::restore_action() {
   OTTLA_ASSERT(::sigaction(SIGPIPE, &action_, nullptr) == 0);
   turn_.unlock();
 }
 
-Loop::Loop() : events_(port_), scope_(events_) { pipe_signal_.restore_action(); }
+Loop::Loop() : events_(port_), scope_(events_) { sigpipe_guard_.restore_action(); }
 Loop::~Loop() noexcept(false) = default;
 
 void Loop::leave(EventHandler& member) {
@@ -72,10 +72,10 @@ void Loop::run_until(const std::function<bool()>& done) {
     // so it comes before whatever has arrived meanwhile.
     if (std::exchange(has_polled, false) && events_.isRunnable()) continue;
     has_polled = true;
-    if (anyone_wants_turn() || events_.isRunnable()) {
+    if (any_handler_wants_turn() || events_.isRunnable()) {
       port_.poll();
     } else {
-      set_alarm();
+      arm_timer();
       port_.wait();
     }
   }
@@ -91,18 +91,18 @@ void Loop::take_turns() {
   }
 }
 
-bool Loop::anyone_wants_turn() const {
+bool Loop::any_handler_wants_turn() const {
   return std::any_of(members_.begin(), members_.end(), [](const EventHandler* member) { return member->wants_turn(); });
 }
 
-void Loop::set_alarm() {
+void Loop::arm_timer() {
   Instant wanted = Instant::never();
   for (const EventHandler* member : members_) wanted = std::min(wanted, member->next_deadline());
-  if (wanted >= alarm_at_) return;
-  alarm_at_ = wanted;
+  if (wanted >= timer_deadline_) return;
+  timer_deadline_ = wanted;
   const Duration delay = std::max(wanted - monotonic_now(), Duration());
   const kj::TimePoint at = kj::systemPreciseMonotonicClock().now() + delay.ns() * kj::NANOSECONDS;
-  alarm_ = port_.getTimer().atTime(at).then([this] { alarm_at_ = Instant::never(); }).eagerlyEvaluate(nullptr);
+  timer_ = port_.getTimer().atTime(at).then([this] { timer_deadline_ = Instant::never(); }).eagerlyEvaluate(nullptr);
 }
 
 }  // namespace ottla

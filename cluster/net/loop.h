@@ -51,12 +51,12 @@ class Loop {
 
  private:
   // Protects the process's handling of SIGPIPE. It is made before KJ's objects and goes after them.
-  class PipeSignal {
+  class SigpipeGuard {
    public:
-    PipeSignal();
-    ~PipeSignal();
-    PipeSignal(const PipeSignal&) = delete;
-    PipeSignal& operator=(const PipeSignal&) = delete;
+    SigpipeGuard();
+    ~SigpipeGuard();
+    SigpipeGuard(const SigpipeGuard&) = delete;
+    SigpipeGuard& operator=(const SigpipeGuard&) = delete;
     // Puts back the signal action that KJ replaced.
     void restore_action();
 
@@ -73,18 +73,18 @@ class Loop {
   static constexpr uint kEventsMax = 4096;
 
   void take_turns();
-  [[nodiscard]] bool anyone_wants_turn() const;
-  void set_alarm();
+  [[nodiscard]] bool any_handler_wants_turn() const;
+  void arm_timer();
 
-  PipeSignal pipe_signal_;
+  SigpipeGuard sigpipe_guard_;
   kj::UnixEventPort port_;
   kj::EventLoop events_;
   kj::WaitScope scope_;
   std::vector<EventHandler*> members_;
   // KJ's timer. When a deadline moves away, the timer stays and fires too early, which is cheaper than moving it each
   // time.
-  kj::Promise<void> alarm_ = nullptr;
-  Instant alarm_at_ = Instant::never();
+  kj::Promise<void> timer_ = nullptr;
+  Instant timer_deadline_ = Instant::never();
 };
 
 }  // namespace ottla

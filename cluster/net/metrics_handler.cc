@@ -23,7 +23,7 @@ Instant MetricsHandler::next_deadline() const {
 }
 
 void MetricsHandler::client_opened(ConnectionId connection, ListenerId, const ClientAddress&) {
-  requests_.emplace(connection.value(), Waiting{{}, now_ + kRequestTime});
+  requests_.emplace(connection.value(), Waiting{{}, now_ + kRequestTimeout});
 }
 
 void MetricsHandler::client_received(ConnectionId connection, size_t size) {

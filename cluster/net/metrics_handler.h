@@ -33,7 +33,7 @@ class MetricsHandler final : public ProtocolHandler {
   void turn_ended(Instant) override {}
 
   static constexpr size_t kRequestMax = size_t{8} * 1024;
-  static constexpr Duration kRequestTime = Duration::from_s(10);
+  static constexpr Duration kRequestTimeout = Duration::from_s(10);
 
  private:
   struct Waiting {

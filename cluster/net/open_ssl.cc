@@ -42,40 +42,40 @@ Result<const OpenSsl*, std::string> OpenSsl::load() {
   return &*loaded;
 }
 
-SslMemory::SslMemory() : bio_(OpenSsl::get().BIO_new(OpenSsl::get().BIO_s_mem()), &free_bio) {
+MemoryBio::MemoryBio() : bio_(OpenSsl::get().BIO_new(OpenSsl::get().BIO_s_mem()), &free_bio) {
   OTTLA_ASSERT(bio_ != nullptr);
 }
 
-SslMemory::SslMemory(std::string_view to_read)
+MemoryBio::MemoryBio(std::string_view to_read)
     : bio_(OpenSsl::get().BIO_new_mem_buf(to_read.empty() ? "" : to_read.data(), static_cast<int>(to_read.size())),
            &free_bio) {
   OTTLA_ASSERT(bio_ != nullptr);
 }
 
-std::string SslMemory::written() const {
+std::string MemoryBio::written() const {
   char* text = nullptr;
   const long size = OpenSsl::get().BIO_ctrl(bio(), BIO_CTRL_INFO, 0, &text);
   return size <= 0 ? std::string() : std::string(text, static_cast<size_t>(size));
 }
 
-SslOwned<X509> SslMemory::next_certificate() const {
+SslPtr<X509> MemoryBio::next_certificate() const {
   return {OpenSsl::get().PEM_read_bio_X509(bio(), nullptr, &password_callback, nullptr), OpenSsl::get().X509_free};
 }
 
-SslOwned<EVP_PKEY> SslMemory::private_key(const std::optional<std::string>& password) const {
+SslPtr<EVP_PKEY> MemoryBio::private_key(const std::optional<std::string>& password) const {
   auto* given = const_cast<std::string*>(password ? &*password : nullptr);
   return {OpenSsl::get().PEM_read_bio_PrivateKey(bio(), nullptr, &password_callback, given),
           OpenSsl::get().EVP_PKEY_free};
 }
 
-SslOwned<EVP_PKEY> SslMemory::public_key() const {
+SslPtr<EVP_PKEY> MemoryBio::public_key() const {
   return {OpenSsl::get().PEM_read_bio_PUBKEY(bio(), nullptr, &password_callback, nullptr),
           OpenSsl::get().EVP_PKEY_free};
 }
 
 std::string subject_of(const X509* certificate) {
   const OpenSsl& ssl = OpenSsl::get();
-  const SslMemory text;
+  const MemoryBio text;
   constexpr unsigned long kInUtf8 = XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB;
   return ssl.X509_NAME_print_ex(text.bio(), ssl.X509_get_subject_name(certificate), 0, kInUtf8) < 0 ? ""
                                                                                                     : text.written();

@@ -139,23 +139,23 @@ struct OpenSsl {
 
 // An object of OpenSSL's, with the function that frees it.
 template <class T>
-using SslOwned = std::unique_ptr<T, void (*)(T*)>;
+using SslPtr = std::unique_ptr<T, void (*)(T*)>;
 
 // Bytes that OpenSSL reads or writes.
-class SslMemory {
+class MemoryBio {
  public:
-  SslMemory();
-  explicit SslMemory(std::string_view to_read);  // which outlives this object
+  MemoryBio();
+  explicit MemoryBio(std::string_view to_read);  // which outlives this object
   [[nodiscard]] BIO* bio() const { return bio_.get(); }
   [[nodiscard]] std::string written() const;
 
   // These read one block of PEM after another. Null: there is none.
-  [[nodiscard]] SslOwned<X509> next_certificate() const;
-  [[nodiscard]] SslOwned<EVP_PKEY> private_key(const std::optional<std::string>& password = std::nullopt) const;
-  [[nodiscard]] SslOwned<EVP_PKEY> public_key() const;
+  [[nodiscard]] SslPtr<X509> next_certificate() const;
+  [[nodiscard]] SslPtr<EVP_PKEY> private_key(const std::optional<std::string>& password = std::nullopt) const;
+  [[nodiscard]] SslPtr<EVP_PKEY> public_key() const;
 
  private:
-  SslOwned<BIO> bio_;
+  SslPtr<BIO> bio_;
 };
 
 // "CN=billing,O=Shop", as Kafka writes it (RFC 2253).

@@ -51,7 +51,7 @@ Result<SigningKey, std::string> SigningKey::read(std::string_view kind, const st
   OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
   const std::string whole = der(DerTag::sequence, der(DerTag::sequence, kind) + der(DerTag::bits, '\0' + key));
   SigningKey made;
-  made.key_.reset(ssl->d2i_PUBKEY_bio(SslMemory(whole).bio(), nullptr), ssl->EVP_PKEY_free);
+  made.key_.reset(ssl->d2i_PUBKEY_bio(MemoryBio(whole).bio(), nullptr), ssl->EVP_PKEY_free);
   made.is_rsa_ = is_rsa;
   ssl->ERR_clear_error();
   if (made.key_ == nullptr) return Failure(std::string("its numbers are no key"));
@@ -60,12 +60,12 @@ Result<SigningKey, std::string> SigningKey::read(std::string_view kind, const st
   return made;
 }
 
-bool SigningKey::has_signed(std::string_view text, std::string_view signature) const {
+bool SigningKey::verify_signature(std::string_view text, std::string_view signature) const {
   if (!is_rsa_ && signature.size() != 2 * kP256Size) return false;
   const std::string proof =
       is_rsa_ ? std::string(signature) : der_pair(signature.substr(0, kP256Size), signature.substr(kP256Size));
   const OpenSsl& ssl = OpenSsl::get();
-  const SslOwned<EVP_MD_CTX> check(ssl.EVP_MD_CTX_new(), ssl.EVP_MD_CTX_free);
+  const SslPtr<EVP_MD_CTX> check(ssl.EVP_MD_CTX_new(), ssl.EVP_MD_CTX_free);
   const bool fits = check != nullptr &&
                     ssl.EVP_DigestVerifyInit(check.get(), nullptr, ssl.EVP_sha256(), nullptr, key_.get()) == 1 &&
                     ssl.EVP_DigestVerify(check.get(), BytesView::of(proof).data(), proof.size(),

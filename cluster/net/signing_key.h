@@ -18,7 +18,7 @@ class SigningKey {
   static Result<SigningKey, std::string> p256(std::string_view x, std::string_view y);
 
   [[nodiscard]] std::string_view algorithm() const { return is_rsa_ ? "RS256" : "ES256"; }
-  [[nodiscard]] bool has_signed(std::string_view text, std::string_view signature) const;
+  [[nodiscard]] bool verify_signature(std::string_view text, std::string_view signature) const;
 
  private:
   static Result<SigningKey, std::string> read(std::string_view kind, const std::string& key, bool is_rsa);

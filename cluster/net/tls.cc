@@ -31,7 +31,7 @@ std::string take_error() {
 // Returns what is wrong.
 std::string use_certificates(SSL_CTX* context, const std::string& pem) {
   const OpenSsl& ssl = OpenSsl::get();
-  const SslMemory reader(pem);
+  const MemoryBio reader(pem);
   size_t count = 0;
   while (const auto certificate = reader.next_certificate()) {
     const long taken = count++ == 0 ? ssl.SSL_CTX_use_certificate(context, certificate.get())
@@ -44,7 +44,7 @@ std::string use_certificates(SSL_CTX* context, const std::string& pem) {
 
 std::string use_key(SSL_CTX* context, const std::string& pem, const std::optional<std::string>& password) {
   const OpenSsl& ssl = OpenSsl::get();
-  const auto key = SslMemory(pem).private_key(password);
+  const auto key = MemoryBio(pem).private_key(password);
   if (key == nullptr) {
     (void)take_error();
     return password ? "the private key cannot be read; is its password right?"
@@ -58,7 +58,7 @@ std::string use_key(SSL_CTX* context, const std::string& pem, const std::optiona
 
 std::string trust(SSL_CTX* context, const std::string& pem) {
   const OpenSsl& ssl = OpenSsl::get();
-  const SslMemory reader(pem);
+  const MemoryBio reader(pem);
   size_t count = 0;
   for (; const auto certificate = reader.next_certificate(); ++count)
     ssl.X509_STORE_add_cert(ssl.SSL_CTX_get_cert_store(context), certificate.get());
@@ -79,10 +79,10 @@ std::optional<std::string> find_cipher_suite(const SSL_CTX* context, std::string
 }
 
 // Sets the versions of TLS and the cipher suites. Returns what is wrong.
-std::string use_protocols(SSL_CTX* context, bool enables_1_2, bool enables_1_3,
+std::string use_protocols(SSL_CTX* context, bool enable_tls_1_2, bool enable_tls_1_3,
                           const std::vector<std::string>& suites) {
   const OpenSsl& ssl = OpenSsl::get();
-  if (!enables_1_2 && !enables_1_3)
+  if (!enable_tls_1_2 && !enable_tls_1_3)
     return "ssl.enabled.protocols: expects TLSv1.2, or TLSv1.3 if ssl.protocol allows it";
   if (!suites.empty()) {
     std::string of_1_2;
@@ -98,13 +98,13 @@ std::string use_protocols(SSL_CTX* context, bool enables_1_2, bool enables_1_3,
       std::string& list = suite.find("_WITH_") == suite.npos ? of_1_3 : of_1_2;
       list += (list.empty() ? "" : ":") + *name;
     }
-    enables_1_2 &= !of_1_2.empty() && ssl.SSL_CTX_set_cipher_list(context, of_1_2.c_str()) == 1;
-    enables_1_3 &= !of_1_3.empty() && ssl.SSL_CTX_set_ciphersuites(context, of_1_3.c_str()) == 1;
-    if (!enables_1_2 && !enables_1_3) return "ssl.cipher.suites: none is for a version of TLS that is enabled";
+    enable_tls_1_2 &= !of_1_2.empty() && ssl.SSL_CTX_set_cipher_list(context, of_1_2.c_str()) == 1;
+    enable_tls_1_3 &= !of_1_3.empty() && ssl.SSL_CTX_set_ciphersuites(context, of_1_3.c_str()) == 1;
+    if (!enable_tls_1_2 && !enable_tls_1_3) return "ssl.cipher.suites: none is for a version of TLS that is enabled";
     ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_DH_AUTO, 1, nullptr);  // a server needs parameters for TLS_DHE_ suites
   }
-  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, enables_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION, nullptr);
-  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, enables_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION, nullptr);
+  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, enable_tls_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION, nullptr);
+  ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, enable_tls_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION, nullptr);
   return "";
 }
 
@@ -113,7 +113,7 @@ std::string use_protocols(SSL_CTX* context, bool enables_1_2, bool enables_1_3,
 int check_pinned(X509_STORE_CTX* chain, void* fingerprint) {
   const OpenSsl& ssl = OpenSsl::get();
   const auto* sent = reinterpret_cast<OPENSSL_STACK*>(ssl.X509_STORE_CTX_get0_untrusted(chain));
-  const SslOwned<OPENSSL_STACK> trusted(ssl.OPENSSL_sk_new_null(), ssl.OPENSSL_sk_free);
+  const SslPtr<OPENSSL_STACK> trusted(ssl.OPENSSL_sk_new_null(), ssl.OPENSSL_sk_free);
   OTTLA_ASSERT(trusted != nullptr);
   for (int i = 0; i < ssl.OPENSSL_sk_num(sent); ++i) {
     const auto* one = static_cast<X509*>(ssl.OPENSSL_sk_value(sent, i));
@@ -146,13 +146,13 @@ struct SocketBio {
   }
   static int receive(BIO* bio, char* into, int size) {
     TlsSession::Wire& wire = wire_of(bio);
-    if (wire.may_receive == 0) {
+    if (wire.read_budget == 0) {
       errno = EMSGSIZE;
       return transfer(bio, -1, BIO_FLAGS_READ);
     }
     const auto receive = [&] { return ::recv(wire.socket, into, static_cast<size_t>(size), 0); };
     const int64_t got = retry_interrupted(receive);
-    if (got > 0) wire.may_receive -= std::min(wire.may_receive, static_cast<size_t>(got));
+    if (got > 0) wire.read_budget -= std::min(wire.read_budget, static_cast<size_t>(got));
     return transfer(bio, got, BIO_FLAGS_READ);
   }
   static long control(BIO*, int what, long, void*) { return what == BIO_CTRL_FLUSH ? 1 : 0; }
@@ -186,16 +186,16 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
   const std::shared_ptr<TlsServer> server(new TlsServer(context));
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
-  std::string problem = use_protocols(context, options.enables_1_2, options.enables_1_3, options.cipher_suites);
+  std::string problem = use_protocols(context, options.enable_tls_1_2, options.enable_tls_1_3, options.cipher_suites);
   if (problem.empty()) problem = use_certificates(context, options.certificates);
   if (problem.empty()) problem = use_key(context, options.key, options.key_password);
   if (problem.empty() && options.trusted) {
     problem = trust(context, *options.trusted);
     // A client with several certificates chooses by these names.
-    for (const SslMemory reader(*options.trusted); const auto one = reader.next_certificate();)
+    for (const MemoryBio reader(*options.trusted); const auto one = reader.next_certificate();)
       ssl.SSL_CTX_add_client_CA(context, one.get());
     ssl.ERR_clear_error();
-    ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (options.needs_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+    ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (options.require_client_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                            nullptr);
     // No session is resumed, so every connection shows its certificate anew.
     ssl.SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
@@ -223,10 +223,10 @@ Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& o
   const OpenSsl& ssl = **loaded;
   SSL_CTX* context = ssl.SSL_CTX_new(ssl.TLS_client_method());
   OTTLA_ASSERT(context != nullptr);
-  std::shared_ptr<TlsClient> client(new TlsClient(context, options.checks_name));
+  std::shared_ptr<TlsClient> client(new TlsClient(context, options.verify_hostname));
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  std::string problem = use_protocols(context, options.enables_1_2, options.enables_1_3, options.cipher_suites);
+  std::string problem = use_protocols(context, options.enable_tls_1_2, options.enable_tls_1_3, options.cipher_suites);
   if (!problem.empty()) return Failure(std::move(problem));
   if (!options.pinned.empty()) {
     client->pinned_ = options.pinned;
@@ -251,7 +251,7 @@ std::unique_ptr<TlsSession> TlsClient::connect(int socket, const std::string& ho
   if (!host.empty())
     ssl.SSL_ctrl(session->ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
                  const_cast<char*>(host.c_str()));
-  if (checks_name_) ssl.SSL_set1_host(session->ssl_, host.c_str());
+  if (verify_hostname_) ssl.SSL_set1_host(session->ssl_, host.c_str());
   return session;
 }
 
@@ -291,7 +291,7 @@ TlsSession::Outcome TlsSession::classify(int result) {
 
 TlsSession::Outcome TlsSession::continue_handshake() {
   OpenSsl::get().ERR_clear_error();
-  wire_.may_receive = kReceiveMax;
+  wire_.read_budget = kReceiveMax;
   return classify(OpenSsl::get().SSL_do_handshake(ssl_));
 }
 
@@ -304,7 +304,7 @@ std::string TlsSession::peer_name() const {
 TlsSession::Transfer TlsSession::read(std::span<uint8_t> into) {
   const OpenSsl& ssl = OpenSsl::get();
   ssl.ERR_clear_error();
-  wire_.may_receive = kReceiveMax;
+  wire_.read_budget = kReceiveMax;
   const int size = static_cast<int>(std::min<size_t>(into.size(), INT_MAX));
   const int got = ssl.SSL_read(ssl_, into.data(), size);
   return {classify(got), got > 0 ? static_cast<size_t>(got) : 0};

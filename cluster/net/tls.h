@@ -54,7 +54,7 @@ class TlsSession {
   // client could send those endlessly.
   struct Wire {
     int socket;
-    size_t may_receive = 0;
+    size_t read_budget = 0;
     bool more_follows = false;
   };
   friend struct SocketBio;
@@ -72,10 +72,10 @@ class TlsServer {
     std::string certificates;  // PEM: the server's own one first, then its chain
     std::string key;           // PEM
     std::optional<std::string> key_password{};
-    bool enables_1_2 = true;  // beside TLS 1.3
-    bool enables_1_3 = true;
+    bool enable_tls_1_2 = true;  // beside TLS 1.3
+    bool enable_tls_1_3 = true;
     std::optional<std::string> trusted{};  // PEM: clients are asked for a certificate that one of these CAs has signed
-    bool needs_certificate = false;        // of every client
+    bool require_client_certificate = false;        // of every client
     // By their IANA names; empty: OpenSSL's. A version of TLS for which there is none is not used.
     std::vector<std::string> cipher_suites{};
   };
@@ -102,13 +102,13 @@ class TlsClient {
  public:
   struct Options {
     std::string trusted{};    // PEM; empty: those that the system trusts
-    bool checks_name = true;  // a server must have a certificate for the host name that the client used
+    bool verify_hostname = true;  // a server must have a certificate for the host name that the client used
     std::string own{};        // PEM: the key and the certificates for servers that request them
     std::optional<std::string> key_password{};
     // In place of `trusted`: the fingerprint of the only trusted CA. The server has to include that CA in its chain.
     std::string pinned{};
-    bool enables_1_2 = true;  // these three as for a server
-    bool enables_1_3 = true;
+    bool enable_tls_1_2 = true;  // these three as for a server
+    bool enable_tls_1_3 = true;
     std::vector<std::string> cipher_suites{};
   };
   static Result<std::shared_ptr<TlsClient>, std::string> make(const Options& options);
@@ -119,9 +119,9 @@ class TlsClient {
   [[nodiscard]] std::unique_ptr<TlsSession> connect(int socket, const std::string& host) const;
 
  private:
-  TlsClient(ssl_ctx_st* context, bool checks_name) : context_(context), checks_name_(checks_name) {}
+  TlsClient(ssl_ctx_st* context, bool verify_hostname) : context_(context), verify_hostname_(verify_hostname) {}
   ssl_ctx_st* context_;
-  bool checks_name_;
+  bool verify_hostname_;
   std::string pinned_;
 };
 

@@ -62,7 +62,7 @@ struct Node::Parts {
   std::unique_ptr<CertificateReloader> certificates;
   std::unique_ptr<AddressBook> addresses;  // of the other nodes
   std::unique_ptr<MetricsHandler> page;
-  std::unique_ptr<Host> page_host;
+  std::unique_ptr<Host> metrics_host;
   std::vector<std::string> listeners;
   std::string bootstrap;
   std::string local_address;
@@ -117,10 +117,10 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     return Failure(StartError{*foreign + " is refused: it names this node, but the address is not one of this machine",
                               ErrorCode::unsupported_setting});
   }
-  const bool joins = !cluster_to_join(settings).empty();
+  const bool joins = !join_addresses(settings).empty();
   // Nodes of one process know each other, and accept no connections from other nodes.
   const bool is_reachable = options.links != nullptr && options.cluster == nullptr;
-  if (!is_reachable && (joins || !first_voters(settings).empty())) {
+  if (!is_reachable && (joins || !initial_voters(settings).empty())) {
     return Failure(StartError{"the settings name other nodes, and an embedded cluster cannot reach any",
                               ErrorCode::unsupported_setting});
   }
@@ -147,7 +147,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   if (!chooses) {
     OTTLA_TRY(parts->disks, open_disks(settings, options.open_disk));
   } else {
-    OTTLA_TRY(LockedDirectory left, find_previous_directory(directory, chosen_id(settings)));
+    OTTLA_TRY(LockedDirectory left, find_previous_directory(directory, configured_node_id(settings)));
     if (left.disk != nullptr) parts->use(settings, std::move(left));
   }
 
@@ -203,7 +203,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
                         .id = BrokerId(static_cast<int32_t>(settings.get(settings::kNodeId))),
                         .incarnation = parts->broker->incarnation(),
                         .features = {},
-                        .address = address_for_nodes(settings, controllers, clients)};
+                        .address = inter_node_address(settings, controllers, clients)};
     options.links->start(self, *parts->handler);
     parts->host->connect_peers(*options.links);
   }
@@ -221,8 +221,8 @@ void Node::Parts::listen(const SettingValues& settings, std::vector<BoundListene
                          std::vector<BoundListener> controllers) {
   const Endpoint& first = (clients.empty() ? controllers : clients).front().endpoint;
   bootstrap = address_text(first.advertised_host, first.advertised_port);
-  const bool is_everywhere = first.host.empty() || first.host == "0.0.0.0";
-  local_address = address_text(is_everywhere ? "127.0.0.1" : first.host, first.port);
+  const bool is_wildcard = first.host.empty() || first.host == "0.0.0.0";
+  local_address = address_text(is_wildcard ? "127.0.0.1" : first.host, first.port);
   uint32_t id = 0;
   for (BoundListener& client : clients) {
     const Endpoint& endpoint = client.endpoint;
@@ -248,8 +248,8 @@ void Node::Parts::serve_metrics(Loop& loop, const NodeOptions& options, std::str
     write_process_metrics(text);
     return text;
   });
-  page_host = std::make_unique<Host>(loop, *page, *options.threads, nullptr, *options.sink);
-  page_host->listen(ListenerId(0), "METRICS", std::move(socket), {});
+  metrics_host = std::make_unique<Host>(loop, *page, *options.threads, nullptr, *options.sink);
+  metrics_host->listen(ListenerId(0), "METRICS", std::move(socket), {});
 }
 
 Node::Node(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
@@ -270,12 +270,12 @@ bool Node::stopped() const { return parts_->broker->stopped(); }
 
 void Node::pause() {
   parts_->host->pause();
-  if (parts_->page_host != nullptr) parts_->page_host->pause();
+  if (parts_->metrics_host != nullptr) parts_->metrics_host->pause();
 }
 
 void Node::resume() {
   parts_->host->resume();
-  if (parts_->page_host != nullptr) parts_->page_host->resume();
+  if (parts_->metrics_host != nullptr) parts_->metrics_host->resume();
 }
 
 bool Node::paused() const { return parts_->host->paused(); }

@@ -201,12 +201,12 @@ int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t nod
     auto prepared = prepare_startup(loaded.values, source, node_count, entropy);
     if (!prepared.ok())
       return print_error(prepared.error().text,
-                         prepared.error().code == ErrorCode::bad_setting ? kNodeMisused : kNodeFailed);
+                         prepared.error().code == ErrorCode::bad_setting ? kNodeConfigError : kNodeFailed);
     secure = std::move(*prepared);
   }
-  check_together(loaded);
-  for (const std::string& error : loaded.errors) print_error(error, kNodeMisused);
-  if (!loaded.errors.empty()) return kNodeMisused;
+  validate_combined_settings(loaded);
+  for (const std::string& error : loaded.errors) print_error(error, kNodeConfigError);
+  if (!loaded.errors.empty()) return kNodeConfigError;
   set_up_heap();
   raise_descriptor_limit();
   // This comes before any thread starts, because threads inherit the signal mask.

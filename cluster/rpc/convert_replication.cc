@@ -66,8 +66,8 @@ ReplicationResponse::Partition read_response_partition(peer::ReplicationResponse
 }
 
 // A message may refer to bytes that begin at a word.
-bool can_be_lent(const Bytes& batches) {
-  return batches.size() >= MessageBuffers::kKeptMin &&
+bool is_zero_copy_eligible(const Bytes& batches) {
+  return batches.size() >= MessageBuffers::kZeroCopySizeMin &&
          reinterpret_cast<uintptr_t>(batches.data()) % alignof(capnp::word) == 0;
 }
 
@@ -80,7 +80,7 @@ void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder me
     const auto& [stream, start, batches, high_watermark, log_start, leadership_check] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setStart(start.value());
-    if (lent != nullptr && can_be_lent(batches)) {
+    if (lent != nullptr && is_zero_copy_eligible(batches)) {
       list[i].adoptBatches(capnp::Orphanage::getForMessageContaining(message).referenceExternalData(data_of(batches)));
       lent->push_back(batches);
     } else {

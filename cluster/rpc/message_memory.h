@@ -18,14 +18,14 @@ namespace ottla {
 class MessageBuffers {
  public:
   // Smaller parts are copied, so that they do not keep a whole message.
-  static constexpr size_t kKeptMin = size_t{4} * 1024;
+  static constexpr size_t kZeroCopySizeMin = size_t{4} * 1024;
 
   [[nodiscard]] Bytes keep(BytesView part) const {
     const auto has_it = [&](const Bytes* whole) {
       return part.begin() >= whole->view().begin() && part.end() <= whole->view().end();
     };
     const auto whole =
-        part.size() < kKeptMin ? messages_.end() : std::find_if(messages_.begin(), messages_.end(), has_it);
+        part.size() < kZeroCopySizeMin ? messages_.end() : std::find_if(messages_.begin(), messages_.end(), has_it);
     return whole == messages_.end() ? Bytes::copy_of(part) : (*whole)->slice_of(part);
   }
 

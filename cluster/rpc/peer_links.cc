@@ -17,10 +17,10 @@ namespace ottla {
 namespace {
 
 // Looking up a name may take seconds.
-class NameLookup final : public Job {
+class DnsLookupJob final : public Job {
  public:
   static constexpr std::string_view kName = "name lookup";
-  NameLookup(std::string host, uint16_t port) : host_(std::move(host)), port_(port) {}
+  DnsLookupJob(std::string host, uint16_t port) : host_(std::move(host)), port_(port) {}
   Step step() override {
     found_.emplace(look_up(host_, port_));
     return Step::done;
@@ -51,8 +51,8 @@ bool PeerLinks::is_address(std::string_view text) { return text.size() < 300 && 
 // its response may have arrived, or it may have been paused on the same machine.
 bool PeerLinks::has_timed_out(Instant& deadline, Instant now) {
   if (now < deadline) return false;
-  if (now < deadline + kLatenessMax) return true;
-  deadline = now + kLatenessMax;
+  if (now < deadline + kTimeoutGrace) return true;
+  deadline = now + kTimeoutGrace;
   return false;
 }
 
@@ -92,7 +92,7 @@ void PeerLinks::turn(Instant now) {
     const std::deque<OnResolved> waiting = std::move(lookups_.front().waiting);
     lookups_.pop_front();
     if (!lookups_.empty()) begin_lookup();
-    for (const OnResolved& on_resolved : waiting) on_resolved(finished<NameLookup>(*result).found());
+    for (const OnResolved& on_resolved : waiting) on_resolved(finished<DnsLookupJob>(*result).found());
   }
   finished_.clear();
   for (auto at = unlinked_.begin(); at != unlinked_.end();) {
@@ -100,7 +100,7 @@ void PeerLinks::turn(Instant now) {
     if (unlinked.deadline <= now) close_unlinked(*connections_.at(number), "does not answer");
   }
   for (auto& [id, peer] : peers_) {
-    if (peer.next != nullptr && has_timed_out(peer.next->opens_until, now)) next_failed(peer, false, true);
+    if (peer.next != nullptr && has_timed_out(peer.next->open_deadline, now)) on_pending_link_failed(peer, false, true);
     if (peer.wants_link && peer.next == nullptr && peer.connect_at <= now) start_connect(peer, now);
   }
   if (authenticator_ != nullptr) continue_handshakes();
@@ -120,7 +120,7 @@ Instant PeerLinks::next_deadline() const {
   for (const auto& [number, unlinked] : unlinked_) next = std::min(next, unlinked.deadline);
   for (const auto& [id, peer] : peers_) {
     if (peer.next != nullptr) {
-      next = std::min(next, peer.next->opens_until);
+      next = std::min(next, peer.next->open_deadline);
     } else if (peer.wants_link) {
       next = std::min(next, peer.connect_at);
     }
@@ -143,7 +143,7 @@ void PeerLinks::want_link(Peer& peer, Instant now) {
   peer.wants_link = true;
   peer.tried_both = peer.is_refused = false;
   peer.connect_at = std::max(peer.connect_at, now);
-  peer.give_up_at = peer.connect_at + timeout_;
+  peer.connect_deadline = peer.connect_at + timeout_;
 }
 
 void PeerLinks::start_connect(Peer& peer, Instant now) {
@@ -151,9 +151,9 @@ void PeerLinks::start_connect(Peer& peer, Instant now) {
   peer.next->is_outbound = true;
   peer.next->number = ++last_number_;
   peer.next->began = now;
-  peer.next->opens_until = peer.give_up_at;
+  peer.next->open_deadline = peer.connect_deadline;
   peer.refusal.clear();
-  with_address(peer.current_address(),
+  resolve_address(peer.current_address(),
                [this, &peer, number = last_number_](const Result<SocketAddress, NetError>& found) {
                  if (peer.next == nullptr || peer.next->number != number) return;
                  if (found.ok()) return connect(peer, *found);
@@ -162,7 +162,7 @@ void PeerLinks::start_connect(Peer& peer, Instant now) {
                });
 }
 
-void PeerLinks::with_address(const std::string& text, OnResolved on_resolved) {
+void PeerLinks::resolve_address(const std::string& text, OnResolved on_resolved) {
   const auto endpoint = read_endpoint(text);
   OTTLA_ASSERT(endpoint.has_value(), text);
   const std::string host(endpoint->host);
@@ -180,7 +180,7 @@ void PeerLinks::with_address(const std::string& text, OnResolved on_resolved) {
 
 void PeerLinks::begin_lookup() {
   const auto endpoint = read_endpoint(lookups_.front().address);
-  submitter_.start(JobId(++last_number_), std::make_unique<NameLookup>(std::string(endpoint->host), endpoint->port));
+  submitter_.start(JobId(++last_number_), std::make_unique<DnsLookupJob>(std::string(endpoint->host), endpoint->port));
 }
 
 void PeerLinks::connect(Peer& peer, const SocketAddress& address) {
@@ -237,18 +237,18 @@ void PeerLinks::on_open_response(PeerConnection& control, peer::OpenResponse::Re
       [this, &data](kj::Exception&&) { on_closed(data); }));
 }
 
-void PeerLinks::on_connect_failed(Peer& peer, bool is_refused, bool may_succeed) {
+void PeerLinks::on_connect_failed(Peer& peer, bool is_refused, bool retriable) {
   ++counts_.connects_failed;
   close(std::move(peer.next));
   const Instant now = monotonic_now();
   peer.backoff = std::min(peer.backoff * 2, kBackoffMax);
   peer.connect_at = now + Duration::from_ns(prng_.between(peer.backoff.ns() / 2, peer.backoff.ns()));
-  if (!is_refused && may_succeed && peer.connect_at < peer.give_up_at) return;
+  if (!is_refused && retriable && peer.connect_at < peer.connect_deadline) return;
   if (!peer.refusal.empty()) warn_once(peer, "has no link to a node", peer.refusal);
   peer.is_refused |= is_refused;
   if (!peer.advertised_address.empty() && peer.advertised_address != peer.address) {  // it may have moved
     peer.uses_advertised = !peer.uses_advertised;
-    if (!std::exchange(peer.tried_both, true) && peer.connect_at < peer.give_up_at) return;
+    if (!std::exchange(peer.tried_both, true) && peer.connect_at < peer.connect_deadline) return;
   }
   give_up(peer, peer.is_refused ? PeerLoss::process : PeerLoss::link);
 }
@@ -345,7 +345,7 @@ void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
     return refuse(describe(self_) + " is calling " + describe(*caller), true);
   }
   if (peer.next != nullptr) close(std::move(peer.next));
-  if (peer.link != nullptr) drop_older(peer);
+  if (peer.link != nullptr) drop_stale_messages_(peer);
   peer.wants_link = false;
   if (is_address(caller->address)) {
     if (peer.address.empty()) peer.address = caller->address;
@@ -355,7 +355,7 @@ void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
   peer.next->number = ++last_number_;
   peer.next->incarnation = caller->incarnation;
   peer.next->control = &control;
-  peer.next->opens_until = now + timeout_;
+  peer.next->open_deadline = now + timeout_;
   control.peer = peer.id;
   unlinked_.erase(control.number());
   control.trust(kj::mv(receiver), limits::kPeerControlSizeMax);
@@ -410,28 +410,28 @@ void PeerLinks::on_closed(PeerConnection& connection) {
   if (connection.is_closed) return;
   if (connection.peer == kNoBroker) {
     const std::string why = connection.stream().failure();
-    const bool was_turned_down = why.empty() || connection.stream().error() == ECONNRESET;
+    const bool was_rejected = why.empty() || connection.stream().error() == ECONNRESET;
     return close_unlinked(
         connection,
-        was_turned_down
+        was_rejected
             ? "does not speak the protocol between nodes, or is secure and wants an invitation (ottla invite)"
             : why);
   }
   Peer& peer = peers_.at(connection.peer);
   if (peer.link != nullptr && peer.link->has(connection)) return link_ended(peer);
   OTTLA_ASSERT(peer.next != nullptr && peer.next->has(connection));
-  next_failed(peer, connection.stream().error() == ECONNREFUSED, true);
+  on_pending_link_failed(peer, connection.stream().error() == ECONNREFUSED, true);
 }
 
 // The link that was being opened has failed.
-void PeerLinks::next_failed(Peer& peer, bool is_refused, bool may_succeed) {
-  if (peer.next->is_outbound) return on_connect_failed(peer, is_refused, may_succeed);
+void PeerLinks::on_pending_link_failed(Peer& peer, bool is_refused, bool retriable) {
+  if (peer.next->is_outbound) return on_connect_failed(peer, is_refused, retriable);
   close(std::move(peer.next));
   want_link(peer, monotonic_now());
 }
 
 void PeerLinks::link_opened(Peer& peer) {
-  if (peer.link != nullptr) drop_older(peer);
+  if (peer.link != nullptr) drop_stale_messages_(peer);
   peer.link = std::move(peer.next);
   ++counts_.opened;
   peer.wants_link = false;
@@ -453,7 +453,7 @@ void PeerLinks::link_ended(Peer& peer) {
 }
 
 // The other node has begun a new link. Its undelivered messages of the old one are dropped.
-void PeerLinks::drop_older(Peer& peer) {
+void PeerLinks::drop_stale_messages_(Peer& peer) {
   close(std::move(peer.link));
   std::erase_if(events_, [&](const PeerEvent& events) {
     return events.peer == peer.id && std::holds_alternative<PeerMessage>(events.what);
@@ -567,7 +567,7 @@ void PeerLinks::deliver_events() { dispatch_events(events_, listener_); }
 // If it gets none, `failed` is called with the reason.
 void PeerLinks::connect_unlinked(const std::string& address, std::function<void(PeerConnection&)> send_request,
                                  std::function<void(std::string)> failed, Duration timeout) {
-  with_address(address, [this, timeout, send_request = std::move(send_request),
+  resolve_address(address, [this, timeout, send_request = std::move(send_request),
                          failed = std::move(failed)](const auto& found) {
     if (!found.ok()) return failed(found.error().text);
     // The other half is for inbound connections.

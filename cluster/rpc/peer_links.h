@@ -47,7 +47,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   static constexpr Duration kKeepaliveTimeout =
       Duration::from_s(3);  // then an unresponsive machine's connections break
   static constexpr Duration kHandshakeTimePerTurn = Duration::from_ms(2);  // of inbound connections
-  static constexpr Duration kLatenessMax = Duration::from_ms(200);
+  static constexpr Duration kTimeoutGrace = Duration::from_ms(200);
   static constexpr Duration kBackoffMin = Duration::from_ms(10);  // between attempts to connect
   static constexpr Duration kBackoffMax = Duration::from_ms(500);
   static constexpr size_t kNeighboursMax = 100;  // in a NodeDescription
@@ -64,7 +64,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     Incarnation incarnation;
     PeerConnection* control = nullptr;
     PeerConnection* data = nullptr;
-    Instant opens_until = Instant::never();
+    Instant open_deadline = Instant::never();
     uint64_t last_sent = 0;                       // the number of the last message
     uint64_t last_delivered = 0;                  // and of the last one that was delivered
     std::map<uint64_t, OutOfOrder> out_of_order;  // those that have overtaken others, by number
@@ -81,7 +81,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     std::unique_ptr<Link> next;        // being opened, by either node
     std::vector<PeerMessage> waiting;  // until a link is open
     bool wants_link = false;           // an attempt is under way, or starts at `connect_at`
-    Instant give_up_at;                // if no link is open by then
+    Instant connect_deadline;                // if no link is open by then
     Instant connect_at;
     bool tried_both = false;         // addresses, since a link was wanted
     bool is_refused = false;         // by the machine at one of them
@@ -113,13 +113,13 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   [[nodiscard]] Instant next_deadline() const override;
 
   // --- Outbound links
-  void with_address(const std::string& text, OnResolved on_resolved);
+  void resolve_address(const std::string& text, OnResolved on_resolved);
   void begin_lookup();
   void want_link(Peer& peer, Instant now);
   void start_connect(Peer& peer, Instant now);
   void connect(Peer& peer, const SocketAddress& address);
   void on_open_response(PeerConnection& control, peer::OpenResponse::Reader response);
-  void on_connect_failed(Peer& peer, bool is_refused, bool may_succeed);
+  void on_connect_failed(Peer& peer, bool is_refused, bool retriable);
   void give_up(Peer& peer, PeerLoss loss);
   void warn_once(Peer& peer, std::string_view what, std::string_view why);
 
@@ -150,10 +150,10 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   void close(PeerConnection* connection);
   void close(std::unique_ptr<Link> link);
   void on_closed(PeerConnection& connection) override;
-  void next_failed(Peer& peer, bool is_refused, bool may_succeed);
+  void on_pending_link_failed(Peer& peer, bool is_refused, bool retriable);
   void link_opened(Peer& peer);
   void link_ended(Peer& peer);
-  void drop_older(Peer& peer);
+  void drop_stale_messages_(Peer& peer);
 
   // --- Messages
   [[nodiscard]] bool has_undelivered_loss(BrokerId peer) const;

@@ -28,7 +28,7 @@ void append_number(BytesBuffer& to, size_t number) {
 constexpr size_t table_size(size_t segment_count) { return (segment_count / 2 + 1) * sizeof(capnp::word); }
 
 // An empty Return, or a Finish.
-bool is_receipt(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
+bool is_rpc_ack(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   constexpr size_t kWordsMax = 16;
   if (segments.size() != 1 || segments[0].size() > kWordsMax) return false;
   capnp::SegmentArrayMessageReader reader(segments);
@@ -54,7 +54,7 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
       next_tls_(std::move(tls)),
       awaits_handshake_(next_tls_ != nullptr),
       is_unauthenticated_(side == Side::callee),
-      greeting_left_(side == Side::callee ? kConnectionPreface.size() : 0),
+      preface_remaining_(side == Side::callee ? kConnectionPreface.size() : 0),
       message_size_max_(limits::kUnauthenticatedPeerSizeMax),
       received_max_(limits::kUnauthenticatedPeerSizeMax) {
   if (side == Side::caller) written_.append({kConnectionPreface.data(), kConnectionPreface.size()});
@@ -65,7 +65,7 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
 
 // The callee's host has seen the whole greeting before it gave the connection away.
 PeerStream::Handshake PeerStream::greet() {
-  if (std::exchange(greeting_left_, 0) != 0) {
+  if (std::exchange(preface_remaining_, 0) != 0) {
     std::array<uint8_t, kConnectionPreface.size()> first{};
     return read(first).size == first.size() && first == kConnectionPreface ? Handshake::done : Handshake::failed;
   }
@@ -104,42 +104,42 @@ void PeerStream::allow(size_t message_size_max) {
 
 void PeerStream::flush(Instant now) {
   if (awaits_handshake_) return;
-  if (!written_.empty() && !has_urgent_ && receipts_wait_until_ == Instant::never()) {
-    receipts_wait_until_ = now + kReceiptsWait;
+  if (!written_.empty() && !has_urgent_ && ack_flush_deadline_ == Instant::never()) {
+    ack_flush_deadline_ = now + kAckDelay;
   }
-  if (has_urgent_ || now >= receipts_wait_until_) {
+  if (has_urgent_ || now >= ack_flush_deadline_) {
     if (!written_.empty()) output().push({{}, written_.freeze(), {}});
     has_urgent_ = false;
-    receipts_wait_until_ = Instant::never();
+    ack_flush_deadline_ = Instant::never();
   }
   if (can_send()) is_broken_ = send(kSendMax).state == OutputQueue::State::broken;  // the reader will report it
 }
 
 kj::Promise<void> PeerStream::writeMessage(kj::ArrayPtr<const int>,
                                            kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
-  has_urgent_ |= !is_receipt(segments);
+  has_urgent_ |= !is_rpc_ack(segments);
   append_number(written_, segments.size() - 1);
   for (const auto& segment : segments) append_number(written_, segment.size());
   if (segments.size() % 2 == 0) append_number(written_, 0);
   for (const auto& segment : segments) {
     const auto bytes = segment.asBytes();
-    if (!send_lent(bytes)) written_.append({bytes.begin(), bytes.size()});
+    if (!send_zero_copy(bytes)) written_.append({bytes.begin(), bytes.size()});
   }
   return kj::READY_NOW;
 }
 
 void PeerStream::lend(std::vector<Bytes> bytes) {
-  for (Bytes& one : bytes) lent_.push_back(std::move(one));
+  for (Bytes& one : bytes) zero_copy_buffers_.push_back(std::move(one));
 }
 
 // Whether the segment is one of the bytes that were lent. Those before it belonged to messages that were never written.
-bool PeerStream::send_lent(kj::ArrayPtr<const kj::byte> segment) {
-  const auto found = std::ranges::find(lent_, segment.begin(), &Bytes::data);
-  if (found == lent_.end()) return false;
+bool PeerStream::send_zero_copy(kj::ArrayPtr<const kj::byte> segment) {
+  const auto found = std::ranges::find(zero_copy_buffers_, segment.begin(), &Bytes::data);
+  if (found == zero_copy_buffers_.end()) return false;
   const size_t size = found->size();
   if (!written_.empty()) output().push({{}, written_.freeze(), {}});
   output().push({{}, std::move(*found), {}});
-  lent_.erase(lent_.begin(), found + 1);
+  zero_copy_buffers_.erase(zero_copy_buffers_.begin(), found + 1);
   std::fill_n(written_.extend(segment.size() - size), segment.size() - size, uint8_t{0});  // up to the next word
   return true;
 }
@@ -197,7 +197,7 @@ void PeerStream::take(size_t size) {
   if (taken_ < input_.size()) return;
   taken_ = 0;
   input_.clear();
-  if (input_.capacity() > kKeptMax) input_ = BytesBuffer();
+  if (input_.capacity() > kRetainedBufferMax) input_ = BytesBuffer();
 }
 
 // A message of a known node gets a buffer that it fills exactly, if it is large. For unauthenticated clients the buffer
@@ -234,11 +234,11 @@ size_t PeerStream::next_size() const {
 }
 
 kj::Maybe<kj::Own<capnp::MessageReader>> PeerStream::take_message(capnp::ReaderOptions options) {
-  if (greeting_left_ != 0) {
-    if (unread().size() < greeting_left_) return nullptr;
-    KJ_REQUIRE(unread().first(greeting_left_) == BytesView(kConnectionPreface.data(), kConnectionPreface.size()));
-    take(greeting_left_);
-    greeting_left_ = 0;
+  if (preface_remaining_ != 0) {
+    if (unread().size() < preface_remaining_) return nullptr;
+    KJ_REQUIRE(unread().first(preface_remaining_) == BytesView(kConnectionPreface.data(), kConnectionPreface.size()));
+    take(preface_remaining_);
+    preface_remaining_ = 0;
   }
   const size_t size = next_size();
   if (size == 0 || unread().size() < size) return nullptr;

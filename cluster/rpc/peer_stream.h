@@ -48,9 +48,9 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   void flush(Instant now);
   [[nodiscard]] bool wants_flush() const {
     return !is_broken_ && !awaits_handshake_ &&
-           (has_urgent_ || can_send() || (!written_.empty() && receipts_wait_until_ == Instant::never()));
+           (has_urgent_ || can_send() || (!written_.empty() && ack_flush_deadline_ == Instant::never()));
   }
-  [[nodiscard]] Instant next_deadline() const { return receipts_wait_until_; }
+  [[nodiscard]] Instant next_deadline() const { return ack_flush_deadline_; }
   // The next messages refer to these bytes, which are sent without copying them.
   void lend(std::vector<Bytes> bytes);
   [[nodiscard]] const MessageBuffers& memory() const { return *memory_; }
@@ -67,16 +67,16 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
 
  private:
   static constexpr size_t kReadMin = size_t{16} * 1024;
-  static constexpr size_t kKeptMax = size_t{256} * 1024;
+  static constexpr size_t kRetainedBufferMax = size_t{256} * 1024;
   static constexpr size_t kSendMax = size_t{4} * 1024 * 1024;
   static constexpr uint32_t kSegmentsMax = 512;  // Cap'n Proto's own number in later versions
-  static constexpr Duration kReceiptsWait = Duration::from_ms(5);
+  static constexpr Duration kAckDelay = Duration::from_ms(5);
 
   kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> read_next(capnp::ReaderOptions options);
   kj::Maybe<kj::Own<capnp::MessageReader>> take_message(capnp::ReaderOptions options);
   [[nodiscard]] size_t next_size() const;
   size_t next_read_size();
-  bool send_lent(kj::ArrayPtr<const kj::byte> segment);
+  bool send_zero_copy(kj::ArrayPtr<const kj::byte> segment);
   [[nodiscard]] BytesView unread() const { return input_.view().from(taken_); }
   void take(size_t size);
   Handshake greet();
@@ -87,16 +87,16 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   bool awaits_handshake_;
   bool is_unauthenticated_;       // inbound, and not identified yet
   bool has_socket_event_ = true;  // the handshake may make progress
-  size_t greeting_left_;          // bytes of the caller's greeting that are still to come
+  size_t preface_remaining_;          // bytes of the caller's greeting that are still to come
   size_t message_size_max_;
   size_t received_max_;  // in all, as long as the caller is unknown
   BytesBuffer input_;
   size_t taken_ = 0;  // bytes of the input that were used up
   const std::shared_ptr<MessageBuffers> memory_ = std::make_shared<MessageBuffers>();
   BytesBuffer written_;
-  std::vector<Bytes> lent_;  // in the order in which messages refer to them
+  std::vector<Bytes> zero_copy_buffers_;  // in the order in which messages refer to them
   bool has_urgent_ = false;  // not only receipts were written
-  Instant receipts_wait_until_ = Instant::never();
+  Instant ack_flush_deadline_ = Instant::never();
   bool is_broken_ = false;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> reader_;  // waits for more
 };

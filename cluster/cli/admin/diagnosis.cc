@@ -9,7 +9,7 @@
 namespace ottla::cli {
 namespace {
 
-constexpr const char* kFrozen = "nothing can be created or changed";
+constexpr const char* kMetadataUnavailable = "nothing can be created or changed";
 constexpr size_t kNamesMax = 3;
 constexpr int64_t kLagMaxMs = 10'000;  // a node that keeps up has had the whole log within this time
 
@@ -87,7 +87,7 @@ void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::v
 }
 
 // A node that has lost its directory has lost its id, too. If it joins again, it gets a new one.
-void find_renumbered(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+void diagnose_changed_node_ids(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const auto& [id, broker] : cluster.brokers) {
     if (broker.is_up || broker.replica_count == 0) continue;
     for (const auto& [new_id, other] : cluster.brokers) {
@@ -103,7 +103,7 @@ void find_renumbered(const ClusterDescription& cluster, std::vector<Diagnosis>& 
   }
 }
 
-void find_diskless(const ByNodes& offline, std::vector<Diagnosis>& found) {
+void diagnose_lost_disks(const ByNodes& offline, std::vector<Diagnosis>& found) {
   for (const auto& [nodes, partitions] : offline) {
     const bool one = partitions.size() == 1;
     found.push_back(
@@ -160,7 +160,7 @@ void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& 
   const size_t spare = (voter_count - 1) / 2 - std::min(unreachable.size(), (voter_count - 1) / 2);
   found.push_back({capital(nodes_text(unreachable)) + (one ? " is a voter, and does" : " are voters, and do") +
                        " not fetch from the leader. " +
-                       (spare == 0 ? "If one more voter stops, " + std::string(kFrozen) + "."
+                       (spare == 0 ? "If one more voter stops, " + std::string(kMetadataUnavailable) + "."
                                    : "Another voter may stop without harm."),
                    "Start " + nodes_text(unreachable) + " again. If " + (one ? "it is" : "one is") +
                        " permanently gone, remove it from the voters: `ottla quorum remove " +
@@ -169,15 +169,15 @@ void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& 
 
 void find_slow_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   for (const QuorumMember& member : quorum.members) {
-    const bool keeps_up = member.id == quorum.leader || quorum.now_ms - member.caught_up_ms < kLagMaxMs;
-    if (!member.votes || keeps_up || !quorum.is_responsive(member)) continue;
+    const bool is_caught_up = member.id == quorum.leader || quorum.now_ms - member.caught_up_ms < kLagMaxMs;
+    if (!member.votes || is_caught_up || !quorum.is_responsive(member)) continue;
     found.push_back({"Node " + std::to_string(member.id) + " is a voter, and lags the leader by " +
                          std::to_string(quorum.lag_of(member)) + " records.",
                      "Its log may show why. A slow disk is the usual reason."});
   }
 }
 
-void find_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
+void diagnose_too_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   std::vector<int32_t> voters;
   std::vector<int32_t> others;
   for (const QuorumMember& member : quorum.members) {
@@ -185,18 +185,18 @@ void find_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   }
   const std::string add = others.empty() ? "" : "`ottla quorum add " + std::to_string(others.front()) + "`";
   if (voters.size() == 2) {
-    found.push_back({"There are two voters: while either of them is down, " + std::string(kFrozen) + ".",
+    found.push_back({"There are two voters: while either of them is down, " + std::string(kMetadataUnavailable) + ".",
                      others.empty() ? "Start a third node, which becomes a voter as soon as it has caught up."
                                     : add + " makes a third node a voter."});
   }
   if (voters.size() != 1 || others.empty()) return;
   const std::string first = nodes_text(voters);
   if (others.size() == 1) {
-    found.push_back({"There are two nodes, and " + first + " must stay up: without it, " + kFrozen + ".",
+    found.push_back({"There are two nodes, and " + first + " must stay up: without it, " + kMetadataUnavailable + ".",
                      "Start a third node. Once it is up, any one of the three may stop."});
   } else {
     found.push_back(
-        {"Only " + first + " is a voter: without it, " + kFrozen + ".",
+        {"Only " + first + " is a voter: without it, " + kMetadataUnavailable + ".",
          "Others become voters when they have caught up. " + add + " requests that, and reports what prevents it."});
   }
 }
@@ -227,12 +227,12 @@ std::string replacement_text(int32_t node) {
 void diagnose(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   find_unresponsive_voters(quorum, found);
   find_slow_voters(quorum, found);
-  find_few_voters(quorum, found);
+  diagnose_too_few_voters(quorum, found);
 }
 
 void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
-    found.push_back({"The metadata quorum has no leader: " + std::string(kFrozen) + ", and failures go unnoticed.",
+    found.push_back({"The metadata quorum has no leader: " + std::string(kMetadataUnavailable) + ", and failures go unnoticed.",
                      "A majority of the voters must run, and reach each other. " +
                          (cluster.unreachable.empty()
                               ? "The nodes' logs show the cause."
@@ -243,7 +243,7 @@ void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosi
   ByNodes by_diskless;
   sort_offline(cluster, by_down, by_diskless);
   find_down(cluster, by_down, found);
-  find_diskless(by_diskless, found);
+  diagnose_lost_disks(by_diskless, found);
   find_under_replicated(cluster, found);
 }
 
@@ -251,7 +251,7 @@ void diagnose(const ClusterDescription& cluster, std::vector<Diagnosis>& found) 
   diagnose_partitions(cluster, found);
   find_unknown_names(cluster, found);
   if (!cluster.quorum.has_value()) return;
-  find_renumbered(cluster, found);
+  diagnose_changed_node_ids(cluster, found);
   diagnose(*cluster.quorum, found);
 }
 

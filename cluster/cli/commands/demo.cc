@@ -27,7 +27,7 @@ namespace {
 
 constexpr Duration kStall = Duration::from_s(30);            // give up when nothing has moved for this long
 constexpr Duration kResponseTimeout = Duration::from_s(10);  // for a node that should be there
-constexpr Duration kRefusalsMax = Duration::from_s(1);       // for one that refuses connections
+constexpr Duration kConnectionRefusedTimeout = Duration::from_s(1);       // for one that refuses connections
 constexpr int32_t kNodes = 3;
 
 struct DemoOptions {
@@ -82,7 +82,7 @@ class Demo {
                                  [&](const TopicOutcome& done) { outcome = done; });
     const Instant began = monotonic_now();
     const auto is_unreachable = [&] {
-      return !host_.connect_error().empty() && monotonic_now() - began > kRefusalsMax;
+      return !host_.connect_error().empty() && monotonic_now() - began > kConnectionRefusedTimeout;
     };
     host_.run_until([&] { return outcome.has_value() || is_unreachable(); }, kResponseTimeout * 2);
     if (!outcome || outcome->error == ErrorCode::timed_out) {

@@ -25,7 +25,7 @@ struct QuorumOptions : ConnectionOptions {
   int32_t node = -1;
 };
 
-QuorumInfo fetch_led_quorum(ClusterClient& client) {
+QuorumInfo fetch_quorum_with_leader(ClusterClient& client) {
   std::optional<QuorumInfo> info = fetch_quorum(client);
   if (!info.has_value()) {
     throw CommandError(
@@ -122,7 +122,7 @@ const QuorumMember& find_node(const QuorumInfo& info, int32_t id, bool votes) {
 void add_voter(const QuorumOptions& options) {
   using Request = wire::AddRaftVoterRequest;
   ClusterClient client(options);
-  const QuorumInfo info = fetch_led_quorum(client);
+  const QuorumInfo info = fetch_quorum_with_leader(client);
   const QuorumMember& node = find_node(info, options.node, false);
   const auto listeners = client.arena().array<Request::Listener>(node.listeners.size());
   for (size_t i = 0; i < listeners.size(); ++i) {
@@ -140,7 +140,7 @@ void add_voter(const QuorumOptions& options) {
 
 void remove_voter(const QuorumOptions& options) {
   ClusterClient client(options);
-  const QuorumInfo info = fetch_led_quorum(client);
+  const QuorumInfo info = fetch_quorum_with_leader(client);
   const QuorumMember& node = find_node(info, options.node, true);
   wire::RemoveRaftVoterRequest request;
   request.cluster_id = wire::null;
@@ -161,7 +161,7 @@ void add_quorum_command(CLI::App& program) {
   command->callback([options, command] {
     if (!command->get_subcommands().empty()) return;
     ClusterClient client(*options);
-    options->json ? print_json(fetch_led_quorum(client)) : print_text(fetch_led_quorum(client));
+    options->json ? print_json(fetch_quorum_with_leader(client)) : print_text(fetch_quorum_with_leader(client));
   });
   const auto add_change = [&](const char* name, const char* what, void (*change)(const QuorumOptions&)) {
     CLI::App* sub = command->add_subcommand(name, what);

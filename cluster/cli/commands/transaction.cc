@@ -24,7 +24,7 @@
 namespace ottla::cli {
 namespace {
 
-constexpr wire::Version kInitWithoutTwoPhases = 5;
+constexpr wire::Version kInitProducerIdVersionBefore2pc = 5;
 
 struct TransactionOptions : ConnectionOptions {
   std::string id;
@@ -140,7 +140,7 @@ void abort_known(ClusterClient& client, const std::string& id) {
   request.transaction_timeout_ms = static_cast<int32_t>(info.timeout_ms);
   const auto response = client.send_to<Response>(
       CoordinatorKey::of_transactions(id), request, [](const Response& received) { return received.error_code; },
-      kInitWithoutTwoPhases);
+      kInitProducerIdVersionBefore2pc);
   if (response.error_code != 0) throw CommandError(id + ": " + error_text(response.error_code));
 }
 

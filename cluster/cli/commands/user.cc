@@ -233,7 +233,7 @@ void reset_admin(const UserOptions& options) {
   const SecretsDirectory folder(directory);
   const auto text = folder.read(secure_file::kMembers);
   const auto members = text.ok() ? Members::parse(*text) : std::nullopt;
-  if (members ? !members->votes_alone : folder.has(secure_file::kInvited)) {
+  if (members ? !members->is_sole_voter : folder.has(secure_file::kInvited)) {
     throw CommandError(
         "this node is not the only voter of its cluster, so it cannot decide that alone. A user who may alter the "
         "cluster can: ottla user add admin --command-config FILE");

@@ -76,16 +76,16 @@ class SegmentDump {
   bool refuse(BatchRefusal refusal, int64_t left) {
     std::string what(flaw_sentence(refusal.flaw));
     // These flaws leave the size of the batch intact, so the next one can be found.
-    const bool goes_on = refusal.flaw == BatchFlaw::crc_mismatch || refusal.flaw == BatchFlaw::unknown_compression ||
+    const bool can_continue = refusal.flaw == BatchFlaw::crc_mismatch || refusal.flaw == BatchFlaw::unknown_compression ||
                          refusal.flaw == BatchFlaw::reserved_attributes;
-    if (!goes_on) {
+    if (!can_continue) {
       const bool zeros = std::all_of(buffer_.view().begin(), buffer_.view().end(), [](uint8_t b) { return b == 0; });
       if (zeros) what = "There are zeros where a batch should start, as preallocated files and crashes leave them.";
       what += " The last " + std::to_string(left) + " bytes of the file were not read.";
     }
     dump_.problem(position_, what);
     position_ += static_cast<int64_t>(buffer_.size());
-    return goes_on;
+    return can_continue;
   }
 
   // Returns whether the checksum matches.

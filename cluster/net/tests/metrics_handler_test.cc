@@ -50,7 +50,7 @@ TEST_F(MetricsHandlerTest, waits_for_the_whole_head_but_not_forever) {
   receive(1, "GET /metrics HTT");
   page.take_effects(effects);
   EXPECT_TRUE(effects.empty());
-  EXPECT_EQ(page.next_deadline(), Instant::from_ns(0) + MetricsHandler::kRequestTime);
+  EXPECT_EQ(page.next_deadline(), Instant::from_ns(0) + MetricsHandler::kRequestTimeout);
   receive(1, "P/1.1\r\n\r");
   page.take_effects(effects);
   EXPECT_TRUE(effects.empty());
@@ -60,7 +60,7 @@ TEST_F(MetricsHandlerTest, waits_for_the_whole_head_but_not_forever) {
   EXPECT_EQ(page.next_deadline(), Instant::never());
 
   page.client_opened(ConnectionId(2), ListenerId(0), {});
-  page.tick(Instant::from_ns(0) + MetricsHandler::kRequestTime, {});
+  page.tick(Instant::from_ns(0) + MetricsHandler::kRequestTimeout, {});
   page.take_effects(effects);
   EXPECT_EQ(effects.close, std::vector{ConnectionId(2)});
 }

@@ -112,7 +112,7 @@ TEST(Tls, accepts_only_a_trusted_certificate_for_the_host_name) {
   EXPECT_EQ(TlsTestClient(port, {.trusted = localhost_pem()}, "127.0.0.2").error(), "IP address mismatch");
   EXPECT_TRUE(TlsTestClient(port, {.trusted = localhost_pem()}, "127.0.0.1").is_connected());
   EXPECT_TRUE(
-      TlsTestClient(port, {.trusted = localhost_pem(), .checks_name = false}, "elsewhere.example").is_connected());
+      TlsTestClient(port, {.trusted = localhost_pem(), .verify_hostname = false}, "elsewhere.example").is_connected());
 }
 
 // An idle client and a plaintext client do not delay the others.

@@ -9,7 +9,7 @@
 namespace ottla {
 namespace {
 
-constexpr std::string_view kOfOneNode[] = {settings::kNodeId.name,
+constexpr std::string_view kPerNodeSettings[] = {settings::kNodeId.name,
                                            settings::kBrokerId.name,
                                            settings::kControllerQuorumVoters.name,
                                            settings::kControllerQuorumBootstrapServers.name,
@@ -26,7 +26,7 @@ class Part {
     std::string directories;
     SettingList list = all_.get(settings::kLogDirs);
     while (const auto directory = list.next())
-      add(directories, std::string(*directory) + "/" + node_folder(index_ + 1));
+      add(directories, std::string(*directory) + "/" + node_directory_name(index_ + 1));
     set(settings::kLogDirs.name, directories);
     std::string listeners;
     std::string advertised;
@@ -67,17 +67,17 @@ class Part {
 
 }  // namespace
 
-std::string node_folder(size_t number) { return "node-" + std::to_string(number); }
+std::string node_directory_name(size_t number) { return "node-" + std::to_string(number); }
 
 size_t node_number(std::string_view folder) {
   for (size_t number = 1; number <= limits::kQuorumVotersMax; ++number) {
-    if (folder == node_folder(number)) return number;
+    if (folder == node_directory_name(number)) return number;
   }
   return 0;
 }
 
 Result<std::vector<SettingValues>, SettingError> divide_settings(const SettingValues& all, size_t node_count) {
-  for (const std::string_view name : kOfOneNode) {
+  for (const std::string_view name : kPerNodeSettings) {
     if (all.origin(name) != ConfigSource::static_broker) continue;
     return Failure(SettingError{ErrorCode::bad_setting,
                                 std::string(name) + ": is for a node that has a process to itself; expects no value, " +

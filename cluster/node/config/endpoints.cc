@@ -41,8 +41,8 @@ std::optional<ParsedListener> advertised(const SettingValues& node, std::string_
 // replaces it.
 bool leaves_default_ports(const SettingValues& node) {
   constexpr BrokerId kFirstNode(1);
-  if (chosen_id(node) == kFirstNode) return false;
-  const std::vector<std::string> seeds = cluster_to_join(node);
+  if (configured_node_id(node) == kFirstNode) return false;
+  const std::vector<std::string> seeds = join_addresses(node);
   return std::any_of(seeds.begin(), seeds.end(),
                      [](const auto& seed) { return is_loopback(read_endpoint(seed)->host); });
 }
@@ -67,10 +67,10 @@ std::vector<Endpoint> endpoints(const SettingValues& node, bool of_controller) {
     endpoint.advertised_host = everywhere ? std::string_view() : announced.host;
     endpoint.advertised_port = announced.port;
     // Clients know the port of the first node, so it has that port or does not start.
-    endpoint.is_port_flexible = is_default && (of_controller || !cluster_to_join(node).empty());
-    if (endpoint.is_port_flexible && leaves_default_ports(node))
-      endpoint.port = static_cast<uint16_t>(endpoint.port + kPortsApart);
-    if (endpoint.is_port_flexible && endpoint.advertised_port == announced.port) endpoint.advertised_port = 0;
+    endpoint.allows_port_fallback = is_default && (of_controller || !join_addresses(node).empty());
+    if (endpoint.allows_port_fallback && leaves_default_ports(node))
+      endpoint.port = static_cast<uint16_t>(endpoint.port + kPortStride);
+    if (endpoint.allows_port_fallback && endpoint.advertised_port == announced.port) endpoint.advertised_port = 0;
     if (listener_protocol(node, listener.name).starts_with("SASL_")) {
       SettingList mechanisms = node.get(settings::kSaslEnabledMechanisms, listener.name);
       while (const auto mechanism = mechanisms.next()) endpoint.mechanisms.emplace_back(*mechanism);
@@ -107,13 +107,13 @@ std::optional<std::string> find_foreign_voter(const SettingValues& node) {
   return "controller.quorum.voters: " + std::string(*only);
 }
 
-BrokerId chosen_id(const SettingValues& node) {
+BrokerId configured_node_id(const SettingValues& node) {
   const bool is_chosen =
       node.origin(settings::kNodeId.name) != ConfigSource::default_config || node.get(settings::kBrokerId) != -1;
   return is_chosen ? BrokerId(static_cast<int32_t>(node.get(settings::kNodeId))) : kNoBroker;
 }
 
-std::vector<std::string> cluster_to_join(const SettingValues& node) {
+std::vector<std::string> join_addresses(const SettingValues& node) {
   std::vector<std::string> addresses;
   const auto add = [&](const ParsedEndpoint& at) { addresses.push_back(address_text(std::string(at.host), at.port)); };
   SettingList join = node.get(settings::kJoin);
@@ -128,9 +128,9 @@ std::vector<std::string> cluster_to_join(const SettingValues& node) {
   return addresses;
 }
 
-std::vector<VoterAddress> first_voters(const SettingValues& node) {
+std::vector<VoterAddress> initial_voters(const SettingValues& node) {
   std::vector<VoterAddress> voters;
-  if (!cluster_to_join(node).empty()) return voters;
+  if (!join_addresses(node).empty()) return voters;
   const auto add = [&](BrokerId id, const ParsedEndpoint& at) {
     voters.push_back({id, address_text(std::string(at.host), at.port)});
   };

@@ -12,7 +12,7 @@
 namespace ottla {
 
 // A node that runs beside another uses the default ports plus a multiple of this.
-inline constexpr int kPortsApart = 2;
+inline constexpr int kPortStride = 2;
 
 struct Endpoint {
   std::string name;  // of the listener
@@ -21,7 +21,7 @@ struct Endpoint {
   std::string advertised_host;          // empty: the machine's name
   uint16_t advertised_port = 0;         // 0: the one that is bound
   std::vector<std::string> mechanisms;  // for SASL; empty: the listener has no SASL
-  bool is_port_flexible = false;        // the port is a default, so another one may be used when it is taken
+  bool allows_port_fallback = false;        // the port is a default, so another one may be used when it is taken
 };
 
 // The listeners for clients, in the order of `listeners`, and those of the controller, where other nodes connect. A
@@ -36,11 +36,11 @@ struct VoterAddress {
 // The nodes that are to bootstrap a cluster together, or have done so: those of controller.quorum.voters or else
 // controller.quorum.bootstrap.servers. None if this node bootstraps a cluster alone, or joins one. Blocks while names
 // are looked up.
-std::vector<VoterAddress> first_voters(const SettingValues& node);
+std::vector<VoterAddress> initial_voters(const SettingValues& node);
 // The id that the settings choose for the node. kNoBroker: none, so a node that joins gets one from its cluster.
-BrokerId chosen_id(const SettingValues& node);
+BrokerId configured_node_id(const SettingValues& node);
 // The addresses ("host:port") that a joining node contacts. Empty if the node bootstraps a cluster.
-std::vector<std::string> cluster_to_join(const SettingValues& node);
+std::vector<std::string> join_addresses(const SettingValues& node);
 
 // The entry of controller.quorum.voters that names this node as the only voter, at an address of another machine. It
 // may have been copied from there, so a node with such an entry must not start. Blocks while a name is looked up.

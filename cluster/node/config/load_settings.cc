@@ -45,7 +45,7 @@ void assign(const std::string& assignment, LoadedSettings& loaded) {
 
 LoadedSettings load_node_settings(const SettingsSource& source) {
   LoadedSettings loaded = read_node_settings(source);
-  check_together(loaded);
+  validate_combined_settings(loaded);
   return loaded;
 }
 
@@ -56,7 +56,7 @@ LoadedSettings read_node_settings(const SettingsSource& source) {
   return loaded;
 }
 
-void check_together(LoadedSettings& loaded) {
+void validate_combined_settings(LoadedSettings& loaded) {
   if (!loaded.errors.empty()) return;
   for (const SettingError& error : check_node_settings(loaded.values)) loaded.errors.push_back(error.text);
 }

@@ -27,7 +27,7 @@ struct LoadedSettings {
 
 // Checks each value. Whether they fit together is another step, because a secure node first adds some.
 LoadedSettings read_node_settings(const SettingsSource& source);
-void check_together(LoadedSettings& loaded);
+void validate_combined_settings(LoadedSettings& loaded);
 // Both steps.
 LoadedSettings load_node_settings(const SettingsSource& source);
 

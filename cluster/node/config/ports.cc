@@ -13,12 +13,12 @@ namespace {
 
 constexpr int kPortsTried = 50;
 
-Result<FileDescriptor, NetError> listen_near(const Endpoint& endpoint, const SocketOptions& options, LogSink& sink) {
+Result<FileDescriptor, NetError> listen_with_port_fallback(const Endpoint& endpoint, const SocketOptions& options, LogSink& sink) {
   auto socket = listen_at(endpoint.host, endpoint.port, options);
   const auto is_taken = [&] { return !socket.ok() && socket.error().code == ErrorCode::address_in_use; };
-  if (!endpoint.is_port_flexible || !is_taken()) return socket;
+  if (!endpoint.allows_port_fallback || !is_taken()) return socket;
   for (int tried = 1; tried < kPortsTried && is_taken(); ++tried) {
-    socket = listen_at(endpoint.host, static_cast<uint16_t>(endpoint.port + tried * kPortsApart), options);
+    socket = listen_at(endpoint.host, static_cast<uint16_t>(endpoint.port + tried * kPortStride), options);
   }
   if (is_taken()) socket = listen_at(endpoint.host, 0, options);
   if (socket.ok()) {
@@ -37,7 +37,7 @@ std::string machine_name() {
 
 uint16_t find_free_port(uint16_t first) {
   for (int tried = 0; tried < kPortsTried; ++tried) {
-    const auto port = static_cast<uint16_t>(first + tried * kPortsApart);
+    const auto port = static_cast<uint16_t>(first + tried * kPortStride);
     if (listen_at("0.0.0.0", port, {}).ok()) return port;
   }
   return 0;
@@ -57,7 +57,7 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
                                                               std::vector<Endpoint> endpoints, LogSink& sink) {
   std::vector<BoundListener> bound;
   for (Endpoint& endpoint : endpoints) {
-    auto socket = listen_near(endpoint, socket_options(node), sink);
+    auto socket = listen_with_port_fallback(endpoint, socket_options(node), sink);
     if (!socket.ok()) {
       StartError error = cannot_listen("listener " + endpoint.name, socket.error());
       const bool is_default = node.origin(settings::kListeners.name) == ConfigSource::default_config;
@@ -81,7 +81,7 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
   return bound;
 }
 
-std::string address_for_nodes(const SettingValues& node, const std::vector<BoundListener>& controllers,
+std::string inter_node_address(const SettingValues& node, const std::vector<BoundListener>& controllers,
                               const std::vector<BoundListener>& clients) {
   const Endpoint* at = &(controllers.empty() ? clients : controllers).front().endpoint;
   const auto name = node.find(settings::kInterBrokerListenerName);

@@ -26,7 +26,7 @@ class NodeSink final : public LogSink {
 };
 
 // Finds out whether these directories can be opened with this number of nodes.
-Result<void, StartError> check_folders(Disk& disk, size_t node_count) {
+Result<void, StartError> check_node_directories(Disk& disk, size_t node_count) {
   const auto entries = disk.list("");
   if (!entries.ok()) return Failure(StartError{describe(entries.error(), disk.name()), code_of(entries.error())});
   for (const DirectoryEntry& entry : *entries) {
@@ -87,7 +87,7 @@ Result<void, StartError> LocalNodes::divide(const NodeOptions& options, size_t c
   auto divided = divide_settings(*options.settings, count);
   if (!divided.ok()) return Failure(StartError{divided.error().text, divided.error().code});
   OTTLA_TRY(const auto disks, open_disks(*options.settings, options.open_disk));
-  for (const auto& disk : disks) OTTLA_TRY_DONE(check_folders(*disk, count));
+  for (const auto& disk : disks) OTTLA_TRY_DONE(check_node_directories(*disk, count));
   for (SettingValues& settings : *divided) {
     Member& member = *members_.emplace_back(std::make_unique<Member>());
     member.settings = std::make_unique<SettingValues>(std::move(settings));

@@ -15,10 +15,10 @@ namespace {
 
 constexpr std::string_view kFile = "ottla.nodes";
 
-class AddressBookWrite final : public Job {
+class WriteAddressBookJob final : public Job {
  public:
   static constexpr std::string_view kName = "write addresses";
-  AddressBookWrite(Disk& disk, std::string text) : disk_(disk), text_(std::move(text)) {}
+  WriteAddressBookJob(Disk& disk, std::string text) : disk_(disk), text_(std::move(text)) {}
   // If this fails, the next change tries again. The file only helps.
   Step step() override {
     (void)replace_file(disk_, kFile, BytesView::of(text_)).ok();
@@ -59,13 +59,13 @@ AddressBook::AddressBook(Loop& loop, JobThreads& threads, Disk& disk, const Brok
 AddressBook::~AddressBook() { loop_.leave(*this); }
 
 bool AddressBook::wants_turn() const {
-  return submitter_.any_finished() || (!writes_ && broker_.image()->end() != seen_);
+  return submitter_.any_finished() || (!is_writing_ && broker_.image()->end() != seen_);
 }
 
 void AddressBook::turn(Instant) {
   submitter_.take_finished(finished_);
-  if (!finished_.empty()) writes_ = false;
-  if (writes_) return;
+  if (!finished_.empty()) is_writing_ = false;
+  if (is_writing_) return;
   seen_ = broker_.image()->end();
   std::string text;
   for (const auto& [id, broker] : broker_.image()->brokers()) {
@@ -73,8 +73,8 @@ void AddressBook::turn(Instant) {
   }
   if (text == written_) return;
   written_ = text;
-  writes_ = true;
-  submitter_.start(JobId(1), std::make_unique<AddressBookWrite>(disk_, std::move(text)));
+  is_writing_ = true;
+  submitter_.start(JobId(1), std::make_unique<WriteAddressBookJob>(disk_, std::move(text)));
 }
 
 }  // namespace ottla

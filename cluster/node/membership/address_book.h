@@ -43,7 +43,7 @@ class AddressBook final : private EventHandler {
   FindAddress find_;
   Offset seen_{-1};  // the end of the image that it has looked at
   std::string written_;
-  bool writes_ = false;
+  bool is_writing_ = false;
 };
 
 }  // namespace ottla

@@ -50,12 +50,12 @@ void ClusterDiscovery::listen(FileDescriptor socket) { host_->listen(ListenerId(
 
 void ClusterDiscovery::turn(Instant now) {
   if (now_ == Instant()) {
-    waits_until_ = now + kMemberTimeout;
+    member_deadline_ = now + kMemberTimeout;
     log_at_ = now + Duration::from_s(1);
   }
   now_ = now;
   poll_at_ = now + kPollInterval;
-  if (duplicate_until_ == Instant::never()) conclude();
+  if (duplicate_id_deadline_ == Instant::never()) conclude();
   if (found_.has_value()) return;
   std::string missing;
   for (size_t i = 0; i < voters_.size(); ++i) {
@@ -94,7 +94,7 @@ void ClusterDiscovery::on_description(size_t index, const NodeDescription& descr
   }
   if (const auto duplicate = description.others.find(options_.self.id); duplicate != description.others.end())
     return on_duplicate_id(duplicate->second);
-  duplicate_until_ = Instant::never();
+  duplicate_id_deadline_ = Instant::never();
   voter.at.id = node.id;
   voter.has_responded = true;
   voter.is_reported = false;
@@ -108,8 +108,8 @@ void ClusterDiscovery::on_description(size_t index, const NodeDescription& descr
 }
 
 void ClusterDiscovery::on_duplicate_id(const std::string& address) {
-  if (duplicate_until_ == Instant::never()) duplicate_until_ = now_ + kDuplicateIdTimeout;
-  if (now_ >= duplicate_until_) error_ = duplicate_id_text(options_.self, address);
+  if (duplicate_id_deadline_ == Instant::never()) duplicate_id_deadline_ = now_ + kDuplicateIdTimeout;
+  if (now_ >= duplicate_id_deadline_) error_ = duplicate_id_text(options_.self, address);
 }
 
 std::string duplicate_id_text(const PeerNode& self, const std::string& other) {
@@ -130,7 +130,7 @@ void ClusterDiscovery::conclude() {
     links_.set_self(options_.self);
   }
   const bool ids_known = all([](const Voter& voter) { return voter.at.id != kNoBroker; });
-  if (!ids_known && !is_bootstrapped_ && (!is_member_ || now_ < waits_until_)) return;
+  if (!ids_known && !is_bootstrapped_ && (!is_member_ || now_ < member_deadline_)) return;
   found_.emplace(Found{.cluster_id = options_.self.cluster, .voters = {}, .existed = is_bootstrapped_});
   for (const Voter& voter : voters_) {
     if (voter.at.id != kNoBroker && (ids_known || voter.at.id != self)) found_->voters.push_back(voter.at);

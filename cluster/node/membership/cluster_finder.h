@@ -79,10 +79,10 @@ class ClusterDiscovery final : private EventHandler {
   std::vector<Voter> voters_;
   std::optional<Found> found_;
   std::string error_;
-  Instant duplicate_until_ = Instant::never();
+  Instant duplicate_id_deadline_ = Instant::never();
   Instant poll_at_;
   Instant log_at_;
-  Instant waits_until_;
+  Instant member_deadline_;
   Instant now_;
   // The links may call back after the finder is destroyed. This is null then.
   std::shared_ptr<ClusterDiscovery*> self_ = std::make_shared<ClusterDiscovery*>(this);

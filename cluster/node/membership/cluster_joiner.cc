@@ -22,12 +22,12 @@ ClusterJoiner::~ClusterJoiner() {
 
 void ClusterJoiner::turn(Instant now) {
   if (now_ == Instant()) {
-    waits_until_ = now + kMemberTimeout;
+    member_deadline_ = now + kMemberTimeout;
     log_at_ = now + Duration::from_s(1);
   }
   now_ = now;
   poll_at_ = now + kPollInterval;
-  if (is_member_ && now >= waits_until_ && duplicate_until_ == Instant::never()) return conclude();
+  if (is_member_ && now >= member_deadline_ && duplicate_id_deadline_ == Instant::never()) return conclude();
   for (size_t contact = 0; contact < contacts_.size() && !outcome_.has_value(); ++contact) query(contact);
   if (now >= log_at_ && !outcome_.has_value()) log_waiting();
 }
@@ -40,7 +40,7 @@ void ClusterJoiner::log_waiting() {
            (contact.error.empty() ? "no response yet" : contact.error);
   }
   options_.sink->warn(
-      duplicate_until_ != Instant::never()
+      duplicate_id_deadline_ != Instant::never()
           ? "waits a moment, because its node.id is in use"
           : "waits for a node of the cluster that it is to join; is the address right, and does a node run there?",
       {{"why", why}});
@@ -62,8 +62,8 @@ void ClusterJoiner::query(size_t contact) {
                          } else {
                            me.contacts_[contact].error = response.error();
                            const auto is_lost = [](const Contact& one) { return !one.error.empty(); };
-                           const bool is_anyone_left = !std::all_of(me.contacts_.begin(), me.contacts_.end(), is_lost);
-                           if (me.is_member_ && !is_anyone_left && me.duplicate_until_ == Instant::never())
+                           const bool has_reachable_contact = !std::all_of(me.contacts_.begin(), me.contacts_.end(), is_lost);
+                           if (me.is_member_ && !has_reachable_contact && me.duplicate_id_deadline_ == Instant::never())
                              me.conclude();
                          }
                        });
@@ -86,7 +86,7 @@ void ClusterJoiner::on_description(Contact& contact, const NodeDescription& desc
   if (found_.id != kNoBroker && node.id == found_.id) return on_duplicate_id(contact, address);
   const auto duplicate = description.others.find(found_.id);
   if (duplicate != description.others.end()) return on_duplicate_id(contact, duplicate->second);
-  duplicate_until_ = Instant::never();
+  duplicate_id_deadline_ = Instant::never();
   contact.error.clear();
   found_.cluster_id = node.cluster;
   found_.others[node.id] = address;
@@ -101,20 +101,20 @@ void ClusterJoiner::on_description(Contact& contact, const NodeDescription& desc
 void ClusterJoiner::on_duplicate_id(Contact& contact, const std::string& address) {
   const std::string id = std::to_string(found_.id.value());
   contact.error = "another process is node " + id + ", at " + address;
-  if (duplicate_until_ == Instant::never()) duplicate_until_ = now_ + kDuplicateIdTimeout;
-  if (now_ < duplicate_until_) return;
+  if (duplicate_id_deadline_ == Instant::never()) duplicate_id_deadline_ = now_ + kDuplicateIdTimeout;
+  if (now_ < duplicate_id_deadline_) return;
   fail(duplicate_id_text(options_.self, address));
 }
 
 // One request at a time: the controller may be known by two addresses, and would give two ids.
 void ClusterJoiner::enroll(size_t contact) {
-  if (std::exchange(enrolls_, true)) return;
+  if (std::exchange(is_enrolling_, true)) return;
   contacts_[contact].is_in_flight = true;
   links_.enroll(contacts_[contact].address, options_.broker,
                 [self = self_, contact](const Result<ControllerResponse, std::string>& response) {
                   if (*self == nullptr) return;
                   ClusterJoiner& me = **self;
-                  me.enrolls_ = me.contacts_[contact].is_in_flight = false;
+                  me.is_enrolling_ = me.contacts_[contact].is_in_flight = false;
                   if (response.ok()) {
                     me.on_registered(me.contacts_[contact], *response);
                   } else {

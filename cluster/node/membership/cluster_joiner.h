@@ -69,13 +69,13 @@ class ClusterJoiner final : private EventHandler {
   const bool is_member_;  // the node belonged to a cluster when it started
   std::vector<Contact> contacts_;
   Found found_;
-  bool enrolls_ = false;
+  bool is_enrolling_ = false;
   std::optional<Result<Found, StartError>> outcome_;
   Instant now_;
   Instant poll_at_;
   Instant log_at_;
-  Instant waits_until_;
-  Instant duplicate_until_ = Instant::never();
+  Instant member_deadline_;
+  Instant duplicate_id_deadline_ = Instant::never();
   // The links may call back after this object is destroyed. This is null then.
   std::shared_ptr<ClusterJoiner*> self_ = std::make_shared<ClusterJoiner*>(this);
 };

@@ -10,11 +10,11 @@
 namespace ottla {
 namespace {
 
-const StartError stops_early{"the node stops before it has found its cluster"};
+const StartError cancelled_error{"the node stops before it has found its cluster"};
 
 // The id that the settings or the data directory name; kNoBroker if the node is new and the cluster chooses one.
 BrokerId known_id(const SettingValues& node, const std::optional<DirectoryOwner>& owner, bool joins) {
-  if (chosen_id(node) == kNoBroker) {
+  if (configured_node_id(node) == kNoBroker) {
     if (owner.has_value()) return owner->node;
     if (joins) return kNoBroker;
   }
@@ -55,7 +55,7 @@ Result<ClusterDiscovery::Found, StartError> find_cluster(Loop& loop, const NodeO
   });
   std::vector<FileDescriptor> sockets = finder.stop_listening();
   for (size_t i = 0; i < sockets.size(); ++i) listeners[i]->socket = std::move(sockets[i]);
-  if (is_cancelled) return Failure(stops_early);
+  if (is_cancelled) return Failure(cancelled_error);
   if (!finder.error().empty()) return Failure(StartError{finder.error(), ErrorCode::bad_setting});
   return *finder.found();
 }
@@ -84,7 +84,7 @@ Result<ClusterJoiner::Found, StartError> join_cluster(Loop& loop, const NodeOpti
     is_cancelled = options.is_cancelled && options.is_cancelled();
     return is_cancelled || joiner.outcome().has_value();
   });
-  if (is_cancelled) return Failure(stops_early);
+  if (is_cancelled) return Failure(cancelled_error);
   return *joiner.outcome();
 }
 
@@ -95,14 +95,14 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
                                                std::vector<BoundListener>& clients,
                                                std::vector<BoundListener>& controllers, BrokerOptions& broker) {
   SettingValues& node = *options.settings;
-  const std::vector<std::string> seeds = cluster_to_join(node);
-  const std::vector<VoterAddress> voters = first_voters(node);
+  const std::vector<std::string> seeds = join_addresses(node);
+  const std::vector<VoterAddress> voters = initial_voters(node);
   NodeOrigin origin = NodeOrigin::bootstrapped;
   PeerNode self;
   self.cluster = owner.has_value() ? owner->cluster_id : "";
   self.id = known_id(node, owner, !seeds.empty());
   self.incarnation = options.incarnation.value_or(Uuid::random(*options.entropy));
-  self.address = address_for_nodes(node, controllers, clients);
+  self.address = inter_node_address(node, controllers, clients);
   broker.incarnation = self.incarnation;
   broker.joined = !seeds.empty();
   broker.voters.emplace();

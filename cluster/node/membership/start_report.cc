@@ -19,7 +19,7 @@ std::string StartupLogger::voters() const {
 }
 
 void StartupLogger::turn(Instant now) {
-  if (is_over_ || now < log_at_) return;
+  if (is_finished_ || now < log_at_) return;
   log_at_ = now + kLogInterval;
   const BrokerId leader = node_.broker().quorum().leader;
   if (leader == kNoBroker && node_.broker().voters().empty()) {
@@ -32,7 +32,7 @@ void StartupLogger::turn(Instant now) {
 }
 
 void StartupLogger::end() {
-  is_over_ = true;
+  is_finished_ = true;
   std::string_view what = "has rejoined its cluster";
   if (node_.origin() == NodeOrigin::bootstrapped) what = "has bootstrapped a cluster";
   if (node_.origin() == NodeOrigin::joined) what = "has joined a cluster";

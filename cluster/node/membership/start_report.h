@@ -21,7 +21,7 @@ class StartupLogger final : private EventHandler {
 
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override { return false; }
-  [[nodiscard]] Instant next_deadline() const override { return is_over_ ? Instant::never() : log_at_; }
+  [[nodiscard]] Instant next_deadline() const override { return is_finished_ ? Instant::never() : log_at_; }
   [[nodiscard]] std::string voters() const;
 
   Loop& loop_;
@@ -29,7 +29,7 @@ class StartupLogger final : private EventHandler {
   const SettingValues& settings_;
   LogSink& sink_;
   Instant log_at_;
-  bool is_over_ = false;
+  bool is_finished_ = false;
 };
 
 // The directories of log.dirs, for messages.

@@ -12,10 +12,10 @@ namespace ottla {
 namespace {
 
 // Reads may block, so they do not run on the loop.
-class FilesRead final : public Job {
+class ReadFilesJob final : public Job {
  public:
   static constexpr std::string_view kName = "certificates";
-  FilesRead(std::vector<std::string> paths, std::function<std::string()> renew)
+  ReadFilesJob(std::vector<std::string> paths, std::function<std::string()> renew)
       : paths_(std::move(paths)), renew_(std::move(renew)) {}
   Step step() override {
     if (renew_) error_ = renew_();
@@ -58,8 +58,8 @@ CertificateReloader::~CertificateReloader() { loop_.leave(*this); }
 void CertificateReloader::turn(Instant now) {
   submitter_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
-    for (ListenerKeys& keys : listeners_) take(keys, finished<FilesRead>(*result).texts());
-    const std::string& error = finished<FilesRead>(*result).error();
+    for (ListenerKeys& keys : listeners_) take(keys, finished<ReadFilesJob>(*result).texts());
+    const std::string& error = finished<ReadFilesJob>(*result).error();
     if (error != std::exchange(error_, error) && !error.empty()) {
       sink_.warn("cannot renew the certificate", {{"why", error}});
     }
@@ -74,7 +74,7 @@ void CertificateReloader::turn(Instant now) {
   }
   is_reading_ = true;
   check_at_ = Instant::never();
-  submitter_.start(JobId(++last_job_), std::make_unique<FilesRead>(std::move(paths), renew_));
+  submitter_.start(JobId(++last_job_), std::make_unique<ReadFilesJob>(std::move(paths), renew_));
 }
 
 // A file that is being replaced may be gone for a moment, or have a key without its certificate: the next check finds

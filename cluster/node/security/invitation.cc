@@ -69,7 +69,7 @@ class NodeClient final : PeerAuthenticator, LogSink {
 
 Result<CertificateResponse, std::string> redeem_token(const Token& token, const std::vector<std::string>& addresses,
                                                       const CertificateRequest& request) {
-  OTTLA_TRY(auto tls, TlsClient::make({.checks_name = false, .pinned = token.fingerprint}));
+  OTTLA_TRY(auto tls, TlsClient::make({.verify_hostname = false, .pinned = token.fingerprint}));
   NodeClient client(std::move(tls), token.controller);
   std::string errors;
   for (const std::string& address : addresses) {
@@ -86,10 +86,10 @@ Result<CertificateResponse, std::string> redeem_token(const Token& token, const 
 
 Result<Invitation, std::string> invite(const SecretsDirectory& folder, Entropy& entropy) {
   OTTLA_TRY(const std::string own, folder.read(secure_file::kNode));
-  OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodesTrust));
+  OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodeTruststore));
   OTTLA_TRY(const std::string address, folder.read(secure_file::kAddress));
   OTTLA_TRY(const CertificateInfo authority, read_certificate(trusted));
-  OTTLA_TRY(auto tls, TlsClient::make({.trusted = trusted, .checks_name = false, .own = own}));
+  OTTLA_TRY(auto tls, TlsClient::make({.trusted = trusted, .verify_hostname = false, .own = own}));
   NodeClient client(std::move(tls), std::nullopt);
   const std::string secret = make_password(entropy);
   const CertificateRequest request{.what = CertificateRequest::What::invite, .secret = hash_of_invitation(secret)};
@@ -112,20 +112,20 @@ Result<void, std::string> accept_invitation(const std::string& text, const Setti
   const CertificateRequest request{
       .what = CertificateRequest::What::join,
       .secret = token.secret,
-      .id = chosen_id(node),
+      .id = configured_node_id(node),
       .incarnation = incarnation,
       .address = address_text(endpoint.advertised_host.empty() ? machine_name() : endpoint.advertised_host,
                               endpoint.advertised_port),
       .node_key = for_links.public_key,
       .server_key = for_clients.public_key,
       .names = files.names()};
-  OTTLA_TRY(const CertificateResponse response, redeem_token(token, cluster_to_join(node), request));
+  OTTLA_TRY(const CertificateResponse response, redeem_token(token, join_addresses(node), request));
   return files.folder().make(
       {{secure_file::kInvited, std::to_string(endpoint.port)},
        {secure_file::kNode, response.node_certificate + for_links.private_key},
-       {secure_file::kNodesTrust, response.nodes_authority},
-       {secure_file::kServer, files.server_file(response.server_certificate, for_clients.private_key)},
-       {secure_file::kTrust, response.clients_authority},
+       {secure_file::kNodeTruststore, response.nodes_authority},
+       {secure_file::kServerKeystore, files.server_file(response.server_certificate, for_clients.private_key)},
+       {secure_file::kClientTruststore, response.clients_authority},
        {secure_file::kSaslSecret, response.sasl_secret}});
 }
 

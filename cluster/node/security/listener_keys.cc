@@ -20,8 +20,8 @@ class KeyReader {
   Result<TlsServer::Options, std::string> tls() {
     TlsServer::Options options;
     const std::vector<std::string> versions = list(settings::kSslEnabledProtocols);
-    options.enables_1_2 = std::ranges::count(versions, "TLSv1.2") != 0;
-    options.enables_1_3 = std::ranges::count(versions, "TLSv1.3") != 0 && text(settings::kSslProtocol) != "TLSv1.2";
+    options.enable_tls_1_2 = std::ranges::count(versions, "TLSv1.2") != 0;
+    options.enable_tls_1_3 = std::ranges::count(versions, "TLSv1.3") != 0 && text(settings::kSslProtocol) != "TLSv1.2";
     options.cipher_suites = list(settings::kSslCipherSuites);
     if (const auto password = node_.find(settings::kSslKeyPassword, keys_.listener)) options.key_password = *password;
     OTTLA_TRY(const std::string own,
@@ -37,7 +37,7 @@ class KeyReader {
     OTTLA_TRY(const std::string trusted,
               store(settings::kSslTruststoreLocation, settings::kSslTruststoreType, settings::kSslTruststorePassword));
     options.trusted = trusted.empty() ? text(settings::kSslTruststoreCertificates) : trusted;
-    options.needs_certificate = text(settings::kSslClientAuth) == "required";
+    options.require_client_certificate = text(settings::kSslClientAuth) == "required";
     if (!options.trusted->empty()) return options;
     return Failure(
         std::string("ssl.client.auth needs ssl.truststore.location: the CAs that the system trusts would accept "
@@ -53,7 +53,7 @@ class KeyReader {
         std::string("OAUTHBEARER needs sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience"));
   }
 
-  Result<void, std::string> take_token_keys() {
+  Result<void, std::string> load_token_keys() {
     constexpr std::string_view kScheme = "file:";
     const std::string url = text(settings::kTokenKeysUrl);
     if (!url.starts_with(kScheme)) {
@@ -62,7 +62,7 @@ class KeyReader {
                      "when it has changed");
     }
     OTTLA_TRY(const std::string json, file(settings::kTokenKeysUrl, url.substr(kScheme.size())));
-    if (const auto taken = keys_.tokens->take_keys(json); !taken.ok()) return Failure(url + ": " + taken.error());
+    if (const auto taken = keys_.tokens->load_jwks(json); !taken.ok()) return Failure(url + ": " + taken.error());
     return {};
   }
 
@@ -122,7 +122,7 @@ Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, 
   if (std::ranges::count(endpoint.mechanisms, kBearerMechanism) != 0) {
     OTTLA_TRY(JwtValidator::Options options, reader.tokens());
     keys.tokens = std::make_shared<JwtValidator>(std::move(options));
-    OTTLA_TRY_DONE(reader.take_token_keys());
+    OTTLA_TRY_DONE(reader.load_token_keys());
   }
   return keys;
 }
@@ -135,7 +135,7 @@ Result<void, std::string> ListenerKeys::renew(const SettingValues& node) {
     const auto options = reader.tls();
     problem = options.ok() ? tls->renew(*options) : options.error();
   }
-  if (tokens != nullptr) OTTLA_TRY_DONE(reader.take_token_keys());
+  if (tokens != nullptr) OTTLA_TRY_DONE(reader.load_token_keys());
   if (!problem.empty()) return Failure(std::move(problem));
   return {};
 }

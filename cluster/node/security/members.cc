@@ -28,7 +28,7 @@ bool Members::has(const NodeIdentity& identity) const {
 }
 
 std::string Members::text() const {
-  std::string text = "end=" + std::to_string(end.value()) + "\nvotes.alone=" + (votes_alone ? "1" : "0") + "\n";
+  std::string text = "end=" + std::to_string(end.value()) + "\nvotes.alone=" + (is_sole_voter ? "1" : "0") + "\n";
   for (const auto& [id, epoch] : admitted) text += std::to_string(id.value()) + "=" + std::to_string(epoch) + "\n";
   return text;
 }
@@ -40,7 +40,7 @@ std::optional<Members> Members::parse(const std::string& text) {
   for (const Property& line : *lines) {
     const int64_t value = read_integer(line.value).value_or(0);
     if (line.name == "end") members.end = Offset(value);
-    if (line.name == "votes.alone") members.votes_alone = value != 0;
+    if (line.name == "votes.alone") members.is_sole_voter = value != 0;
     if (const auto id = read_integer(line.name)) members.admitted.emplace(BrokerId(static_cast<int32_t>(*id)), value);
   }
   if (members.text() != text) return std::nullopt;

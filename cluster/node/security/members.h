@@ -19,7 +19,7 @@ std::optional<NodeIdentity> parse_identity(const std::string& subject);
 struct Members {
   Offset end{0};  // the end of the metadata log that this reflects
   std::map<BrokerId, int64_t> admitted;
-  bool votes_alone = true;  // this node is the only voter
+  bool is_sole_voter = true;  // this node is the only voter
 
   // A node that was admitted beyond `end` is accepted: this one is behind, and may need it to catch up.
   [[nodiscard]] bool has(const NodeIdentity& identity) const;

@@ -13,10 +13,10 @@
 namespace ottla {
 namespace {
 
-class SecretsWrite final : public Job {
+class WriteSecretsJob final : public Job {
  public:
   static constexpr std::string_view kName = "write secrets";
-  SecretsWrite(SecretsDirectory folder, SecretsDirectory::Files files) : folder_(std::move(folder)), left_(std::move(files)) {}
+  WriteSecretsJob(SecretsDirectory folder, SecretsDirectory::Files files) : folder_(std::move(folder)), left_(std::move(files)) {}
   Step step() override {
     const auto written = folder_.write(left_.begin()->first, left_.begin()->second);
     if (written.ok()) left_.erase(left_.begin());
@@ -46,11 +46,11 @@ NodeAuthenticator::~NodeAuthenticator() { loop_.leave(*this); }
 
 Result<void, std::string> NodeAuthenticator::open() {
   const SecretsDirectory& folder = files_.folder();
-  if (folder.has(secure_file::kNodesAuthority) && folder.has(secure_file::kAuthority)) {
-    OTTLA_TRY(nodes_authority_, folder.read(secure_file::kNodesAuthority));
-    OTTLA_TRY(clients_authority_, folder.read(secure_file::kAuthority));
+  if (folder.has(secure_file::kNodeCa) && folder.has(secure_file::kClientCa)) {
+    OTTLA_TRY(nodes_authority_, folder.read(secure_file::kNodeCa));
+    OTTLA_TRY(clients_authority_, folder.read(secure_file::kClientCa));
   }
-  if (const auto server = folder.read(secure_file::kServer); server.ok()) server_file_ = *server;
+  if (const auto server = folder.read(secure_file::kServerKeystore); server.ok()) server_file_ = *server;
   if (folder.has(secure_file::kMembers)) {
     OTTLA_TRY(const std::string text, folder.read(secure_file::kMembers));
     const auto members = Members::parse(text);
@@ -59,7 +59,7 @@ Result<void, std::string> NodeAuthenticator::open() {
   }
   if (!folder.has(secure_file::kNode)) return {};
   OTTLA_TRY(const std::string own, folder.read(secure_file::kNode));
-  OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodesTrust));
+  OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodeTruststore));
   const auto info = read_certificate(own);
   const auto identity = info.ok() ? parse_identity(info->subject) : std::nullopt;
   if (!identity) return Failure(folder.path(secure_file::kNode) + " has no certificate of a node");
@@ -68,8 +68,8 @@ Result<void, std::string> NodeAuthenticator::open() {
   // The chain includes the CA, because an invited node knows only its fingerprint.
   OTTLA_TRY(
       server_,
-      TlsServer::make({.certificates = certificate_ + trusted, .key = own, .enables_1_2 = false, .trusted = trusted}));
-  OTTLA_TRY(client_, TlsClient::make({.trusted = trusted, .checks_name = false, .own = own}));
+      TlsServer::make({.certificates = certificate_ + trusted, .key = own, .enable_tls_1_2 = false, .trusted = trusted}));
+  OTTLA_TRY(client_, TlsClient::make({.trusted = trusted, .verify_hostname = false, .own = own}));
   return {};
 }
 
@@ -118,39 +118,39 @@ void NodeAuthenticator::turn(Instant now) {
   bool may_write = true;  // after a failure, the next check tries again
   submitter_.take_finished(finished_);
   for (const auto& [id, result] : finished_) {
-    const auto& job = finished<SecretsWrite>(*result);
-    unwritten_.insert(job.left().begin(), job.left().end());  // except for those that have newer content
+    const auto& job = finished<WriteSecretsJob>(*result);
+    pending_writes_.insert(job.left().begin(), job.left().end());  // except for those that have newer content
     may_write = job.left().empty();
     if (!may_write) warn_once("cannot write a file of the secure node", job.error());
-    writes_ = false;
+    is_writing_ = false;
   }
   finished_.clear();
-  follow_members();
+  update_members();
   if (now >= check_at_) {
     check_at_ = now + kCheckInterval;
     request_from_voter();
   }
-  if (writes_ || !may_write || unwritten_.empty()) return;
-  writes_ = true;
-  submitter_.start(JobId(1), std::make_unique<SecretsWrite>(files_.folder(), std::exchange(unwritten_, {})));
+  if (is_writing_ || !may_write || pending_writes_.empty()) return;
+  is_writing_ = true;
+  submitter_.start(JobId(1), std::make_unique<WriteSecretsJob>(files_.folder(), std::exchange(pending_writes_, {})));
 }
 
-void NodeAuthenticator::follow_members() {
+void NodeAuthenticator::update_members() {
   const MetadataImage& image = *node_->broker().image();
   if (image.end() < members_.end || image.end() == Offset(0)) return;
-  Members now{.end = image.end(), .admitted = {}, .votes_alone = node_->broker().voters() == std::vector{self_.id}};
+  Members now{.end = image.end(), .admitted = {}, .is_sole_voter = node_->broker().voters() == std::vector{self_.id}};
   for (const auto& [id, broker] : image.brokers()) now.admitted.emplace(id, broker->admitted);
   const Members before = std::exchange(members_, std::move(now));
-  if (members_.admitted != before.admitted || members_.votes_alone != before.votes_alone)
-    unwritten_[secure_file::kMembers] = members_.text();
+  if (members_.admitted != before.admitted || members_.is_sole_voter != before.is_sole_voter)
+    pending_writes_[secure_file::kMembers] = members_.text();
   if (members_.end != before.end) links_.drop_former_members();
 }
 
 void NodeAuthenticator::request_from_voter() {
-  if (has_authorities() || is_request_in_flight_ || !node_->ready()) return;
+  if (holds_ca_keys() || is_request_in_flight_ || !node_->ready()) return;
   std::vector<BrokerId> others = node_->broker().voters();
   const bool is_voter = std::erase(others, self_.id) != 0;
-  if (others.empty() || (!is_voter && !files_.is_due(server_file_))) return;
+  if (others.empty() || (!is_voter && !files_.is_renewal_due(server_file_))) return;
   const auto keys = make_key_pair();
   if (!keys.ok()) return warn_once("cannot renew the certificate", keys.error());
   const CertificateRequest request{
@@ -165,10 +165,10 @@ void NodeAuthenticator::request_from_voter() {
                        response.ok() ? response->refusal : response.error());
     }
     if (is_voter) {
-      unwritten_[secure_file::kNodesAuthority] = nodes_authority_ = response->nodes_authority;
-      unwritten_[secure_file::kAuthority] = clients_authority_ = response->clients_authority;
+      pending_writes_[secure_file::kNodeCa] = nodes_authority_ = response->nodes_authority;
+      pending_writes_[secure_file::kClientCa] = clients_authority_ = response->clients_authority;
     } else {
-      unwritten_[secure_file::kServer] = server_file_ = files_.server_file(response->server_certificate, key);
+      pending_writes_[secure_file::kServerKeystore] = server_file_ = files_.server_file(response->server_certificate, key);
     }
   };
   is_request_in_flight_ = true;
@@ -193,7 +193,7 @@ CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, cons
     return {.refusal = "the cluster has no controller at the moment; try again",
             .controller = node_->address_of(controller)};
   }
-  if (!has_authorities())
+  if (!holds_ca_keys())
     return {.refusal = "node " + std::to_string(self_.id.value()) + " does not have the CA keys yet; try again"};
   if (request.what == CertificateRequest::What::invite) return invite(requester, request.secret);
   if (request.what == CertificateRequest::What::renew) {
@@ -211,7 +211,7 @@ CertificateResponse NodeAuthenticator::invite(const NodeIdentity& requester, con
   std::erase_if(invitations_, [&](const auto& each) { return each.second.ends <= now; });
   if (invitations_.size() >= limits::kInvitationsMax)
     return {.refusal = "too many invitations are open; each ends after 30 minutes"};
-  invitations_[hash] = {requester, now + kInvitationTime};
+  invitations_[hash] = {requester, now + kInvitationTtl};
   sink_.info("invites a node", {{"requested_by", requester.id.value()}});
   return {.controller = node_->address_of(self_.id), .node_certificate = certificate_};
 }

@@ -18,7 +18,7 @@
 
 namespace ottla {
 
-inline constexpr Duration kInvitationTime = Duration::from_s(int64_t{30} * 60);
+inline constexpr Duration kInvitationTtl = Duration::from_s(int64_t{30} * 60);
 // What the controller keeps of an invitation's secret.
 std::string hash_of_invitation(const std::string& secret);
 
@@ -48,7 +48,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
 
  private:
   static constexpr Duration kCheckInterval = Duration::from_s(1);
-  struct OpenInvitation {
+  struct PendingInvitation {
     NodeIdentity host;  // the node that requested it
     Instant ends;
   };
@@ -56,11 +56,11 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override;
   [[nodiscard]] Instant next_deadline() const override { return check_at_; }
-  void follow_members();
+  void update_members();
   void request_from_voter();
   void warn_once(std::string_view what, const std::string& why);
   [[nodiscard]] bool votes(BrokerId node) const;
-  [[nodiscard]] bool has_authorities() const { return !nodes_authority_.empty(); }
+  [[nodiscard]] bool holds_ca_keys() const { return !nodes_authority_.empty(); }
   CertificateResponse invite(const NodeIdentity& requester, const std::string& hash);
   [[nodiscard]] Result<CertificateResponse, std::string> certify(const CertificateRequest& request,
                                                                  const NodeIdentity& identity) const;
@@ -80,15 +80,15 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   std::string nodes_authority_;  // both with their keys, or both empty
   std::string clients_authority_;
   std::string server_file_;
-  std::map<std::string, OpenInvitation> invitations_;  // by their hashes
+  std::map<std::string, PendingInvitation> invitations_;  // by their hashes
 
   Instant check_at_ = Instant::never();
   bool is_request_in_flight_ = false;
   size_t request_count_ = 0;  // requests go to the voters in turn
   LogRateLimiter refused_invitations_;
   std::string last_warning_;  // the last that was logged
-  SecretsDirectory::Files unwritten_;
-  bool writes_ = false;
+  SecretsDirectory::Files pending_writes_;
+  bool is_writing_ = false;
   JobThreads::Submitter submitter_;
   JobThreads::Submitter::Finished finished_;
 };

@@ -20,14 +20,14 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kRenewedAt = Duration::from_s(int64_t{kServerCertificateValidityDays} * 24 * 3600 / 3);
-constexpr uint16_t kUsualPort = 9092;
+constexpr Duration kRenewalThreshold = Duration::from_s(int64_t{kServerCertificateValidityDays} * 24 * 3600 / 3);
+constexpr uint16_t kDefaultPort = 9092;
 
 bool is_chosen(const SettingValues& node, std::string_view name) {
   return node.origin(name) != ConfigSource::default_config;
 }
 
-Result<void, std::string> set_unless_chosen(SettingValues& node, std::string_view name, const std::string& value) {
+Result<void, std::string> set_default(SettingValues& node, std::string_view name, const std::string& value) {
   if (is_chosen(node, name)) return {};
   const auto set = node.set(name, value, ConfigSource::static_broker);
   if (!set.ok()) return Failure(set.error().text);
@@ -37,20 +37,20 @@ Result<void, std::string> set_unless_chosen(SettingValues& node, std::string_vie
 // A node that joins on the machine of another takes the next free port, and keeps it.
 uint16_t default_port(const SettingValues& node, const SecretsDirectory& folder) {
   if (const auto noted = folder.read(secure_file::kInvited); noted.ok())
-    return static_cast<uint16_t>(read_integer(*noted).value_or(kUsualPort));
-  return folder.exists() || cluster_to_join(node).empty() ? kUsualPort : find_free_port(kUsualPort);
+    return static_cast<uint16_t>(read_integer(*noted).value_or(kDefaultPort));
+  return folder.exists() || join_addresses(node).empty() ? kDefaultPort : find_free_port(kDefaultPort);
 }
 
 Result<void, std::string> set_listeners(SettingValues& node, const SecretsDirectory& folder,
                                         const std::vector<std::string>& names) {
   if (node.profile() == SettingProfile::embedded)
-    return set_unless_chosen(node, settings::kListeners.name, "SASL_SSL://127.0.0.1:0");
+    return set_default(node, settings::kListeners.name, "SASL_SSL://127.0.0.1:0");
   if (is_chosen(node, settings::kListeners.name)) return {};
   const uint16_t port = default_port(node, folder);
   if (!names.empty())
     OTTLA_TRY_DONE(
-        set_unless_chosen(node, settings::kAdvertisedListeners.name, endpoint_text("SASL_SSL", names.front(), port)));
-  return set_unless_chosen(node, settings::kListeners.name, endpoint_text("SASL_SSL", "0.0.0.0", port));
+        set_default(node, settings::kAdvertisedListeners.name, endpoint_text("SASL_SSL", names.front(), port)));
+  return set_default(node, settings::kListeners.name, endpoint_text("SASL_SSL", "0.0.0.0", port));
 }
 
 bool is_unused(const std::string& directory) {
@@ -80,7 +80,7 @@ Result<void, std::string> make_private(const std::string& directory, bool is_own
 }
 
 // The key comes last: without it, the next start makes both files anew.
-Result<void, std::string> make_authority_files(const SecretsDirectory& folder, std::string_view with_key,
+Result<void, std::string> make_ca_files(const SecretsDirectory& folder, std::string_view with_key,
                                                std::string_view without, const std::string& name) {
   if (folder.has(with_key)) return {};
   OTTLA_TRY(const std::string authority, make_ca(name));
@@ -113,14 +113,14 @@ Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node,
     for (std::string name; lines >> name;) names.push_back(name);
   }
   for (const std::string& name : names) files.given_names_ += name + "\n";
-  OTTLA_TRY_DONE(set_unless_chosen(node, settings::kSecure.name, "true"));
+  OTTLA_TRY_DONE(set_default(node, settings::kSecure.name, "true"));
   OTTLA_TRY_DONE(set_listeners(node, files.folder_, names));
-  OTTLA_TRY_DONE(set_unless_chosen(node, settings::kSaslEnabledMechanisms.name, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"));
+  OTTLA_TRY_DONE(set_default(node, settings::kSaslEnabledMechanisms.name, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"));
   files.has_own_certificate_ =
       !is_chosen(node, settings::kSslKeystoreLocation.name) && !is_chosen(node, settings::kSslKeystoreKey.name);
   if (files.has_own_certificate_)
     OTTLA_TRY_DONE(
-        set_unless_chosen(node, settings::kSslKeystoreLocation.name, files.folder_.path(secure_file::kServer)));
+        set_default(node, settings::kSslKeystoreLocation.name, files.folder_.path(secure_file::kServerKeystore)));
   if (const auto errors = check_node_settings(node); !errors.empty()) return Failure(errors.front().text);
   // The admin's file names the first listener.
   const std::vector<Endpoint> endpoints = client_endpoints(node);
@@ -148,7 +148,7 @@ Result<void, std::string> SecuritySetup::make(Entropy& entropy) {
   OTTLA_TRY_DONE(close_new_directories());
   if (!folder_.exists()) {
     OTTLA_TRY_DONE(folder_.make({{secure_file::kNewPassword, make_password(entropy)}}));
-    has_made_folder_ = true;
+    created_directory_ = true;
   }
   if (folder_.has(secure_file::kNewPassword)) {
     OTTLA_TRY(password_, folder_.read(secure_file::kNewPassword));
@@ -164,9 +164,9 @@ Result<void, std::string> SecuritySetup::make(Entropy& entropy) {
 Result<void, std::string> SecuritySetup::make_bootstrap_files(Entropy& entropy) const {
   if (!folder_.has(secure_file::kSaslSecret))
     OTTLA_TRY_DONE(folder_.write(secure_file::kSaslSecret, make_password(entropy)));
-  OTTLA_TRY_DONE(make_authority_files(folder_, secure_file::kAuthority, secure_file::kTrust,
+  OTTLA_TRY_DONE(make_ca_files(folder_, secure_file::kClientCa, secure_file::kClientTruststore,
                                       "Ottla's authority for " + names_.front()));
-  return make_authority_files(folder_, secure_file::kNodesAuthority, secure_file::kNodesTrust,
+  return make_ca_files(folder_, secure_file::kNodeCa, secure_file::kNodeTruststore,
                               "Ottla's authority for nodes");
 }
 
@@ -186,7 +186,7 @@ void SecuritySetup::apply_to(NodeOptions& options) const {
 
 void SecuritySetup::undo() const {
   std::error_code ignored;  // the start fails for a better reason
-  if (has_made_folder_) std::filesystem::remove_all(folder_.path(""), ignored);
+  if (created_directory_) std::filesystem::remove_all(folder_.path(""), ignored);
 }
 
 Result<void, std::string> SecuritySetup::finish(SecuritySetup* files, const Node& node) {
@@ -205,7 +205,7 @@ Result<void, std::string> SecuritySetup::finish(SecuritySetup* files, const Node
   ClientConfigFile config{
       .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = node.bootstrap()};
   if (files->has_own_certificate_) {
-    OTTLA_TRY(config.trusted_pem, folder.read(secure_file::kTrust));
+    OTTLA_TRY(config.trusted_pem, folder.read(secure_file::kClientTruststore));
   }
   OTTLA_TRY_DONE(folder.write(secure_file::kAdminConfig, text_of(config)));
   return folder.remove(secure_file::kNewPassword);
@@ -229,20 +229,20 @@ std::string SecuritySetup::server_file(const std::string& certificate, const std
   return text + "\n" + certificate + key;
 }
 
-bool SecuritySetup::is_due(const std::string& text) const {
+bool SecuritySetup::is_renewal_due(const std::string& text) const {
   if (!has_own_certificate_) return false;
   const auto info = read_certificate(text);
-  return !info.ok() || info->time_left <= kRenewedAt || !text.starts_with(server_file("", ""));
+  return !info.ok() || info->time_left <= kRenewalThreshold || !text.starts_with(server_file("", ""));
 }
 
 Result<void, std::string> SecuritySetup::renew_certificate() const {
-  const auto server = folder_.read(secure_file::kServer);
-  if (!is_due(server.ok() ? *server : "") || !folder_.has(secure_file::kAuthority)) return {};
-  OTTLA_TRY(const std::string authority, folder_.read(secure_file::kAuthority));
+  const auto server = folder_.read(secure_file::kServerKeystore);
+  if (!is_renewal_due(server.ok() ? *server : "") || !folder_.has(secure_file::kClientCa)) return {};
+  OTTLA_TRY(const std::string authority, folder_.read(secure_file::kClientCa));
   OTTLA_TRY(const KeyPair keys, make_key_pair());
   OTTLA_TRY(const std::string certificate,
             issue_server_certificate(authority, keys.public_key, names_, kServerCertificateValidityDays));
-  return folder_.write(secure_file::kServer, server_file(certificate, keys.private_key));
+  return folder_.write(secure_file::kServerKeystore, server_file(certificate, keys.private_key));
 }
 
 }  // namespace ottla

@@ -46,7 +46,7 @@ class SecuritySetup {
   [[nodiscard]] const std::string& sasl_secret() const { return sasl_secret_; }
   // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
   [[nodiscard]] std::string server_file(const std::string& certificate, const std::string& key) const;
-  [[nodiscard]] bool is_due(const std::string& server_file) const;
+  [[nodiscard]] bool is_renewal_due(const std::string& server_file) const;
 
  private:
   explicit SecuritySetup(const SettingValues& node) : folder_(first_directory(node)) {}
@@ -58,7 +58,7 @@ class SecuritySetup {
   std::vector<std::string> directories_;  // of log.dirs
   std::string given_names_;               // as their file has them
   std::vector<std::string> names_;
-  bool has_made_folder_ = false;
+  bool created_directory_ = false;
   bool has_own_certificate_ = false;
   std::string password_;  // empty: the cluster has it already
   std::string sasl_secret_;

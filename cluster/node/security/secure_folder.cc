@@ -17,7 +17,7 @@
 namespace ottla {
 namespace {
 
-bool sync_folder(const std::string& path) {
+bool fsync_directory(const std::string& path) {
   const FileDescriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   return folder.is_open() && ::fsync(folder.number()) == 0;
 }
@@ -38,7 +38,7 @@ Result<void, std::string> SecretsDirectory::write(std::string_view file, const s
 }
 
 Result<void, std::string> SecretsDirectory::remove(std::string_view file) const {
-  if (::unlink(path(file).c_str()) == 0 && sync_folder(folder_)) return {};
+  if (::unlink(path(file).c_str()) == 0 && fsync_directory(folder_)) return {};
   return Failure("cannot remove " + path(file) + ": " + std::strerror(errno));
 }
 
@@ -49,7 +49,7 @@ Result<void, std::string> SecretsDirectory::make(const Files& files) const {
   const auto failure = [&] { return Failure("cannot make " + folder_ + ": " + std::strerror(errno)); };
   if (::mkdir(next.c_str(), S_IRWXU) != 0) return failure();
   for (const auto& [file, text] : files) OTTLA_TRY_DONE(write_secret(next + "/" + std::string(file), text));
-  if (std::rename(next.c_str(), folder_.c_str()) != 0 || !sync_folder(path(".."))) return failure();
+  if (std::rename(next.c_str(), folder_.c_str()) != 0 || !fsync_directory(path(".."))) return failure();
   return {};
 }
 

@@ -13,14 +13,14 @@ namespace ottla {
 namespace secure_file {
 
 // For clients:
-inline constexpr std::string_view kAuthority = "authority.pem";  // with its key; only voters have it
-inline constexpr std::string_view kTrust = "trust.pem";          // the same without the key: what clients trust
-inline constexpr std::string_view kServer = "server.pem";        // the node's certificate and key, for a year
+inline constexpr std::string_view kClientCa = "authority.pem";  // with its key; only voters have it
+inline constexpr std::string_view kClientTruststore = "trust.pem";          // the same without the key: what clients trust
+inline constexpr std::string_view kServerKeystore = "server.pem";        // the node's certificate and key, for a year
 inline constexpr std::string_view kNames = "names";              // the node's host names, one on each line
 inline constexpr std::string_view kSaslSecret = "login.secret";  // as in BrokerOptions
 // For links, the same three:
-inline constexpr std::string_view kNodesAuthority = "nodes-authority.pem";
-inline constexpr std::string_view kNodesTrust = "nodes-trust.pem";
+inline constexpr std::string_view kNodeCa = "nodes-authority.pem";
+inline constexpr std::string_view kNodeTruststore = "nodes-trust.pem";
 inline constexpr std::string_view kNode = "node.pem";
 inline constexpr std::string_view kMembers = "members";  // whose certificates are valid (members.h)
 inline constexpr std::string_view kAddress = "address";  // where `ottla invite` finds the node

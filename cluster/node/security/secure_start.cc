@@ -17,7 +17,7 @@ auto misuse(std::string text) { return Failure(StartError{std::move(text), Error
 // A node that joins may have a directory beside those of others (data_directory.h). Only that directory shows whether
 // it is secure.
 Result<LockedDirectory, StartError> choose_directory(SettingValues& node, bool is_invited) {
-  OTTLA_TRY(LockedDirectory own, find_previous_directory(first_directory(node), chosen_id(node)));
+  OTTLA_TRY(LockedDirectory own, find_previous_directory(first_directory(node), configured_node_id(node)));
   if (own.disk == nullptr && is_invited) {
     OTTLA_TRY(own, make_new_directory(first_directory(node)));
   }
@@ -30,7 +30,7 @@ Result<LockedDirectory, StartError> choose_directory(SettingValues& node, bool i
 Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const SettingsSource& source, size_t node_count,
                                               Entropy& entropy) {
   StartupSecurity start;
-  const bool joins = node_count == 1 && !cluster_to_join(node).empty();
+  const bool joins = node_count == 1 && !join_addresses(node).empty();
   const bool is_invited = joins && (!source.token.empty() || !source.token_file.empty());
   if (joins && node.origin(settings::kLogDirs.name) == ConfigSource::default_config) {
     OTTLA_TRY(start.directory, choose_directory(node, is_invited));
@@ -38,7 +38,7 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
     if (start.directory.disk == nullptr) return start;
   }
   if (!is_invited && !SecuritySetup::is_enabled(node)) return start;
-  if (!first_voters(node).empty())
+  if (!initial_voters(node).empty())
     return misuse(
         "a secure cluster is bootstrapped by one node, and the others join by invitation (ottla invite); expects "
         "settings "

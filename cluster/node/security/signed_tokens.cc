@@ -46,7 +46,7 @@ bool is_for(const Json& claims, const std::vector<std::string>& audiences) {
 
 }  // namespace
 
-Result<void, std::string> JwtValidator::take_keys(const std::string& json) {
+Result<void, std::string> JwtValidator::load_jwks(const std::string& json) {
   const Json set = parse_json(json);
   const auto all = set.find("keys");
   if (all == set.end() || !all->is_array()) return Failure(std::string("expects a key set in JSON: {\"keys\": [...]}"));
@@ -70,15 +70,15 @@ Result<std::string, std::string> JwtValidator::subject_of(std::string_view token
   const std::string_view signed_part = token.substr(0, token.rfind('.'));
   const Json header = parse_json(from_base64url(token.substr(0, token.find('.'))));
   // The key decides how the signature is checked. The token only names the key; one that names none may be of any.
-  const auto is_meant = [&](const Key& one) {
+  const auto matches_header = [&](const Key& one) {
     return one.key.algorithm() == text_in(header, "alg") &&
            (!header.contains("kid") || one.id == text_in(header, "kid"));
   };
-  if (std::ranges::none_of(keys_, is_meant) || header.contains("crit"))
+  if (std::ranges::none_of(keys_, matches_header) || header.contains("crit"))
     return refuse("is not signed by a known key, with RS256 or ES256");
   const std::string signature = from_base64url(token.substr(signed_part.size() + 1));
-  const auto has_signed = [&](const Key& one) { return is_meant(one) && one.key.has_signed(signed_part, signature); };
-  if (std::ranges::none_of(keys_, has_signed)) return refuse("has a wrong signature");
+  const auto verify_signature = [&](const Key& one) { return matches_header(one) && one.key.verify_signature(signed_part, signature); };
+  if (std::ranges::none_of(keys_, verify_signature)) return refuse("has a wrong signature");
 
   const Json claims = parse_json(from_base64url(signed_part.substr(token.find('.') + 1)));
   if (text_in(claims, "iss") != options_.issuer) return refuse("is of another issuer than " + options_.issuer);

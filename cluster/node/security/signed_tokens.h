@@ -22,7 +22,7 @@ class JwtValidator final : public TokenCheck {
 
   // Takes a key set (RFC 7517) in place of the last one. Keys of other kinds or for other uses are left out. Nothing
   // changes if this fails.
-  Result<void, std::string> take_keys(const std::string& json);
+  Result<void, std::string> load_jwks(const std::string& json);
   [[nodiscard]] Result<std::string, std::string> subject_of(std::string_view token, Timestamp now) const override;
 
  private:

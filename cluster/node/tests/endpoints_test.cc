@@ -55,7 +55,7 @@ TEST(Endpoints, leave_the_default_ports_to_the_node_that_bootstraps_a_cluster_he
     EXPECT_TRUE(id == nullptr || node.set("node.id", id, ConfigSource::static_broker).ok());
     EXPECT_TRUE(node.set("ottla.join", join, ConfigSource::static_broker).ok());
     const Endpoint client = client_endpoints(node)[0];
-    EXPECT_TRUE(client.is_port_flexible);
+    EXPECT_TRUE(client.allows_port_fallback);
     return std::pair(client.port, controller_endpoints(node)[0].port);
   };
   EXPECT_EQ(ports("localhost:9093"), (std::pair<uint16_t, uint16_t>(9094, 9095)));
@@ -63,17 +63,17 @@ TEST(Endpoints, leave_the_default_ports_to_the_node_that_bootstraps_a_cluster_he
   EXPECT_EQ(ports("localhost:9095", "1"), (std::pair<uint16_t, uint16_t>(9092, 9093)));
   EXPECT_EQ(ports("192.0.2.1:9093"), (std::pair<uint16_t, uint16_t>(9092, 9093)));
   SettingValues first_node(SettingScope::node, SettingProfile::node);
-  EXPECT_FALSE(client_endpoints(first_node)[0].is_port_flexible);
-  EXPECT_TRUE(controller_endpoints(first_node)[0].is_port_flexible);
+  EXPECT_FALSE(client_endpoints(first_node)[0].allows_port_fallback);
+  EXPECT_TRUE(controller_endpoints(first_node)[0].allows_port_fallback);
 }
 
 TEST(Endpoints, a_broker_joins_the_voters) {
   SettingValues node(SettingScope::node, SettingProfile::node);
   EXPECT_TRUE(node.set("controller.quorum.voters", "1@a:9093,2@b:9093", ConfigSource::static_broker).ok());
-  EXPECT_TRUE(cluster_to_join(node).empty());
+  EXPECT_TRUE(join_addresses(node).empty());
   EXPECT_TRUE(node.set("process.roles", "broker", ConfigSource::static_broker).ok());
-  EXPECT_EQ(cluster_to_join(node), (std::vector<std::string>{"a:9093", "b:9093"}));
-  EXPECT_TRUE(first_voters(node).empty());
+  EXPECT_EQ(join_addresses(node), (std::vector<std::string>{"a:9093", "b:9093"}));
+  EXPECT_TRUE(initial_voters(node).empty());
 }
 
 TEST(Endpoints, a_node_is_alone_if_the_quorum_names_nobody_else) {
@@ -83,7 +83,7 @@ TEST(Endpoints, a_node_is_alone_if_the_quorum_names_nobody_else) {
     EXPECT_TRUE(node.set("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093", ConfigSource::static_broker).ok());
     EXPECT_TRUE(node.set(name, value, ConfigSource::static_broker).ok());
     std::string text;
-    for (const VoterAddress& voter : first_voters(node))
+    for (const VoterAddress& voter : initial_voters(node))
       text += std::to_string(voter.id.value()) + "@" + voter.address + " ";
     return text;
   };

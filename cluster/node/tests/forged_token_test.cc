@@ -20,7 +20,7 @@ TEST(ForgedToken, is_rejected) {
       "Kr0ByiC05c1C-268fEqioeG6garbPg5mlei9mewqJEy5fXAEXg8QVU_sAyWiP41K2HjpA2axtF2CpbnLevUrmQ";
 
   JwtValidator tokens({.issuer = "i", .audiences = {"a"}, .subject_claim = "sub", .skew = Duration::from_s(0)});
-  EXPECT_TRUE(tokens.take_keys(keys).ok());
+  EXPECT_TRUE(tokens.load_jwks(keys).ok());
   const auto is_accepted = [&](const std::string& token) {
     return tokens.subject_of(token, Timestamp::from_ms(1'000'000)).ok();
   };

@@ -13,16 +13,16 @@ struct HeldHost {
   // Drops the disk as a killed process does, and opens it again.
   void crash() {
     disk_.reset();
-    disk_ = HeldDisk::open(PosixDisk::open(directory_.path()).value()).value();
+    disk_ = WriteBackDisk::open(PosixDisk::open(directory_.path()).value()).value();
   }
   TemporaryDirectory directory_;
-  std::unique_ptr<HeldDisk> disk_ = HeldDisk::open(PosixDisk::open(directory_.path()).value()).value();
+  std::unique_ptr<WriteBackDisk> disk_ = WriteBackDisk::open(PosixDisk::open(directory_.path()).value()).value();
 };
 
 }  // namespace
 
-OTTLA_TEST_DISK_CONFORMANCE(HeldDisk, HeldHost);
-INSTANTIATE_TYPED_TEST_SUITE_P(HeldDisk, ThreadConformance, testing::Types<HeldHost>);
+OTTLA_TEST_DISK_CONFORMANCE(WriteBackDisk, HeldHost);
+INSTANTIATE_TYPED_TEST_SUITE_P(WriteBackDisk, ThreadConformance, testing::Types<HeldHost>);
 
 namespace {
 

@@ -6,22 +6,22 @@
 
 namespace ottla {
 
-std::string HeldDisk::Folder::base_path(std::string_view entry) const {
+std::string WriteBackDisk::Folder::base_path(std::string_view entry) const {
   std::string path = parent == nullptr ? std::string() : parent->base_path(base_name);
   if (!path.empty() && !entry.empty()) path += '/';
   return path.append(entry);
 }
 
-IoResult<std::unique_ptr<HeldDisk>> HeldDisk::open(std::unique_ptr<Disk> base) {
-  std::unique_ptr<HeldDisk> disk(new HeldDisk(std::move(base)));
+IoResult<std::unique_ptr<WriteBackDisk>> WriteBackDisk::open(std::unique_ptr<Disk> base) {
+  std::unique_ptr<WriteBackDisk> disk(new WriteBackDisk(std::move(base)));
   OTTLA_TRY_DONE(disk->read_names(disk->root_));
   return disk;
 }
 
-IoResult<> HeldDisk::read_names(Folder& folder) {
+IoResult<> WriteBackDisk::read_names(Folder& folder) {
   OTTLA_TRY(const std::vector<DirectoryEntry> entries, base_->list(folder.base_path()));
   for (const DirectoryEntry& entry : entries) {
-    if (entry.name.starts_with(kHeld)) {
+    if (entry.name.starts_with(kStagingPrefix)) {
       OTTLA_TRY_DONE(remove_from_base(folder.base_path(entry.name), entry.is_directory));
     } else if (entry.is_directory) {
       auto below = std::make_shared<Folder>();
@@ -36,7 +36,7 @@ IoResult<> HeldDisk::read_names(Folder& folder) {
   return {};
 }
 
-IoResult<> HeldDisk::remove_from_base(const std::string& path, bool is_directory) {
+IoResult<> WriteBackDisk::remove_from_base(const std::string& path, bool is_directory) {
   if (!is_directory) return base_->unlink(path);
   OTTLA_TRY(const std::vector<DirectoryEntry> entries, base_->list(path));
   for (const DirectoryEntry& entry : entries) {
@@ -45,7 +45,7 @@ IoResult<> HeldDisk::remove_from_base(const std::string& path, bool is_directory
   return base_->remove_directory(path);
 }
 
-IoResult<HeldDisk::Folder*> HeldDisk::folder_at(std::string_view path, IoOperation operation) {
+IoResult<WriteBackDisk::Folder*> WriteBackDisk::directory_at(std::string_view path, IoOperation operation) {
   OTTLA_ASSERT(is_disk_path(path), path);
   if (path.empty()) return &root_;
   OTTLA_TRY(const Entry entry, entry_at(path, operation));
@@ -53,48 +53,48 @@ IoResult<HeldDisk::Folder*> HeldDisk::folder_at(std::string_view path, IoOperati
   return entry.folder.get();
 }
 
-IoResult<HeldDisk::Entry> HeldDisk::entry_at(std::string_view path, IoOperation operation) {
+IoResult<WriteBackDisk::Entry> WriteBackDisk::entry_at(std::string_view path, IoOperation operation) {
   OTTLA_ASSERT(is_disk_path(path), path);
-  OTTLA_TRY(Folder * folder, folder_at(parent_path(path), operation));
+  OTTLA_TRY(Folder * folder, directory_at(parent_path(path), operation));
   const auto at = folder->entries.find(last_name(path));
   if (at == folder->entries.end()) return Failure(IoError(IoError::not_found, operation));
   return at->second;
 }
 
-IoResult<HeldDisk::Folder*> HeldDisk::folder_for_new(std::string_view path, IoOperation operation) {
+IoResult<WriteBackDisk::Folder*> WriteBackDisk::parent_for_new_entry(std::string_view path, IoOperation operation) {
   OTTLA_ASSERT(is_disk_path(path) && !path.empty(), path);
-  OTTLA_TRY(Folder * folder, folder_at(parent_path(path), operation));
+  OTTLA_TRY(Folder * folder, directory_at(parent_path(path), operation));
   if (folder->entries.contains(last_name(path))) return Failure(IoError(IoError::exists, operation));
   return folder;
 }
 
-IoResult<FilePtr> HeldDisk::create(std::string_view path) {
+IoResult<FilePtr> WriteBackDisk::create(std::string_view path) {
   const std::lock_guard lock(mutex_);
-  OTTLA_TRY(Folder * folder, folder_for_new(path, IoOperation::create));
-  auto content = std::make_shared<Content>(held_name());
+  OTTLA_TRY(Folder * folder, parent_for_new_entry(path, IoOperation::create));
+  auto content = std::make_shared<Content>(staging_name());
   OTTLA_TRY(FilePtr file, base_->create(folder->base_path(content->base_name)));
   content->open_new(std::move(file));
   const std::string name(last_name(path));
   folder->entries[name].file = content;
   folder->changes.push_back({Change::Kind::add, {content, nullptr}, name});
-  return FilePtr(std::make_shared<HeldFile>(std::move(content), path, Access::read_write));
+  return FilePtr(std::make_shared<WriteBackFile>(std::move(content), path, Access::read_write));
 }
 
-IoResult<FilePtr> HeldDisk::open(std::string_view path, Access access) {
+IoResult<FilePtr> WriteBackDisk::open(std::string_view path, Access access) {
   const std::lock_guard lock(mutex_);
   OTTLA_TRY(const Entry entry, entry_at(path, IoOperation::open));
   if (entry.file == nullptr) return Failure(IoError(IoError::wrong_kind, IoOperation::open));
-  OTTLA_TRY(const Folder* folder, folder_at(parent_path(path), IoOperation::open));
+  OTTLA_TRY(const Folder* folder, directory_at(parent_path(path), IoOperation::open));
   OTTLA_TRY_DONE(entry.file->open(*base_, folder->base_path(entry.file->base_name)));
-  return FilePtr(std::make_shared<HeldFile>(entry.file, path, access));
+  return FilePtr(std::make_shared<WriteBackFile>(entry.file, path, access));
 }
 
-IoResult<> HeldDisk::make_directory(std::string_view path) {
+IoResult<> WriteBackDisk::make_directory(std::string_view path) {
   const std::lock_guard lock(mutex_);
-  OTTLA_TRY(Folder * folder, folder_for_new(path, IoOperation::make_directory));
+  OTTLA_TRY(Folder * folder, parent_for_new_entry(path, IoOperation::make_directory));
   auto made = std::make_shared<Folder>();
   made->parent = folder;
-  made->base_name = held_name();
+  made->base_name = staging_name();
   OTTLA_TRY_DONE(base_->make_directory(made->base_path()));
   const std::string name(last_name(path));
   folder->entries[name].folder = made;
@@ -102,12 +102,12 @@ IoResult<> HeldDisk::make_directory(std::string_view path) {
   return {};
 }
 
-IoResult<> HeldDisk::rename(std::string_view from, std::string_view to) {
+IoResult<> WriteBackDisk::rename(std::string_view from, std::string_view to) {
   OTTLA_ASSERT(parent_path(from) == parent_path(to), from, to);
   const std::lock_guard lock(mutex_);
   OTTLA_TRY(const Entry entry, entry_at(from, IoOperation::rename));
   if (from == to) return {};
-  OTTLA_TRY(Folder * folder, folder_at(parent_path(from), IoOperation::rename));
+  OTTLA_TRY(Folder * folder, directory_at(parent_path(from), IoOperation::rename));
   const std::string new_name(last_name(to));
   const auto there = folder->entries.find(new_name);
   if (there != folder->entries.end()) {
@@ -120,14 +120,14 @@ IoResult<> HeldDisk::rename(std::string_view from, std::string_view to) {
   return {};
 }
 
-IoResult<> HeldDisk::unlink(std::string_view path) {
+IoResult<> WriteBackDisk::unlink(std::string_view path) {
   const std::lock_guard lock(mutex_);
   OTTLA_TRY(const Entry entry, entry_at(path, IoOperation::unlink));
   if (entry.file == nullptr) return Failure(IoError(IoError::wrong_kind, IoOperation::unlink));
   return remove(path, IoOperation::unlink);
 }
 
-IoResult<> HeldDisk::remove_directory(std::string_view path) {
+IoResult<> WriteBackDisk::remove_directory(std::string_view path) {
   const std::lock_guard lock(mutex_);
   OTTLA_TRY(const Entry entry, entry_at(path, IoOperation::remove_directory));
   if (entry.folder == nullptr) return Failure(IoError(IoError::wrong_kind, IoOperation::remove_directory));
@@ -135,47 +135,47 @@ IoResult<> HeldDisk::remove_directory(std::string_view path) {
   return remove(path, IoOperation::remove_directory);
 }
 
-IoResult<> HeldDisk::remove(std::string_view path, IoOperation operation) {
-  OTTLA_TRY(Folder * folder, folder_at(parent_path(path), operation));
+IoResult<> WriteBackDisk::remove(std::string_view path, IoOperation operation) {
+  OTTLA_TRY(Folder * folder, directory_at(parent_path(path), operation));
   const auto at = folder->entries.find(last_name(path));
   folder->changes.push_back({Change::Kind::remove, at->second, at->first});
   folder->entries.erase(at);
   return {};
 }
 
-IoResult<std::vector<DirectoryEntry>> HeldDisk::list(std::string_view path) {
+IoResult<std::vector<DirectoryEntry>> WriteBackDisk::list(std::string_view path) {
   const std::lock_guard lock(mutex_);
-  OTTLA_TRY(const Folder* folder, folder_at(path, IoOperation::list));
+  OTTLA_TRY(const Folder* folder, directory_at(path, IoOperation::list));
   std::vector<DirectoryEntry> entries;
   for (const auto& [name, entry] : folder->entries) entries.push_back({name, entry.folder != nullptr});
   return entries;
 }
 
-IoResult<FileStatus> HeldDisk::status(std::string_view path) {
+IoResult<FileStatus> WriteBackDisk::status(std::string_view path) {
   const std::lock_guard lock(mutex_);
   if (path.empty()) return FileStatus{.is_directory = true, .size = 0};
   OTTLA_TRY(const Entry entry, entry_at(path, IoOperation::status));
   if (entry.folder != nullptr) return FileStatus{.is_directory = true, .size = 0};
-  OTTLA_TRY(const Folder* folder, folder_at(parent_path(path), IoOperation::status));
+  OTTLA_TRY(const Folder* folder, directory_at(parent_path(path), IoOperation::status));
   OTTLA_TRY(const int64_t size, entry.file->size(*base_, folder->base_path(entry.file->base_name)));
   return FileStatus{.is_directory = false, .size = size};
 }
 
 // --- Changes that go to the base
 
-IoResult<> HeldDisk::sync_directory(std::string_view path) {
+IoResult<> WriteBackDisk::sync_directory(std::string_view path) {
   const std::lock_guard lock(mutex_);
-  OTTLA_TRY(Folder * folder, folder_at(path, IoOperation::sync_directory));
+  OTTLA_TRY(Folder * folder, directory_at(path, IoOperation::sync_directory));
   return apply_to_base(*folder);
 }
 
-IoResult<> HeldDisk::apply_to_base(Folder& folder) {
+IoResult<> WriteBackDisk::apply_to_base(Folder& folder) {
   for (const Change& change : folder.changes) OTTLA_TRY_DONE(apply_to_base(folder, change));
   folder.changes.clear();
   return {};
 }
 
-IoResult<> HeldDisk::apply_to_base(const Folder& folder, const Change& change) {
+IoResult<> WriteBackDisk::apply_to_base(const Folder& folder, const Change& change) {
   const bool file = change.entry.file != nullptr;
   if (change.kind == Change::Kind::remove) {
     if (file) return base_->unlink(folder.base_path(change.name));
@@ -188,12 +188,12 @@ IoResult<> HeldDisk::apply_to_base(const Folder& folder, const Change& change) {
   return {};
 }
 
-IoResult<> HeldDisk::sync_all() {
+IoResult<> WriteBackDisk::sync_all() {
   const std::lock_guard lock(mutex_);
   return sync_below(root_);
 }
 
-IoResult<> HeldDisk::sync_below(Folder& folder) {
+IoResult<> WriteBackDisk::sync_below(Folder& folder) {
   OTTLA_TRY_DONE(apply_to_base(folder));
   for (const auto& [name, entry] : folder.entries) {
     OTTLA_TRY_DONE(entry.file != nullptr ? entry.file->sync() : sync_below(*entry.folder));

@@ -7,7 +7,7 @@
 //
 //   bytes and sizes   at File::sync()
 //   names             at sync_directory(), in the order in which they came to be. Until then a new file or folder lies
-//                     there under a name of kHeld, and the next open() removes it.
+//                     there under a name of kStagingPrefix, and the next open() removes it.
 //
 // disk.h allows a crash to do more than that. This disk does only the simplest thing: it loses all unsynced changes.
 // The
@@ -25,12 +25,12 @@
 
 namespace ottla {
 
-class HeldDisk final : public Disk {
+class WriteBackDisk final : public Disk {
  public:
-  static constexpr std::string_view kHeld = ".held-";  // followed by a number
+  static constexpr std::string_view kStagingPrefix = ".held-";  // followed by a number
 
   // Reads all names. Nothing else may use `base`.
-  static IoResult<std::unique_ptr<HeldDisk>> open(std::unique_ptr<Disk> base);
+  static IoResult<std::unique_ptr<WriteBackDisk>> open(std::unique_ptr<Disk> base);
 
   IoResult<FilePtr> create(std::string_view path) override;
   IoResult<FilePtr> open(std::string_view path, Access access) override;
@@ -48,7 +48,7 @@ class HeldDisk final : public Disk {
 
  private:
   class Content;   // the bytes of a file
-  class HeldFile;  // an open file
+  class WriteBackFile;  // an open file
   struct Folder;
   struct Entry {  // either a file or a folder
     std::shared_ptr<Content> file;
@@ -69,14 +69,14 @@ class HeldDisk final : public Disk {
     [[nodiscard]] std::string base_path(std::string_view entry = {}) const;
   };
 
-  explicit HeldDisk(std::unique_ptr<Disk> base) : base_(std::move(base)) {}
+  explicit WriteBackDisk(std::unique_ptr<Disk> base) : base_(std::move(base)) {}
   IoResult<> read_names(Folder& folder);
   IoResult<> remove_from_base(const std::string& path, bool is_directory);
-  IoResult<Folder*> folder_at(std::string_view path, IoOperation operation);
-  IoResult<Folder*> folder_for_new(std::string_view path, IoOperation operation);
+  IoResult<Folder*> directory_at(std::string_view path, IoOperation operation);
+  IoResult<Folder*> parent_for_new_entry(std::string_view path, IoOperation operation);
   IoResult<Entry> entry_at(std::string_view path, IoOperation operation);
   IoResult<> remove(std::string_view path, IoOperation operation);
-  std::string held_name() { return std::string(kHeld) + std::to_string(next_held_++); }
+  std::string staging_name() { return std::string(kStagingPrefix) + std::to_string(next_staging_id_++); }
   IoResult<> apply_to_base(Folder& folder);
   IoResult<> apply_to_base(const Folder& folder, const Change& change);
   IoResult<> sync_below(Folder& folder);
@@ -84,7 +84,7 @@ class HeldDisk final : public Disk {
   std::unique_ptr<Disk> base_;
   std::mutex mutex_;  // guards all names
   Folder root_;
-  uint64_t next_held_ = 1;
+  uint64_t next_staging_id_ = 1;
 };
 
 }  // namespace ottla

@@ -1,4 +1,4 @@
-// The files of a HeldDisk. Only that disk includes this.
+// The files of a WriteBackDisk. Only that disk includes this.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +12,7 @@ namespace ottla {
 
 // The content of a file. The file of the base is open as long as this one is. The bytes are in memory from the first
 // write on.
-class HeldDisk::Content {
+class WriteBackDisk::Content {
  public:
   explicit Content(std::string name) : base_name(std::move(name)) {}
 
@@ -123,12 +123,12 @@ class HeldDisk::Content {
   int open_count_ = 0;
 };
 
-class HeldDisk::HeldFile final : public File {
+class WriteBackDisk::WriteBackFile final : public File {
  public:
   // `content` must have been opened for this file.
-  HeldFile(std::shared_ptr<Content> content, std::string_view path, Access access)
+  WriteBackFile(std::shared_ptr<Content> content, std::string_view path, Access access)
       : content_(std::move(content)), path_(path), access_(access) {}
-  ~HeldFile() override { content_->close(); }
+  ~WriteBackFile() override { content_->close(); }
 
   [[nodiscard]] IoResult<size_t> read(int64_t position, std::span<uint8_t> out) const override {
     return content_->read(position, out);

@@ -14,7 +14,7 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kTogether = 32;              // connections at a time
+constexpr size_t kConcurrentConnections = 32;              // connections at a time
 constexpr int kEndMs = 10'000;                // a connection ends by then
 constexpr size_t kMemoryGrowthMax = 8 << 20;  // of one pass over everything, after a first one
 
@@ -33,21 +33,21 @@ class HostileSockets : public testing::Test {
   // Sends the frame on a new connection and waits until it gets a response or is closed.
   void expect_end_of(const std::string& bytes, const std::string& what) {
     send(bytes, what);
-    settle_to(kTogether - 1);
+    drain_to(kConcurrentConnections - 1);
   }
   // The client closes its sending side.
   void expect_end_after(const std::string& bytes, const std::string& what) {
     send(bytes, what);
     ::shutdown(waiting_.back().client.socket().number(), SHUT_WR);
-    settle_to(kTogether - 1);
+    drain_to(kConcurrentConnections - 1);
   }
   // The frame may be valid. Then there may be no response (acks=0), or only later (a fetch).
   void offer(const std::string& bytes, const std::string& what) {
     send(bytes, what);
     waiting_.back().may_wait = true;
-    settle_to(kTogether - 1);
+    drain_to(kConcurrentConnections - 1);
   }
-  void settle() { settle_to(0); }
+  void settle() { drain_to(0); }
 
   void expect_alive() {
     ASSERT_TRUE(node_.alive());
@@ -76,7 +76,7 @@ class HostileSockets : public testing::Test {
     // The node may close the connection before everything is sent.
     (void)waiting_.back().client.try_send(bytes);
   }
-  void settle_to(size_t count) {
+  void drain_to(size_t count) {
     while (waiting_.size() > count) {
       // Waits for data or the end.
       Waiting& first = waiting_.front();

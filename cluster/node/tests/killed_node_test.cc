@@ -10,9 +10,9 @@ namespace {
 
 constexpr int kRounds = 50;
 
-IoResult<std::unique_ptr<Disk>> open_held_disk(const std::string& directory) {
+IoResult<std::unique_ptr<Disk>> open_write_back_disk(const std::string& directory) {
   OTTLA_TRY(std::unique_ptr<Disk> base, open_posix_disk(directory));
-  OTTLA_TRY(std::unique_ptr<Disk> disk, HeldDisk::open(std::move(base)));
+  OTTLA_TRY(std::unique_ptr<Disk> disk, WriteBackDisk::open(std::move(base)));
   return disk;
 }
 
@@ -50,12 +50,12 @@ TEST(KilledNode, serves_only_whole_records_when_they_were_not_persisted) {
 
 // Unsynced writes are lost with the process. So this test proves that the node syncs before it responds.
 TEST(KilledNode, keeps_every_acknowledged_record_when_unsynced_writes_are_lost) {
-  run_rounds({.settings = {"ottla.default.durability=persisted"}, .open_disk = open_held_disk, .seed = 13});
+  run_rounds({.settings = {"ottla.default.durability=persisted"}, .open_disk = open_write_back_disk, .seed = 13});
 }
 
 TEST(KilledNode, serves_only_whole_records_when_unsynced_writes_are_lost) {
   const auto counts = run_rounds({.settings = {"ottla.default.durability=replicated"},
-                                  .open_disk = open_held_disk,
+                                  .open_disk = open_write_back_disk,
                                   .guarantee = KillRounds::Guarantee::whole,
                                   .seed = 14});
   EXPECT_GT(counts.lost, 0u) << "the disk holds nothing back";

@@ -64,7 +64,7 @@ class BackgroundClients {
 
 // How many times as long a response may take among others. A sanitizer slows the work for the others down much more
 // than the system calls, which are most of a round trip.
-constexpr int kSlower = OTTLA_SANITIZED ? 25 : 5;
+constexpr int kSlowdownMax = OTTLA_SANITIZED ? 25 : 5;
 
 class ManyClients : public testing::Test {
  protected:
@@ -99,7 +99,7 @@ class ManyClients : public testing::Test {
       }
       loaded = p99(among_others);
       alone = p99(alone_times);
-      if (loaded <= std::max(alone * kSlower, kNoise)) return;
+      if (loaded <= std::max(alone * kSlowdownMax, kNoise)) return;
     }
     ADD_FAILURE() << "p99 is " << loaded.us() << " us among others and " << alone.us() << " us without";
   }

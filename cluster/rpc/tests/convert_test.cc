@@ -129,7 +129,7 @@ TEST(Convert, brings_back_every_field_of_every_kind_of_message) {
   expect_every_field_back<peer::Node>(10);
 }
 
-PeerMessage there_and_back(const PeerMessage& message) {
+PeerMessage round_trip_message(const PeerMessage& message) {
   capnp::MallocMessageBuilder builder;
   write(message, builder.initRoot<peer::Message>());
   const auto back = read(builder.getRoot<peer::Message>().asReader());
@@ -141,7 +141,7 @@ TEST(Convert, distinguishes_null_from_empty) {
   const auto rack_after = [](const std::optional<std::string>& rack) {
     RegisterBroker broker;
     broker.rack = rack;
-    const PeerMessage back = there_and_back({.what = ControllerRequest{broker}});
+    const PeerMessage back = round_trip_message({.what = ControllerRequest{broker}});
     return std::get<RegisterBroker>(std::get<ControllerRequest>(back.what).what).rack;
   };
   EXPECT_EQ(rack_after(std::nullopt), std::nullopt);
@@ -149,7 +149,7 @@ TEST(Convert, distinguishes_null_from_empty) {
   const auto snapshot_after = [](const std::optional<SnapshotId>& snapshot) {
     StreamResponse response;
     response.snapshot = snapshot;
-    const PeerMessage back = there_and_back({.what = QuorumMessage(response)});
+    const PeerMessage back = round_trip_message({.what = QuorumMessage(response)});
     return std::get<StreamResponse>(std::get<QuorumMessage>(back.what)).snapshot;
   };
   EXPECT_EQ(snapshot_after(std::nullopt), std::nullopt);

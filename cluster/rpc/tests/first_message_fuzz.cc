@@ -76,7 +76,7 @@ class Callee final : public PeerConnection::Owner, private EventHandler {
 
   void turn(Instant now) override {
     if (caller_ >= 0) {
-      const BytesView piece = rest_.first(std::min(rest_.size(), kPiece));
+      const BytesView piece = rest_.first(std::min(rest_.size(), kChunkSize));
       if (!piece.empty()) (void)::send(caller_, piece.data(), piece.size(), MSG_NOSIGNAL);
       rest_ = rest_.from(piece.size());
       if (rest_.empty()) ::shutdown(std::exchange(caller_, -1), SHUT_WR);
@@ -90,7 +90,7 @@ class Callee final : public PeerConnection::Owner, private EventHandler {
     return connection_ == nullptr ? Instant::never() : connection_->stream().next_deadline();
   }
 
-  static constexpr size_t kPiece = 256;
+  static constexpr size_t kChunkSize = 256;
 
   Loop& loop_;
   int caller_ = -1;  // -1: it has left

@@ -396,7 +396,7 @@ class HostileLinks : public LinksTest {
   uint64_t last_ = 0;
 };
 
-const std::string kGreeting("\x89OTTLA\r\n", 8);
+const std::string kPreface("\x89OTTLA\r\n", 8);
 
 std::string words(std::initializer_list<uint32_t> numbers) {
   std::string bytes;
@@ -417,7 +417,7 @@ TEST_F(HostileLinks, survive_malformed_frames) {
   };
   for (const std::string& frame : frames) {
     TestClient liar(one_->port());
-    (void)liar.try_send(kGreeting + frame.substr(0, 200'000));
+    (void)liar.try_send(kPreface + frame.substr(0, 200'000));
     EXPECT_TRUE(loop_.run_until([&] { return has_ended(liar); }));
     settle();
   }
@@ -426,7 +426,7 @@ TEST_F(HostileLinks, survive_malformed_frames) {
 TEST_F(HostileLinks, accept_nodes_beside_idle_unauthenticated_connections) {
   for (size_t i = 0; i <= limits::kUnauthenticatedPeersMax; ++i) {
     clients_.push_back(std::make_unique<TestClient>(one_->port()));
-    clients_.back()->send(kGreeting);
+    clients_.back()->send(kPreface);
     loop_.run_for(Duration::from_ms(1));  // else too many would wait to be accepted
   }
   expect([&] { return has_ended(*clients_.front()); });
@@ -458,7 +458,7 @@ TEST_F(HostileLinks, survive_calls_that_are_truncated_or_damaged) {
     offer(call.substr(0, size), false);
     offer(call.substr(0, size), true);
   }
-  for (size_t bit = kGreeting.size() * 8; bit < call.size() * 8; ++bit) {
+  for (size_t bit = kPreface.size() * 8; bit < call.size() * 8; ++bit) {
     std::string damaged = call;
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << bit % 8));
     offer(damaged, bit % 2 == 0);

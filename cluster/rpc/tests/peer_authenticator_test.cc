@@ -18,7 +18,7 @@ class SimpleAuthenticator final : public PeerAuthenticator {
     const std::string own =
         issue_node_certificate(authority, keys.public_key, std::to_string(id)).value() + keys.private_key;
     server_ = TlsServer::make({.certificates = own, .key = own, .trusted = authority}).value();
-    client_ = TlsClient::make({.trusted = authority, .checks_name = false, .own = id == 0 ? "" : own}).value();
+    client_ = TlsClient::make({.trusted = authority, .verify_hostname = false, .own = id == 0 ? "" : own}).value();
   }
   std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side side) override {
     return side == TlsSession::Side::server ? server_->accept(socket) : client_->connect(socket, "");
