@@ -17,7 +17,7 @@ std::optional<IoError::Code> SimFaults::check(IoOperation operation, std::string
     const FaultRule& rule = armed.rule;
     if (rule.operation != operation || path.find(rule.path_contains) == std::string_view::npos) continue;
     ++armed.seen;
-    const bool due = rule.for_ever ? armed.seen >= rule.nth : armed.seen == rule.nth;
+    const bool due = rule.permanent ? armed.seen >= rule.nth : armed.seen == rule.nth;
     if (due && !decided.has_value()) decided = rule.code;
   }
   if (decided.has_value()) ++hit_count_;

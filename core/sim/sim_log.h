@@ -28,7 +28,7 @@ class SimLog final : public LogSink {
   std::function<void(std::string_view)> on_line;  // gets each line without its time
 
   // Lines below this level are neither kept nor hashed.
-  void set_least(LogLevel level) { least_ = level; }
+  void set_min_level(LogLevel level) { least_ = level; }
 
   [[nodiscard]] const std::deque<std::string>& lines() const { return lines_; }
   [[nodiscard]] std::string text() const;  // the lines that are kept

@@ -51,7 +51,7 @@ std::string frame_of(int16_t key, int16_t version, BytesView body) {
 class Fuzzed {
  public:
   void play(BytesView bytes) {
-    host_.log().set_least(LogLevel::error);
+    host_.log().set_min_level(LogLevel::error);
     Script script(bytes);
     while (!script.at_end()) step(script);
     host_.jobs_run = true;

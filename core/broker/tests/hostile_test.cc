@@ -48,7 +48,7 @@ std::string cut(const std::string& frame, size_t size) {
 // Logs little, because the lines are counted as memory too. Stops cleanly in the end.
 class HostileHost : public BrokerHost {
  public:
-  HostileHost() { log().set_least(LogLevel::warn); }
+  HostileHost() { log().set_min_level(LogLevel::warn); }
   ~HostileHost() { stop(); }
 };
 

@@ -153,7 +153,7 @@ TEST(LogDirectory, a_sync_that_keeps_failing_takes_the_partition_offline) {
   world.settle();
   world.append(log, {"a"});
   world.append(other, {"b"});
-  world.disk.faults().add({.operation = IoOperation::sync, .for_ever = true, .path_contains = "t-0/"});
+  world.disk.faults().add({.operation = IoOperation::sync, .permanent = true, .path_contains = "t-0/"});
   world.settle();
   EXPECT_EQ(log.state(), LogState::offline);
   EXPECT_EQ(other.state(), LogState::ready);

@@ -26,7 +26,7 @@ TEST(LogRobustness, a_disk_without_sync_all_syncs_file_by_file) {
   LogWorld world(1, {}, options);
   Log& a = world.create("a");
   Log& b = world.create("b");
-  world.disk.faults().add({.operation = IoOperation::sync_all, .code = IoError::unsupported, .for_ever = true});
+  world.disk.faults().add({.operation = IoOperation::sync_all, .code = IoError::unsupported, .permanent = true});
   world.append(a, {"x"});
   world.append(b, {"x"});
   world.settle();
@@ -82,7 +82,7 @@ TEST(LogRobustness, a_log_that_is_offline_holds_no_files) {
   std::vector<Log*> logs;
   for (int32_t partition = 0; partition < 4; ++partition) logs.push_back(&world.create("t", partition));
   for (Log* log : logs) world.append(*log, {"x"});
-  world.disk.faults().add({.operation = IoOperation::sync, .for_ever = true, .path_contains = ".log"});
+  world.disk.faults().add({.operation = IoOperation::sync, .permanent = true, .path_contains = ".log"});
   world.settle();
   world.disk.faults().clear();
   for (int32_t partition = 0; partition < 4; ++partition) {
@@ -206,7 +206,7 @@ TEST(LogRobustness, failing_appends_are_logged_once_until_one_succeeds) {
   LogWorld world(1);
   Log& log = world.create();
   for (size_t time = 1; time <= 2; ++time) {
-    world.disk.faults().add({.operation = IoOperation::write, .code = IoError::no_space, .for_ever = true});
+    world.disk.faults().add({.operation = IoOperation::write, .code = IoError::no_space, .permanent = true});
     for (int i = 0; i < 10; ++i) EXPECT_EQ(world.try_append(log, {"v"}).error(), LogError::no_space);
     EXPECT_EQ(world.lines.count_of("cannot append to a log"), time);
     world.disk.faults().clear();

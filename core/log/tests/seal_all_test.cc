@@ -138,7 +138,7 @@ TEST(SealAll, logs_are_sealed_one_by_one_if_sync_all_does_not_work) {
     for (uint64_t nth = 1; nth <= 3; ++nth) {
       LogWorld world(3, seal_settings(), together());
       const auto expected = fill_logs(world, kLogs);
-      world.disk.faults().add({.operation = IoOperation::sync_all, .nth = nth, .code = code, .for_ever = true});
+      world.disk.faults().add({.operation = IoOperation::sync_all, .nth = nth, .code = code, .permanent = true});
       const uint64_t before = world.disk.counters().of(IoOperation::sync);
       world.directory().stop();
       world.run_jobs();

@@ -128,7 +128,7 @@ TEST(ReplicaManager, sets_aside_an_old_log_that_could_not_be_deleted) {
   world.create_topic("t", 1);
   ASSERT_TRUE(world.append("t", 0, {"old"}).ok());
   world.settle();
-  world.disk().faults().add({.operation = IoOperation::rename, .for_ever = true, .path_contains = "t-0"});
+  world.disk().faults().add({.operation = IoOperation::rename, .permanent = true, .path_contains = "t-0"});
   world.delete_topic("t");
   world.create_topic("t", 1);
   EXPECT_EQ(world.find("t", 0), nullptr) << "the new topic would get the old one's records";

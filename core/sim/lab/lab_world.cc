@@ -37,7 +37,7 @@ LabWorld::LabWorld(const LabOptions& options) : world_(options.seed, options_of(
   for (size_t i = 0; i < node_count(); ++i) {
     world_.machine(i).jobs().set_delays(
         {.least = Duration::from_us(50), .most = Duration::from_us(500), .slow_one_in = 0});
-    world_.machine(i).log().set_least(LogLevel::info);
+    world_.machine(i).log().set_min_level(LogLevel::info);
   }
 }
 

@@ -24,7 +24,7 @@ TEST(FaultRule, fails_the_nth_operation_of_its_kind_once) {
 
 TEST(FaultRule, fails_matching_operations_until_it_is_removed) {
   SimDisk disk(1);
-  disk.faults().add({.operation = IoOperation::create, .for_ever = true, .path_contains = ".index"});
+  disk.faults().add({.operation = IoOperation::create, .permanent = true, .path_contains = ".index"});
   create(disk, "0.log", "");
   EXPECT_IO_ERROR(io, disk.create("0.index"));
   EXPECT_IO_ERROR(io, disk.create("0.index"));
@@ -40,7 +40,7 @@ TEST(FaultRule, can_fail_every_kind_of_operation) {
     EXPECT_IO_OK(disk.make_directory("d"));
     const FilePtr file = create(disk, "a", "abc");
     EXPECT_IO_OK(disk.sync_all());  // so that no later sync reports an earlier failure
-    disk.faults().add({.operation = operation, .code = IoError::denied, .for_ever = true});
+    disk.faults().add({.operation = operation, .code = IoError::denied, .permanent = true});
     std::array<uint8_t, 1> out{};
     std::set<std::string_view> failed;
     const auto note = [&](const auto& result) {

@@ -113,7 +113,7 @@ TEST(SimLog, has_equal_hashes_only_for_equal_lines) {
   other.info("opened", {{"offset", 2}});
   EXPECT_EQ(first.trace_hash(), second.trace_hash());
   EXPECT_NE(first.trace_hash(), other.trace_hash());
-  second.set_least(LogLevel::warn);
+  second.set_min_level(LogLevel::warn);
   second.info("not logged");
   EXPECT_EQ(first.trace_hash(), second.trace_hash());
 }

@@ -159,7 +159,7 @@ TEST_F(Fetch, reports_a_disk_that_does_not_give_the_records) {
   FetchOne end("t", 0, 20);
   end.request.max_wait_ms = 0;
   host.call<FetchResponse>(client, end.request, 12);  // the log is loaded
-  host.disk().faults().add({.operation = IoOperation::read, .for_ever = true, .path_contains = "t-0/"});
+  host.disk().faults().add({.operation = IoOperation::read, .permanent = true, .path_contains = "t-0/"});
   FetchOne one("t", 0, 0);
   one.request.max_wait_ms = 30'000;
   host.send(client, one.request, 12);

@@ -13,7 +13,7 @@ constexpr int kAppends = 400;
 class WaitingCost : public testing::TestWithParam<bool> {
  protected:
   WaitingCost() : partitions(kPartitions) {
-    host.log().set_least(LogLevel::warn);
+    host.log().set_min_level(LogLevel::warn);
     host.create_topic("t", kPartitions, {{"ottla.durability", "replicated"}});
     producer = host.connect();
     // Each partition has records, but not enough for a response.

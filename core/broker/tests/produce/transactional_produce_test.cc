@@ -165,7 +165,7 @@ TEST_F(TransactionalProduce, ends_after_a_restart_if_its_end_was_decided) {
   host.add("id", producer, "a");
   host.produce({"a", producer, 0, "one"});
   host.disk().faults().add(
-      {.operation = IoOperation::write, .code = IoError::no_space, .for_ever = true, .path_contains = "a-0/"});
+      {.operation = IoOperation::write, .code = IoError::no_space, .permanent = true, .path_contains = "a-0/"});
   EXPECT_EQ(host.end("id", producer, true), ErrorCode::none);
   host.pass(Duration::from_ms(100));
   EXPECT_THAT(host.read("a", true), IsEmpty());

@@ -24,16 +24,16 @@ int fail_every(sim::FaultRule fault, IoOperation always = IoOperation::none, uin
   int count = 0;
   for (fault.nth = 1; fault.nth <= nth_max; ++fault.nth) {
     SCOPED_TRACE(std::string(text(fault.operation)) + " number " + std::to_string(fault.nth) +
-                 (fault.for_ever ? " and all later ones" : ""));
+                 (fault.permanent ? " and all later ones" : ""));
     // The number is also the seed of what the crashes leave. A low threshold makes sure that sync_all() is called at
     // all.
     ScriptedRun scenario(fault.nth, fault.operation == IoOperation::sync_all ? 1 : kSyncAllAbove);
-    if (always != IoOperation::none) scenario.plan({.operation = always, .for_ever = true, .path_contains = "0/"});
+    if (always != IoOperation::none) scenario.plan({.operation = always, .permanent = true, .path_contains = "0/"});
     scenario.plan(fault);
     scenario.run();
     if (::testing::Test::HasFailure()) return count;
     const bool fault_fired = scenario.fault_fired();
-    if (fault.for_ever) scenario.expect_healthy_partition_unaffected();
+    if (fault.permanent) scenario.expect_healthy_partition_unaffected();
     scenario.expect_acknowledged_records();
     if (::testing::Test::HasFailure() || !fault_fired) return count;
     ++count;
@@ -65,7 +65,7 @@ TEST(FaultOperations, each_write_fails_and_cannot_be_rolled_back) {
 TEST(FaultOperations, every_later_operation_of_one_partition_fails) {
   int total = 0;
   for (const IoOperation operation : kOperations) {
-    const int count = fail_every({.operation = operation, .for_ever = true, .path_contains = "t-0"});
+    const int count = fail_every({.operation = operation, .permanent = true, .path_contains = "t-0"});
     if (HasFailure()) return;
     std::printf("%-18s %4d beginnings\n", text(operation).data(), count);
     total += count;

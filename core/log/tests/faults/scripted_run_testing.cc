@@ -20,7 +20,7 @@ std::map<std::string, std::string> newest(const std::map<int64_t, std::string>& 
 
 void ScriptedRun::plan(sim::FaultRule fault) {
   syncs_fail_ = fault.operation == IoOperation::sync || fault.operation == IoOperation::sync_all;
-  for_ever_ = fault.for_ever;
+  for_ever_ = fault.permanent;
   // A test that reads slices itself would meet the fault instead of the log.
   verifies_reads_ = !for_ever_ && fault.operation != IoOperation::read;
   world_.disk.faults().add(std::move(fault));

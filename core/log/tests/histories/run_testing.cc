@@ -51,7 +51,7 @@ HistoryRun::HistoryRun(const History& history, Marks& marks)
   sync_one_in_ = pick<uint32_t>(prng_, {1, 3, 10});
   options_.closed_sync_delay = Duration::from_ms(3 * sync_one_in_);
   if (!settings_.persisted) sync_one_in_ *= 10;  // no client waits for it
-  lines_.set_least(LogLevel::warn);
+  lines_.set_min_level(LogLevel::warn);
   jobs_ = std::make_unique<sim::SimJobs>(clock_, prng_.next(),
                                          [this](JobId id, JobResult result) { completed(id, std::move(result)); });
   sim::SimJobs::Delays delays;

@@ -83,7 +83,7 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
   disk_faults_ = options_.disk_faults && prng_.chance(1, 4);
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
-    machine.log().set_least(LogLevel::info);
+    machine.log().set_min_level(LogLevel::info);
     machine.on_power_lost = [this, node] {
       if (world_.machine(node).running()) power_cut(node);
     };
