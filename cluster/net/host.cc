@@ -111,7 +111,7 @@ void Host::run_handshakes() {
     }
     connection->in_handshake = false;
     ClientAddress address = connection->address();
-    address.certified_name = connection->tls()->peer_name();
+    address.certificate_subject = connection->tls()->peer_name();
     handler_.client_opened(connection->id(), connection->listener(), address);
     schedule(*connection);
   }
@@ -169,7 +169,7 @@ void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool i
   if (tls != nullptr) {
     connection->encrypt(tls->accept(socket));
     connection->in_handshake = true;
-    handler_.client_arrived(id, connection->address());
+    handler_.client_accepted(id, connection->address());
   }
   connection->is_over_quota = is_over_quota;
   connection->may_be_peer =

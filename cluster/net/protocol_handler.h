@@ -27,7 +27,7 @@ class ProtocolHandler {
 
   // Only listeners with TLS call this. A handler that has such listeners must close clients whose handshake takes too
   // long.
-  virtual void client_arrived(ConnectionId, const ClientAddress&) {}
+  virtual void client_accepted(ConnectionId, const ClientAddress&) {}
   virtual void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address) = 0;
   // An empty buffer means that the handler takes no more in this turn.
   virtual std::span<uint8_t> receive_buffer(ConnectionId connection) = 0;

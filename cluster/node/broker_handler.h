@@ -21,11 +21,11 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
 
   void tick(Instant now, Timestamp wall_time) override { broker_.tick(now, wall_time); }
   [[nodiscard]] Instant next_deadline() const override { return broker_.next_deadline(); }
-  void client_arrived(ConnectionId connection, const ClientAddress& address) override {
-    broker_.client_arrived(connection, address);
+  void client_accepted(ConnectionId connection, const ClientAddress& address) override {
+    broker_.client_accepted(connection, address);
   }
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address) override {
-    const std::string& name = address.certified_name;
+    const std::string& name = address.certificate_subject;
     broker_.client_opened(connection, listener, address,
                           name.empty() ? Principal::anonymous() : Principal{"User", name});
   }
@@ -34,7 +34,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   void client_sent(ConnectionId connection, size_t size) override { broker_.client_sent(connection, size); }
   void client_closed(ConnectionId connection) override { broker_.client_closed(connection); }
   void peer_opened(BrokerId peer, const Incarnation& incarnation) override { broker_.peer_opened(peer, incarnation); }
-  void peer_closed(BrokerId peer, PeerLoss loss) override { broker_.peer_closed(peer, loss); }
+  void peer_closed(BrokerId peer, PeerCloseReason loss) override { broker_.peer_closed(peer, loss); }
   void peer_message(BrokerId from, PeerMessage message) override { broker_.peer_message(from, std::move(message)); }
   // Every port of a node accepts connections from other nodes. If the settings name listeners for that purpose, all
   // nodes use the same names.

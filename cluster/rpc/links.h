@@ -70,7 +70,7 @@ struct LinkStats {
 class PeerListener {
  public:
   virtual void peer_opened(BrokerId peer, const Incarnation& incarnation) = 0;
-  virtual void peer_closed(BrokerId peer, PeerLoss loss) = 0;
+  virtual void peer_closed(BrokerId peer, PeerCloseReason loss) = 0;
   virtual void peer_message(BrokerId from, PeerMessage message) = 0;
   // The address with which a node is registered, "host:port"; empty if the metadata have none.
   [[nodiscard]] virtual std::string registered_address(BrokerId peer) const = 0;
@@ -85,7 +85,7 @@ class PeerListener {
 // An event of a link that was not delivered yet. There is none before start().
 struct PeerEvent {
   BrokerId peer;
-  std::variant<Incarnation, PeerLoss, PeerMessage> what;
+  std::variant<Incarnation, PeerCloseReason, PeerMessage> what;
 };
 
 // This stands in the header because links within a process use it, too, and the library of the C interface must not
@@ -96,7 +96,7 @@ inline void dispatch_events(std::deque<PeerEvent>& waiting, PeerListener* listen
   for (PeerEvent& one : events) {
     if (const auto* opened = std::get_if<Incarnation>(&one.what)) {
       listener->peer_opened(one.peer, *opened);
-    } else if (const auto* closed = std::get_if<PeerLoss>(&one.what)) {
+    } else if (const auto* closed = std::get_if<PeerCloseReason>(&one.what)) {
       listener->peer_closed(one.peer, *closed);
     } else {
       listener->peer_message(one.peer, std::move(std::get<PeerMessage>(one.what)));

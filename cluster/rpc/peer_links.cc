@@ -137,7 +137,7 @@ void PeerLinks::want_link(Peer& peer, Instant now) {
     if (is_address(registered)) peer.address = std::move(registered);
   }
   if (peer.address.empty()) {
-    if (peer.next == nullptr) give_up(peer, PeerLoss::link);
+    if (peer.next == nullptr) give_up(peer, PeerCloseReason::link);
     return;
   }
   peer.wants_link = true;
@@ -250,10 +250,10 @@ void PeerLinks::on_connect_failed(Peer& peer, bool is_refused, bool retriable) {
     peer.uses_advertised = !peer.uses_advertised;
     if (!std::exchange(peer.tried_both, true) && peer.connect_at < peer.connect_deadline) return;
   }
-  give_up(peer, peer.is_refused ? PeerLoss::process : PeerLoss::link);
+  give_up(peer, peer.is_refused ? PeerCloseReason::process : PeerCloseReason::link);
 }
 
-void PeerLinks::give_up(Peer& peer, PeerLoss loss) {
+void PeerLinks::give_up(Peer& peer, PeerCloseReason loss) {
   peer.wants_link = false;
   peer.waiting.clear();
   events_.push_back({peer.id, loss});
@@ -446,7 +446,7 @@ void PeerLinks::link_opened(Peer& peer) {
 // Whether the other process is running is known when a new link opens, or is refused.
 void PeerLinks::link_ended(Peer& peer) {
   close(std::move(peer.link));
-  events_.push_back({peer.id, PeerLoss::link});
+  events_.push_back({peer.id, PeerCloseReason::link});
   if (peer.address.empty()) return;
   peer.connect_at = Instant();
   want_link(peer, monotonic_now());
@@ -458,7 +458,7 @@ void PeerLinks::drop_stale_messages_(Peer& peer) {
   std::erase_if(events_, [&](const PeerEvent& events) {
     return events.peer == peer.id && std::holds_alternative<PeerMessage>(events.what);
   });
-  events_.push_back({peer.id, PeerLoss::link});
+  events_.push_back({peer.id, PeerCloseReason::link});
 }
 
 // --- Messages. Each has a number, so that the receiver keeps the order over both connections.
@@ -486,7 +486,7 @@ void PeerLinks::send(std::vector<PeerEnvelope>& messages) {
 // so none of that may go by the next link.
 bool PeerLinks::has_undelivered_loss(BrokerId peer) const {
   return std::any_of(events_.begin(), events_.end(), [&](const PeerEvent& events) {
-    return events.peer == peer && std::holds_alternative<PeerLoss>(events.what);
+    return events.peer == peer && std::holds_alternative<PeerCloseReason>(events.what);
   });
 }
 

@@ -120,7 +120,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   void connect(Peer& peer, const SocketAddress& address);
   void on_open_response(PeerConnection& control, peer::OpenResponse::Reader response);
   void on_connect_failed(Peer& peer, bool is_refused, bool retriable);
-  void give_up(Peer& peer, PeerLoss loss);
+  void give_up(Peer& peer, PeerCloseReason loss);
   void warn_once(Peer& peer, std::string_view what, std::string_view why);
 
   // --- Requests without a link

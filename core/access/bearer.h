@@ -20,9 +20,9 @@ inline constexpr std::string_view kBearerMechanism = "OAUTHBEARER";
 std::string bearer_message(std::string_view token);
 
 // Signatures need a library, so the host checks tokens (cluster/node/security/signed_tokens.h).
-class TokenCheck {
+class TokenValidator {
  public:
-  virtual ~TokenCheck() = default;
+  virtual ~TokenValidator() = default;
   // The user that the token names, or why the token is invalid.
   [[nodiscard]] virtual Result<std::string, std::string> subject_of(std::string_view token, Timestamp now) const = 0;
 };
@@ -32,14 +32,14 @@ class BearerServer final : public SaslServer {
   // An issuer must not vouch for users that have a password here: it could make anybody the admin.
   using IsLocalUser = std::function<bool(std::string_view user)>;
   // The check outlives this object.
-  BearerServer(const TokenCheck& check, Timestamp now, IsLocalUser is_local_user)
+  BearerServer(const TokenValidator& check, Timestamp now, IsLocalUser is_local_user)
       : check_(check), now_(now), is_local_user_(std::move(is_local_user)) {}
 
   SaslStep evaluate(std::string_view message) override;
   [[nodiscard]] const std::string& user() const override { return user_; }
 
  private:
-  const TokenCheck& check_;
+  const TokenValidator& check_;
   Timestamp now_;
   IsLocalUser is_local_user_;
   std::string user_;

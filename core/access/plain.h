@@ -20,13 +20,13 @@ inline constexpr std::string_view kPlainMechanism = "PLAIN";
 std::string plain_message(std::string_view user, std::string_view password);
 
 // For each user, a keyed hash of the credential and of the password that matches it. It matches no other credential.
-using KnownPasswords = std::map<std::string, Digest, std::less<>>;
+using PasswordCache = std::map<std::string, Digest, std::less<>>;
 
 class PlainServer final : public SaslServer {
  public:
   using Find = std::function<std::optional<ScramCredential>(ScramMechanism, std::string_view user)>;
   // `secret` is the key of the hashes in `known`, which outlives this object.
-  PlainServer(Find find, std::string_view secret, KnownPasswords& known)
+  PlainServer(Find find, std::string_view secret, PasswordCache& known)
       : find_(std::move(find)), secret_(secret), known_(known) {}
 
   SaslStep evaluate(std::string_view message) override;
@@ -38,7 +38,7 @@ class PlainServer final : public SaslServer {
 
   Find find_;
   std::string secret_;
-  KnownPasswords& known_;
+  PasswordCache& known_;
   std::string user_;
   std::optional<ScramCredential> credential_;
   Digest hash_;  // for known_

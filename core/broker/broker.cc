@@ -83,7 +83,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
 Broker::Parts::~Parts() {
   connections.close_all("the broker is destroyed");
   parking.reset();
-  if (transaction_route != nullptr) transaction_route->drop_pending();
+  if (transaction_router != nullptr) transaction_router->drop_pending();
   transactions.reset();
   groups.reset();
 }
@@ -150,19 +150,19 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                               .check = quorum.get(),
                                                                               .admin = options.admin},
                                                    now, wall);
-  quorum_requests = std::make_unique<QuorumRequests>(QuorumRequests::Options{.self = self,
+  quorum_requests = std::make_unique<QuorumRequestHandler>(QuorumRequestHandler::Options{.self = self,
                                                                              .cluster_id = &directories->cluster_id,
                                                                              .controller = controller.get(),
                                                                              .quorum = quorum.get(),
                                                                              .listeners = &options.listeners},
                                                      now);
-  route = std::make_unique<ControllerRoute>(
-      ControllerRoute::Options{
+  route = std::make_unique<ControllerRouter>(
+      ControllerRouter::Options{
           .self = self, .single_node = !options.voters.has_value(), .controller = quorum_requests.get()},
       now);
-  if (options.voters.has_value()) transaction_route = std::make_unique<TransactionRoute>(*this);
+  if (options.voters.has_value()) transaction_router = std::make_unique<TransactionRouter>(*this);
   alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
-  parking = std::make_unique<ParkingLot>(route.get());
+  parking = std::make_unique<Purgatory>(route.get());
   fetch_sessions = std::make_unique<FetchSessions>(
       static_cast<size_t>(node.get(settings::kMaxIncrementalFetchSessionCacheSlots)), *parking, *options.entropy);
 
@@ -175,7 +175,7 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                now, wall);
 
   MarkerChannel* marker_channel = markers.get();
-  if (transaction_route != nullptr) marker_channel = transaction_route.get();
+  if (transaction_router != nullptr) marker_channel = transaction_router.get();
   transactions = std::make_unique<TransactionCoordinators>(TransactionCoordinators::Options{.self = self,
                                                                                             .node = options.settings,
                                                                                             .services = this,
@@ -222,11 +222,11 @@ ShutdownKind Broker::Parts::last_shutdown() const {
   Disk& disk = *options.disks.front();
   const auto noted = read_whole_file(disk, kBootFile, limits::kMetaPropertiesSizeMax);
   const auto is_note = [&](std::string_view text) { return noted.ok() && noted->view() == BytesView::of(text); };
-  if (is_note(kLossNote)) return ShutdownKind::power_lost;
+  if (is_note(kPowerLossMarker)) return ShutdownKind::power_lost;
   const auto is_clean = [](const OpenDirectory& directory) { return directory.logs->started_clean(); };
   if (std::ranges::all_of(directories->directories, is_clean)) return ShutdownKind::killed;
   if (!options.boot_id.empty() && is_note(options.boot_id)) return ShutdownKind::killed;
-  if (const auto done = replace_file(disk, kBootFile, BytesView::of(kLossNote)); !done.ok()) {
+  if (const auto done = replace_file(disk, kBootFile, BytesView::of(kPowerLossMarker)); !done.ok()) {
     options.sink->warn("could not note that records may be lost", {{"error", describe(done.error(), kBootFile)}});
   }
   return ShutdownKind::power_lost;
@@ -261,7 +261,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.controller->tick(now, wall);
   p.quorum_requests->tick(now);
   p.route->tick(now);
-  if (p.transaction_route != nullptr) p.transaction_route->tick();
+  if (p.transaction_router != nullptr) p.transaction_router->tick();
   p.registration->tick(now);
   p.replicas->tick(now, wall);
   p.groups->tick(now, wall);
@@ -271,7 +271,7 @@ void Broker::tick(Instant now, Timestamp wall) {
 
 bool Broker::is_secure() const { return parts_->image->feature(kSecure) != 0; }
 
-void Broker::client_arrived(ConnectionId connection, const ClientAddress& address) {
+void Broker::client_accepted(ConnectionId connection, const ClientAddress& address) {
   parts_->connections.arrived(connection, address.text);
 }
 
@@ -319,17 +319,17 @@ void Broker::peer_opened(BrokerId peer, const Incarnation& incarnation) {
   const Incarnation known = p.last_known(peer);
   if (known != incarnation && !known.is_zero()) p.peer_ended(peer, known);
   p.peers[peer] = incarnation;
-  p.parking->noticed(kClusterChanges);
+  p.parking->noticed(kMetadataChangeKey);
 }
 
-void Broker::peer_closed(BrokerId peer, PeerLoss loss) {
+void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
   Parts& p = *parts_;
   p.woken = true;
   p.route->peer_closed(peer);
   p.replicas->peer_closed(peer);
-  if (p.transaction_route != nullptr) p.transaction_route->peer_closed(peer);
+  if (p.transaction_router != nullptr) p.transaction_router->peer_closed(peer);
   p.lost_nodes->link_closed(peer, p.now);
-  if (loss != PeerLoss::process) return;
+  if (loss != PeerCloseReason::process) return;
   p.peer_ended(peer, p.last_known(peer));
   p.peers.erase(peer);
 }
@@ -356,7 +356,7 @@ void Broker::peer_message(BrokerId from, PeerMessage message) {
   const bool is_for_controller = std::holds_alternative<ControllerRequest>(message.what) ||
                                  std::holds_alternative<ControllerResponse>(message.what);
   if (is_for_controller) return p.route->receive(from, std::move(message));
-  if (p.transaction_route != nullptr) p.transaction_route->receive(from, std::move(message));
+  if (p.transaction_router != nullptr) p.transaction_router->receive(from, std::move(message));
 }
 
 void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
@@ -368,7 +368,7 @@ void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
     messages.push_back({.to = envelope.to, .message = {.what = std::move(envelope.message)}});
   replication_messages.clear();
   route->collect(messages);
-  if (transaction_route != nullptr) transaction_route->collect(messages);
+  if (transaction_router != nullptr) transaction_router->collect(messages);
 }
 
 // --- The turn
@@ -445,7 +445,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   }
   lost_nodes->apply(delta, now);
   if (first) {
-    note_boot();
+    write_boot_id();
   } else {
     if (is_awaited(delta)) registration->report(image->end());
   }
@@ -462,13 +462,13 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   }
   fetch_sessions->image_changed();
   parking->image_reached(image->end());
-  parking->noticed(kClusterChanges);
+  parking->noticed(kMetadataChangeKey);
 }
 
 // The first image has this broker's registration. If the note were written earlier, a node that loses power, starts,
 // and is killed before it has registered would say that nothing was lost. A lost note costs only its membership in the
 // ELR, so nobody waits for the disk.
-void Broker::Parts::note_boot() {
+void Broker::Parts::write_boot_id() {
   Disk& disk = *options.disks.front();
   const std::string_view boot = options.boot_id.empty() ? "unknown" : std::string_view(options.boot_id);
   if (!write_replacement(disk, kBootFile, BytesView::of(boot)).ok()) return;
@@ -501,9 +501,9 @@ void Broker::stop(Duration drain, Stop what) {
   p.stage = Parts::Stage::controlled_shutdown;
   p.drain = drain;
   p.drain_until = p.now + drain;
-  p.others_keep_running = what == Stop::one_node;
-  p.others_keep_running ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
-  if (!p.others_keep_running || p.is_last()) p.connections.set_running(false);
+  p.cluster_keeps_running = what == Stop::one_node;
+  p.cluster_keeps_running ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
+  if (!p.cluster_keeps_running || p.is_last()) p.connections.set_running(false);
   p.woken = true;
 }
 
@@ -535,8 +535,8 @@ void Broker::Parts::continue_shutdown() {
 bool Broker::Parts::has_resigned() {
   constexpr Duration kResignMax = Duration::from_ms(300);
   if (!resigned_end.has_value()) {
-    const bool has_successors = others_keep_running && quorum->voters().count() > 1 && !quorum->has_lost_majority();
-    const bool leads = has_successors && quorum->leader() == self;
+    const bool has_successor_voters = cluster_keeps_running && quorum->voters().count() > 1 && !quorum->has_lost_majority();
+    const bool leads = has_successor_voters && quorum->leader() == self;
     resigned_end = leads ? quorum->log_end() : Offset(-1);
     drain_until = leads ? now + kResignMax : now;
     if (leads) {
@@ -568,7 +568,7 @@ Instant Broker::next_deadline() const {
                            p.transactions->next_deadline(), p.quorum->next_deadline(), p.controller->next_deadline(),
                            p.quorum_requests->next_deadline(), p.route->next_deadline(),
                            p.registration->next_deadline(), p.replicas->next_deadline()});
-  if (p.transaction_route != nullptr) next = std::min(next, p.transaction_route->next_deadline());
+  if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
   // The stop may have waited for the last response to be sent, which the host reports after the turn.
   if (p.stage == Parts::Stage::draining) next = p.drained() ? p.now : std::min(next, p.drain_until);
   if (p.stage == Parts::Stage::controlled_shutdown) {

@@ -31,21 +31,21 @@
 
 namespace ottla {
 
-class TokenCheck;
+class TokenValidator;
 
 struct BrokerListener {
   std::string name;
   std::string advertised_host;  // clients get this address in metadata
   uint16_t advertised_port = 0;
-  bool is_controllers = false;                 // Kafka's tools reach the controller here (--bootstrap-controller)
+  bool is_controller_listener = false;                 // Kafka's tools reach the controller here (--bootstrap-controller)
   std::vector<std::string> mechanisms{};       // the enabled SASL mechanisms; none: no authentication
-  std::shared_ptr<const TokenCheck> tokens{};  // for OAUTHBEARER
+  std::shared_ptr<const TokenValidator> tokens{};  // for OAUTHBEARER
 };
 
 struct ClientAddress {
   std::string text;  // "127.0.0.1", without the port
   uint16_t port = 0;
-  std::string certified_name{};  // the subject of a trusted client certificate: "CN=billing"
+  std::string certificate_subject{};  // the subject of a trusted client certificate: "CN=billing"
 };
 
 // The cluster and the node that a node's data directories belong to.
@@ -111,7 +111,7 @@ class Broker {
   // --- Clients. The host chooses the ids and uses none twice.
   // A client has begun a TLS handshake. It counts as a pending authentication (pending_authentications.h), so the
   // broker may close it. Otherwise client_opened() or client_closed() follows.
-  void client_arrived(ConnectionId connection, const ClientAddress& address);
+  void client_accepted(ConnectionId connection, const ClientAddress& address);
   // The client can send requests from now on.
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,
                      const Principal& principal = Principal::anonymous());
@@ -127,7 +127,7 @@ class Broker {
   // process while it still reaches the first.
   void peer_opened(BrokerId peer, const Incarnation& incarnation);
   // The link has ended, or none could be opened. Messages in flight are lost.
-  void peer_closed(BrokerId peer, PeerLoss loss);
+  void peer_closed(BrokerId peer, PeerCloseReason loss);
   void peer_message(BrokerId from, PeerMessage message);
 
   void completed(JobId id, JobResult result);

@@ -27,7 +27,7 @@ namespace ottla {
 
 // Has the boot_id of the machine at the broker's last registration, or the note that records may have been lost since.
 inline constexpr std::string_view kBootFile = "ottla.boot";
-inline constexpr std::string_view kLossNote = "lost power";
+inline constexpr std::string_view kPowerLossMarker = "lost power";
 
 struct Broker::Parts final : RequestSink, Services {
   enum class Stage : uint8_t { starting, ready, controlled_shutdown, draining, closing, stopped };
@@ -36,8 +36,8 @@ struct Broker::Parts final : RequestSink, Services {
   ~Parts() override;
 
   // --- RequestSink
-  [[nodiscard]] const ServedApi* find(int16_t key) const override { return find_served(key); }
-  void begin(const ServedApi& api, RequestContextPtr context) override { api.handle(*this, std::move(context)); }
+  [[nodiscard]] const SupportedApi* find(int16_t key) const override { return find_supported_api(key); }
+  void begin(const SupportedApi& api, RequestContextPtr context) override { api.handle(*this, std::move(context)); }
 
   void open(OpenDirectories opened);
   void make_replicas();
@@ -49,7 +49,7 @@ struct Broker::Parts final : RequestSink, Services {
   bool take_notices();
   [[nodiscard]] Incarnation last_known(BrokerId peer) const;
   void peer_ended(BrokerId peer, const Incarnation& incarnation);
-  void note_boot();
+  void write_boot_id();
   void collect_messages(std::vector<PeerEnvelope>& messages);
   void continue_shutdown();
   // The controller knows that this broker shuts down, or there is none.
@@ -64,8 +64,8 @@ struct Broker::Parts final : RequestSink, Services {
   BrokerOptions options;
   std::unique_ptr<Quorum> quorum;
   std::unique_ptr<ControllerRuntime> controller;
-  std::unique_ptr<QuorumRequests> quorum_requests;
-  std::unique_ptr<ControllerRoute> route;
+  std::unique_ptr<QuorumRequestHandler> quorum_requests;
+  std::unique_ptr<ControllerRouter> route;
   std::unique_ptr<AlterPartitionManager> alter_partition;
   Incarnation incarnation;
   std::map<BrokerId, Incarnation> peers;  // the last known incarnation of each node
@@ -73,7 +73,7 @@ struct Broker::Parts final : RequestSink, Services {
   std::unique_ptr<Registration> registration;
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
-  bool others_keep_running = false;    // the other nodes go on
+  bool cluster_keeps_running = false;    // the other nodes go on
   std::optional<Offset> resigned_end;  // of the metadata log, when this node gave up being the controller
   Duration drain;                      // how long a stop may wait: for the controller, and then for clients
   Instant drain_until = Instant::never();

@@ -30,9 +30,9 @@ inline bool all_confirmed(std::span<const LeadershipStatus> outcomes) {
 
 // `Respond` is called once, with the outcome of each probe, in order: respond(std::span<const LeadershipStatus>).
 template <class Respond>
-class WaitingForConfirmation final : public Parked {
+class DelayedLeadershipCheck final : public Parked {
  public:
-  WaitingForConfirmation(Services& services, std::vector<LeadershipProbe> probes, bool only_reads, Respond respond)
+  DelayedLeadershipCheck(Services& services, std::vector<LeadershipProbe> probes, bool only_reads, Respond respond)
       : services_(services), probes_(std::move(probes)), only_reads_(only_reads), respond_(std::move(respond)) {}
 
   // Each of thousands of logs may wake the request. So it continues at the first probe without an outcome.
@@ -72,7 +72,7 @@ void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> pro
   std::sort(logs.begin(), logs.end());
   logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
   services.parking->park(
-      std::make_unique<WaitingForConfirmation<Respond>>(services, std::move(probes), only_reads, std::move(respond)),
+      std::make_unique<DelayedLeadershipCheck<Respond>>(services, std::move(probes), only_reads, std::move(respond)),
       services.now + at_most, logs);
 }
 

@@ -17,7 +17,7 @@ namespace {
 
 // Whether Kafka has used or formatted the directory since Ottla did. Otherwise the features are our own, and the start
 // need not read the metadata log twice.
-bool is_left_by_kafka(Disk& disk) {
+bool was_written_by_kafka(Disk& disk) {
   if (disk.status(kHighWatermarkFile).ok()) return true;
   return disk.status("bootstrap.checkpoint").ok() && !disk.status(kDirectoryCheckpointFile).ok();
 }
@@ -80,7 +80,7 @@ bool is_supported(std::string_view name, int16_t level) {
 }  // namespace
 
 std::string find_unsupported_features(Disk& disk) {
-  if (!is_left_by_kafka(disk)) return "";
+  if (!was_written_by_kafka(disk)) return "";
   const auto levels = read_finalized_features(disk);
   if (!levels.ok()) return "";
   std::string text;

@@ -27,19 +27,19 @@ namespace ottla {
 using ParkedId = StrongId<struct ParkedIdTag, uint64_t>;
 
 // A pseudo log. A parked request that watches it is woken by every new image, and when a lost node reconnects.
-inline constexpr LogNumber kClusterChanges{UINT64_MAX};
+inline constexpr LogNumber kMetadataChangeKey{UINT64_MAX};
 
 // Memory for parked requests that is used again, since nearly every fetch parks one.
-class ParkedMemory {
+class ParkedMemoryPool {
  public:
   static constexpr size_t kStep = 64;
   static constexpr size_t kSizeMax = 1024;  // larger objects are allocated from the heap
   static constexpr size_t kKeptMax = 256;   // of each size
 
-  ParkedMemory() = default;
-  ParkedMemory(const ParkedMemory&) = delete;
-  ParkedMemory& operator=(const ParkedMemory&) = delete;
-  ~ParkedMemory();
+  ParkedMemoryPool() = default;
+  ParkedMemoryPool(const ParkedMemoryPool&) = delete;
+  ParkedMemoryPool& operator=(const ParkedMemoryPool&) = delete;
+  ~ParkedMemoryPool();
 
   void* take(size_t size);
   void give_back(void* memory, size_t size);
@@ -53,9 +53,9 @@ class Parked {
   // Make one with std::make_unique<DelayedX>(...), or with new (parking.memory()) DelayedX(...) where it happens all
   // the time.
   static void* operator new(size_t size);
-  static void* operator new(size_t size, ParkedMemory& memory);
+  static void* operator new(size_t size, ParkedMemoryPool& memory);
   static void operator delete(void* parked);
-  static void operator delete(void* parked, ParkedMemory&) { operator delete(parked); }
+  static void operator delete(void* parked, ParkedMemoryPool&) { operator delete(parked); }
 
   enum class Wake : uint8_t { noticed, deadline, completed, stopping };
   virtual ~Parked() = default;
@@ -75,7 +75,7 @@ class Parked {
 class Parking {
  public:
   virtual ~Parking() = default;
-  [[nodiscard]] ParkedMemory& memory() { return memory_; }
+  [[nodiscard]] ParkedMemoryPool& memory() { return memory_; }
   // The request is woken whenever one of the logs advances.
   virtual ParkedId park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) = 0;
   // Sends a request to the controller and waits for the response.
@@ -86,7 +86,7 @@ class Parking {
   virtual void wake(ParkedId id, Parked::Wake why) = 0;
 
  private:
-  ParkedMemory memory_;
+  ParkedMemoryPool memory_;
 };
 
 }  // namespace ottla

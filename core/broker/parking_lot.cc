@@ -12,7 +12,7 @@ namespace {
 
 // Precedes each parked object and records where its memory came from.
 struct alignas(std::max_align_t) Origin {
-  ParkedMemory* memory;
+  ParkedMemoryPool* memory;
   size_t size;
 };
 
@@ -21,13 +21,13 @@ constexpr Duration kSweepInterval = Duration::from_s(5);
 
 }  // namespace
 
-ParkedMemory::~ParkedMemory() {
+ParkedMemoryPool::~ParkedMemoryPool() {
   for (auto& list : free_) {
     for (void* memory : list) ::operator delete(memory);
   }
 }
 
-void* ParkedMemory::take(size_t size) {
+void* ParkedMemoryPool::take(size_t size) {
   if (size > kSizeMax) return ::operator new(size);
   auto& list = free_[(size - 1) / kStep];
   if (list.empty()) return ::operator new((size + kStep - 1) / kStep * kStep);
@@ -36,7 +36,7 @@ void* ParkedMemory::take(size_t size) {
   return memory;
 }
 
-void ParkedMemory::give_back(void* memory, size_t size) {
+void ParkedMemoryPool::give_back(void* memory, size_t size) {
   if (size <= kSizeMax) {
     auto& list = free_[(size - 1) / kStep];
     if (list.size() < kKeptMax) {
@@ -52,7 +52,7 @@ void ParkedMemory::give_back(void* memory, size_t size) {
   return new (::operator new(sizeof(Origin) + size)) Origin{nullptr, sizeof(Origin) + size} + 1;
 }
 
-void* Parked::operator new(size_t size, ParkedMemory& memory) {
+void* Parked::operator new(size_t size, ParkedMemoryPool& memory) {
   return new (memory.take(sizeof(Origin) + size)) Origin{&memory, sizeof(Origin) + size} + 1;
 }
 
@@ -67,11 +67,11 @@ void Parked::operator delete(void* parked) {
 
 // --- Slots
 
-ParkingLot::~ParkingLot() {
+Purgatory::~Purgatory() {
   for (Entry& entry : entries_) entry.parked.reset();
 }
 
-ParkedId ParkingLot::add(std::unique_ptr<Parked> parked, Instant deadline) {
+ParkedId Purgatory::add(std::unique_ptr<Parked> parked, Instant deadline) {
   uint32_t slot = 0;
   if (free_entries_.empty()) {
     slot = static_cast<uint32_t>(entries_.size());
@@ -96,14 +96,14 @@ ParkedId ParkingLot::add(std::unique_ptr<Parked> parked, Instant deadline) {
   return id;
 }
 
-ParkingLot::Entry* ParkingLot::find(ParkedId id) {
+Purgatory::Entry* Purgatory::find(ParkedId id) {
   const uint32_t slot = slot_of(id);
   if (slot >= entries_.size()) return nullptr;
   Entry& entry = entries_[slot];
   return entry.used && entry.generation == id.value() >> 32 ? &entry : nullptr;
 }
 
-void ParkingLot::free(ParkedId id) {
+void Purgatory::free(ParkedId id) {
   Entry& entry = *find(id);
   while (entry.first_watch != kNone) {
     const uint32_t at = entry.first_watch;
@@ -117,7 +117,7 @@ void ParkingLot::free(ParkedId id) {
 }
 
 template <class Wake>
-void ParkingLot::wake_with(ParkedId id, Wake&& wake) {
+void Purgatory::wake_with(ParkedId id, Wake&& wake) {
   Entry* entry = find(id);
   if (entry == nullptr || entry->parked == nullptr) return;
   std::unique_ptr<Parked> parked = std::move(entry->parked);
@@ -128,7 +128,7 @@ void ParkingLot::wake_with(ParkedId id, Wake&& wake) {
   }
 }
 
-void ParkingLot::wake(ParkedId id, Parked::Wake why, LogNumber log) {
+void Purgatory::wake(ParkedId id, Parked::Wake why, LogNumber log) {
   wake_with(id, [&](Parked& parked) {
     const bool done = parked.wake(why, log);
     OTTLA_ASSERT(done || why == Parked::Wake::noticed || why == Parked::Wake::completed, why);
@@ -138,13 +138,13 @@ void ParkingLot::wake(ParkedId id, Parked::Wake why, LogNumber log) {
 
 // --- Logs
 
-ParkedId ParkingLot::park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) {
+ParkedId Purgatory::park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) {
   const ParkedId id = add(std::move(parked), deadline);
   for (const LogNumber log : logs) watch(id, log);
   return id;
 }
 
-void ParkingLot::watch(ParkedId id, LogNumber log) {
+void Purgatory::watch(ParkedId id, LogNumber log) {
   uint32_t at = 0;
   if (free_watches_.empty()) {
     at = static_cast<uint32_t>(watches_.size());
@@ -164,7 +164,7 @@ void ParkingLot::watch(ParkedId id, LogNumber log) {
   watched.last = at;
 }
 
-void ParkingLot::unwatch(uint32_t at) {
+void Purgatory::unwatch(uint32_t at) {
   const Watch& gone = watches_[at];
   Watched& watched = *by_log_.find(gone.log);
   (gone.before != kNone ? watches_[gone.before].after : watched.first) = gone.after;
@@ -173,7 +173,7 @@ void ParkingLot::unwatch(uint32_t at) {
   free_watches_.push_back(at);
 }
 
-void ParkingLot::noticed(LogNumber log) {
+void Purgatory::noticed(LogNumber log) {
   const Watched* watched = by_log_.find(log);
   if (watched == nullptr || watched->first == kNone) return;
   std::vector<ParkedId> waking = std::exchange(waking_, {});
@@ -190,13 +190,13 @@ void ParkingLot::noticed(LogNumber log) {
 
 // --- Jobs and the controller
 
-ParkedId ParkingLot::await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) {
+ParkedId Purgatory::await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) {
   const ParkedId id = add(std::move(parked), deadline);
   jobs_[job] = id;
   return id;
 }
 
-void ParkingLot::job_ended(JobId id, const Job& job) {
+void Purgatory::job_ended(JobId id, const Job& job) {
   const ParkedId* waiting = jobs_.find(id);
   if (waiting == nullptr) return;
   const ParkedId parked = *waiting;
@@ -204,14 +204,14 @@ void ParkingLot::job_ended(JobId id, const Job& job) {
   wake_with(parked, [&](Parked& one) { return one.job_ended(job); });
 }
 
-ParkedId ParkingLot::send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) {
+ParkedId Purgatory::send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) {
   OTTLA_ASSERT(controller_ != nullptr);
   const ParkedId id = add(std::move(parked), deadline);
   controller_requests_[controller_->send(std::move(request))] = id;
   return id;
 }
 
-void ParkingLot::on_response(ControllerReply reply, Offset image_end) {
+void Purgatory::on_response(ControllerReply reply, Offset image_end) {
   const ParkedId* waiting = controller_requests_.find(reply.id);
   if (waiting == nullptr) return;
   const ParkedId id = *waiting;
@@ -223,10 +223,10 @@ void ParkingLot::on_response(ControllerReply reply, Offset image_end) {
   wake_with(id, [&](Parked& parked) { return parked.on_response(reply.response); });
 }
 
-void ParkingLot::image_reached(Offset image_end) {
+void Purgatory::image_reached(Offset image_end) {
   if (wait_for_image_.empty()) return;
-  std::vector<WaitsForImage> waiting = std::exchange(wait_for_image_, {});
-  for (WaitsForImage& one : waiting) {
+  std::vector<ImageWaiter> waiting = std::exchange(wait_for_image_, {});
+  for (ImageWaiter& one : waiting) {
     if (one.end > image_end) {
       wait_for_image_.push_back(std::move(one));
     } else {
@@ -237,7 +237,7 @@ void ParkingLot::image_reached(Offset image_end) {
 
 // --- Time
 
-void ParkingLot::tick(Instant now) {
+void Purgatory::tick(Instant now) {
   while (!deadlines_.empty() && deadlines_.front().at <= now) {
     const ParkedId id = deadlines_.front().id;
     std::pop_heap(deadlines_.begin(), deadlines_.end(), std::greater<>());
@@ -250,18 +250,18 @@ void ParkingLot::tick(Instant now) {
   }
 }
 
-Instant ParkingLot::next_deadline() const {
+Instant Purgatory::next_deadline() const {
   if (count_ == 0) return Instant::never();
   return deadlines_.empty() ? next_sweep_ : std::min(next_sweep_, deadlines_.front().at);
 }
 
-void ParkingLot::drop_stale_deadlines() {
+void Purgatory::drop_stale_deadlines() {
   std::erase_if(deadlines_, [&](const Deadline& one) { return !is_parked(one.id); });
   std::make_heap(deadlines_.begin(), deadlines_.end(), std::greater<>());
 }
 
 // Frees the requests of clients that have gone, which may have asked to wait for weeks.
-void ParkingLot::drop_abandoned() {
+void Purgatory::drop_abandoned() {
   for (size_t slot = 0; slot < entries_.size(); ++slot) {
     Entry& entry = entries_[slot];
     if (!entry.used || entry.parked == nullptr || !entry.parked->abandoned()) continue;

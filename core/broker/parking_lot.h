@@ -12,12 +12,12 @@
 
 namespace ottla {
 
-class ParkingLot final : public Parking {
+class Purgatory final : public Parking {
  public:
-  explicit ParkingLot(ControllerChannel* controller = nullptr) : controller_(controller) {}
-  ~ParkingLot() override;
-  ParkingLot(const ParkingLot&) = delete;
-  ParkingLot& operator=(const ParkingLot&) = delete;
+  explicit Purgatory(ControllerChannel* controller = nullptr) : controller_(controller) {}
+  ~Purgatory() override;
+  Purgatory(const Purgatory&) = delete;
+  Purgatory& operator=(const Purgatory&) = delete;
 
   ParkedId park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) override;
   ParkedId send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) override;
@@ -74,7 +74,7 @@ class ParkingLot final : public Parking {
       return a.at != b.at ? a.at > b.at : a.sequence > b.sequence;
     }
   };
-  struct WaitsForImage {
+  struct ImageWaiter {
     Offset end;
     ParkedId id;
     ControllerResponse response;
@@ -106,14 +106,14 @@ class ParkingLot final : public Parking {
   uint64_t next_sequence_ = 0;
   HashMap<ControllerRequestId, ParkedId> controller_requests_;
   HashMap<JobId, ParkedId> jobs_;
-  std::vector<WaitsForImage> wait_for_image_;  // in the order of responses
+  std::vector<ImageWaiter> wait_for_image_;  // in the order of responses
   std::vector<ParkedId> waking_;
   size_t count_ = 0;
   Instant next_sweep_;
 };
 
 template <class Which>
-void ParkingLot::stop(Which&& which) {
+void Purgatory::stop(Which&& which) {
   for (size_t slot = 0; slot < entries_.size(); ++slot) {
     if (!entries_[slot].used || entries_[slot].parked == nullptr || !which(*entries_[slot].parked)) continue;
     wake(ParkedId(uint64_t{entries_[slot].generation} << 32 | slot), Parked::Wake::stopping);

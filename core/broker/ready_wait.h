@@ -18,13 +18,13 @@ inline constexpr Duration kReadyWaitMax = Duration::from_s(30);
 
 // Calls the handler again. With `last_attempt` it has to respond, even if a log is not ready.
 template <class M>
-using HandleAgain = void (*)(Services&, RequestContextPtr, const M&, bool last_attempt);
+using RetryHandler = void (*)(Services&, RequestContextPtr, const M&, bool last_attempt);
 
 template <class M>
-class WaitingForReady final : public Parked {
+class DelayedUntilLoaded final : public Parked {
  public:
   // Waits until all of `logs` are ready. They lie in the request's arena.
-  WaitingForReady(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again,
+  DelayedUntilLoaded(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again,
                   std::span<const LogNumber> logs = {})
       : services_(services), context_(std::move(context)), request_(request), again_(again), logs_(logs) {}
 
@@ -46,17 +46,17 @@ class WaitingForReady final : public Parked {
   Services& services_;
   RequestContextPtr context_;
   const M& request_;  // in the request's arena
-  HandleAgain<M> again_;
+  RetryHandler<M> again_;
   std::span<const LogNumber> logs_;  // those that may still be loading
 };
 
 template <class M>
 void wait_until_ready(Services& services, RequestContextPtr context, const M& request, std::span<const LogNumber> logs,
-                      HandleAgain<M> again) {
+                      RetryHandler<M> again) {
   const Instant deadline = context->received() + kReadyWaitMax;
   const std::span<LogNumber> kept = context->arena().template array<LogNumber>(logs.size());
   std::copy(logs.begin(), logs.end(), kept.begin());
-  services.parking->park(std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again, kept),
+  services.parking->park(std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again, kept),
                          deadline, kept);
 }
 

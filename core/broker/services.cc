@@ -30,20 +30,20 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       marks(std::make_unique<Marks>()),
       metrics(std::make_unique<Metrics>()),
       jobs(std::make_unique<JobQueue>()),
-      lost_nodes(std::make_unique<LostNodes>()),
+      lost_nodes(std::make_unique<NodeLiveness>()),
       validator(std::make_unique<BatchValidator>()),
       cold_reads(std::make_unique<ColdReads>()),
       fetch_scratch(std::make_unique<FetchScratch>()),
-      producer_ids(std::make_unique<ProducerIds>()),
-      refused_batches(std::make_unique<RefusedBatches>()),
-      topics(std::make_unique<TopicRulesCache>(node, node.profile(), log_sink)),
-      password_checks(std::make_unique<PasswordChecks>(*jobs)),
+      producer_ids(std::make_unique<ProducerIdManager>()),
+      rejected_batches(std::make_unique<RejectedBatches>()),
+      topics(std::make_unique<TopicConfigCache>(node, node.profile(), log_sink)),
+      password_checks(std::make_unique<PasswordVerifier>(*jobs)),
       denials(std::make_unique<DenialLog>()),
       markers(std::make_unique<Markers>(*this)) {}
 
 Services::~Services() = default;
 
 const SettingValues& Services::topic_settings(const TopicImage& topic) const { return topics->values(*image, topic); }
-const TopicRules& Services::topic_rules(const TopicImage& topic) const { return topics->rules(*image, topic); }
+const TopicLogConfig& Services::topic_log_config(const TopicImage& topic) const { return topics->rules(*image, topic); }
 
 }  // namespace ottla

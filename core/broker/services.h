@@ -25,19 +25,19 @@ class DenialLog;
 struct FetchScratch;
 class FetchSessions;
 class GroupCoordinators;
-class LostNodes;
+class NodeLiveness;
 class Markers;
 class Marks;
 class Metrics;
 struct OpenDirectories;
-class PasswordChecks;
-class ProducerIds;
-class RefusedBatches;
+class PasswordVerifier;
+class ProducerIdManager;
+class RejectedBatches;
 class ReplicaManager;
-struct TopicRules;
-class TopicRulesCache;
+struct TopicLogConfig;
+class TopicConfigCache;
 class TransactionCoordinators;
-class TransactionRoute;
+class TransactionRouter;
 
 struct Services {
   // The settings, the sink and the entropy outlive this object.
@@ -53,7 +53,7 @@ struct Services {
   // A topic's settings, which fall back to the node's. Valid until the image or the node's settings change.
   [[nodiscard]] const SettingValues& topic_settings(const TopicImage& topic) const;
   // The settings that every batch needs, parsed once. Valid for as long.
-  [[nodiscard]] const TopicRules& topic_rules(const TopicImage& topic) const;
+  [[nodiscard]] const TopicLogConfig& topic_log_config(const TopicImage& topic) const;
 
   const BrokerId self;
   SettingValues* const settings;  // the node's
@@ -76,23 +76,23 @@ struct Services {
   const std::unique_ptr<Marks> marks;
   const std::unique_ptr<Metrics> metrics;
   const std::unique_ptr<JobQueue> jobs;
-  const std::unique_ptr<LostNodes> lost_nodes;
+  const std::unique_ptr<NodeLiveness> lost_nodes;
   const std::unique_ptr<BatchValidator> validator;
   const std::unique_ptr<ColdReads> cold_reads;
   const std::unique_ptr<FetchScratch> fetch_scratch;
-  const std::unique_ptr<ProducerIds> producer_ids;
-  const std::unique_ptr<RefusedBatches> refused_batches;
-  const std::unique_ptr<TopicRulesCache> topics;
-  const std::unique_ptr<PasswordChecks> password_checks;
+  const std::unique_ptr<ProducerIdManager> producer_ids;
+  const std::unique_ptr<RejectedBatches> rejected_batches;
+  const std::unique_ptr<TopicConfigCache> topics;
+  const std::unique_ptr<PasswordVerifier> password_checks;
   const std::unique_ptr<DenialLog> denials;
   const std::unique_ptr<Markers> markers;
 
   // --- Created when the data directories are open. Tests of handlers create only those that they need.
   std::unique_ptr<OpenDirectories> directories;
   std::unique_ptr<ReplicaManager> replicas;             // runs the directories, the metadata log's included
-  std::unique_ptr<TransactionRoute> transaction_route;  // to other nodes; null in a single-node cluster
+  std::unique_ptr<TransactionRouter> transaction_router;  // to other nodes; null in a single-node cluster
   std::unique_ptr<FetchSessions> fetch_sessions;        // a parked fetch leaves its session when it is destroyed
-  std::unique_ptr<ParkingLot> parking;
+  std::unique_ptr<Purgatory> parking;
   std::unique_ptr<GroupCoordinators> groups;
   std::unique_ptr<TransactionCoordinators> transactions;
   std::unique_ptr<const Authorizer> authorizer;  // null: every operation is allowed

@@ -24,8 +24,8 @@ std::optional<int32_t> compression_level(const SettingValues& topic, Compression
 
 }  // namespace
 
-TopicRules read_topic_rules(const SettingValues& topic) {
-  TopicRules rules;
+TopicLogConfig read_topic_log_config(const SettingValues& topic) {
+  TopicLogConfig rules;
   rules.batch_size_max = std::min(static_cast<size_t>(topic.get(settings::kMaxMessageBytes)), limits::kBatchSizeMax);
   rules.timestamp_type = topic.get(settings::kMessageTimestampType) == "LogAppendTime" ? TimestampType::log_append_time
                                                                                        : TimestampType::create_time;
@@ -44,16 +44,16 @@ TopicRules read_topic_rules(const SettingValues& topic) {
   return rules;
 }
 
-const TopicRulesCache::Topic& TopicRulesCache::of(const MetadataImage& image, const TopicImage& topic) {
+const TopicConfigCache::Topic& TopicConfigCache::of(const MetadataImage& image, const TopicImage& topic) {
   if (const auto* known = topics_.find(topic.id); known != nullptr) return **known;
   if (topics_.size() >= kTopicsMax) topics_.clear();
   SettingValues values = topic_values(image.configs(ConfigResource::Type::topic, topic.name), node_, profile_, sink_);
-  TopicRules rules = read_topic_rules(values);
+  TopicLogConfig rules = read_topic_log_config(values);
   auto made = std::make_unique<Topic>(Topic{.values = std::move(values), .rules = rules});
   return **topics_.try_emplace(topic.id, std::move(made)).first;
 }
 
-void TopicRulesCache::changed(const MetadataDelta& delta) {
+void TopicConfigCache::changed(const MetadataDelta& delta) {
   for (const TopicChange& change : delta.topics()) {
     if (change.after == nullptr) topics_.erase(change.before->id);
   }

@@ -14,7 +14,7 @@
 
 namespace ottla {
 
-struct TopicRules {
+struct TopicLogConfig {
   size_t batch_size_max = 0;  // max.message.bytes
   TimestampType timestamp_type = TimestampType::create_time;
   int64_t timestamp_before_max_ms = 0;
@@ -26,16 +26,16 @@ struct TopicRules {
   std::optional<int32_t> compression_level;
 };
 
-TopicRules read_topic_rules(const SettingValues& topic);
+TopicLogConfig read_topic_log_config(const SettingValues& topic);
 
-class TopicRulesCache {
+class TopicConfigCache {
  public:
-  TopicRulesCache(const SettingValues& node, SettingProfile profile, LogSink& sink)
+  TopicConfigCache(const SettingValues& node, SettingProfile profile, LogSink& sink)
       : node_(node), profile_(profile), sink_(sink) {}
 
   // The references are valid until the next call of any of these functions: the cache is bounded.
   const SettingValues& values(const MetadataImage& image, const TopicImage& topic) { return of(image, topic).values; }
-  const TopicRules& rules(const MetadataImage& image, const TopicImage& topic) { return of(image, topic).rules; }
+  const TopicLogConfig& rules(const MetadataImage& image, const TopicImage& topic) { return of(image, topic).rules; }
 
   void changed(const MetadataDelta& delta);
   void forget_all() { topics_.clear(); }
@@ -45,7 +45,7 @@ class TopicRulesCache {
 
   struct Topic {
     SettingValues values;
-    TopicRules rules;
+    TopicLogConfig rules;
   };
   const Topic& of(const MetadataImage& image, const TopicImage& topic);
 

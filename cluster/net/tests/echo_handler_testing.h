@@ -48,7 +48,7 @@ class EchoHandler final : public ProtocolHandler {
     if (wake_at <= now) wake_at = Instant::never();
   }
   [[nodiscard]] Instant next_deadline() const override { return wake_at; }
-  void client_arrived(ConnectionId connection, const ClientAddress&) override {
+  void client_accepted(ConnectionId connection, const ClientAddress&) override {
     in_handshake.insert(connection.value());
   }
   void close_handshakes() {

@@ -20,7 +20,7 @@ ParsedListener read(std::string_view text) {
   return *listener;
 }
 
-bool is_controllers(const SettingValues& node, std::string_view name) {
+bool is_controller_listener(const SettingValues& node, std::string_view name) {
   SettingList names = node.get(settings::kControllerListenerNames);
   while (const auto part = names.next()) {
     if (same_listener(*part, name)) return true;
@@ -55,7 +55,7 @@ std::vector<Endpoint> endpoints(const SettingValues& node, bool of_controller) {
   SettingList list = node.get(settings::kListeners);
   while (const auto part = list.next()) {
     const ParsedListener listener = read(*part);
-    if (is_controllers(node, listener.name) != of_controller) continue;
+    if (is_controller_listener(node, listener.name) != of_controller) continue;
     Endpoint endpoint;
     endpoint.name = listener.name;
     std::transform(endpoint.name.begin(), endpoint.name.end(), endpoint.name.begin(), to_upper);

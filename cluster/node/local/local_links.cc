@@ -8,8 +8,8 @@ void LocalNetwork::cut(BrokerId one, BrokerId other) {
   const bool is_new = cuts_.insert(std::minmax(one, other)).second;
   OTTLA_ASSERT(is_new && one != other, one.value(), other.value());
   if (!running_.contains(one) || !running_.contains(other)) return;
-  running_[one]->lose(other, PeerLoss::link);
-  running_[other]->lose(one, PeerLoss::link);
+  running_[one]->lose(other, PeerCloseReason::link);
+  running_[other]->lose(one, PeerCloseReason::link);
 }
 
 void LocalNetwork::heal(BrokerId one, BrokerId other) {
@@ -20,7 +20,7 @@ void LocalNetwork::heal(BrokerId one, BrokerId other) {
     if (running_.contains(peer)) {
       running_[id]->events_.push_back({peer, running_[peer]->self_.incarnation});
     } else {
-      running_[id]->events_.push_back({peer, PeerLoss::process});  // only now can this node learn that
+      running_[id]->events_.push_back({peer, PeerCloseReason::process});  // only now can this node learn that
     }
   }
 }
@@ -28,11 +28,11 @@ void LocalNetwork::heal(BrokerId one, BrokerId other) {
 LocalLinks::~LocalLinks() {
   if (network_.running_.erase(self_.id) == 0) return;  // it never started
   for (const auto& [id, other] : network_.running_) {
-    if (!network_.is_cut(self_.id, id)) other->lose(self_.id, PeerLoss::process);
+    if (!network_.is_cut(self_.id, id)) other->lose(self_.id, PeerCloseReason::process);
   }
 }
 
-void LocalLinks::lose(BrokerId peer, PeerLoss loss) {
+void LocalLinks::lose(BrokerId peer, PeerCloseReason loss) {
   std::erase_if(events_, [&](const PeerEvent& event) { return event.peer == peer; });
   events_.push_back({peer, loss});
 }
@@ -60,9 +60,9 @@ void LocalLinks::send(std::vector<PeerEnvelope>& messages) {
   for (PeerEnvelope& envelope : messages) {
     const auto to = network_.running_.find(envelope.to);
     if (network_.is_cut(self_.id, envelope.to)) {
-      events_.push_back({envelope.to, PeerLoss::link});
+      events_.push_back({envelope.to, PeerCloseReason::link});
     } else if (to == network_.running_.end()) {
-      events_.push_back({envelope.to, PeerLoss::process});
+      events_.push_back({envelope.to, PeerCloseReason::process});
     } else {
       to->second->events_.push_back({self_.id, std::move(envelope.message)});
     }

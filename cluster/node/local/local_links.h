@@ -56,7 +56,7 @@ class LocalLinks final : public Links {
  private:
   friend class LocalNetwork;
   // The link to this node has closed, and its undelivered messages are lost.
-  void lose(BrokerId peer, PeerLoss loss);
+  void lose(BrokerId peer, PeerCloseReason loss);
 
   LocalNetwork& network_;
   LogSink& sink_;

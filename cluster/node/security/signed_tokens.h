@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-class JwtValidator final : public TokenCheck {
+class JwtValidator final : public TokenValidator {
  public:
   struct Options {
     std::string issuer;

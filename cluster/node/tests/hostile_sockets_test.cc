@@ -109,7 +109,7 @@ TEST_F(HostileSockets, survive_requests_cut_at_every_byte) {
         const std::string whole = random_frame(api, version, prng);
         const std::string name = name_of(api, version);
         // Requests that are not served are not decoded, so cutting them in their first bytes is enough.
-        const bool served = find_served(api.key) != nullptr;
+        const bool served = find_supported_api(api.key) != nullptr;
         const size_t end = served ? whole.size() : std::min<size_t>(whole.size(), 24);
         for (size_t size = wire::kFramePrefixSize; size < end; ++size) {
           expect_end_of(shortened(whole, size), name + " shortened to " + std::to_string(size));
@@ -134,7 +134,7 @@ TEST_F(HostileSockets, survive_unknown_keys_and_versions) {
   std::vector<int16_t> keys{INT16_MIN, INT16_MAX, 1000, -1000};
   for (int16_t key = -3; key < 130; ++key) keys.push_back(key);
   for (const int16_t key : keys) {
-    const ServedApi* served = find_served(key);
+    const SupportedApi* served = find_supported_api(key);
     for (const wire::Version version : kVersions) {
       if (served != nullptr && served->api().versions().contains(version)) continue;
       for (const size_t size : {0, 1, 7, 100}) {
@@ -153,7 +153,7 @@ TEST_F(HostileSockets, survive_huge_counts) {
   size_t before = 0;
   for (int pass = 0; pass < 2; ++pass) {
     Prng prng(18);
-    for (const ServedApi& served : served_apis()) {
+    for (const SupportedApi& served : supported_apis()) {
       const wire::ApiRow& api = served.api();
       for (const wire::Version version : {api.versions().first, api.versions().last}) {
         const std::string whole = random_frame(api, version, prng);

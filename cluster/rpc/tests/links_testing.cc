@@ -18,8 +18,8 @@ void PeerRecorder::peer_opened(BrokerId peer, const Incarnation& incarnation) {
   lines.push_back("opened " + std::to_string(peer.value()) + " process " + std::to_string(incarnation.bytes[0]));
 }
 
-void PeerRecorder::peer_closed(BrokerId peer, PeerLoss loss) {
-  lines.push_back((loss == PeerLoss::link ? "lost the link to " : "lost the process of ") +
+void PeerRecorder::peer_closed(BrokerId peer, PeerCloseReason loss) {
+  lines.push_back((loss == PeerCloseReason::link ? "lost the link to " : "lost the process of ") +
                   std::to_string(peer.value()));
 }
 

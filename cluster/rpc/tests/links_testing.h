@@ -28,7 +28,7 @@ class ReasonSink final : public LogSink {
 class PeerRecorder final : public PeerListener {
  public:
   void peer_opened(BrokerId peer, const Incarnation& incarnation) override;
-  void peer_closed(BrokerId peer, PeerLoss loss) override;
+  void peer_closed(BrokerId peer, PeerCloseReason loss) override;
   void peer_message(BrokerId from, PeerMessage message) override;
   [[nodiscard]] std::string registered_address(BrokerId) const override { return registered; }
   [[nodiscard]] BrokerId quorum_leader() const override { return BrokerId(7); }

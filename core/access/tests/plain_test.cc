@@ -26,7 +26,7 @@ class PlainTest : public testing::Test {
   ScramMechanism mechanism = ScramMechanism::sha512;
   sasl_testing::Password password{mechanism};
   const std::string correct = plain_message("alice", "pencil");
-  KnownPasswords known;
+  PasswordCache known;
   int work_count = 0;
 };
 

@@ -54,7 +54,7 @@ void try_scram_client(ScramMechanism mechanism, const Messages& messages) {
 void try_plain(const Messages& messages) {
   static const Password password(ScramMechanism::sha512);
   const std::string correct = plain_message("alice", "pencil");
-  KnownPasswords known;
+  PasswordCache known;
   for (const std::string& message : messages) {
     PlainServer server([](ScramMechanism, std::string_view user) { return password(user); }, "secret", known);
     SaslStep step = server.evaluate(message);

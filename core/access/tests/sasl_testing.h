@@ -15,7 +15,7 @@ struct NoEntropy final : Entropy {
 };
 
 // The only tokens are "of-alice", "of-carol" and "of-", which names nobody.
-struct FewTokens final : TokenCheck {
+struct FewTokens final : TokenValidator {
   [[nodiscard]] Result<std::string, std::string> subject_of(std::string_view token, Timestamp) const override {
     if (token != "of-alice" && token != "of-carol" && token != "of-") return Failure(std::string("is forged"));
     return std::string(token.substr(3));

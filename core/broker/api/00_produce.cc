@@ -104,9 +104,9 @@ class ProduceOperation {
     std::optional<ParkedId> waiting;
   };
 
-  [[nodiscard]] FoundTopic find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const;
-  [[nodiscard]] FoundTopic find_again(const Part& part) const;
-  [[nodiscard]] ErrorCode lookup_error(const FoundTopic& topic, ErrorCode error) const;
+  [[nodiscard]] TopicLookup find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const;
+  [[nodiscard]] TopicLookup find_again(const Part& part) const;
+  [[nodiscard]] ErrorCode lookup_error(const TopicLookup& topic, ErrorCode error) const;
   [[nodiscard]] size_t count(Stage stage) const { return counts_[static_cast<size_t>(stage)]; }
   [[nodiscard]] bool has(Stage stage) const { return count(stage) > 0; }
   void enter(Part& part, Stage stage) {
@@ -132,7 +132,7 @@ class ProduceOperation {
 
   void fail(Part& part, ErrorCode error, std::string_view message = {});
   void fail(Part& part, const BatchValidationError& problem);
-  void note_refused(const Part& part, ErrorCode why);
+  void record_rejected_batch(const Part& part, ErrorCode why);
   void respond();
   void add_leader_hints();
 
@@ -173,19 +173,19 @@ ProduceOperation::ProduceOperation(Services& services, RequestContextPtr context
   response_.responses = topics_;
 }
 
-FoundTopic ProduceOperation::find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const {
+TopicLookup ProduceOperation::find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const {
   const auto& topic = request_->topic_data[part.topic];
   return context_->version() >= kTopicIdsSince ? auth.find_topic(permission, topic.topic_id)
                                                : auth.find_topic(permission, topic.name.view());
 }
 
 // The topic may have been deleted since the first lookup, or the permission revoked.
-FoundTopic ProduceOperation::find_again(const Part& part) const {
+TopicLookup ProduceOperation::find_again(const Part& part) const {
   return find_topic(RequestAuthorizer(*services_, *context_).quiet(), AclOperation::write, part);
 }
 
 // Clients that name topics by id get UNKNOWN_TOPIC_ID.
-ErrorCode ProduceOperation::lookup_error(const FoundTopic& topic, ErrorCode error) const {
+ErrorCode ProduceOperation::lookup_error(const TopicLookup& topic, ErrorCode error) const {
   if (!topic.allowed) return ErrorCode::topic_authorization_failed;
   return topic.image == nullptr && context_->version() >= kTopicIdsSince ? ErrorCode::unknown_topic_id : error;
 }
@@ -231,7 +231,7 @@ bool ProduceOperation::finish() {
 
 void ProduceOperation::append(Part& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
-  const FoundTopic found = find_topic(RequestAuthorizer(*services_, *context_), AclOperation::write, part);
+  const TopicLookup found = find_topic(RequestAuthorizer(*services_, *context_), AclOperation::write, part);
   const TopicImage* topic = found.image;
   const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.request->index));
   part.log = access.number;
@@ -250,12 +250,12 @@ void ProduceOperation::append(Part& part) {
   if (!check_transaction_start(part, *access.replica)) return;
   const BytesView records = part.request->records->view();
   const auto validated = services_->validator->validate({.batch = context_->frame().slice_of(records),
-                                                         .rules = services_->topic_rules(*topic),
+                                                         .rules = services_->topic_log_config(*topic),
                                                          .now = services_->wall,
                                                          .zstd_allowed = context_->version() >= kZstdSince},
-                                                        BatchValidator::Where::on_the_loop);
+                                                        BatchValidator::Where::event_loop);
   if (validated.ok()) return append(part, *access.replica, *topic, *validated);
-  if (validated.error().too_large_for_the_loop) return enter(part, Stage::for_job);
+  if (validated.error().too_large_for_event_loop) return enter(part, Stage::for_job);
   fail(part, validated.error());
 }
 
@@ -269,7 +269,7 @@ void ProduceOperation::append(Part& part, Replica& replica, const TopicImage& to
   batch.verification_required &= !part.unchecked;
   const auto view = BatchView::only(kept);
   OTTLA_ASSERT(view.ok());
-  RefusedBatches& refused = *services_->refused_batches;
+  RejectedBatches& refused = *services_->rejected_batches;
   if (const auto why = refused.pending_error(replica.log(), *view)) return fail(part, *why);
   const auto appended = replica.append(std::move(batch));
   if (!appended.ok()) return fail(part, error_code(appended.error()), text(appended.error().code()));
@@ -358,7 +358,7 @@ void ProduceOperation::send_check() {
                          .partitions = {}};
   for (Part& part : parts_) {
     if (part.stage != Stage::to_check) continue;
-    const FoundTopic topic = find_again(part);
+    const TopicLookup topic = find_again(part);
     if (topic.image == nullptr) {  // it was deleted, or the permission was revoked, since the first lookup
       fail(part, lookup_error(topic, ErrorCode::unknown_topic_or_partition));
       continue;
@@ -486,7 +486,7 @@ std::vector<BatchToValidate> ProduceOperation::take_batches_for_job() {
     enter(part, Stage::in_job);
     const TopicImage* topic = find_again(part).image;
     batches.push_back({.batch = context_->frame().slice_of(part.request->records->view()),
-                       .rules = topic != nullptr ? services_->topic_rules(*topic) : TopicRules(),
+                       .rules = topic != nullptr ? services_->topic_log_config(*topic) : TopicLogConfig(),
                        .now = services_->wall,
                        .zstd_allowed = context_->version() >= kZstdSince});
   }
@@ -515,7 +515,7 @@ void ProduceOperation::take_validated(std::span<const Result<LeaderAppend, Batch
   for (Part& part : parts_) {
     if (part.stage != Stage::in_job) continue;
     const auto& result = results[at++];
-    const FoundTopic topic = find_again(part);
+    const TopicLookup topic = find_again(part);
     const PartitionAccess access = access_leader(*services_, topic.image, PartitionIndex(part.request->index));
     if (access.error != ErrorCode::none) {
       fail(part, lookup_error(topic, access.error));
@@ -539,7 +539,7 @@ void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view messag
   response.log_append_time_ms = Timestamp::none().ms();
   response.log_start_offset = kNoOffset;
   if (!message.empty()) response.error_message = message;
-  if (part.end == Offset(0) && is_retriable(error)) note_refused(part, error);
+  if (part.end == Offset(0) && is_retriable(error)) record_rejected_batch(part, error);
   enter(part, Stage::done);
   failed_ = true;
   if (const TopicImage* topic = find_again(part).image; topic != nullptr) {
@@ -569,11 +569,11 @@ void ProduceOperation::fail(Part& part, const BatchValidationError& problem) {
 }
 
 // The producer sends this batch again, and the ones behind it must not begin in its place.
-void ProduceOperation::note_refused(const Part& part, ErrorCode why) {
+void ProduceOperation::record_rejected_batch(const Part& part, ErrorCode why) {
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr || part.request->records.is_null()) return;
   const auto batch = BatchView::only(part.request->records->view());
-  if (batch.ok()) services_->refused_batches->refused(replica->log(), *batch, why);
+  if (batch.ok()) services_->rejected_batches->refused(replica->log(), *batch, why);
 }
 
 void ProduceOperation::fail_remaining(ErrorCode error) {

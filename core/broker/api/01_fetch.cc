@@ -66,7 +66,7 @@ class FetchOperation {
  private:
   // A partition's part of the response. Lives in the request's arena; the slice with its records lies in the scratch.
   struct Part {
-    FetchItem* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
+    FetchPartition* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
     wire::FetchResponse::Partition response;
     int64_t size = 0;  // of the records
   };
@@ -75,19 +75,19 @@ class FetchOperation {
     uint32_t item = 0;
   };
 
-  [[nodiscard]] bool by_id() const { return context_->version() >= kFetchByIdSince; }
+  [[nodiscard]] bool by_id() const { return context_->version() >= kFetchTopicIdsMinVersion; }
   [[nodiscard]] Instant deadline() const;
 
-  [[nodiscard]] std::span<FetchItem> read_items();
+  [[nodiscard]] std::span<FetchPartition> read_items();
   bool continue_session();
   void forget_partitions(FetchSession& session);
   void complete_delayed_fetch(int32_t session_id);
 
   [[nodiscard]] FetchLimits request_limits() const;
   [[nodiscard]] bool can_complete(MayWait may_wait) const;
-  FetchRead read_partition(FetchItem& item, FetchLimits& limits);
-  bool add(FetchItem& item, FetchLimits& limits, bool always);
-  void recheck(FetchItem& item);
+  FetchRead read_partition(FetchPartition& item, FetchLimits& limits);
+  bool add(FetchPartition& item, FetchLimits& limits, bool always);
+  void recheck(FetchPartition& item);
 
   bool watch_logs(std::span<LogNumber>& logs);
 
@@ -103,7 +103,7 @@ class FetchOperation {
   Services* services_;
   RequestContextPtr context_;
   const wire::FetchRequest* request_;
-  std::span<FetchItem> items_;  // what the request names: everything, unless it goes on with a session
+  std::span<FetchPartition> items_;  // what the request names: everything, unless it goes on with a session
   int32_t session_id_ = 0;      // of the session it goes on with; 0: none
   bool begins_session_ = false;
 
@@ -136,14 +136,14 @@ bool FetchOperation::read_request() {
   return true;
 }
 
-std::span<FetchItem> FetchOperation::read_items() {
+std::span<FetchPartition> FetchOperation::read_items() {
   size_t count = 0;
   for (const auto& topic : request_->topics) count += topic.partitions.size();
-  const std::span<FetchItem> items(static_cast<FetchItem*>(context_->arena().take(count * sizeof(FetchItem))), count);
+  const std::span<FetchPartition> items(static_cast<FetchPartition*>(context_->arena().take(count * sizeof(FetchPartition))), count);
   size_t at = 0;
   for (const auto& topic : request_->topics) {
     for (const auto& partition : topic.partitions) {
-      FetchItem item;
+      FetchPartition item;
       if (by_id()) {
         item.topic_id = topic.topic_id;
       } else {
@@ -181,7 +181,7 @@ bool FetchOperation::continue_session() {
   if (fetch_session->epoch != request_->session_epoch) return refuse(ErrorCode::invalid_fetch_session_epoch);
   fetch_session->begin_fetch(services_->now);
   session_id_ = fetch_session->id;
-  for (const FetchItem& item : items_) {
+  for (const FetchPartition& item : items_) {
     if (sessions.upsert(*fetch_session, item)) continue;
     sessions.remove(session_id_);
     return refuse(ErrorCode::fetch_session_id_not_found);
@@ -249,12 +249,12 @@ bool FetchOperation::attempt(MayWait may_wait) {
     parts_ = std::span(static_cast<Part*>(context_->arena().take(count * sizeof(Part))), count);
   }
   if (fetch_session != nullptr) {
-    fetch_session->keep_dirty([&](FetchItem& item) {
+    fetch_session->keep_dirty([&](FetchPartition& item) {
       const bool has_part = add(item, limits, false);
       return has_part || item.totals.cold || item.more;
     });
   } else {
-    for (FetchItem& item : items_) add(item, limits, true);
+    for (FetchPartition& item : items_) add(item, limits, true);
   }
   // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never learn that its offset in
   // another one is out of range.
@@ -264,7 +264,7 @@ bool FetchOperation::attempt(MayWait may_wait) {
 }
 
 // Reads one partition. Its new numbers replace its old ones in the sums.
-FetchRead FetchOperation::read_partition(FetchItem& item, FetchLimits& limits) {
+FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limits) {
   services_->metrics->fetch_read();
   FetchRead read = read_for_fetch(*services_, item, limits);
   if (FetchSession* fetch_session = session()) {
@@ -286,7 +286,7 @@ FetchRead FetchOperation::read_partition(FetchItem& item, FetchLimits& limits) {
 }
 
 // Reads one partition and adds its part of the response, if it has records or changes, or must `always` be there.
-bool FetchOperation::add(FetchItem& item, FetchLimits& limits, bool always) {
+bool FetchOperation::add(FetchPartition& item, FetchLimits& limits, bool always) {
   FetchRead read = read_partition(item, limits);
   const bool has_changes = read.records.size > 0 || read.response.error_code != 0 || read.refused ||
                            read.response.high_watermark != item.sent_high_watermark ||
@@ -316,7 +316,7 @@ bool FetchOperation::recheck(LogNumber log, MayWait may_wait) {
   return !awaits_confirmation() && can_complete(may_wait);
 }
 
-void FetchOperation::recheck(FetchItem& item) {
+void FetchOperation::recheck(FetchPartition& item) {
   services_->fetch_scratch->clear();
   FetchLimits limits = request_limits();
   const int64_t others = found_ - item.totals.size;
@@ -487,7 +487,7 @@ void FetchOperation::count_metrics(std::span<const Part> parts) {
 // or 0 when there is none.
 int32_t FetchOperation::update_session(std::span<const Part> parts) {
   for (const Part& part : parts) {
-    FetchItem& item = *part.item;
+    FetchPartition& item = *part.item;
     item.sent_high_watermark = part.response.high_watermark;
     item.sent_log_start = part.response.log_start_offset;
     item.returned_records = part.size > 0;

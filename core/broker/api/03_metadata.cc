@@ -147,12 +147,12 @@ class ResponseBuilder {
     if (topic != nullptr) return describe(*topic, result);
     result.name = name;
     result.is_internal = is_internal_topic(name);
-    const ErrorCode error = allowed ? why_missing(name) : ErrorCode::topic_authorization_failed;
+    const ErrorCode error = allowed ? missing_topic_error(name) : ErrorCode::topic_authorization_failed;
     result.error_code = static_cast<int16_t>(error);
     if (error != ErrorCode::topic_authorization_failed) add_operations(name, result);
   }
 
-  ErrorCode why_missing(std::string_view name) const {
+  ErrorCode missing_topic_error(std::string_view name) const {
     if (validate_topic_name(name)) return ErrorCode::invalid_topic_exception;
     if (created_ != nullptr) {
       for (const Created::Topic& topic : created_->topics) {
@@ -187,12 +187,12 @@ class ResponseBuilder {
   void describe(const PartitionImage& partition, Response::Partition& result) {
     result.leader_id = view_.leader(partition).value();
     result.leader_epoch = partition.leader_epoch.value();
-    result.replica_nodes = broker_numbers(partition.replicas(), arena_);
-    result.isr_nodes = broker_numbers(partition.isr(), arena_);
+    result.replica_nodes = to_broker_ids(partition.replicas(), arena_);
+    result.isr_nodes = to_broker_ids(partition.isr(), arena_);
     result.offline_replicas = view_.offline_replicas(partition, arena_);
     ErrorCode error = ErrorCode::none;
     if (result.leader_id == kNoBroker.value()) {
-      error = view_.why_no_leader(partition, context_.version() >= kListenerErrorSince);
+      error = view_.no_leader_error(partition, context_.version() >= kListenerErrorSince);
     }
     if (context_.version() == 0) {
       const size_t known = result.replica_nodes.size() + result.isr_nodes.size();
@@ -243,14 +243,14 @@ class DelayedMetadata final : public Parked {
 };
 
 // The request to the controller for the missing topics that may be created. Nothing if there are none.
-std::optional<Bytes> creation_of_missing(const Services& services, RequestContext& context, const Request& request) {
+std::optional<Bytes> make_auto_create_request(const Services& services, RequestContext& context, const Request& request) {
   wire::Arena& arena = context.arena();
   const RequestedTopics wanted(request, arena);
   if (!wanted.ids.empty()) return std::nullopt;
   const auto topics = arena.array<wire::CreateTopicsRequest::Topic>(wanted.names.size());
   size_t count = 0;
   for (const wire::String name : wanted.names) {
-    const FoundTopic found =
+    const TopicLookup found =
         RequestAuthorizer(services, context).quiet().find_topic(AclOperation::describe, name.view());
     if (!found.allowed || found.image != nullptr) continue;
     // Internal topics are created when a coordinator is needed, with the settings that it needs (internal_topics.h).
@@ -294,7 +294,7 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
     }
   }
   if (!all && request.allow_auto_topic_creation && services.settings->get(settings::kAutoCreateTopicsEnable)) {
-    if (std::optional<Bytes> body = creation_of_missing(services, *context, request)) {
+    if (std::optional<Bytes> body = make_auto_create_request(services, *context, request)) {
       ForwardedRequest creation;
       creation.api_key = wire::CreateTopicsRequest::kApi.key;
       creation.api_version = kCreateVersion;
@@ -311,7 +311,7 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
   }
   if (services.lost_nodes->awaits_new_leaders(*services.image, services.now)) {
     services.parking->park(std::make_unique<DelayedMetadata>(services, std::move(context), request),
-                           services.now + LostNodes::kDetectionMax, {&kClusterChanges, 1});
+                           services.now + NodeLiveness::kDetectionMax, {&kMetadataChangeKey, 1});
     return;
   }
   ResponseBuilder(services, *context, request, nullptr).send();

@@ -101,7 +101,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   const std::string_view topic = topic_of(request.key_type);
   if (!last_attempt && !topic.empty() && find_internal_topic(services, topic) == nullptr &&
       is_any_authorized(RequestAuthorizer(services, *context), context->version(), request)) {
-    return make_internal_topic<Request>(services, topic, std::move(context), request, &try_handle);
+    return create_internal_topic<Request>(services, topic, std::move(context), request, &try_handle);
   }
   respond(services, *context, request);
 }

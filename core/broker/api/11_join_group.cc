@@ -25,7 +25,7 @@ void act(GroupCoordinator& coordinator, const Request& request, RequestContext& 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::JoinGroupRequest& request) {
-  OneGroup<Request>::handle<act, refuse>(services, std::move(context), request, false);
+  SingleGroupHandler<Request>::handle<act, refuse>(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::join_group

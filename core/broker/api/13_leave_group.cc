@@ -22,7 +22,7 @@ void act(GroupCoordinator& coordinator, const Request& request, RequestContext&,
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::LeaveGroupRequest& request) {
-  OneGroup<Request>::handle<act, refuse>(services, std::move(context), request, false);
+  SingleGroupHandler<Request>::handle<act, refuse>(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::leave_group

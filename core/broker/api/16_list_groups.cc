@@ -32,7 +32,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   Response response;
   std::vector<Response::Group> groups;
   const RequestAuthorizer auth(services, *context);
-  const bool is_cluster_authorized = auth.can_describe_cluster();
+  const bool is_cluster_authorized = auth.is_cluster_describe_authorized();
   for (const GroupCoordinators::Access& access : coordinators) {
     if (access.error != ErrorCode::none) {
       response.error_code = static_cast<int16_t>(access.error);
@@ -40,7 +40,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     }
     for (const ListedGroup& group : access.coordinator->list()) {
       if (!passes(request.states_filter, group.state) || !passes(request.types_filter, group.type)) continue;
-      if (!is_cluster_authorized && !auth.can_describe(ResourceType::group, group.id)) continue;
+      if (!is_cluster_authorized && !auth.is_describe_authorized(ResourceType::group, group.id)) continue;
       Response::Group& result = groups.emplace_back();
       result.group_id = arena.copy(group.id);
       result.protocol_type = arena.copy(group.protocol_type);

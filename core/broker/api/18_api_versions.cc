@@ -64,12 +64,12 @@ void handle(Services& services, RequestContextPtr context, const wire::ApiVersio
   }
 
   wire::Arena& arena = context->arena();
-  const auto served = served_apis();
+  const auto served = supported_apis();
   const auto apis = arena.array<Response::ApiVersion>(served.size());
   size_t count = 0;
-  const bool at_controller = services.listener_of(*context).is_controllers;
-  for (const ServedApi& row : served) {
-    if (!is_unadvertised(row.key) && (!at_controller || is_for_controllers(row.key)))
+  const bool at_controller = services.listener_of(*context).is_controller_listener;
+  for (const SupportedApi& row : served) {
+    if (!is_unadvertised(row.key) && (!at_controller || is_controller_api(row.key)))
       apis[count++] = version_range(row.api());
   }
   response.api_keys = apis.first(count);

@@ -32,7 +32,7 @@ using Response = wire::DeleteRecordsResponse;
 
 ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& replica, Offset offset) {
   if (is_internal_topic(topic.name)) return ErrorCode::invalid_topic_exception;
-  if (!services.topic_rules(topic).deletes) return ErrorCode::policy_violation;
+  if (!services.topic_log_config(topic).deletes) return ErrorCode::policy_violation;
   const auto deleted = replica.delete_records(offset);
   if (deleted.ok()) return ErrorCode::none;
   // A leader that has just been elected does not know yet what was committed. Clients retry.

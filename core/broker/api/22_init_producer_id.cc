@@ -33,7 +33,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   const RequestAuthorizer auth(services, *context);
   if (transactional && !auth.transactional_id(AclOperation::write, request.transactional_id->view()))
     return respond(*context, request, {ErrorCode::transactional_id_authorization_failed});
-  if (!transactional && !auth.can_write_any_topic())
+  if (!transactional && !auth.is_any_topic_write_authorized())
     return respond(*context, request, {ErrorCode::cluster_authorization_failed});
   const std::string_view id = request.transactional_id.or_empty().view();
   TransactionCoordinators::Access access;
@@ -41,7 +41,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     access = find_transaction_coordinator<Request>(services, id, context, request, &respond, &try_handle, last_attempt);
     if (access.coordinator == nullptr) return;
   }
-  ProducerIds& ids = *services.producer_ids;
+  ProducerIdManager& ids = *services.producer_ids;
   if (ids.empty() && (!transactional || access.coordinator->needs_producer_id(id))) {
     // All clients retry on this error.
     if (last_attempt) return respond(*context, request, {ErrorCode::coordinator_load_in_progress});

@@ -152,7 +152,7 @@ void act(Services& services, const RequestAuthorizer& auth, const Request::Trans
     const auto on_verified = [shared, slot](const TransactionCheckResult& result) {
       shared->set_errors(slot, [at = result.errors.begin()](const TopicPartition&) mutable { return *at++; });
     };
-    return check_transaction_here(services,
+    return check_transaction_locally(services,
                                   {.id = std::string(transaction.transactional_id.view()),
                                    .producer = producer,
                                    .partitions = std::move(partitions)},

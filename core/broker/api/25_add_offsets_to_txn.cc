@@ -29,7 +29,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     return respond(*context, request, {ErrorCode::group_authorization_failed});
   const TopicImage* offsets = find_internal_topic(services, kOffsetsTopic);
   if (offsets == nullptr && !last_attempt) {  // the group has no coordinator yet either
-    return make_internal_topic<Request>(services, kOffsetsTopic, std::move(context), request, &try_handle);
+    return create_internal_topic<Request>(services, kOffsetsTopic, std::move(context), request, &try_handle);
   }
   if (offsets == nullptr) return respond(*context, request, {ErrorCode::coordinator_not_available});
   const auto access =

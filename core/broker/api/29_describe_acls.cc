@@ -14,9 +14,9 @@ namespace ottla::api::describe_acls {
 void handle(Services& services, RequestContextPtr context, const wire::DescribeAclsRequest& request) {
   using Response = wire::DescribeAclsResponse;
   if (services.authorizer == nullptr)
-    return refuse_whole<Response>(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
+    return respond_with_top_level_error<Response>(*context, request, ErrorCode::security_disabled, kNoAuthorizer);
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::describe))
-    return refuse_whole<Response>(*context, request, ErrorCode::cluster_authorization_failed, {});
+    return respond_with_top_level_error<Response>(*context, request, ErrorCode::cluster_authorization_failed, {});
   wire::Arena& arena = context->arena();
   const StandardAclFilter filter = read_filter(request);
   std::map<ResourcePattern, std::vector<Response::Acl>> found;

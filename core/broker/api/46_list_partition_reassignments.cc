@@ -29,8 +29,8 @@ void add_if_reassigning(const TopicImage& topic, size_t index, wire::Arena& aren
                         std::vector<Response::Partition>& into) {
   const PartitionImage& partition = topic.partitions[index];
   if (!is_reassigning(partition)) return;
-  into.push_back({static_cast<int32_t>(index), broker_numbers(partition.replicas(), arena),
-                  broker_numbers(partition.adding(), arena), broker_numbers(partition.removing(), arena)});
+  into.push_back({static_cast<int32_t>(index), to_broker_ids(partition.replicas(), arena),
+                  to_broker_ids(partition.adding(), arena), to_broker_ids(partition.removing(), arena)});
 }
 
 }  // namespace
@@ -39,7 +39,7 @@ void handle(Services& services, RequestContextPtr context, const wire::ListParti
   constexpr Permission kPermission = Permission::on_cluster(AclOperation::describe);
   const RequestAuthorizer auth(services, *context);
   if (!auth.cluster(kPermission.operation))
-    return refuse_whole<Response>(*context, request, ErrorCode::cluster_authorization_failed, {});
+    return respond_with_top_level_error<Response>(*context, request, ErrorCode::cluster_authorization_failed, {});
   wire::Arena& arena = context->arena();
   std::vector<Response::Topic> topics;
   if (request.topics.is_null()) {

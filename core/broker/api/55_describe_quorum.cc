@@ -8,8 +8,8 @@ namespace ottla::api::describe_quorum {
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeQuorumRequest& request) {
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::describe))
-    return refuse_whole<wire::DescribeQuorumResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::DescribeQuorumRequest, refuse_whole<wire::DescribeQuorumResponse>>(services, std::move(context),
+    return respond_with_top_level_error<wire::DescribeQuorumResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
+  forward<wire::DescribeQuorumRequest, respond_with_top_level_error<wire::DescribeQuorumResponse>>(services, std::move(context),
                                                                                    request, kControllerWaitMs);
 }
 

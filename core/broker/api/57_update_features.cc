@@ -6,7 +6,7 @@
 namespace ottla::api::update_features {
 
 void handle(Services& services, RequestContextPtr context, const wire::UpdateFeaturesRequest& request) {
-  forward<wire::UpdateFeaturesRequest, refuse_whole<wire::UpdateFeaturesResponse>>(services, std::move(context),
+  forward<wire::UpdateFeaturesRequest, respond_with_top_level_error<wire::UpdateFeaturesResponse>>(services, std::move(context),
                                                                                    request, request.timeout_ms);
 }
 

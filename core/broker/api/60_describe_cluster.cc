@@ -29,7 +29,7 @@ void refuse_mismatch(const Services& services, RequestContext& context, int8_t w
   std::string why = wanted == kControllers ? "This port is for clients, not for controllers."
                                            : "This port is the controller's, not one for clients.";
   const auto correct = std::find_if(services.listeners->begin(), services.listeners->end(), [&](const auto& listener) {
-    return listener.is_controllers == (wanted == kControllers);
+    return listener.is_controller_listener == (wanted == kControllers);
   });
   if (correct != services.listeners->end()) {
     why += " Ask at " + correct->advertised_host + ":" + std::to_string(correct->advertised_port) + ".";
@@ -45,7 +45,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
                   "Endpoint types are 1 (brokers) and 2 (controllers).");
   }
   const BrokerListener& listener = services.listener_of(*context);
-  if (listener.is_controllers != (request.endpoint_type == kControllers)) {
+  if (listener.is_controller_listener != (request.endpoint_type == kControllers)) {
     return refuse_mismatch(services, *context, request.endpoint_type);
   }
 
@@ -55,20 +55,20 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   size_t count = 0;
   for (const auto& [id, broker] : all) {
     const ListenerImage* endpoint = broker->listener(listener.name);
-    const bool is_wanted = !broker->fenced || request.include_fenced_brokers || listener.is_controllers;
+    const bool is_wanted = !broker->fenced || request.include_fenced_brokers || listener.is_controller_listener;
     if (endpoint == nullptr || !is_wanted) continue;
     auto& result = nodes[count++];
     result.broker_id = id.value();
     result.host = std::string_view(endpoint->host);
     result.port = endpoint->port;
     if (broker->rack) result.rack = std::string_view(*broker->rack);
-    result.is_fenced = broker->fenced && !listener.is_controllers;
+    result.is_fenced = broker->fenced && !listener.is_controller_listener;
   }
 
   wire::DescribeClusterResponse response;
   response.endpoint_type = request.endpoint_type;
   response.cluster_id = std::string_view(services.cluster_id);
-  response.controller_id = (listener.is_controllers ? services.quorum_leader : view.controller(services.self)).value();
+  response.controller_id = (listener.is_controller_listener ? services.quorum_leader : view.controller(services.self)).value();
   response.brokers = nodes.first(count);
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = cluster_operations(RequestAuthorizer(services, *context));

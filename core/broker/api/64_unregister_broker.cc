@@ -10,10 +10,10 @@ void handle(Services& services, RequestContextPtr context, const wire::Unregiste
   // The quorum may refuse before the controller has authorized the client, and unauthorized clients must not learn who
   // the voters are.
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter)) {
-    return refuse_whole<wire::UnregisterBrokerResponse>(*context, request, ErrorCode::cluster_authorization_failed,
+    return respond_with_top_level_error<wire::UnregisterBrokerResponse>(*context, request, ErrorCode::cluster_authorization_failed,
                                                         "This needs permission to ALTER the cluster.");
   }
-  forward<wire::UnregisterBrokerRequest, refuse_whole<wire::UnregisterBrokerResponse>>(services, std::move(context),
+  forward<wire::UnregisterBrokerRequest, respond_with_top_level_error<wire::UnregisterBrokerResponse>>(services, std::move(context),
                                                                                        request, kControllerWaitMs);
 }
 

@@ -17,7 +17,7 @@ void filter_unauthorized_topics(const RequestAuthorizer& auth, wire::Arena& aren
   const auto kept = arena.array<std::remove_cvref_t<decltype(result.topics[0])>>(result.topics.size());
   size_t count = 0;
   for (const auto& topic : result.topics) {
-    if (auth.can_describe(ResourceType::topic, topic.topic.view())) kept[count++] = topic;
+    if (auth.is_describe_authorized(ResourceType::topic, topic.topic.view())) kept[count++] = topic;
   }
   result.topics = kept.first(count);
 }

@@ -61,7 +61,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       continue;
     }
     access.coordinator->list([&](const std::string& id, const Transaction& transaction) {
-      if (!auth.can_describe(ResourceType::transactional_id, id)) return;
+      if (!auth.is_describe_authorized(ResourceType::transactional_id, id)) return;
       if (!passes(request, transaction, services.wall) || (wanted && !wanted->matches(id))) return;
       result.push_back({arena.copy(id), transaction.producer.value(), name_of(transaction.status)});
     });

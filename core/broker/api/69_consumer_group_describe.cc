@@ -15,16 +15,16 @@ using Request = wire::ConsumerGroupDescribeRequest;
 using Response = wire::ConsumerGroupDescribeResponse;
 
 // A description of a group names its topics, so the client must be allowed to know all of them.
-bool can_describe_topics(const RequestAuthorizer& auth, const Response::Group& group) {
-  const auto can_describe = [&](const Response::Assignment& assignment) {
+bool are_topics_authorized(const RequestAuthorizer& auth, const Response::Group& group) {
+  const auto is_describe_authorized = [&](const Response::Assignment& assignment) {
     return std::ranges::all_of(assignment.topic_partitions, [&](const Response::TopicPartitions& topic) {
-      return auth.can_describe(ResourceType::topic, topic.topic_name.view());
+      return auth.is_describe_authorized(ResourceType::topic, topic.topic_name.view());
     });
   };
   return std::ranges::all_of(group.members, [&](const Response::Member& member) {
-    return can_describe(member.assignment) && can_describe(member.target_assignment) &&
+    return is_describe_authorized(member.assignment) && is_describe_authorized(member.target_assignment) &&
            std::ranges::all_of(member.subscribed_topic_names, [&](const wire::String& topic) {
-             return auth.can_describe(ResourceType::topic, topic.view());
+             return auth.is_describe_authorized(ResourceType::topic, topic.view());
            });
   });
 }
@@ -43,7 +43,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     groups[i].group_id = names[i];
     if (access.error == ErrorCode::none) {
       access.coordinator->describe(names[i].view(), arena, groups[i]);
-      if (!can_describe_topics(auth, groups[i])) {
+      if (!are_topics_authorized(auth, groups[i])) {
         groups[i] = {};
         groups[i].group_id = names[i];
         groups[i].error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);

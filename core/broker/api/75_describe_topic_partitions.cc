@@ -57,7 +57,7 @@ class Page {
     Response::Topic& result = topics_.emplace_back();
     result.name = name;
     result.is_internal = is_internal_topic(name);
-    if (auth_.can_describe(ResourceType::topic, name))
+    if (auth_.is_describe_authorized(ResourceType::topic, name))
       result.topic_authorized_operations = auth_.authorized_operations(ResourceType::topic, name);
     return result;
   }
@@ -69,10 +69,10 @@ class Page {
     result.partition_index = static_cast<int32_t>(index);
     result.leader_id = view_.leader(partition).value();
     result.leader_epoch = partition.leader_epoch.value();
-    result.replica_nodes = broker_numbers(partition.replicas(), arena_);
-    result.isr_nodes = broker_numbers(partition.isr(), arena_);
-    result.eligible_leader_replicas = broker_numbers(partition.elr(), arena_);
-    result.last_known_elr = broker_numbers(partition.last_known_elr(), arena_);
+    result.replica_nodes = to_broker_ids(partition.replicas(), arena_);
+    result.isr_nodes = to_broker_ids(partition.isr(), arena_);
+    result.eligible_leader_replicas = to_broker_ids(partition.elr(), arena_);
+    result.last_known_elr = to_broker_ids(partition.last_known_elr(), arena_);
     result.offline_replicas = view_.offline_replicas(partition, arena_);
   }
 

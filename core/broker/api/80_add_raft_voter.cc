@@ -8,8 +8,8 @@ namespace ottla::api::add_raft_voter {
 
 void handle(Services& services, RequestContextPtr context, const wire::AddRaftVoterRequest& request) {
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter))
-    return refuse_whole<wire::AddRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::AddRaftVoterRequest, refuse_whole<wire::AddRaftVoterResponse>>(services, std::move(context), request,
+    return respond_with_top_level_error<wire::AddRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
+  forward<wire::AddRaftVoterRequest, respond_with_top_level_error<wire::AddRaftVoterResponse>>(services, std::move(context), request,
                                                                                request.timeout_ms);
 }
 

@@ -8,8 +8,8 @@ namespace ottla::api::remove_raft_voter {
 
 void handle(Services& services, RequestContextPtr context, const wire::RemoveRaftVoterRequest& request) {
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter))
-    return refuse_whole<wire::RemoveRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::RemoveRaftVoterRequest, refuse_whole<wire::RemoveRaftVoterResponse>>(services, std::move(context),
+    return respond_with_top_level_error<wire::RemoveRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
+  forward<wire::RemoveRaftVoterRequest, respond_with_top_level_error<wire::RemoveRaftVoterResponse>>(services, std::move(context),
                                                                                      request, kControllerWaitMs);
 }
 

@@ -34,7 +34,7 @@ BrokerId ClusterView::leader(const PartitionImage& partition) const {
   return endpoint(partition.leader) == nullptr ? kNoBroker : partition.leader;
 }
 
-ErrorCode ClusterView::why_no_leader(const PartitionImage& partition, bool names_listeners) const {
+ErrorCode ClusterView::no_leader_error(const PartitionImage& partition, bool names_listeners) const {
   const BrokerImage* leader = image_.find_broker(partition.leader);
   if (leader == nullptr || !lost_.is_up(*leader, now_) || !names_listeners) return ErrorCode::leader_not_available;
   return ErrorCode::listener_not_found;
@@ -67,7 +67,7 @@ wire::Array<int32_t> ClusterView::reachable(std::span<const BrokerId> brokers, w
   return numbers.first(count);
 }
 
-wire::Array<int32_t> broker_numbers(std::span<const BrokerId> brokers, wire::Arena& arena) {
+wire::Array<int32_t> to_broker_ids(std::span<const BrokerId> brokers, wire::Arena& arena) {
   const std::span<int32_t> numbers = arena.array<int32_t>(brokers.size());
   std::transform(brokers.begin(), brokers.end(), numbers.begin(), [](BrokerId broker) { return broker.value(); });
   return numbers;

@@ -18,13 +18,13 @@ namespace ottla {
 
 // The client's authorized operations on the cluster, as a bit field. 0 without DESCRIBE on the cluster.
 inline int32_t cluster_operations(const RequestAuthorizer& auth) {
-  return auth.can_describe_cluster() ? auth.authorized_operations(ResourceType::cluster, kClusterResourceName) : 0;
+  return auth.is_cluster_describe_authorized() ? auth.authorized_operations(ResourceType::cluster, kClusterResourceName) : 0;
 }
 
 class ClusterView {
  public:
   // The image outlives the view.
-  ClusterView(const MetadataImage& image, std::string_view listener, const LostNodes& lost, Instant now)
+  ClusterView(const MetadataImage& image, std::string_view listener, const NodeLiveness& lost, Instant now)
       : image_(image), listener_(listener), lost_(lost), now_(now) {}
   // The view of the client that sent this request.
   static ClusterView of(const Services& services, const RequestContext& context);
@@ -49,7 +49,7 @@ class ClusterView {
   // kNoBroker if the leader cannot be reached.
   [[nodiscard]] BrokerId leader(const PartitionImage& partition) const;
   // Why leader() is kNoBroker. `names_listeners`: the client knows the error for a leader that lacks the listener.
-  [[nodiscard]] ErrorCode why_no_leader(const PartitionImage& partition, bool names_listeners) const;
+  [[nodiscard]] ErrorCode no_leader_error(const PartitionImage& partition, bool names_listeners) const;
   // Replicas whose broker cannot be reached or whose directory is lost.
   [[nodiscard]] wire::Array<int32_t> offline_replicas(const PartitionImage& partition, wire::Arena& arena) const;
   [[nodiscard]] wire::Array<int32_t> reachable(std::span<const BrokerId> brokers, wire::Arena& arena) const;
@@ -57,11 +57,11 @@ class ClusterView {
  private:
   const MetadataImage& image_;
   std::string_view listener_;
-  const LostNodes& lost_;
+  const NodeLiveness& lost_;
   Instant now_;
 };
 
-wire::Array<int32_t> broker_numbers(std::span<const BrokerId> brokers, wire::Arena& arena);
+wire::Array<int32_t> to_broker_ids(std::span<const BrokerId> brokers, wire::Arena& arena);
 
 // Moves the first of each value to the front, in their order, and returns these. So a client that names something twice
 // gets one response.

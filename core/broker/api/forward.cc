@@ -7,7 +7,7 @@ namespace {
 
 class Forwarded final : public Parked {
  public:
-  Forwarded(RequestContextPtr context, const void* request, RefuseForwarded refuse)
+  Forwarded(RequestContextPtr context, const void* request, ForwardErrorResponder refuse)
       : context_(std::move(context)), request_(request), refuse_(refuse) {}
 
   // The controller may still carry out the request, so the client has to check before it repeats it.
@@ -30,13 +30,13 @@ class Forwarded final : public Parked {
  private:
   RequestContextPtr context_;
   const void* request_;  // in the request's arena
-  RefuseForwarded refuse_;
+  ForwardErrorResponder refuse_;
 };
 
 }  // namespace
 
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
-             RefuseForwarded refuse) {
+             ForwardErrorResponder refuse) {
   const Duration wait = std::max(Duration::from_ms(timeout_ms), kControllerWaitMin);
   ForwardedRequest forwarded;
   forwarded.api_key = context->header().api_key;

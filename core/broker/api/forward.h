@@ -21,13 +21,13 @@ inline constexpr int64_t kControllerWaitMs = 30'000;
 inline constexpr std::string_view kNoAuthorizer = "No authorizer is configured on the broker.";
 
 // Responds with `error` for every item of the request. The message lives in the request's arena.
-using RefuseForwarded = void (*)(RequestContext& context, const void* request, ErrorCode error, std::string_view why);
+using ForwardErrorResponder = void (*)(RequestContext& context, const void* request, ErrorCode error, std::string_view why);
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
-             RefuseForwarded refuse);
+             ForwardErrorResponder refuse);
 
 // Refuses a request whose response has one error for all of it.
 template <class Response, class Request>
-void refuse_whole(RequestContext& context, const Request&, ErrorCode error, std::string_view why) {
+void respond_with_top_level_error(RequestContext& context, const Request&, ErrorCode error, std::string_view why) {
   Response response;
   response.error_code = static_cast<int16_t>(error);
   response.error_message = why;

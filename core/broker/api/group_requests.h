@@ -20,19 +20,19 @@ inline constexpr Duration kGroupLoadWait = Duration::from_s(5);
 
 // Refuses every item of the request, in the API's own form.
 template <class M>
-using RefuseGroup = void (*)(RequestContext& context, const M& request, ErrorCode error);
+using GroupErrorResponder = void (*)(RequestContext& context, const M& request, ErrorCode error);
 
 template <class M>
 class RequestReply final : public GroupReply {
  public:
-  RequestReply(const Services& services, RequestContextPtr context, const M& request, RefuseGroup<M> refuse_request)
+  RequestReply(const Services& services, RequestContextPtr context, const M& request, GroupErrorResponder<M> refuse_request)
       : services_(services), context_(std::move(context)), request_(request), refuse_request_(refuse_request) {}
 
   [[nodiscard]] wire::Version version() const override { return context_->version(); }
   wire::Arena& arena() override { return context_->arena(); }
   [[nodiscard]] bool is_topic_authorized(TopicUse use, std::string_view topic) const override {
     const RequestAuthorizer auth(services_, *context_);
-    if (use == TopicUse::pattern) return auth.can_describe(ResourceType::topic, topic);
+    if (use == TopicUse::pattern) return auth.is_describe_authorized(ResourceType::topic, topic);
     return auth.topic(use == TopicUse::offsets ? AclOperation::read : AclOperation::describe, topic);
   }
   using GroupReply::prepare;
@@ -51,17 +51,17 @@ class RequestReply final : public GroupReply {
   const Services& services_;
   RequestContextPtr context_;
   const M& request_;  // in the request's arena
-  RefuseGroup<M> refuse_request_;
+  GroupErrorResponder<M> refuse_request_;
   bool encodable_ = true;
   Bytes body_;
 };
 
 // Parks the request until some load has ended, and then begins it again.
 template <class M>
-void wait_for_groups(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again) {
+void wait_for_groups(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
   const Instant deadline = context->received() + kGroupLoadWait;
   services.groups->wake_after_load(services.parking->park(
-      std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again), deadline, {}));
+      std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
 }
 
 // Whether a request about these groups has to wait for a load.
@@ -74,7 +74,7 @@ inline bool is_any_loading(const RequestAuthorizer& auth, AclOperation operation
 // Offsets name their topic by its id, its name or both. A deleted topic may have left only its name.
 template <class Topic>
 bool is_offset_topic_authorized(const RequestAuthorizer& auth, AclOperation operation, const Topic& topic) {
-  const FoundTopic found = auth.find_topic(operation, topic.topic_id);
+  const TopicLookup found = auth.find_topic(operation, topic.topic_id);
   if (!found.allowed || found.image != nullptr || topic.name.empty()) return found.allowed;
   return auth.topic(operation, topic.name.view());
 }
@@ -82,10 +82,10 @@ bool is_offset_topic_authorized(const RequestAuthorizer& auth, AclOperation oper
 // For APIs about one group, `request.group_id`. `act` is called with its coordinator. The client must be authorized for
 // `operation` on the group.
 template <class M, AclOperation operation = AclOperation::read>
-struct OneGroup {
+struct SingleGroupHandler {
   using Act = void (*)(GroupCoordinator& coordinator, const M& request, RequestContext& context, GroupReplyPtr reply);
 
-  template <Act act, RefuseGroup<M> refuse>
+  template <Act act, GroupErrorResponder<M> refuse>
   static void handle(Services& services, RequestContextPtr context, const M& request, bool last_attempt) {
     const GroupCoordinators::Access access =
         RequestAuthorizer(services, *context).find_group(operation, request.group_id.view());

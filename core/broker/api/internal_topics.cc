@@ -47,14 +47,14 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
   return is_internal_topic(topic) ? services.image->find_topic(topic) : nullptr;
 }
 
-bool may_make_internal_topic(const Services& services, std::string_view name) {
+bool can_create_internal_topic(const Services& services, std::string_view name) {
   const auto& brokers = services.image->brokers();
   const auto count = std::ranges::count_if(
       brokers, [](const auto& each) { return !each.second->shutting_down && !each.second->directories.empty(); });
   return count >= plan_of(*services.settings, name, services.internal_replicas_max).replica_count;
 }
 
-ForwardedRequest internal_topic_creation(const Services& services, const RequestContext& context,
+ForwardedRequest make_internal_topic_request(const Services& services, const RequestContext& context,
                                          std::string_view name) {
   const Plan plan = plan_of(*services.settings, name, services.internal_replicas_max);
   std::vector<Creation::Config> configs;

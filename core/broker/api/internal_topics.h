@@ -19,17 +19,17 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
 
 // Whether enough brokers are registered for the replication factor of `topic`. Otherwise the first client of a cluster
 // that still starts would leave it with too few replicas for ever.
-bool may_make_internal_topic(const Services& services, std::string_view topic);
+bool can_create_internal_topic(const Services& services, std::string_view topic);
 
 // The request that creates `topic`, which is kOffsetsTopic or kTransactionStateTopic. Its replication factor is that of its
 // setting, capped at the number of voters.
-ForwardedRequest internal_topic_creation(const Services& services, const RequestContext& context,
+ForwardedRequest make_internal_topic_request(const Services& services, const RequestContext& context,
                                          std::string_view topic);
 
 template <class M>
-class WaitingForTopic final : public Parked {
+class DelayedTopicCreation final : public Parked {
  public:
-  WaitingForTopic(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again)
+  DelayedTopicCreation(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again)
       : services_(services), context_(std::move(context)), request_(request), again_(again) {}
   bool wake(Wake, LogNumber) override {
     again_(services_, std::move(context_), request_, true);
@@ -40,17 +40,17 @@ class WaitingForTopic final : public Parked {
   Services& services_;
   RequestContextPtr context_;
   const M& request_;  // in the request's arena
-  HandleAgain<M> again_;
+  RetryHandler<M> again_;
 };
 
 // Has the topic created, and then begins the request again for the last time, even if that failed.
 template <class M>
-void make_internal_topic(Services& services, std::string_view topic, RequestContextPtr context, const M& request,
-                         HandleAgain<M> again) {
-  if (!may_make_internal_topic(services, topic)) return again(services, std::move(context), request, true);
-  ForwardedRequest creation = internal_topic_creation(services, *context, topic);
+void create_internal_topic(Services& services, std::string_view topic, RequestContextPtr context, const M& request,
+                         RetryHandler<M> again) {
+  if (!can_create_internal_topic(services, topic)) return again(services, std::move(context), request, true);
+  ForwardedRequest creation = make_internal_topic_request(services, *context, topic);
   services.parking->send_to_controller(
-      {std::move(creation)}, std::make_unique<WaitingForTopic<M>>(services, std::move(context), request, again),
+      {std::move(creation)}, std::make_unique<DelayedTopicCreation<M>>(services, std::move(context), request, again),
       services.now + kInternalTopicWait);
 }
 

@@ -24,10 +24,10 @@ void decode_api_versions(Services& services, RequestContextPtr context) {
   }
 }
 
-constexpr ServedApi kServed[] = {
+constexpr SupportedApi kServed[] = {
 #define OTTLA_SERVED(key, Name, name, order)                                                         \
   {key, ApiOrder::order,                                                                             \
-   (key) == ServedApi::kApiVersionsKey ? decode_api_versions<wire::Name##Request, api::name::handle> \
+   (key) == SupportedApi::kApiVersionsKey ? decode_api_versions<wire::Name##Request, api::name::handle> \
                                        : decode_and_handle<wire::Name##Request, api::name::handle>},
 #include "core/broker/api/served.inc"
 #undef OTTLA_SERVED
@@ -56,15 +56,15 @@ constexpr int16_t kForControllers[] = {17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 3
 
 }  // namespace
 
-std::span<const ServedApi> served_apis() { return kServed; }
+std::span<const SupportedApi> supported_apis() { return kServed; }
 
-const ServedApi* find_served(int16_t key) {
+const SupportedApi* find_supported_api(int16_t key) {
   if (key < 0 || static_cast<size_t>(key) >= kKeyCount) return nullptr;
   const int8_t at = kIndex[static_cast<size_t>(key)];
   return at < 0 ? nullptr : &kServed[at];
 }
 
-bool is_for_controllers(int16_t key) {
+bool is_controller_api(int16_t key) {
   return std::binary_search(std::begin(kForControllers), std::end(kForControllers), key);
 }
 

@@ -18,7 +18,7 @@ struct Services;
 // earlier ones are answered, and holds up all later ones.
 enum class ApiOrder : uint8_t { pipelined, exclusive };
 
-struct ServedApi {
+struct SupportedApi {
   int16_t key;
   ApiOrder order;
   // Decodes the body and calls the handler. A malformed body closes the connection.
@@ -33,10 +33,10 @@ struct ServedApi {
   static constexpr int16_t kApiVersionsKey = 18;
 };
 
-std::span<const ServedApi> served_apis();  // ascending keys
-const ServedApi* find_served(int16_t key);
+std::span<const SupportedApi> supported_apis();  // ascending keys
+const SupportedApi* find_supported_api(int16_t key);
 // Whether a controller has this API, too. Its listeners serve the others as well, but do not list them.
-bool is_for_controllers(int16_t key);
+bool is_controller_api(int16_t key);
 
 // Decodes the request's body into its arena and returns the message. Null if it is malformed; the connection is closed
 // then.

@@ -20,14 +20,14 @@ inline constexpr Duration kTransactionLoadWait = Duration::from_s(5);
 
 // Responds in the API's own form, with an error or without.
 template <class M>
-using RespondToTransaction = void (*)(RequestContext& context, const M& request, const TransactionResult& result);
+using TransactionResponder = void (*)(RequestContext& context, const M& request, const TransactionResult& result);
 
 template <class M>
 class TransactionRequest final : public TransactionReply {
  public:
   // `log` is the one of the coordinator's partition.
   TransactionRequest(Services& services, LogNumber log, RequestContextPtr context, const M& request,
-                     RespondToTransaction<M> respond)
+                     TransactionResponder<M> respond)
       : services_(services), log_(log), context_(std::move(context)), request_(request), respond_(respond) {}
   void prepare(const TransactionResult& result) override { result_ = result; }
   void send() override {
@@ -44,23 +44,23 @@ class TransactionRequest final : public TransactionReply {
   const LogNumber log_;
   RequestContextPtr context_;
   const M& request_;  // in the request's arena
-  RespondToTransaction<M> respond_;
+  TransactionResponder<M> respond_;
   TransactionResult result_;
 };
 
 // Parks the request until some load has ended, and then begins it again.
 template <class M>
-void wait_for_transactions(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again) {
+void wait_for_transactions(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
   const Instant deadline = context->received() + kTransactionLoadWait;
   services.transactions->wake_after_load(services.parking->park(
-      std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again), deadline, {}));
+      std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
 }
 
 // The coordinator of the id. There is none if the request was answered or waits for it; `context` is empty then.
 template <class M>
 TransactionCoordinators::Access find_transaction_coordinator(Services& services, std::string_view id,
                                                              RequestContextPtr& context, const M& request,
-                                                             RespondToTransaction<M> respond, HandleAgain<M> again,
+                                                             TransactionResponder<M> respond, RetryHandler<M> again,
                                                              bool last_attempt) {
   const TransactionCoordinators::Access access =
       RequestAuthorizer(services, *context).find_transaction(AclOperation::write, id);

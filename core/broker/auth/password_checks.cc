@@ -25,7 +25,7 @@ class PasswordCheck final : public Job {
 
 }  // namespace
 
-void PasswordChecks::add(const std::string& address, std::weak_ptr<SaslAuthenticator> authenticator) {
+void PasswordVerifier::add(const std::string& address, std::weak_ptr<SaslAuthenticator> authenticator) {
   const auto [at, is_new] = waiting_.try_emplace(address);
   if (is_new) turns_.push_back(address);
   std::erase_if(at->second, [](const auto& other) { return other.expired(); });
@@ -33,7 +33,7 @@ void PasswordChecks::add(const std::string& address, std::weak_ptr<SaslAuthentic
   begin_next();
 }
 
-void PasswordChecks::begin_next() {
+void PasswordVerifier::begin_next() {
   while (!job_.has_value() && !turns_.empty()) {
     const auto at = waiting_.find(turns_.front());
     turns_.pop_front();
@@ -49,7 +49,7 @@ void PasswordChecks::begin_next() {
   }
 }
 
-bool PasswordChecks::completed(JobId id, const Job& job) {
+bool PasswordVerifier::completed(JobId id, const Job& job) {
   if (job_ != id) return false;
   job_.reset();
   if (const auto authenticator = checked_.lock()) authenticator->work_done(finished<PasswordCheck>(job).result());

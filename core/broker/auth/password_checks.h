@@ -15,16 +15,16 @@ namespace ottla {
 
 class SaslAuthenticator;
 
-class PasswordChecks {
+class PasswordVerifier {
  public:
-  explicit PasswordChecks(Jobs& jobs) : jobs_(jobs) {}
+  explicit PasswordVerifier(Jobs& jobs) : jobs_(jobs) {}
 
   // Runs the authenticator's work when its turn comes, unless the authenticator is gone by then.
   void add(const std::string& address, std::weak_ptr<SaslAuthenticator> authenticator);
   // False: the job is somebody else's.
   bool completed(JobId id, const Job& job);
 
-  KnownPasswords known;
+  PasswordCache known;
 
  private:
   void begin_next();

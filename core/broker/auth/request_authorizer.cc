@@ -4,12 +4,12 @@
 
 namespace ottla {
 
-FoundTopic RequestAuthorizer::find_topic(Permission permission, std::string_view name) const {
+TopicLookup RequestAuthorizer::find_topic(Permission permission, std::string_view name) const {
   if (!has_permission(permission, ResourceType::topic, name)) return {};
   return {.allowed = true, .image = services_->image->find_topic(name)};
 }
 
-FoundTopic RequestAuthorizer::find_topic(Permission permission, const TopicId& id) const {
+TopicLookup RequestAuthorizer::find_topic(Permission permission, const TopicId& id) const {
   const TopicImage* topic = services_->image->find_topic(id);
   if (topic == nullptr && permission.on == Permission::On::resource) return {.allowed = true};
   if (!has_permission(permission, ResourceType::topic, topic == nullptr ? std::string_view() : topic->name)) return {};
@@ -41,7 +41,7 @@ bool RequestAuthorizer::authorize(AclOperation operation, ResourceType type, std
   return decision.allowed;
 }
 
-bool RequestAuthorizer::can_write_any_topic() const {
+bool RequestAuthorizer::is_any_topic_write_authorized() const {
   return authorizer() == nullptr ||
          authorizer()->authorize_by_resource_type(client(), AclOperation::write, ResourceType::topic) ||
          cluster(AclOperation::idempotent_write);

@@ -3,7 +3,7 @@
 // coordinator authorizes its topics through GroupReply. Changes of the metadata are authorized by the controller
 // (core/controller/operation.cc).
 //
-//   const FoundTopic topic = RequestAuthorizer(services, *context).find_topic(AclOperation::read, name);
+//   const TopicLookup topic = RequestAuthorizer(services, *context).find_topic(AclOperation::read, name);
 //   if (!topic.allowed) return refuse(..., ErrorCode::topic_authorization_failed);
 //
 // Without an authorizer (authorizer.class.name) every operation is allowed.
@@ -31,7 +31,7 @@ struct Permission {
   On on;
 };
 
-struct FoundTopic {
+struct TopicLookup {
   bool allowed = false;
   const TopicImage* image = nullptr;  // null if the topic does not exist, or if the client is not authorized
 };
@@ -44,8 +44,8 @@ class RequestAuthorizer {
   // --- Lookups
   // A topic that does not exist is authorized by its name. An id that nobody knows has no name, so there is nothing to
   // hide.
-  [[nodiscard]] FoundTopic find_topic(Permission permission, std::string_view name) const;
-  [[nodiscard]] FoundTopic find_topic(Permission permission, const TopicId& id) const;
+  [[nodiscard]] TopicLookup find_topic(Permission permission, std::string_view name) const;
+  [[nodiscard]] TopicLookup find_topic(Permission permission, const TopicId& id) const;
   // Visits the topics on which the client has the permission, as MetadataImage::for_each_topic() does.
   template <class Visit>
   void for_each_topic(Permission permission, Visit&& visit, std::string_view from = {}) const {
@@ -80,14 +80,14 @@ class RequestAuthorizer {
     return authorize(operation, ResourceType::cluster, kClusterResourceName);
   }
   // An idempotent producer gets an id if it has WRITE on some topic, or IDEMPOTENT_WRITE on the cluster.
-  [[nodiscard]] bool can_write_any_topic() const;
+  [[nodiscard]] bool is_any_topic_write_authorized() const;
 
   // The same without a line in the log: lists leave out what the client may not see.
   [[nodiscard]] bool is_allowed(AclOperation operation, ResourceType type, std::string_view name) const;
-  [[nodiscard]] bool can_describe(ResourceType type, std::string_view name) const {
+  [[nodiscard]] bool is_describe_authorized(ResourceType type, std::string_view name) const {
     return is_allowed(AclOperation::describe, type, name);
   }
-  [[nodiscard]] bool can_describe_cluster() const { return can_describe(ResourceType::cluster, kClusterResourceName); }
+  [[nodiscard]] bool is_cluster_describe_authorized() const { return is_describe_authorized(ResourceType::cluster, kClusterResourceName); }
   // A bit for each authorized operation.
   [[nodiscard]] int32_t authorized_operations(ResourceType type, std::string_view name) const;
 

@@ -21,7 +21,7 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
  public:
   explicit SaslAuthenticator(std::string address) : address_(std::move(address)) {}
 
-  void begin(std::string mechanism, std::unique_ptr<SaslServer> server, PasswordChecks& checks, bool raw_tokens) {
+  void begin(std::string mechanism, std::unique_ptr<SaslServer> server, PasswordVerifier& checks, bool raw_tokens) {
     mechanism_ = std::move(mechanism);
     server_ = std::move(server);
     checks_ = &checks;
@@ -42,7 +42,7 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
   }
   // The client's next message must wait as long.
   [[nodiscard]] bool waits() const { return reply_ != nullptr; }
-  // For PasswordChecks.
+  // For PasswordVerifier.
   std::function<std::string()> take_work() { return std::move(work_); }
   void work_done(std::string_view result) { evaluate(result, std::exchange(reply_, nullptr)); }
 
@@ -58,7 +58,7 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
   const std::string address_;
   std::string mechanism_;
   std::unique_ptr<SaslServer> server_;
-  PasswordChecks* checks_ = nullptr;
+  PasswordVerifier* checks_ = nullptr;
   std::function<std::string()> work_;
   Reply reply_;
   size_t request_count_ = 0;

@@ -72,7 +72,7 @@ bool Connection::check_header_so_far(BytesView frame) {
   if (header_ == Header::valid || frame.size() < kKeyAndVersion) return true;
   const auto key = load_be<int16_t>(frame.data());
   const auto version = load_be<wire::Version>(frame.data() + sizeof key);
-  const ServedApi* served = all_.requests_.find(key);
+  const SupportedApi* served = all_.requests_.find(key);
   if (served == nullptr || !served->takes(version)) {
     fail("an API or version that is not served");
     return false;
@@ -116,7 +116,7 @@ bool Connection::begin_next() {
     return false;
   }
   const auto key = load_be<int16_t>(so_far.data());
-  const ServedApi* served = all_.requests_.find(key);
+  const SupportedApi* served = all_.requests_.find(key);
   if (served == nullptr || !served->takes(load_be<wire::Version>(so_far.data() + sizeof key))) {
     fail("an API or version that is not served");
     return false;
@@ -206,7 +206,7 @@ void Connection::end_authentication(const SaslStep& step) {
   }
 }
 
-bool Connection::may_begin(const ServedApi& api) const {
+bool Connection::may_begin(const SupportedApi& api) const {
   if (!all_.running_ || mute_count_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
   if (output_size() > limits::kOutputUnsentMax || authentication_ == Authentication::revoked) return false;
   if (authenticator_ != nullptr) return in_flight() == 0;

@@ -90,7 +90,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   void take_raw_token(size_t size);
   void revoke_session();
   [[nodiscard]] size_t frame_size_max() const;
-  [[nodiscard]] bool may_begin(const ServedApi& api) const;
+  [[nodiscard]] bool may_begin(const SupportedApi& api) const;
   bool check_header_so_far(BytesView frame);
   bool encode(RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);

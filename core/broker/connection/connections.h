@@ -27,8 +27,8 @@ class RequestSink {
  public:
   virtual ~RequestSink() = default;
   // Null: the API is not served.
-  [[nodiscard]] virtual const ServedApi* find(int16_t key) const = 0;
-  virtual void begin(const ServedApi& api, RequestContextPtr context) = 0;
+  [[nodiscard]] virtual const SupportedApi* find(int16_t key) const = 0;
+  virtual void begin(const SupportedApi& api, RequestContextPtr context) = 0;
 };
 
 class Connections {

@@ -2,9 +2,9 @@
 
 namespace ottla {
 
-class ProducerIds::BlockRequest final : public Parked {
+class ProducerIdManager::BlockRequest final : public Parked {
  public:
-  BlockRequest(ProducerIds& ids, Services& services) : ids_(ids), services_(services) {}
+  BlockRequest(ProducerIdManager& ids, Services& services) : ids_(ids), services_(services) {}
 
   bool wake(Wake, LogNumber) override {
     ids_.end_request(services_, Wake::deadline);
@@ -19,11 +19,11 @@ class ProducerIds::BlockRequest final : public Parked {
   }
 
  private:
-  ProducerIds& ids_;
+  ProducerIdManager& ids_;
   Services& services_;
 };
 
-std::optional<ProducerId> ProducerIds::take() {
+std::optional<ProducerId> ProducerIdManager::take() {
   if (blocks_.empty()) return std::nullopt;
   ProducerIdBlock& block = blocks_.front();
   const ProducerId id = block.first;
@@ -32,14 +32,14 @@ std::optional<ProducerId> ProducerIds::take() {
   return id;
 }
 
-void ProducerIds::request_block(Services& services) {
+void ProducerIdManager::request_block(Services& services) {
   if (std::exchange(requesting_, true)) return;
   services.parking->send_to_controller(
       {.what = AllocateProducerIds{.id = services.self, .epoch = services.broker_epoch}},
       std::make_unique<BlockRequest>(*this, services), services.now + kProducerIdWaitMax);
 }
 
-void ProducerIds::end_request(Services& services, Parked::Wake why) {
+void ProducerIdManager::end_request(Services& services, Parked::Wake why) {
   requesting_ = false;
   for (const ParkedId id : std::exchange(waiting_, {})) services.parking->wake(id, why);
 }

@@ -18,7 +18,7 @@ namespace ottla {
 // How long a request waits for a block before its client gets a retriable error.
 inline constexpr Duration kProducerIdWaitMax = Duration::from_s(10);
 
-class ProducerIds {
+class ProducerIdManager {
  public:
   [[nodiscard]] bool empty() const { return blocks_.empty(); }
   // Nothing if all blocks are used up: then request_block() for another.
@@ -28,10 +28,10 @@ class ProducerIds {
 
   // Begins the request again when a block has come. If none could be had, that is the last attempt.
   template <class M>
-  void wait(Services& services, RequestContextPtr context, const M& request, HandleAgain<M> again) {
+  void wait(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
     const Instant deadline = context->received() + kProducerIdWaitMax;
     waiting_.push_back(services.parking->park(
-        std::make_unique<WaitingForReady<M>>(services, std::move(context), request, again), deadline, {}));
+        std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
     request_block(services);
   }
 

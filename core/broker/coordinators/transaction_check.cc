@@ -17,7 +17,7 @@ constexpr Duration kFirstBackoff = Duration::from_ms(1);
 
 class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
  public:
-  PendingCheck(Services& services, TransactionCheck check, TransactionChecked checked)
+  PendingCheck(Services& services, TransactionCheck check, TransactionCheckCallback checked)
       : services_(services),
         check_(std::move(check)),
         checked_(std::move(checked)),
@@ -88,7 +88,7 @@ class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
 
   Services& services_;
   const TransactionCheck check_;
-  const TransactionChecked checked_;
+  const TransactionCheckCallback checked_;
   const Instant until_;
   Duration backoff_ = kFirstBackoff;
   TransactionCheckResult result_;
@@ -97,12 +97,12 @@ class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
 
 }  // namespace
 
-void check_transaction(Services& services, TransactionCheck check, TransactionChecked checked) {
-  if (services.transaction_route != nullptr && services.transaction_route->check(check, checked)) return;
-  check_transaction_here(services, std::move(check), std::move(checked));
+void check_transaction(Services& services, TransactionCheck check, TransactionCheckCallback checked) {
+  if (services.transaction_router != nullptr && services.transaction_router->check(check, checked)) return;
+  check_transaction_locally(services, std::move(check), std::move(checked));
 }
 
-void check_transaction_here(Services& services, TransactionCheck check, TransactionChecked checked) {
+void check_transaction_locally(Services& services, TransactionCheck check, TransactionCheckCallback checked) {
   std::make_shared<PendingCheck>(services, std::move(check), std::move(checked))->attempt();
 }
 

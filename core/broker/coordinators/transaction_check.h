@@ -37,10 +37,10 @@ struct TransactionCheckResult {
   LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // of the coordinator that responded, if one was reached
 };
 // May be called before check_transaction() returns, and is not called at all if the broker is destroyed.
-using TransactionChecked = std::function<void(const TransactionCheckResult&)>;
-void check_transaction(Services& services, TransactionCheck check, TransactionChecked checked);
+using TransactionCheckCallback = std::function<void(const TransactionCheckResult&)>;
+void check_transaction(Services& services, TransactionCheck check, TransactionCheckCallback checked);
 // The same, if the coordinator is on this node. Otherwise the response is an error.
-void check_transaction_here(Services& services, TransactionCheck check, TransactionChecked checked);
+void check_transaction_locally(Services& services, TransactionCheck check, TransactionCheckCallback checked);
 
 // The error for one partition, checked against the partition's producer state. A coordinator that was
 // replaced may take a transaction for open that the next one has ended. If this partition has that end already, the

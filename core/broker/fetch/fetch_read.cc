@@ -26,7 +26,7 @@ void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
 
 // A consumer that is ahead of this leader may come from its successor. OFFSET_OUT_OF_RANGE would make it reset its
 // position to the earliest or the latest offset. So the leader first makes sure that it has no successor.
-bool may_be_replaced(Replica& replica, FetchItem& item) {
+bool needs_leadership_check(Replica& replica, FetchPartition& item) {
   const bool is_ahead = item.offset > replica.log().log_end() || item.last_fetched > replica.leader_epoch();
   if (!is_ahead || !replica.leads()) return false;
   if (item.probe_epoch != replica.leader_epoch()) {
@@ -37,7 +37,7 @@ bool may_be_replaced(Replica& replica, FetchItem& item) {
 }
 
 // KIP-595's check: whether the epoch of the reader's last record ended earlier here, or is not known here.
-bool diverges(const FetchItem& item, const Log& log, FetchRead& read, const FetchLimits& limits) {
+bool diverges(const FetchPartition& item, const Log& log, FetchRead& read, const FetchLimits& limits) {
   if (item.last_fetched == kNoLeaderEpoch) return false;
   const EpochEnd end = log.epoch_end(item.last_fetched);
   if (end.epoch == kNoLeaderEpoch || end.end_offset < Offset(0)) {
@@ -51,7 +51,7 @@ bool diverges(const FetchItem& item, const Log& log, FetchRead& read, const Fetc
 }
 
 // False: the list is not all in memory. A cold read was started, or an error is returned because it could not be.
-bool list_aborted(Services& services, Log& log, const FetchItem& item, Offset end, FetchRead& read,
+bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offset end, FetchRead& read,
                   const FetchLimits& limits) {
   auto found = log.aborted_in(item.offset, end);
   if (!found.ok()) {
@@ -73,7 +73,7 @@ bool list_aborted(Services& services, Log& log, const FetchItem& item, Offset en
   return true;
 }
 
-void read_records(Services& services, Log& log, FetchItem& item, Offset end, FetchRead& read, FetchLimits& limits) {
+void read_records(Services& services, Log& log, FetchPartition& item, Offset end, FetchRead& read, FetchLimits& limits) {
   const bool waited = item.cold_started && !services.cold_reads->pending(log.number(), item.offset);
   const ReadRequest request{.offset = item.offset,
                             .end = end,
@@ -124,20 +124,20 @@ bool serves_as_follower(const Services& services, const TopicImage* topic, Parti
 
 }  // namespace
 
-FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item) {
+TopicLookup find_fetched_topic(const FetchLimits& limits, const FetchPartition& item) {
   const Permission permission =
       limits.from_follower ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::read;
-  return limits.version >= kFetchByIdSince ? limits.auth.find_topic(permission, item.topic_id)
+  return limits.version >= kFetchTopicIdsMinVersion ? limits.auth.find_topic(permission, item.topic_id)
                                            : limits.auth.find_topic(permission, item.name);
 }
 
-FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limits) {
+FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& limits) {
   constexpr wire::Version kZstdSince = 10;
   FetchRead read;
   read.response.partition_index = item.index;
   read.response.records = wire::empty;
   read.response.aborted_transactions = wire::null;
-  const bool by_id = limits.version >= kFetchByIdSince;
+  const bool by_id = limits.version >= kFetchTopicIdsMinVersion;
   const auto [allowed, topic] = find_fetched_topic(limits, item);
   if (!allowed) {
     refuse(read, ErrorCode::topic_authorization_failed, limits);
@@ -167,7 +167,7 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
     read.loading = true;
     return read;
   }
-  if (may_be_replaced(replica, item)) {
+  if (needs_leadership_check(replica, item)) {
     refuse(read, ErrorCode::not_leader_or_follower, limits);
     read.unconfirmed = true;
     return read;
@@ -199,7 +199,7 @@ FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limit
       return read;
     }
   }
-  if (limits.version < kZstdSince && services.topic_rules(*topic).compression == CompressionType::zstd) {
+  if (limits.version < kZstdSince && services.topic_log_config(*topic).compression == CompressionType::zstd) {
     refuse(read, ErrorCode::unsupported_compression_type, limits);
     return read;
   }

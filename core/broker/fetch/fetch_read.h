@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-inline constexpr wire::Version kFetchByIdSince = 13;
+inline constexpr wire::Version kFetchTopicIdsMinVersion = 13;
 
 struct FetchLimits {
   RequestAuthorizer auth;
@@ -28,7 +28,7 @@ struct FetchLimits {
 };
 
 // A consumer needs READ on the topic, and a client that calls itself a follower CLUSTER_ACTION.
-FoundTopic find_fetched_topic(const FetchLimits& limits, const FetchItem& item);
+TopicLookup find_fetched_topic(const FetchLimits& limits, const FetchPartition& item);
 
 struct FetchRead {
   wire::FetchResponse::Partition response;  // without the records
@@ -56,6 +56,6 @@ struct FetchScratch {
 };
 
 // Takes what it reads off the limits. The list of aborted transactions lies in the scratch.
-FetchRead read_for_fetch(Services& services, FetchItem& item, FetchLimits& limits);
+FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& limits);
 
 }  // namespace ottla

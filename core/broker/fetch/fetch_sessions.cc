@@ -17,7 +17,7 @@ void FetchSession::begin_fetch(Instant now) {
 }
 
 void FetchSession::mark_dirty(uint32_t slot) {
-  FetchItem& item = items[slot];
+  FetchPartition& item = items[slot];
   if (std::exchange(item.dirty, true)) return;
   item.totals = {};
   dirty_.push_back(slot);
@@ -28,7 +28,7 @@ void FetchSession::responded() {
   size_t kept = 0;
   for (size_t at = 0; at < count; ++at) {
     const uint32_t slot = dirty_[at];
-    FetchItem& item = items[slot];
+    FetchPartition& item = items[slot];
     if (std::exchange(item.returned_records, false)) {
       dirty_.push_back(slot);
     } else if (item.failed || item.cold_started || item.more) {
@@ -40,7 +40,7 @@ void FetchSession::responded() {
   dirty_.erase(dirty_.begin() + static_cast<ptrdiff_t>(kept), dirty_.begin() + static_cast<ptrdiff_t>(count));
 }
 
-FetchSession* FetchSessions::create(std::span<const FetchItem> items, bool by_id, Instant now) {
+FetchSession* FetchSessions::create(std::span<const FetchPartition> items, bool by_id, Instant now) {
   if (sessions_max_ == 0 || !evict_for(items.size(), now)) return nullptr;
   auto made = std::make_unique<FetchSession>();
   FetchSession& session = *made;
@@ -48,7 +48,7 @@ FetchSession* FetchSessions::create(std::span<const FetchItem> items, bool by_id
   session.by_id = by_id;
   session.created_ = session.used_ = now;
   sessions_.emplace(session.id, std::move(made));
-  for (const FetchItem& item : items) {
+  for (const FetchPartition& item : items) {
     if (!upsert(session, item)) {
       remove(session.id);
       return nullptr;
@@ -103,10 +103,10 @@ void FetchSessions::remove(int32_t id) {
   sessions_.erase(id);
 }
 
-bool FetchSessions::upsert(FetchSession& session, const FetchItem& item) {
+bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
   const FetchSession::Key key{.topic_id = item.topic_id, .name = item.name, .index = item.index};
   if (const uint32_t* slot = session.slots_.find(key); slot != nullptr) {
-    FetchItem& known = session.items[*slot];
+    FetchPartition& known = session.items[*slot];
     known.size_max = item.size_max;
     known.offset = item.offset;
     known.current_leader_epoch = item.current_leader_epoch;
@@ -129,7 +129,7 @@ bool FetchSessions::upsert(FetchSession& session, const FetchItem& item) {
     slot = session.free_.back();
     session.free_.pop_back();
   }
-  FetchItem& added = session.items[slot];
+  FetchPartition& added = session.items[slot];
   const bool listed = added.dirty;  // the slot may still be in the list, from the item that was here before
   added = item;
   added.used = true;
@@ -151,10 +151,10 @@ void FetchSessions::forget(FetchSession& session, const FetchSession::Key& key) 
   if (found == nullptr) return;
   const uint32_t slot = *found;
   unwatch(session, slot);
-  FetchItem& item = session.items[slot];
+  FetchPartition& item = session.items[slot];
   const auto name = session.names_.find(item.name);
   const bool listed = item.dirty;  // the next fetch takes unused slots off the list
-  item = FetchItem();
+  item = FetchPartition();
   item.used = false;
   item.dirty = listed;
   session.slots_.erase(key);
@@ -163,7 +163,7 @@ void FetchSessions::forget(FetchSession& session, const FetchSession::Key& key) 
   --partition_count_;
 }
 
-void FetchSessions::watch(FetchSession& session, FetchItem& item, LogNumber log) {
+void FetchSessions::watch(FetchSession& session, FetchPartition& item, LogNumber log) {
   if (item.log == log) return;
   const auto slot = static_cast<uint32_t>(&item - session.items.data());
   unwatch(session, slot);
@@ -201,7 +201,7 @@ void FetchSessions::image_changed() {
   for (const auto& [id, session] : sessions_) {
     const size_t advanced = session->advanced.size();
     for (uint32_t slot = 0; slot < session->items.size(); ++slot) {
-      const FetchItem& item = session->items[slot];
+      const FetchPartition& item = session->items[slot];
       if (!item.used || item.log != LogNumber(0)) continue;
       session->mark_dirty(slot);
       if (session->parked.value() != 0) session->advanced.push_back(slot);

@@ -35,7 +35,7 @@ struct FetchTotals {
 };
 
 // What a client wants of one partition, and what it last received about it.
-struct FetchItem {
+struct FetchPartition {
   std::string_view name;  // the client names the topic by this or by its id
   TopicId topic_id;
   int32_t index = 0;
@@ -79,7 +79,7 @@ class FetchSession {
   int32_t epoch = 1;   // which the next request must have
   bool by_id = false;  // the client names topics by id
   ParkedId parked{0};  // the fetch that waits in this session; 0: none
-  std::vector<FetchItem> items;
+  std::vector<FetchPartition> items;
   std::vector<uint32_t>
       advanced;  // slots of items whose logs advanced while a fetch waited, until it has looked at them
 
@@ -112,7 +112,7 @@ void FetchSession::keep_dirty(Stays&& stays) {
   size_t kept = 0;
   for (size_t at = 0; at < dirty_.size(); ++at) {
     const uint32_t slot = dirty_[at];
-    FetchItem& item = items[slot];
+    FetchPartition& item = items[slot];
     item.dirty = item.used && stays(item);
     if (item.dirty) dirty_[kept++] = slot;
   }
@@ -127,15 +127,15 @@ class FetchSessions {
       : sessions_max_(sessions_max), parking_(parking), entropy_(entropy) {}
 
   // With all the items, as the first response left them. Null: the cache is full.
-  FetchSession* create(std::span<const FetchItem> items, bool by_id, Instant now);
+  FetchSession* create(std::span<const FetchPartition> items, bool by_id, Instant now);
   FetchSession* find(int32_t id);
   void remove(int32_t id);
 
   // Adds the item, or changes what is wanted of it, and makes it dirty. False: there are too many partitions.
-  bool upsert(FetchSession& session, const FetchItem& item);
+  bool upsert(FetchSession& session, const FetchPartition& item);
   void forget(FetchSession& session, const FetchSession::Key& key);
   // The item's partition is in this log now. The item becomes dirty when the log advances.
-  void watch(FetchSession& session, FetchItem& item, LogNumber log);
+  void watch(FetchSession& session, FetchPartition& item, LogNumber log);
 
   void noticed(LogNumber log);
   // Topics came or went: partitions that were found nowhere may be there now.

@@ -30,12 +30,12 @@ ControllerResponse refusal(ErrorCode error, std::string_view why) {
 
 }  // namespace
 
-BrokerId ControllerRoute::controller() const {
+BrokerId ControllerRouter::controller() const {
   const BrokerId leader = options_.single_node ? options_.self : options_.controller->leader();
   return leader == options_.self && !options_.controller->leads() ? kNoBroker : leader;
 }
 
-void ControllerRoute::tick(Instant now) {
+void ControllerRouter::tick(Instant now) {
   now_ = now;
   for (auto at = pending_.begin(); at != pending_.end();) {
     const auto& [correlation_id, pending] = *at++;
@@ -49,7 +49,7 @@ void ControllerRoute::tick(Instant now) {
 }
 
 // A request without a backoff waits for a leader, and that comes with a turn of its own.
-Instant ControllerRoute::next_deadline() const {
+Instant ControllerRouter::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [correlation_id, pending] : pending_) {
     const bool is_held = pending.sent_to == kNoBroker && pending.next_try > now_;
@@ -58,7 +58,7 @@ Instant ControllerRoute::next_deadline() const {
   return next;
 }
 
-ControllerRequestId ControllerRoute::send(ControllerRequest request) {
+ControllerRequestId ControllerRouter::send(ControllerRequest request) {
   if (options_.single_node) return options_.controller->send(std::move(request));
   const uint64_t correlation_id = ++last_correlation_id_;
   if (pending_.size() >= limits::kControllerRequestsMax) {
@@ -72,15 +72,15 @@ ControllerRequestId ControllerRoute::send(ControllerRequest request) {
   return ControllerRequestId(correlation_id);
 }
 
-bool ControllerRoute::turn() {
+bool ControllerRouter::turn() {
   if (pending_.empty()) return false;
   const BrokerId controller_now = controller();
   if (controller_now == kNoBroker) return false;
   bool sent_locally = false;
   for (auto& [correlation_id, pending] : pending_) {
-    const bool waits_for_former =
+    const bool sent_to_previous_controller =
         pending.sent_to != kNoBroker && pending.sent_to != controller_now && pending.sent_to != options_.self;
-    if (waits_for_former && !std::holds_alternative<ForwardedRequest>(pending.request.what)) {
+    if (sent_to_previous_controller && !std::holds_alternative<ForwardedRequest>(pending.request.what)) {
       pending.sent_to = kNoBroker;
       pending.deadline = now_ + kInternalTimeout;
     }
@@ -101,7 +101,7 @@ bool ControllerRoute::turn() {
   return sent_locally;
 }
 
-void ControllerRoute::receive(BrokerId from, PeerMessage message) {
+void ControllerRouter::receive(BrokerId from, PeerMessage message) {
   if (auto* request = std::get_if<ControllerRequest>(&message.what)) {
     if (!is_for(message, options_.controller->epoch())) {
       const ControllerResponse no = refusal(ErrorCode::not_controller, "The request was for another controller.");
@@ -119,7 +119,7 @@ void ControllerRoute::receive(BrokerId from, PeerMessage message) {
 }
 
 // The node forgets its requests too, and may reuse their correlation ids after a restart.
-void ControllerRoute::peer_closed(BrokerId peer) {
+void ControllerRouter::peer_closed(BrokerId peer) {
   std::erase_if(senders_, [&](const auto& each) { return each.second.node == peer; });
   for (auto at = pending_.begin(); at != pending_.end();) {
     const auto& [correlation_id, pending] = *at++;
@@ -129,19 +129,19 @@ void ControllerRoute::peer_closed(BrokerId peer) {
   }
 }
 
-void ControllerRoute::take(uint64_t correlation_id, ControllerResponse response) {
+void ControllerRouter::take(uint64_t correlation_id, ControllerResponse response) {
   if (response.error != ErrorCode::not_controller) return take_final(correlation_id, std::move(response));
   PendingRequest& pending = pending_.at(correlation_id);
   pending.sent_to = kNoBroker;
   pending.next_try = now_ + kRetryDelay;
 }
 
-void ControllerRoute::take_final(uint64_t correlation_id, ControllerResponse response) {
+void ControllerRouter::take_final(uint64_t correlation_id, ControllerResponse response) {
   replies_.push_back({ControllerRequestId(correlation_id), std::move(response)});
   pending_.erase(correlation_id);
 }
 
-std::span<const ControllerReply> ControllerRoute::take_responses() {
+std::span<const ControllerReply> ControllerRouter::take_responses() {
   const std::span<const ControllerReply> decided = options_.controller->take_responses();
   if (options_.single_node) return decided;
   for (const ControllerReply& reply : decided) {
@@ -162,7 +162,7 @@ std::span<const ControllerReply> ControllerRoute::take_responses() {
   return returned_;
 }
 
-void ControllerRoute::collect(std::vector<PeerEnvelope>& messages) {
+void ControllerRouter::collect(std::vector<PeerEnvelope>& messages) {
   std::move(outgoing_.begin(), outgoing_.end(), std::back_inserter(messages));
   outgoing_.clear();
 }

@@ -34,14 +34,14 @@ class LocalController : public ControllerChannel {
   virtual std::span<const ControllerReply> take_responses() = 0;
 };
 
-class ControllerRoute final : public ControllerChannel {
+class ControllerRouter final : public ControllerChannel {
  public:
   struct Options {
     BrokerId self = kNoBroker;
     bool single_node = true;                // no other node can ever be the controller
     LocalController* controller = nullptr;  // outlives the route
   };
-  ControllerRoute(const Options& options, Instant now) : options_(options), now_(now) {}
+  ControllerRouter(const Options& options, Instant now) : options_(options), now_(now) {}
 
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;

@@ -4,7 +4,7 @@
 
 namespace ottla {
 
-void LostNodes::apply(const MetadataDelta& delta, Instant now) {
+void NodeLiveness::apply(const MetadataDelta& delta, Instant now) {
   // A node that starts does not know when the fenced ones were fenced. It may be one of them itself.
   const bool is_first = delta.before()->end() == Offset(0);
   for (const BrokerId id : delta.brokers()) {
@@ -18,19 +18,19 @@ void LostNodes::apply(const MetadataDelta& delta, Instant now) {
   }
 }
 
-bool LostNodes::is_up(const BrokerImage& broker, Instant now) const {
+bool NodeLiveness::is_up(const BrokerImage& broker, Instant now) const {
   if (broker.fenced) return false;
   const auto lost = lost_.find(broker.id);
   return lost == lost_.end() || (lost->second.ended != broker.incarnation && !lost->second.is_suspected(now));
 }
 
-bool LostNodes::is_listed(const BrokerImage& broker, Instant now) const {
+bool NodeLiveness::is_listed(const BrokerImage& broker, Instant now) const {
   if (!broker.fenced) return true;
   const auto fenced = fenced_.find(broker.id);
   return fenced != fenced_.end() && now < fenced->second + kListedMax;
 }
 
-bool LostNodes::awaits_new_leaders(const MetadataImage& image, Instant now) const {
+bool NodeLiveness::awaits_new_leaders(const MetadataImage& image, Instant now) const {
   return std::any_of(lost_.begin(), lost_.end(), [&](const auto& lost) {
     const BrokerImage* broker = image.find_broker(lost.first);
     return lost.second.is_suspected(now) && broker != nullptr && !broker->fenced;

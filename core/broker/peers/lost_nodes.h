@@ -12,7 +12,7 @@
 
 namespace ottla {
 
-class LostNodes {
+class NodeLiveness {
  public:
   // After a link has ended it takes this long at most to learn whether the node is alive.
   static constexpr Duration kDetectionMax = Duration::from_ms(200);

@@ -46,7 +46,7 @@ struct PeerEnvelope {
   PeerMessage message;
 };
 
-enum class PeerLoss : uint8_t {
+enum class PeerCloseReason : uint8_t {
   link,     // the link has ended; the process may be alive
   process,  // and it takes no new one, so it has ended too, as far as one can tell
 };

@@ -78,7 +78,7 @@ bool locks_out_voter(const ForwardedRequest& request, const MetadataImage& image
 
 }  // namespace
 
-Instant QuorumRequests::next_deadline() const {
+Instant QuorumRequestHandler::next_deadline() const {
   Instant next = Instant::never();
   for (const Change& change : changes_) {
     next = std::min(next, change.epoch.has_value() ? change.deadline : change.retry_until);
@@ -86,7 +86,7 @@ Instant QuorumRequests::next_deadline() const {
   return next;
 }
 
-ControllerRequestId QuorumRequests::send(ControllerRequest request) {
+ControllerRequestId QuorumRequestHandler::send(ControllerRequest request) {
   if (auto* broker = std::get_if<RegisterBroker>(&request.what); broker != nullptr && broker->id == kNoBroker) {
     broker->id = free_id(broker->incarnation);
   }
@@ -109,7 +109,7 @@ ControllerRequestId QuorumRequests::send(ControllerRequest request) {
 
 // The lowest id that no broker and no node of the quorum has. Registrations count before they are committed, because
 // two new nodes may register at the same moment. A node that has missed its response retries, and gets the same id.
-BrokerId QuorumRequests::free_id(const Incarnation& incarnation) const {
+BrokerId QuorumRequestHandler::free_id(const Incarnation& incarnation) const {
   std::vector<BrokerId> taken;
   for (const QuorumNode& node : options_.quorum->nodes()) taken.push_back(node.node.id);
   for (const auto& [id, broker] : options_.controller->latest()->brokers()) {
@@ -121,7 +121,7 @@ BrokerId QuorumRequests::free_id(const Incarnation& incarnation) const {
   return BrokerId(id);
 }
 
-std::span<const ControllerReply> QuorumRequests::take_responses() {
+std::span<const ControllerReply> QuorumRequestHandler::take_responses() {
   const std::span<const ControllerReply> decided = options_.controller->take_responses();
   if (replies_.empty()) return decided;
   returned_.assign(decided.begin(), decided.end());
@@ -130,7 +130,7 @@ std::span<const ControllerReply> QuorumRequests::take_responses() {
   return returned_;
 }
 
-std::optional<ControllerResponse> QuorumRequests::handle(ControllerRequestId id, const ForwardedRequest& request) {
+std::optional<ControllerResponse> QuorumRequestHandler::handle(ControllerRequestId id, const ForwardedRequest& request) {
   if (!options_.quorum->leading().has_value()) {
     return error_response(ErrorCode::not_controller, "This node does not lead the metadata quorum.");
   }
@@ -167,7 +167,7 @@ std::optional<ControllerResponse> QuorumRequests::handle(ControllerRequestId id,
 
 // --- Changes of voters
 
-std::optional<ControllerResponse> QuorumRequests::begin(Change change, const wire::Nullable<wire::String>& cluster_id,
+std::optional<ControllerResponse> QuorumRequestHandler::begin(Change change, const wire::Nullable<wire::String>& cluster_id,
                                                         int64_t timeout_ms) {
   const auto refuse = [&](ErrorCode error, std::string_view why) {
     return change.adds ? voter_response<wire::AddRaftVoterResponse>(error, why, change.version)
@@ -194,7 +194,7 @@ std::optional<ControllerResponse> QuorumRequests::begin(Change change, const wir
   return std::nullopt;
 }
 
-bool QuorumRequests::turn() {
+bool QuorumRequestHandler::turn() {
   if (changes_.empty()) return false;
   bool wrote = false;
   std::erase_if(changes_, [&](Change& change) {
@@ -207,7 +207,7 @@ bool QuorumRequests::turn() {
   return wrote;
 }
 
-std::optional<ControllerResponse> QuorumRequests::advance(Change& change) {
+std::optional<ControllerResponse> QuorumRequestHandler::advance(Change& change) {
   Quorum& quorum = *options_.quorum;
   if (!change.epoch.has_value()) {
     const VoterChange done = change.adds ? quorum.add_voter(change.voter) : quorum.remove_voter(change.voter);
@@ -235,13 +235,13 @@ std::optional<ControllerResponse> QuorumRequests::advance(Change& change) {
                         "The change is written. It counts when a majority of the voters has it.");
 }
 
-std::string QuorumRequests::voters() const {
+std::string QuorumRequestHandler::voters() const {
   std::string all;
   for (const Voter& voter : options_.quorum->voters()) all += (all.empty() ? "" : ", ") + name_of(voter);
   return all;
 }
 
-std::string QuorumRequests::reason(const Change& change, VoterChange why) const {
+std::string QuorumRequestHandler::reason(const Change& change, VoterChange why) const {
   const std::string name = name_of(change.voter);
   const std::string id = "Node " + std::to_string(change.voter.id.value());
   switch (why) {
@@ -277,23 +277,23 @@ std::string QuorumRequests::reason(const Change& change, VoterChange why) const 
 // --- DescribeQuorum: the voters and observers, their log end offsets and their listeners
 
 // The node's controller listeners, or all its listeners if it has none.
-std::span<const wire::DescribeQuorumResponse::Listener> QuorumRequests::listeners_of(const BrokerImage& broker,
+std::span<const wire::DescribeQuorumResponse::Listener> QuorumRequestHandler::listeners_of(const BrokerImage& broker,
                                                                                      wire::Arena& arena) const {
-  const auto is_controllers = [&](const ListenerImage& listener) {
+  const auto is_controller_listener = [&](const ListenerImage& listener) {
     return std::any_of(options_.listeners->begin(), options_.listeners->end(),
-                       [&](const BrokerListener& own) { return own.is_controllers && own.name == listener.name; });
+                       [&](const BrokerListener& own) { return own.is_controller_listener && own.name == listener.name; });
   };
-  const bool has_any = std::any_of(broker.listeners.begin(), broker.listeners.end(), is_controllers);
+  const bool has_any = std::any_of(broker.listeners.begin(), broker.listeners.end(), is_controller_listener);
   const auto result = arena.array<wire::DescribeQuorumResponse::Listener>(broker.listeners.size());
   size_t count = 0;
   for (const ListenerImage& listener : broker.listeners) {
-    if (has_any && !is_controllers(listener)) continue;
+    if (has_any && !is_controller_listener(listener)) continue;
     result[count++] = {std::string_view(listener.name), std::string_view(listener.host), listener.port};
   }
   return result.first(count);
 }
 
-void QuorumRequests::describe_quorum(wire::Arena& arena, wire::DescribeQuorumResponse::Partition& result) const {
+void QuorumRequestHandler::describe_quorum(wire::Arena& arena, wire::DescribeQuorumResponse::Partition& result) const {
   using State = wire::DescribeQuorumResponse::ReplicaState;
   const Quorum& quorum = *options_.quorum;
   result.error_message = wire::null;
@@ -318,7 +318,7 @@ void QuorumRequests::describe_quorum(wire::Arena& arena, wire::DescribeQuorumRes
   result.observers = list(false);
 }
 
-wire::DescribeQuorumResponse QuorumRequests::describe(const wire::DescribeQuorumRequest& body,
+wire::DescribeQuorumResponse QuorumRequestHandler::describe(const wire::DescribeQuorumRequest& body,
                                                       wire::Arena& arena) const {
   using Response = wire::DescribeQuorumResponse;
   const auto topics = arena.array<Response::Topic>(body.topics.size());

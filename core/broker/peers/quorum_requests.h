@@ -20,7 +20,7 @@
 
 namespace ottla {
 
-class QuorumRequests final : public LocalController {
+class QuorumRequestHandler final : public LocalController {
  public:
   struct Options {
     BrokerId self = kNoBroker;
@@ -29,7 +29,7 @@ class QuorumRequests final : public LocalController {
     Quorum* quorum = nullptr;
     const std::vector<BrokerListener>* listeners = nullptr;  // of this node
   };
-  QuorumRequests(const Options& options, Instant now) : options_(options), now_(now) {}
+  QuorumRequestHandler(const Options& options, Instant now) : options_(options), now_(now) {}
 
   void tick(Instant now) { now_ = now; }
   [[nodiscard]] Instant next_deadline() const;

@@ -21,9 +21,9 @@ TransactionCheckResult result_of(size_t partition_count, ErrorCode error) {
 
 // Is sent when its last partition has a result, unless the link is gone by then: the sender may have restarted, and
 // would reuse the correlation ids.
-class TransactionRoute::PendingResponse {
+class TransactionRouter::PendingResponse {
  public:
-  PendingResponse(TransactionRoute& route, BrokerId to, uint64_t correlation_id, std::shared_ptr<const bool> link)
+  PendingResponse(TransactionRouter& route, BrokerId to, uint64_t correlation_id, std::shared_ptr<const bool> link)
       : route_(route), to_(to), correlation_id_(correlation_id), link_(std::move(link)) {}
 
   [[nodiscard]] const std::shared_ptr<const bool>& link() const { return link_; }
@@ -39,7 +39,7 @@ class TransactionRoute::PendingResponse {
   }
 
  private:
-  TransactionRoute& route_;
+  TransactionRouter& route_;
   const BrokerId to_;
   const uint64_t correlation_id_;
   const std::shared_ptr<const bool> link_;
@@ -47,9 +47,9 @@ class TransactionRoute::PendingResponse {
   size_t left_ = 0;
 };
 
-class TransactionRoute::SplitCheck {
+class TransactionRouter::SplitCheck {
  public:
-  SplitCheck(size_t partition_count, TransactionChecked checked)
+  SplitCheck(size_t partition_count, TransactionCheckCallback checked)
       : checked_(std::move(checked)), left_(partition_count) {
     combined_.errors.resize(partition_count);
   }
@@ -67,19 +67,19 @@ class TransactionRoute::SplitCheck {
   }
 
  private:
-  const TransactionChecked checked_;
+  const TransactionCheckCallback checked_;
   TransactionCheckResult combined_;
   size_t left_;
 };
 
-const PartitionImage* TransactionRoute::find(const TopicPartition& partition) const {
+const PartitionImage* TransactionRouter::find(const TopicPartition& partition) const {
   const TopicImage* topic = services_.image->find_topic(partition.topic);
   return topic == nullptr ? nullptr : topic->find(partition.partition);
 }
 
 // --- Outgoing requests
 
-void TransactionRoute::send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, PendingRequest pending) {
+void TransactionRouter::send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, PendingRequest pending) {
   const uint64_t correlation_id = ++last_correlation_id_;
   pending.sent_to = node;
   pending_.emplace(correlation_id, std::move(pending));
@@ -88,7 +88,7 @@ void TransactionRoute::send(BrokerId node, Duration timeout, decltype(PeerMessag
       {.to = node, .message = {.correlation_id = correlation_id, .timeout = timeout, .what = std::move(what)}});
 }
 
-void TransactionRoute::write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) {
+void TransactionRouter::write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) {
   const std::shared_ptr<MarkerReply> shared_reply = std::move(reply);
   const Markers::Marker marker = Markers::Marker::of(markers);
   std::map<BrokerId, WriteMarkersRequest> elsewhere;
@@ -116,7 +116,7 @@ void TransactionRoute::write_markers(const TransactionMarkers& markers, MarkerRe
   for (auto& [leader, request] : elsewhere) send_markers(leader, std::move(request), shared_reply);
 }
 
-void TransactionRoute::send_markers(BrokerId leader, WriteMarkersRequest request,
+void TransactionRouter::send_markers(BrokerId leader, WriteMarkersRequest request,
                                     const std::shared_ptr<MarkerReply>& shared_reply) {
   PendingRequest pending{
       .partition_count = request.markers.partitions.size(),
@@ -128,7 +128,7 @@ void TransactionRoute::send_markers(BrokerId leader, WriteMarkersRequest request
   send(leader, Duration(), std::move(request), std::move(pending));
 }
 
-bool TransactionRoute::check(const TransactionCheck& check, const TransactionChecked& checked) {
+bool TransactionRouter::check(const TransactionCheck& check, const TransactionCheckCallback& checked) {
   const TopicImage* topic = services_.image->find_topic(kTransactionStateTopic);
   if (topic == nullptr) return false;
   const BrokerId coordinator = topic->find(coordinating_partition(check.id, topic->partitions.size()))->leader;
@@ -147,7 +147,7 @@ bool TransactionRoute::check(const TransactionCheck& check, const TransactionChe
   return true;
 }
 
-void TransactionRoute::take(uint64_t correlation_id, TransactionCheckResult result) {
+void TransactionRouter::take(uint64_t correlation_id, TransactionCheckResult result) {
   const auto taken = pending_.extract(correlation_id);
   while (!due_.empty() && !pending_.contains(due_.front().second)) due_.pop_front();
   const PendingRequest& pending = taken.mapped();
@@ -155,13 +155,13 @@ void TransactionRoute::take(uint64_t correlation_id, TransactionCheckResult resu
   pending.on_result(result);
 }
 
-void TransactionRoute::tick() {
+void TransactionRouter::tick() {
   while (!due_.empty() && due_.front().first <= services_.now) take(due_.front().second, {});
 }
 
 // --- Incoming requests
 
-void TransactionRoute::receive(BrokerId from, PeerMessage message) {
+void TransactionRouter::receive(BrokerId from, PeerMessage message) {
   if (auto* result = std::get_if<TransactionCheckResult>(&message.what)) {
     const auto found = pending_.find(message.correlation_id);
     if (found != pending_.end() && found->second.sent_to == from) take(message.correlation_id, std::move(*result));
@@ -177,7 +177,7 @@ void TransactionRoute::receive(BrokerId from, PeerMessage message) {
   }
 }
 
-void TransactionRoute::write(const WriteMarkersRequest& request, const std::shared_ptr<PendingResponse>& response) {
+void TransactionRouter::write(const WriteMarkersRequest& request, const std::shared_ptr<PendingResponse>& response) {
   const std::vector<TopicPartition>& partitions = request.markers.partitions;
   OTTLA_ASSERT(partitions.size() == request.leader_epochs.size(), partitions.size(), request.leader_epochs.size());
   response->wait_for(partitions.size());
@@ -191,19 +191,19 @@ void TransactionRoute::write(const WriteMarkersRequest& request, const std::shar
 
 // This node may not know a new partition yet. If it were added, the coordinator would take it for a deleted one, and
 // end the transaction without a marker there.
-void TransactionRoute::look_up(TransactionCheck check, const std::shared_ptr<PendingResponse>& response) {
+void TransactionRouter::look_up(TransactionCheck check, const std::shared_ptr<PendingResponse>& response) {
   const auto is_unknown = [&](const TopicPartition& partition) { return find(partition) == nullptr; };
   if (check.adds && std::ranges::any_of(check.partitions, is_unknown)) {
     return response->send(result_of(check.partitions.size(), ErrorCode::coordinator_not_available));
   }
-  check_transaction_here(services_, std::move(check),
+  check_transaction_locally(services_, std::move(check),
                          [response](const TransactionCheckResult& result) { response->send(result); });
 }
 
 // --- Links
 
 // What has not been sent yet would go by the next link, although its request has ended.
-void TransactionRoute::peer_closed(BrokerId peer) {
+void TransactionRouter::peer_closed(BrokerId peer) {
   if (const auto link = links_.extract(peer)) *link.mapped() = false;
   std::erase_if(outgoing_, [&](const PeerEnvelope& envelope) { return envelope.to == peer; });
   std::vector<uint64_t> lost;
@@ -213,7 +213,7 @@ void TransactionRoute::peer_closed(BrokerId peer) {
   for (const uint64_t correlation_id : lost) take(correlation_id, {});
 }
 
-void TransactionRoute::collect(std::vector<PeerEnvelope>& messages) {
+void TransactionRouter::collect(std::vector<PeerEnvelope>& messages) {
   std::move(outgoing_.begin(), outgoing_.end(), std::back_inserter(messages));
   outgoing_.clear();
 }

@@ -29,17 +29,17 @@
 
 namespace ottla {
 
-class TransactionRoute final : public MarkerChannel {
+class TransactionRouter final : public MarkerChannel {
  public:
   // The services outlive the route and must be complete before the first call.
-  explicit TransactionRoute(Services& services) : services_(services) {}
+  explicit TransactionRouter(Services& services) : services_(services) {}
 
   void tick();
   [[nodiscard]] Instant next_deadline() const { return due_.empty() ? Instant::never() : due_.front().first; }
 
   void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
   // False: no other node has the coordinator, and nothing was sent.
-  bool check(const TransactionCheck& check, const TransactionChecked& checked);
+  bool check(const TransactionCheck& check, const TransactionCheckCallback& checked);
 
   // A request or a response of another node.
   void receive(BrokerId from, PeerMessage message);
@@ -53,7 +53,7 @@ class TransactionRoute final : public MarkerChannel {
   struct PendingRequest {
     BrokerId sent_to = kNoBroker;
     size_t partition_count = 0;
-    TransactionChecked on_result;
+    TransactionCheckCallback on_result;
   };
   class PendingResponse;  // to another node's request
   class SplitCheck;       // of a check that is too large for one request

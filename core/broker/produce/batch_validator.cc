@@ -15,7 +15,7 @@ BatchValidationError to_error(BatchRefusal refusal) {
   return problem;
 }
 
-BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_large_for_the_loop = true}; }
+BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_large_for_event_loop = true}; }
 
 }  // namespace
 
@@ -32,7 +32,7 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
       refusal = found.error();
     }
   }
-  if (refusal.flaw == BatchFlaw::uncompressed_too_large && where == Where::on_the_loop) return needs_job();
+  if (refusal.flaw == BatchFlaw::uncompressed_too_large && where == Where::event_loop) return needs_job();
   if (breaches.empty()) return to_error(refusal);
   // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
   const auto decisive = std::find_if(breaches.begin(), breaches.end(), [](const BatchRefusal& breach) {
@@ -43,14 +43,14 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
 }
 
 Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where) {
-  const bool on_the_loop = where == Where::on_the_loop;
+  const bool event_loop = where == Where::event_loop;
   const auto batch = BatchView::only(input.batch);
   if (!batch.ok()) return Failure(to_error(batch.error()));
-  const TopicRules& topic = input.rules;
+  const TopicLogConfig& topic = input.rules;
 
   AppendRules rules;
   rules.batch_size_max = std::min(topic.batch_size_max, limits::kBatchSizeMax);
-  rules.uncompressed_size_max = on_the_loop ? limits::kInlineUncompressedMax : limits::kBatchUncompressedSizeMax;
+  rules.uncompressed_size_max = event_loop ? limits::kInlineUncompressedMax : limits::kBatchUncompressedSizeMax;
   rules.keys_required = topic.compacted;
   rules.zstd_allowed = input.zstd_allowed;
   if (topic.timestamp_type == TimestampType::create_time) {
@@ -69,13 +69,13 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   if (topic.compression.has_value() && *topic.compression != batch->attributes().compression()) {
     const bool cheap =
         *topic.compression == CompressionType::none || facts->records_size <= limits::kInlineConvertedMax;
-    if (on_the_loop && !cheap) return Failure(needs_job());
+    if (event_loop && !cheap) return Failure(needs_job());
     OTTLA_TRY(append.batch, convert(*batch, topic));
   }
   return append;
 }
 
-Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, const TopicRules& rules) {
+Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, const TopicLogConfig& rules) {
   builder_.start({.base_offset = batch.base_offset(),
                   .compression = *rules.compression,
                   .compression_level = rules.compression_level,
@@ -104,7 +104,7 @@ Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& bat
 }
 
 Job::Step BatchValidationJob::step() {
-  results_.push_back(validator_.validate(batches_[results_.size()], BatchValidator::Where::in_a_job));
+  results_.push_back(validator_.validate(batches_[results_.size()], BatchValidator::Where::background_job));
   return results_.size() == batches_.size() ? Step::done : Step::more;
 }
 

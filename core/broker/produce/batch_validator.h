@@ -22,7 +22,7 @@ namespace ottla {
 
 struct BatchToValidate {
   Bytes batch;
-  TopicRules rules;
+  TopicLogConfig rules;
   Timestamp now;
   bool zstd_allowed = true;  // not with Produce below version 7
 };
@@ -32,19 +32,19 @@ struct BatchValidationError {
   ErrorCode code = ErrorCode::none;
   std::string_view message;
   std::vector<BatchRefusal> records;    // the records at fault; empty where the batch as a whole is
-  bool too_large_for_the_loop = false;  // not refused: a job has to validate the batch
+  bool too_large_for_event_loop = false;  // not refused: a job has to validate the batch
 };
 
 class BatchValidator {
  public:
-  enum class Where : uint8_t { on_the_loop, in_a_job };
+  enum class Where : uint8_t { event_loop, background_job };
 
   // The batch as it may be appended. The caller adds the guard of its transaction.
   Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where);
 
  private:
   BatchValidationError find_error(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal, Where where);
-  Result<Bytes, BatchValidationError> convert(const BatchView& batch, const TopicRules& rules);
+  Result<Bytes, BatchValidationError> convert(const BatchView& batch, const TopicLogConfig& rules);
 
   DecompressionScratch scratch_;
   BatchBuilder builder_;

@@ -27,7 +27,7 @@
 
 namespace ottla {
 
-class RefusedBatches {
+class RejectedBatches {
  public:
   void refused(const Log& log, const BatchView& batch, ErrorCode why) {
     if (batch.producer_id() == kNoProducer || batch.base_sequence() == kNoSequence) return;

@@ -32,14 +32,14 @@ class Allocations : public testing::Test {
   TemporaryDirectory directory;
   std::unique_ptr<PosixDisk> disk;
   BrokerHost host;
-  std::optional<FrameFeed> frames;
+  std::optional<FrameDriver> frames;
 };
 
 // The indexes of a segment get an entry every 4 KiB, and their memory doubles now and then.
 constexpr uint64_t kGrowthOfIndexes = 20;
 
 TEST_F(Allocations, produce_makes_none) {
-  const std::string frame = request_frame(ProduceOne("t", 0, make_batch({.count = 10}), 1).request, 9);
+  const std::string frame = request_frame(SinglePartitionProduce("t", 0, make_batch({.count = 10}), 1).request, 9);
   for (int i = 0; i < 500; ++i) feed(frame);
   uint64_t allocated = 0;
   const size_t outputs = frames->outputs();
@@ -50,9 +50,9 @@ TEST_F(Allocations, produce_makes_none) {
 
 TEST_F(Allocations, fetch_makes_none) {
   const std::string produce =
-      request_frame(ProduceOne("t", 0, make_batch({.value = std::string(8000, 'x')}), 1).request, 9);
+      request_frame(SinglePartitionProduce("t", 0, make_batch({.value = std::string(8000, 'x')}), 1).request, 9);
   for (int i = 0; i < 10; ++i) feed(produce);
-  const std::string fetch = request_frame(FetchOne("t", 0, 0).request, 11);
+  const std::string fetch = request_frame(SinglePartitionFetch("t", 0, 0).request, 11);
   for (int i = 0; i < 500; ++i) feed(fetch);
   uint64_t allocated = 0;
   const size_t outputs = frames->outputs();
@@ -62,12 +62,12 @@ TEST_F(Allocations, fetch_makes_none) {
 }
 
 TEST_F(Allocations, a_fetch_that_waits_makes_none) {
-  const std::string produce = request_frame(ProduceOne("t", 1, make_batch(), 1).request, 9);
-  const std::string fetch = request_frame(FetchOne("t", 1, 0).request, 11);
+  const std::string produce = request_frame(SinglePartitionProduce("t", 1, make_batch(), 1).request, 9);
+  const std::string fetch = request_frame(SinglePartitionFetch("t", 1, 0).request, 11);
   feed(produce);
   uint64_t allocated = 0;
   for (int i = 0; i < 1500; ++i) {
-    FetchOne at_end("t", 1, i + 1);
+    SinglePartitionFetch at_end("t", 1, i + 1);
     const std::string waiting = request_frame(at_end.request, 11);
     const uint64_t spent = feed(waiting) + feed(produce);
     if (i >= 500) allocated += spent;
@@ -77,15 +77,15 @@ TEST_F(Allocations, a_fetch_that_waits_makes_none) {
 
 // A client goes on with its session, and gets records each time.
 TEST_F(Allocations, a_fetch_in_a_session_makes_none) {
-  const std::string produce = request_frame(ProduceOne("t", 2, make_batch(), 1).request, 9);
-  FetchOne begin("t", 2, 0);
+  const std::string produce = request_frame(SinglePartitionProduce("t", 2, make_batch(), 1).request, 9);
+  SinglePartitionFetch begin("t", 2, 0);
   begin.request.session_epoch = 0;
   begin.request.max_wait_ms = 0;
   const int32_t session = host.call<wire::FetchResponse>(host.connect(), begin.request, 11).session_id;
   ASSERT_NE(session, 0);
   uint64_t allocated = 0;
   for (int i = 0; i < 1500; ++i) {
-    FetchOne next("t", 2, i);
+    SinglePartitionFetch next("t", 2, i);
     next.request.session_id = session;
     next.request.session_epoch = i + 1;
     const std::string fetch = request_frame(next.request, 11);
@@ -104,7 +104,7 @@ class PersistedAllocations : public Allocations {
 constexpr uint64_t kAllocationsOfRound = 24;
 
 TEST_F(PersistedAllocations, produce_makes_only_those_of_the_sync_round) {
-  const std::string frame = request_frame(ProduceOne("t", 0, make_batch({.count = 10}), -1).request, 9);
+  const std::string frame = request_frame(SinglePartitionProduce("t", 0, make_batch({.count = 10}), -1).request, 9);
   std::string eight;
   for (int i = 0; i < 8; ++i) eight += frame;
   for (int i = 0; i < 100; ++i) feed(eight);

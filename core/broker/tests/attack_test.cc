@@ -118,11 +118,11 @@ class Attacker {
 
  private:
   bool writes(ConnectionId client, const TestBatch& batch) {
-    const ProduceOne one("orders", 0, make_batch(batch));
+    const SinglePartitionProduce one("orders", 0, make_batch(batch));
     return only(host_.call<wire::ProduceResponse>(client, one.request, 9)).error_code == 0;
   }
   bool reads(ConnectionId client, int32_t replica_id = -1) {
-    FetchOne one("orders", 0, 0);
+    SinglePartitionFetch one("orders", 0, 0);
     one.request.replica_id = replica_id;
     return !only(host_.call<wire::FetchResponse>(client, one.request, 11)).records.or_empty().view().empty();
   }

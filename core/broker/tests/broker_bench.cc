@@ -40,17 +40,17 @@ struct World {
       : disk(std::move(PosixDisk::open(directory.path())).value()),
         host(BrokerHost::Settings{{"ottla.default.durability", durability}}, 1, disk.get()) {
     host.create_topic("t", 1);
-    feed = std::make_unique<FrameFeed>(host, clients);
+    feed = std::make_unique<FrameDriver>(host, clients);
   }
 
   TemporaryDirectory directory;
   std::unique_ptr<PosixDisk> disk;
   BrokerHost host;
-  std::unique_ptr<FrameFeed> feed;
+  std::unique_ptr<FrameDriver> feed;
 };
 
 std::string produce_frame(size_t value_size, int16_t acks) {
-  return request_frame(ProduceOne("t", 0, make_batch({.value = std::string(value_size, 'v')}), acks).request, 9);
+  return request_frame(SinglePartitionProduce("t", 0, make_batch({.value = std::string(value_size, 'v')}), acks).request, 9);
 }
 
 double bare_produce(BytesView frame, int requests) {
@@ -85,7 +85,7 @@ void bench_size(size_t value_size) {
                         }));
     std::string fetch[64];
     for (int i = 0; i < 64; ++i) {
-      FetchOne one("t", 0, i);
+      SinglePartitionFetch one("t", 0, i);
       one.partitions[0].partition_max_bytes = 1;  // the first batch, whatever its size
       fetch[i] = request_frame(one.request, 11);
     }

@@ -84,7 +84,7 @@ class Fuzzed {
         host_.run_jobs();
         return host_.settle();
       default: {
-        const auto served = served_apis();
+        const auto served = supported_apis();
         const wire::ApiRow& api = served[script.next() % served.size()].api();
         const auto versions = api.versions();
         const int count = versions.last - versions.first + 1;

@@ -154,8 +154,8 @@ struct TestBatch {
 std::string make_batch(const TestBatch& what = {});
 
 // A Produce request for one partition. Owns its bytes.
-struct ProduceOne {
-  ProduceOne(std::string topic, int32_t partition, std::string batch, int16_t acks = -1, TopicId id = {});
+struct SinglePartitionProduce {
+  SinglePartitionProduce(std::string topic, int32_t partition, std::string batch, int16_t acks = -1, TopicId id = {});
   wire::ProduceRequest request;
 
   std::string name, records;
@@ -165,8 +165,8 @@ struct ProduceOne {
 const wire::ProduceResponse::Partition& only(const wire::ProduceResponse& response);
 
 // A Fetch request for one partition.
-struct FetchOne {
-  FetchOne(std::string topic, int32_t partition, int64_t offset, TopicId id = {});
+struct SinglePartitionFetch {
+  SinglePartitionFetch(std::string topic, int32_t partition, int64_t offset, TopicId id = {});
   wire::FetchRequest request;
 
   std::string name;

@@ -5,16 +5,16 @@
 
 namespace ottla {
 
-FrameFeed::FrameFeed(BrokerHost& host, size_t client_count) : host_(host), now_(host.now() + Duration::from_s(1)) {
+FrameDriver::FrameDriver(BrokerHost& host, size_t client_count) : host_(host), now_(host.now() + Duration::from_s(1)) {
   for (size_t i = 0; i < client_count; ++i) clients_.push_back(host.connect());
 }
 
-void FrameFeed::begin() {
+void FrameDriver::begin() {
   now_ = now_ + Duration::from_us(100);
   host_.broker().tick(now_, host_.wall());
 }
 
-void FrameFeed::give(ConnectionId client, BytesView frame) {
+void FrameDriver::give(ConnectionId client, BytesView frame) {
   while (!frame.empty()) {
     const std::span<uint8_t> buffer = host_.broker().receive_buffer(client);
     OTTLA_ASSERT(!buffer.empty(), client);
@@ -25,7 +25,7 @@ void FrameFeed::give(ConnectionId client, BytesView frame) {
   }
 }
 
-void FrameFeed::end() {
+void FrameDriver::end() {
   host_.broker().take_effects(effects_);
   for (const Output& output : effects_.outputs) {
     bytes_out_ += output.size();
@@ -37,7 +37,7 @@ void FrameFeed::end() {
   host_.broker().turn_ended(now_);
 }
 
-void FrameFeed::run_jobs() {
+void FrameDriver::run_jobs() {
   jobs_run_ += jobs_.size();
   for (auto& [id, job] : jobs_) {
     run_to_completion(*job);

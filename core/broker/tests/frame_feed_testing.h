@@ -1,7 +1,7 @@
 // Feeds frames to a broker as a host's sockets would, and drops its outputs at once. It allocates and decodes nothing
 // itself, so a test or a benchmark measures the broker alone.
 //
-//   FrameFeed feed(host);
+//   FrameDriver feed(host);
 //   feed.give(feed.client(0), frame);
 //   feed.turn();          // feed.outputs() went up
 //   feed.run_jobs();      // those that the turn began
@@ -23,9 +23,9 @@ std::string request_frame(const M& request, wire::Version version) {
   return std::string(out.view().text());
 }
 
-class FrameFeed {
+class FrameDriver {
  public:
-  explicit FrameFeed(BrokerHost& host, size_t client_count = 1);
+  explicit FrameDriver(BrokerHost& host, size_t client_count = 1);
 
   [[nodiscard]] ConnectionId client(size_t index) const { return clients_[index]; }
   // Begins a turn, in which any number of frames may be given.

@@ -81,7 +81,7 @@ TEST(Hostile, requests_cut_at_any_byte_are_answered_or_close_the_connection) {
   size_t requests = 0;
   for (int round = 0; round < 3; ++round) {
     Prng prng(99);  // each round does the same
-    for (const ServedApi& served : served_apis()) {
+    for (const SupportedApi& served : supported_apis()) {
       const wire::ApiRow& api = served.api();
       for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
         const std::string whole = random_frame(api, version, prng);
@@ -103,7 +103,7 @@ TEST(Hostile, an_unfinished_request_does_not_disturb_other_clients) {
   const ConnectionId bystander = host.connect();
   Prng prng(3);
   std::vector<ConnectionId> waiting;
-  for (const ServedApi& served : served_apis()) {
+  for (const SupportedApi& served : supported_apis()) {
     const std::string whole = random_frame(served.api(), served.api().versions().last, prng);
     for (const size_t size : {size_t{1}, size_t{4}, size_t{11}, whole.size() - 1}) {
       waiting.push_back(host.connect());
@@ -122,7 +122,7 @@ TEST(Hostile, requests_with_random_content_are_answered_or_close_the_connection)
   HostileHost host;
   const ConnectionId bystander = host.connect();
   Prng prng(12);
-  for (const ServedApi& served : served_apis()) {
+  for (const SupportedApi& served : supported_apis()) {
     const wire::ApiRow& api = served.api();
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       for (int round = 0; round < 3; ++round) {
@@ -147,7 +147,7 @@ TEST(Hostile, garbage_is_answered_or_closes_the_connection) {
   HostileHost host;
   Prng prng(31);
   const char fills[] = {'\x00', '\x01', '\x7f', '\x80', '\xff'};
-  for (const ServedApi& served : served_apis()) {
+  for (const SupportedApi& served : supported_apis()) {
     const wire::ApiRow& api = served.api();
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       for (const char fill : fills) {
@@ -170,7 +170,7 @@ TEST(Hostile, unknown_apis_and_versions_close_the_connection) {
   HostileHost host;
   Prng prng(4);
   for (int16_t key = -2; key < 200; ++key) {
-    const ServedApi* served = find_served(key);
+    const SupportedApi* served = find_supported_api(key);
     for (const int number : {-1, 0, 50, 32767}) {
       const auto version = static_cast<wire::Version>(number);
       if (served != nullptr && served->takes(version)) continue;

@@ -35,7 +35,7 @@ TEST(Stop, needs_no_clock_when_the_last_bytes_come) {
     const ConnectionId client = host.connect();
     host.broker().stop(Duration::from_s(10));
     for (int i = 0; i < turns && !host.broker().stopped(); ++i) host.turn();
-    if (!host.closed(client)) host.send(client, FetchOne("t", 0, 0).request, 12);
+    if (!host.closed(client)) host.send(client, SinglePartitionFetch("t", 0, 0).request, 12);
     const Instant before = host.now();
     host.settle();
     EXPECT_TRUE(host.broker().stopped());
@@ -65,7 +65,7 @@ TEST(Stop, needs_no_clock_when_the_last_response_is_sent) {
   BrokerHost host;
   host.create_topic("t", 1);
   const ConnectionId client = host.connect();
-  FetchOne waiting("t", 0, 0);
+  SinglePartitionFetch waiting("t", 0, 0);
   waiting.request.max_wait_ms = 1'000'000;
   host.send(client, waiting.request, 12);
   host.settle();
@@ -102,7 +102,7 @@ TEST(Stop, waits_only_so_long_for_a_client_that_does_not_read) {
   host.create_topic("t", 1);
   const ConnectionId client = host.connect();
   host.keep_unsent = true;
-  host.send(client, FetchOne("t", 7, 0).request, 12);
+  host.send(client, SinglePartitionFetch("t", 7, 0).request, 12);
   host.settle();
   host.broker().stop(Duration::from_s(2));
   host.settle();

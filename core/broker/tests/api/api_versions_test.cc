@@ -27,13 +27,13 @@ TEST(ApiVersions, lists_exactly_the_served_apis) {
     std::vector<int16_t> keys;
     for (const auto& api : response.api_keys) {
       keys.push_back(api.api_key);
-      ASSERT_NE(find_served(api.api_key), nullptr) << api.api_key;
-      EXPECT_EQ(api.max_version, find_served(api.api_key)->api().advertised().last);
+      ASSERT_NE(find_supported_api(api.api_key), nullptr) << api.api_key;
+      EXPECT_EQ(api.max_version, find_supported_api(api.api_key)->api().advertised().last);
     }
     EXPECT_TRUE(std::is_sorted(keys.begin(), keys.end()));
     EXPECT_THAT(keys, testing::IsSupersetOf({3, 10, 18, 19, 20, 32, 60}));
     EXPECT_THAT(keys, testing::Not(testing::Contains(testing::AnyOf(71, 72))));  // telemetry is not wanted
-    EXPECT_EQ(keys.size() + 2, served_apis().size());
+    EXPECT_EQ(keys.size() + 2, supported_apis().size());
   }
 }
 

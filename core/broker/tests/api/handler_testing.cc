@@ -56,7 +56,7 @@ Handlers::Handlers(BrokerId self) : services(self, settings, log, entropy) {
   services.cluster_id = "a-cluster";
   services.listeners = &listeners;
   services.image = MetadataImage::empty();
-  services.parking = std::make_unique<ParkingLot>(&controller);
+  services.parking = std::make_unique<Purgatory>(&controller);
   Parking* parking = services.parking.get();
   services.groups = std::make_unique<GroupCoordinators>(
       GroupCoordinators::Options{
@@ -125,7 +125,7 @@ void Handlers::apply(const RecordList& records) {
   const ImagePtr before = std::exchange(services.image, metadata_testing::applied(services.image, records));
   services.lost_nodes->apply(*MetadataDelta::between(before, services.image), services.now);
   services.topics->forget_all();
-  services.parking->noticed(kClusterChanges);
+  services.parking->noticed(kMetadataChangeKey);
 }
 
 void Handlers::send(int16_t key, wire::Version version, BytesView body) {
@@ -139,8 +139,8 @@ void Handlers::send(int16_t key, wire::Version version, BytesView body) {
   frame.append(body);
   owner_ = std::make_shared<Owner>(*this, listener);
   RequestContextPtr context = pool_.take(owner_, frame.freeze(), services.now);
-  OTTLA_ASSERT(context != nullptr && find_served(key) != nullptr, key);
-  find_served(key)->handle(services, std::move(context));
+  OTTLA_ASSERT(context != nullptr && find_supported_api(key) != nullptr, key);
+  find_supported_api(key)->handle(services, std::move(context));
 }
 
 bool Handlers::response_is_readable() {

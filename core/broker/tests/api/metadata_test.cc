@@ -211,7 +211,7 @@ TEST(Metadata, waits_for_the_new_leader_when_a_node_has_just_gone) {
   const auto response = broker.response<Response>();
   EXPECT_EQ(response.topics[0].partitions[0].leader_id, 1);
   EXPECT_EQ(response.brokers.size(), 2U) << "librdkafka would lose the partition with its old leader";
-  broker.pass(LostNodes::kListedMax);
+  broker.pass(NodeLiveness::kListedMax);
   broker.send(Names({"t"}).request, 13);
   EXPECT_EQ(broker.response<Response>().brokers.size(), 1U);
 }
@@ -220,12 +220,12 @@ TEST(Metadata, waits_each_time_that_a_node_goes) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
-  LostNodes& lost = *broker.services.lost_nodes;
+  NodeLiveness& lost = *broker.services.lost_nodes;
   for (int time = 0; time < 2; ++time) {
     lost.link_closed(BrokerId(2), broker.services.now);
     broker.send(Names({"t"}).request, 13);
     EXPECT_FALSE(broker.has_response()) << time;
-    broker.pass(LostNodes::kDetectionMax);
+    broker.pass(NodeLiveness::kDetectionMax);
     EXPECT_TRUE(broker.has_response());
     lost.reconnected(BrokerId(2));
     lost.process_exited(BrokerId(2), Uuid::random(broker.entropy));  // another one has taken its place
@@ -242,7 +242,7 @@ TEST(Metadata, waits_only_a_moment_for_a_new_leader) {
   broker.services.lost_nodes->process_exited(BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation);
   broker.send(Names({"t"}).request, 13);
   EXPECT_FALSE(broker.has_response());
-  broker.pass(LostNodes::kDetectionMax);
+  broker.pass(NodeLiveness::kDetectionMax);
   EXPECT_EQ(broker.response<Response>().topics[0].partitions[0].leader_id, -1);
   broker.send(Names({"t"}).request, 13);
   EXPECT_TRUE(broker.has_response());

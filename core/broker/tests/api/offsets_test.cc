@@ -20,7 +20,7 @@ class Offsets : public testing::Test {
     client = host.connect();
   }
   void produce(int64_t timestamp_ms, int count = 1) {
-    const ProduceOne one("t", 0, make_batch({.count = count, .timestamp = Timestamp::from_ms(timestamp_ms)}));
+    const SinglePartitionProduce one("t", 0, make_batch({.count = count, .timestamp = Timestamp::from_ms(timestamp_ms)}));
     ASSERT_EQ(only(host.call<ProduceResponse>(client, one.request, 9)).error_code, 0);
   }
   void send_request(int64_t timestamp, wire::Version version = 11, int32_t count = 1) {
@@ -124,7 +124,7 @@ TEST_F(Offsets, of_the_latest_record_ignore_records_that_may_not_be_read_yet) {
   for (const int64_t timestamp : {1000, 2000}) produce(timestamp);
   host.jobs_run = false;
   const ConnectionId other = host.connect();
-  const ProduceOne waiting("t", 0, make_batch({.timestamp = Timestamp::from_ms(9000)}));
+  const SinglePartitionProduce waiting("t", 0, make_batch({.timestamp = Timestamp::from_ms(9000)}));
   host.send(other, waiting.request, 9);
   host.turn();
   send_request(-3);
@@ -145,7 +145,7 @@ TEST_F(Offsets, below_the_log_start_are_out_of_range) {
   EXPECT_EQ(remove(3).low_watermark, 3);
   EXPECT_EQ(remove(1).low_watermark, 3);
   EXPECT_EQ(list(-2).offset, 3);
-  EXPECT_EQ(only(host.call<wire::FetchResponse>(client, FetchOne("t", 0, 2).request, 12)).error_code,
+  EXPECT_EQ(only(host.call<wire::FetchResponse>(client, SinglePartitionFetch("t", 0, 2).request, 12)).error_code,
             code(ErrorCode::offset_out_of_range));
   EXPECT_EQ(remove(-1).low_watermark, 5);
   host.create_topic("compacted", 1, {{"cleanup.policy", "compact"}});
@@ -183,7 +183,7 @@ TEST_F(Offsets, are_returned_for_the_ends_of_leader_epochs) {
 }
 
 TEST_F(Offsets, of_producers_are_described) {
-  const ProduceOne one("t", 0, make_batch({.count = 3, .producer = ProducerId(5), .epoch = ProducerEpoch(2)}));
+  const SinglePartitionProduce one("t", 0, make_batch({.count = 3, .producer = ProducerId(5), .epoch = ProducerEpoch(2)}));
   host.call<ProduceResponse>(client, one.request, 9);
   std::vector<int32_t> indexes = {0, 4};
   std::vector<wire::DescribeProducersRequest::Topic> topics(1);
@@ -205,17 +205,17 @@ TEST_F(Offsets, keep_a_producers_order_when_its_first_batch_met_a_full_disk) {
   host.jobs_run = true;
   const auto batch = [](int32_t sequence) { return make_batch({.producer = ProducerId(7), .sequence = sequence}); };
   host.disk().faults().add({.operation = IoOperation::write, .code = IoError::no_space, .path_contains = "t-0/"});
-  EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(0)).request, 9)).error_code,
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(0)).request, 9)).error_code,
             code(ErrorCode::kafka_storage_error));
-  EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(1)).request, 9)).error_code,
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(1)).request, 9)).error_code,
             code(ErrorCode::kafka_storage_error));
-  EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(0)).request, 9)).error_code, 0);
-  EXPECT_EQ(only(host.call<ProduceResponse>(client, ProduceOne("t", 0, batch(1)).request, 9)).error_code, 0);
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(0)).request, 9)).error_code, 0);
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(1)).request, 9)).error_code, 0);
 }
 
 TEST_F(Offsets, survive_a_stop_that_completes_waiting_requests) {
   produce(1000);
-  FetchOne waiting("t", 0, 1);
+  SinglePartitionFetch waiting("t", 0, 1);
   waiting.request.max_wait_ms = 1'000'000;
   host.send(client, waiting.request, 12);
   host.settle();

@@ -65,10 +65,10 @@ class AuthorizationTest : public testing::Test {
 
   ErrorCode produce(const std::string& topic) {
     return code(
-        only(host.call<wire::ProduceResponse>(alice, ProduceOne(topic, 0, make_batch()).request, 9)).error_code);
+        only(host.call<wire::ProduceResponse>(alice, SinglePartitionProduce(topic, 0, make_batch()).request, 9)).error_code);
   }
   ErrorCode fetch(const std::string& topic) {
-    return code(only(host.call<wire::FetchResponse>(alice, FetchOne(topic, 0, 0).request, 11)).error_code);
+    return code(only(host.call<wire::FetchResponse>(alice, SinglePartitionFetch(topic, 0, 0).request, 11)).error_code);
   }
   ErrorCode commit(std::string_view group, std::string_view topic) {
     wire::OffsetCommitRequest::Partition partition;
@@ -128,14 +128,14 @@ TEST_F(AuthorizationTest, produce_needs_write_and_fetch_needs_read) {
 // A fetch that waits is authorized again when there is something to return.
 TEST_F(AuthorizationTest, a_fetch_that_waits_gets_nothing_that_was_forbidden_meanwhile) {
   allow(read, "orders");
-  FetchOne waiting("orders", 0, 0);
+  SinglePartitionFetch waiting("orders", 0, 0);
   waiting.request.max_wait_ms = 60'000;
   waiting.request.min_bytes = 1;
   host.send(alice, waiting.request, 11);
   host.settle();
   ASSERT_FALSE(host.has_response(alice));
   EXPECT_EQ(delete_acls(read), 1U);
-  host.call<wire::ProduceResponse>(root, ProduceOne("orders", 0, make_batch()).request, 9);
+  host.call<wire::ProduceResponse>(root, SinglePartitionProduce("orders", 0, make_batch()).request, 9);
   host.pass(Duration::from_s(61));
   ASSERT_TRUE(host.has_response(alice));
   const auto& response = only(host.receive<wire::FetchResponse>(alice));
@@ -262,7 +262,7 @@ TEST(Authorization, allows_everything_without_an_authorizer) {
   BrokerHost host;
   host.create_topic("t", 1);
   const ConnectionId client = host.connect();
-  EXPECT_EQ(only(host.call<wire::ProduceResponse>(client, ProduceOne("t", 0, make_batch()).request, 9)).error_code, 0);
+  EXPECT_EQ(only(host.call<wire::ProduceResponse>(client, SinglePartitionProduce("t", 0, make_batch()).request, 9)).error_code, 0);
   EXPECT_EQ(error_from_wire(host.call<wire::DescribeAclsResponse>(client, wire::DescribeAclsRequest(), 3).error_code),
             ErrorCode::security_disabled);
 }

@@ -9,14 +9,14 @@
 
 namespace ottla {
 
-const ServedApi* StubSink::find(int16_t key) const {
-  static constexpr ServedApi kPipelinedApi{kPipelined, ApiOrder::pipelined, nullptr};
-  static constexpr ServedApi kExclusiveApi{kExclusive, ApiOrder::exclusive, nullptr};
+const SupportedApi* StubSink::find(int16_t key) const {
+  static constexpr SupportedApi kPipelinedApi{kPipelined, ApiOrder::pipelined, nullptr};
+  static constexpr SupportedApi kExclusiveApi{kExclusive, ApiOrder::exclusive, nullptr};
   if (key == kPipelined) return &kPipelinedApi;
   return key == kExclusive ? &kExclusiveApi : nullptr;
 }
 
-void StubSink::begin(const ServedApi&, RequestContextPtr context) {
+void StubSink::begin(const SupportedApi&, RequestContextPtr context) {
   ++begun;
   if (handler) {
     handler(std::move(context));

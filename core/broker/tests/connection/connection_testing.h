@@ -27,8 +27,8 @@ class StubSink final : public RequestSink {
   static constexpr int16_t kPipelined = 12;
   static constexpr int16_t kExclusive = 16;
 
-  [[nodiscard]] const ServedApi* find(int16_t key) const override;
-  void begin(const ServedApi& api, RequestContextPtr context) override;
+  [[nodiscard]] const SupportedApi* find(int16_t key) const override;
+  void begin(const SupportedApi& api, RequestContextPtr context) override;
 
   std::deque<RequestContextPtr> waiting;  // requests without a response, in the order in which they began
   bool respond_at_once = false;

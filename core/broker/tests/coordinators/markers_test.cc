@@ -40,7 +40,7 @@ TEST_F(Markers, let_readers_of_committed_records_go_on) {
 TEST_F(Markers, wake_fetches_that_wait_for_committed_records) {
   host.produce({"a", producer_of(5), 0, "one"});
   const ConnectionId reader = host.connect();
-  FetchOne waiting("a", 0, 0);
+  SinglePartitionFetch waiting("a", 0, 0);
   waiting.request.isolation_level = 1;
   waiting.request.max_wait_ms = 1'000'000;
   host.send(reader, waiting.request, 12);

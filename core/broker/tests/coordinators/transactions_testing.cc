@@ -100,7 +100,7 @@ ErrorCode TransactionHost::end(const std::string& id, ProducerIdAndEpoch& produc
 }
 
 ErrorCode TransactionHost::produce(const Produced& what) {
-  ProduceOne one(what.topic, 0,
+  SinglePartitionProduce one(what.topic, 0,
                  make_batch({.value = what.value,
                              .producer = what.producer.producer,
                              .epoch = what.producer.epoch,
@@ -136,7 +136,7 @@ ErrorCode TransactionHost::mark(const Marked& what) {
 }
 
 const wire::FetchResponse::Partition& TransactionHost::fetch(const std::string& topic, bool committed, int64_t from) {
-  FetchOne fetch(topic, 0, from);
+  SinglePartitionFetch fetch(topic, 0, from);
   fetch.request.isolation_level = committed ? 1 : 0;
   fetch.request.max_wait_ms = 0;
   const auto& response = only(call<wire::FetchResponse>(client, fetch.request, 12));

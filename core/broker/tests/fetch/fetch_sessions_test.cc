@@ -18,7 +18,7 @@ class Sessions : public FetchTest {
  protected:
   // Begins a session with the three partitions and returns its id.
   int32_t begin() {
-    FetchMany all("t", {{0, 0}, {1, 0}, {2, 0}});
+    MultiPartitionFetch all("t", {{0, 0}, {1, 0}, {2, 0}});
     all.request.session_epoch = 0;
     const auto& response = fetch(all.request);
     EXPECT_THAT(partitions_of(response), ElementsAre(0, 1, 2));
@@ -26,7 +26,7 @@ class Sessions : public FetchTest {
   }
   const FetchResponse& next(int32_t id, int32_t epoch, const std::vector<std::pair<int32_t, int64_t>>& changes = {},
                             int32_t max_wait_ms = 0) {
-    FetchMany many("t", changes);
+    MultiPartitionFetch many("t", changes);
     many.request.session_id = id;
     many.request.session_epoch = epoch;
     many.request.max_wait_ms = max_wait_ms;
@@ -52,7 +52,7 @@ TEST_F(Sessions, return_only_changes) {
 
 TEST_F(Sessions, repeat_the_records_of_a_partition_that_was_named_twice) {
   produce("a");
-  FetchMany twice("t", {{0, 1}, {0, 0}});
+  MultiPartitionFetch twice("t", {{0, 1}, {0, 0}});
   twice.request.session_epoch = 0;
   const int32_t id = fetch(twice.request).session_id;
   ASSERT_NE(id, 0);
@@ -61,7 +61,7 @@ TEST_F(Sessions, repeat_the_records_of_a_partition_that_was_named_twice) {
 
 TEST_F(Sessions, wake_a_waiting_fetch) {
   const int32_t id = begin();
-  FetchMany many("t", {});
+  MultiPartitionFetch many("t", {});
   many.request.session_id = id;
   many.request.session_epoch = 1;
   many.request.max_wait_ms = 10'000;
@@ -78,7 +78,7 @@ TEST_F(Sessions, give_each_partition_its_turn) {
   for (int32_t partition = 0; partition < 3; ++partition) produce(std::string(1000, 'x'), partition);
   std::vector<int32_t> firsts;
   for (int32_t epoch = 1; epoch <= 6; ++epoch) {
-    FetchMany many("t", {});
+    MultiPartitionFetch many("t", {});
     many.request.session_id = id;
     many.request.session_epoch = epoch;
     many.request.max_bytes = 100;
@@ -96,7 +96,7 @@ TEST_F(Sessions, give_each_partition_its_turn) {
 TEST_F(Sessions, complete_a_waiting_fetch_before_they_end) {
   for (const int32_t epoch : {0, -1}) {
     const int32_t id = begin();
-    FetchMany waiting("t", {});
+    MultiPartitionFetch waiting("t", {});
     waiting.request.session_id = id;
     waiting.request.session_epoch = 1;
     waiting.request.max_wait_ms = 1'000'000;
@@ -104,7 +104,7 @@ TEST_F(Sessions, complete_a_waiting_fetch_before_they_end) {
     host.send(other, waiting.request, 12);
     host.settle();
     ASSERT_FALSE(host.has_response(other));
-    FetchMany fresh("t", {{0, 0}});
+    MultiPartitionFetch fresh("t", {{0, 0}});
     fresh.request.session_id = id;
     fresh.request.session_epoch = epoch;
     EXPECT_EQ(fetch(fresh.request).error_code, 0);
@@ -115,7 +115,7 @@ TEST_F(Sessions, complete_a_waiting_fetch_before_they_end) {
 
 TEST_F(Sessions, refuse_unknown_ids_and_wrong_epochs) {
   const int32_t id = begin();
-  FetchMany many("t", {});
+  MultiPartitionFetch many("t", {});
   many.request.session_id = id;
   many.request.session_epoch = 7;
   EXPECT_EQ(fetch(many.request).error_code, code(ErrorCode::invalid_fetch_session_epoch));
@@ -134,7 +134,7 @@ TEST_F(Sessions, forget_partitions) {
   const int32_t id = begin();
   produce("a", 0);
   produce("b", 1);
-  FetchMany many("t", {});
+  MultiPartitionFetch many("t", {});
   const std::vector<int32_t> gone = {0};
   std::vector<FetchRequest::ForgottenTopic> forgotten(1);
   forgotten[0].topic = "t";
@@ -146,7 +146,7 @@ TEST_F(Sessions, forget_partitions) {
 }
 
 TEST_F(Sessions, notice_a_topic_that_is_created_later) {
-  FetchMany all("later", {{0, 0}});
+  MultiPartitionFetch all("later", {{0, 0}});
   all.request.session_epoch = 0;
   const auto& first = fetch(all.request);
   ASSERT_THAT(partitions_of(first), ElementsAre(0));
@@ -163,7 +163,7 @@ TEST_F(Sessions, are_bounded_and_further_clients_fetch_without_one) {
   BrokerHost small(BrokerHost::Settings{{"max.incremental.fetch.session.cache.slots", "2"}});
   small.create_topic("t", 1);
   const ConnectionId one = small.connect();
-  FetchMany all("t", {{0, 0}});
+  MultiPartitionFetch all("t", {{0, 0}});
   all.request.session_epoch = 0;
   EXPECT_NE(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
   EXPECT_NE(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
@@ -178,12 +178,12 @@ TEST_F(Sessions, never_miss_a_record_while_a_fetch_waits) {
   const int32_t id = begin();
   int64_t offset = 0;
   for (int32_t epoch = 1; epoch < 200; ++epoch) {
-    FetchMany many("t", {{0, offset}});
+    MultiPartitionFetch many("t", {{0, offset}});
     many.request.session_id = id;
     many.request.session_epoch = epoch;
     many.request.max_wait_ms = 100'000;
     const bool before = epoch % 3 == 0;
-    const ProduceOne one("t", 0, make_batch());
+    const SinglePartitionProduce one("t", 0, make_batch());
     if (before) host.send(producer, one.request, 9);
     host.send(client, many.request, 12);
     if (!before) host.send(producer, one.request, 9);

@@ -19,7 +19,7 @@ TEST_F(Fetch, reads_from_an_offset_in_every_version) {
   for (int i = 0; i < 4; ++i) produce("v" + std::to_string(i));
   for (wire::Version version = 4; version <= 18; ++version) {
     const TopicId id = version >= 13 ? host.topic_id("t") : TopicId();
-    const auto& response = only(fetch(FetchOne("t", 0, 2, id).request, version));
+    const auto& response = only(fetch(SinglePartitionFetch("t", 0, 2, id).request, version));
     EXPECT_EQ(response.error_code, 0) << version;
     EXPECT_EQ(response.high_watermark, 4);
     EXPECT_EQ(response.last_stable_offset, 4);
@@ -30,12 +30,12 @@ TEST_F(Fetch, reads_from_an_offset_in_every_version) {
 TEST_F(Fetch, sends_large_reads_as_slices_of_the_file) {
   produce(std::string(100'000, 'x'));
   EXPECT_EQ(host.sliced_bytes(), 0U);
-  EXPECT_THAT(records_of(only(fetch(FetchOne("t", 0, 0).request))), SizeIs(1));
+  EXPECT_THAT(records_of(only(fetch(SinglePartitionFetch("t", 0, 0).request))), SizeIs(1));
   EXPECT_GT(host.sliced_bytes(), 100'000U);
 }
 
 TEST_F(Fetch, waits_for_records_and_is_woken_by_them) {
-  host.send(client, FetchOne("t", 0, 0).request, 12);
+  host.send(client, SinglePartitionFetch("t", 0, 0).request, 12);
   host.settle();
   EXPECT_FALSE(host.has_response(client));
   produce("there", 1);
@@ -46,7 +46,7 @@ TEST_F(Fetch, waits_for_records_and_is_woken_by_them) {
 }
 
 TEST_F(Fetch, is_answered_without_records_after_its_maximal_wait) {
-  host.send(client, FetchOne("t", 0, 0).request, 12);
+  host.send(client, SinglePartitionFetch("t", 0, 0).request, 12);
   host.pass(Duration::from_ms(499));
   EXPECT_FALSE(host.has_response(client));
   host.pass(Duration::from_ms(2));
@@ -58,7 +58,7 @@ TEST_F(Fetch, is_answered_without_records_after_its_maximal_wait) {
 }
 
 TEST_F(Fetch, waits_for_its_minimal_size) {
-  FetchOne one("t", 0, 0);
+  SinglePartitionFetch one("t", 0, 0);
   one.request.min_bytes = 140;
   host.send(client, one.request, 12);
   host.settle();
@@ -71,7 +71,7 @@ TEST_F(Fetch, waits_for_its_minimal_size) {
 
 TEST_F(Fetch, gives_at_least_one_batch_and_otherwise_keeps_to_the_maximal_size) {
   for (int32_t partition = 0; partition < 3; ++partition) produce(std::string(10'000, 'x'), partition);
-  FetchMany many("t", {{0, 0}, {1, 0}, {2, 0}});
+  MultiPartitionFetch many("t", {{0, 0}, {1, 0}, {2, 0}});
   many.request.max_bytes = 100;
   const auto& tiny = fetch(many.request);
   ASSERT_THAT(partitions_of(tiny), ElementsAre(0, 1, 2));
@@ -86,16 +86,16 @@ TEST_F(Fetch, gives_at_least_one_batch_and_otherwise_keeps_to_the_maximal_size) 
 
 TEST_F(Fetch, reports_an_error_for_each_partition) {
   produce("a");
-  FetchOne beyond("t", 0, 2);
+  SinglePartitionFetch beyond("t", 0, 2);
   EXPECT_EQ(only(fetch(beyond.request)).error_code, code(ErrorCode::offset_out_of_range));
-  EXPECT_EQ(only(fetch(FetchOne("nowhere", 0, 0).request)).error_code, code(ErrorCode::unknown_topic_or_partition));
-  EXPECT_EQ(only(fetch(FetchOne("t", 9, 0).request)).error_code, code(ErrorCode::unknown_topic_or_partition));
-  EXPECT_EQ(only(fetch(FetchOne("", 0, 0, Uuid{{9}}).request, 13)).error_code, code(ErrorCode::unknown_topic_id));
-  FetchOne fenced("t", 0, 0);
+  EXPECT_EQ(only(fetch(SinglePartitionFetch("nowhere", 0, 0).request)).error_code, code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_EQ(only(fetch(SinglePartitionFetch("t", 9, 0).request)).error_code, code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_EQ(only(fetch(SinglePartitionFetch("", 0, 0, Uuid{{9}}).request, 13)).error_code, code(ErrorCode::unknown_topic_id));
+  SinglePartitionFetch fenced("t", 0, 0);
   const int32_t epoch = host.broker().image()->find_topic("t")->partitions[0].leader_epoch.value();
   fenced.partitions[0].current_leader_epoch = epoch + 1;
   EXPECT_EQ(only(fetch(fenced.request)).error_code, code(ErrorCode::unknown_leader_epoch));
-  FetchOne follower("t", 0, 0);
+  SinglePartitionFetch follower("t", 0, 0);
   follower.request.replica_id = 2;
   EXPECT_EQ(only(fetch(follower.request)).error_code, code(ErrorCode::not_leader_or_follower));
 }
@@ -103,7 +103,7 @@ TEST_F(Fetch, reports_an_error_for_each_partition) {
 TEST_F(Fetch, names_the_leader_and_its_address_since_version_16) {
   const TopicId id = host.topic_id("t");
   for (wire::Version version = 13; version <= 18; ++version) {
-    FetchOne misled("t", 0, 0, id);
+    SinglePartitionFetch misled("t", 0, 0, id);
     (version < 15 ? misled.request.replica_id : misled.request.replica_state.replica_id) = 2;
     const auto& response = fetch(misled.request, version);
     EXPECT_EQ(only(response).error_code, code(ErrorCode::not_leader_or_follower)) << version;
@@ -113,7 +113,7 @@ TEST_F(Fetch, names_the_leader_and_its_address_since_version_16) {
     EXPECT_EQ(response.node_endpoints[0].node_id, 1);
     EXPECT_EQ(response.node_endpoints[0].host.view(), "here");
     EXPECT_EQ(response.node_endpoints[0].port, 9092);
-    EXPECT_TRUE(fetch(FetchOne("t", 7, 0, id).request, version)
+    EXPECT_TRUE(fetch(SinglePartitionFetch("t", 7, 0, id).request, version)
                     .node_endpoints.empty());  // this error does not concern the leader
   }
 }
@@ -126,7 +126,7 @@ TEST_F(Fetch, reports_where_the_log_diverges_from_what_the_reader_has) {
   producer = host.connect();
   client = host.connect();
   produce("b");
-  FetchOne one("t", 0, 2);
+  SinglePartitionFetch one("t", 0, 2);
   one.partitions[0].last_fetched_epoch = epoch;
   const auto& response = only(fetch(one.request));
   EXPECT_EQ(response.diverging_epoch.epoch, epoch);
@@ -139,7 +139,7 @@ TEST_F(Fetch, checks_records_of_an_earlier_process_in_a_job) {
   host.start();
   client = host.connect();
   host.jobs_run = false;
-  FetchOne one("t", 0, 0);
+  SinglePartitionFetch one("t", 0, 0);
   one.request.max_wait_ms = 0;
   host.send(client, one.request, 12);
   host.turn();
@@ -156,11 +156,11 @@ TEST_F(Fetch, reports_a_disk_that_does_not_give_the_records) {
   host.stop();
   host.start();
   client = host.connect();
-  FetchOne end("t", 0, 20);
+  SinglePartitionFetch end("t", 0, 20);
   end.request.max_wait_ms = 0;
   host.call<FetchResponse>(client, end.request, 12);  // the log is loaded
   host.disk().faults().add({.operation = IoOperation::read, .permanent = true, .path_contains = "t-0/"});
-  FetchOne one("t", 0, 0);
+  SinglePartitionFetch one("t", 0, 0);
   one.request.max_wait_ms = 30'000;
   host.send(client, one.request, 12);
   host.settle();
@@ -170,7 +170,7 @@ TEST_F(Fetch, reports_a_disk_that_does_not_give_the_records) {
 }
 
 TEST_F(Fetch, is_dropped_when_its_client_goes) {
-  FetchOne one("t", 0, 0);
+  SinglePartitionFetch one("t", 0, 0);
   one.request.max_wait_ms = INT32_MAX;
   host.send(client, one.request, 12);
   host.settle();
@@ -178,13 +178,13 @@ TEST_F(Fetch, is_dropped_when_its_client_goes) {
   host.pass(Duration::from_s(6));
   produce("x");
   client = host.connect();
-  EXPECT_THAT(records_of(only(fetch(FetchOne("t", 0, 0).request))), SizeIs(1));
+  EXPECT_THAT(records_of(only(fetch(SinglePartitionFetch("t", 0, 0).request))), SizeIs(1));
 }
 
 TEST_F(Fetch, is_answered_after_earlier_requests_of_its_connection) {
   produce("a");
-  host.send(client, FetchOne("t", 1, 0).request, 12);  // has nothing to read yet
-  host.send(client, FetchOne("t", 0, 0).request, 12);  // has something to read
+  host.send(client, SinglePartitionFetch("t", 1, 0).request, 12);  // has nothing to read yet
+  host.send(client, SinglePartitionFetch("t", 0, 0).request, 12);  // has something to read
   host.settle();
   EXPECT_FALSE(host.has_response(client));
   produce("b", 1);

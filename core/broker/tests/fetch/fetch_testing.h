@@ -19,7 +19,7 @@ class FetchTest : public testing::Test {
     client = host.connect();
   }
   void produce(const std::string& value, int32_t partition = 0, const std::string& topic = "t") {
-    const ProduceOne one(topic, partition, make_batch({.value = value}));
+    const SinglePartitionProduce one(topic, partition, make_batch({.value = value}));
     ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
   }
   const wire::FetchResponse& fetch(const wire::FetchRequest& request, wire::Version version = 12) {
@@ -32,8 +32,8 @@ class FetchTest : public testing::Test {
 };
 
 // A request of many partitions of one topic.
-struct FetchMany {
-  FetchMany(std::string topic, const std::vector<std::pair<int32_t, int64_t>>& offsets, TopicId id = {})
+struct MultiPartitionFetch {
+  MultiPartitionFetch(std::string topic, const std::vector<std::pair<int32_t, int64_t>>& offsets, TopicId id = {})
       : name(std::move(topic)) {
     for (const auto& [partition, offset] : offsets) {
       partitions.emplace_back();

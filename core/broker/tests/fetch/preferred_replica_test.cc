@@ -12,7 +12,7 @@ namespace {
 class PreferredReplica : public testing::Test {
  protected:
   const wire::FetchResponse::Partition& fetch(const std::string& topic, const std::string& rack, int64_t offset = 0) {
-    FetchOne one(topic, 0, offset);
+    SinglePartitionFetch one(topic, 0, offset);
     one.request.rack_id = std::string_view(rack);
     one.request.max_wait_ms = 0;
     return only(host.call<wire::FetchResponse>(host.client, one.request, 12));
@@ -31,7 +31,7 @@ class PreferredReplica : public testing::Test {
     host.send_to_broker({.what = ReplicationMessage{ReplicationRequest{.broker_epoch = 5, .partitions = {follower}}}});
   }
 
-  WithOtherNode host{{{"broker.rack", "here"},
+  TwoNodeHost host{{{"broker.rack", "here"},
                       {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}}};
 };
 
@@ -52,13 +52,13 @@ TEST_F(PreferredReplica, is_chosen_by_the_leader_while_it_is_in_the_isr) {
 TEST_F(PreferredReplica, is_named_again_to_a_consumer_that_comes_back) {
   host.create_on("t", {1, 2});
   follow("t", 0, 0);
-  FetchMany first("t", {{0, 0}});
+  MultiPartitionFetch first("t", {{0, 0}});
   first.request.rack_id = "there";
   first.request.session_epoch = 0;
   const int32_t session = host.call<wire::FetchResponse>(host.client, first.request, 12).session_id;
   ASSERT_NE(session, 0);
   for (int32_t epoch = 1; epoch <= 2; ++epoch) {
-    FetchMany next("t", {});
+    MultiPartitionFetch next("t", {});
     next.request.rack_id = "there";
     next.request.session_id = session;
     next.request.session_epoch = epoch;
@@ -71,7 +71,7 @@ TEST_F(PreferredReplica, is_named_again_to_a_consumer_that_comes_back) {
 TEST_F(PreferredReplica, is_named_only_for_records_that_it_has) {
   host.create_on("t", {1, 2});
   for (int i = 0; i < 3; ++i) {
-    ProduceOne one("t", 0, make_batch({.value = "a"}));
+    SinglePartitionProduce one("t", 0, make_batch({.value = "a"}));
     one.request.acks = 1;
     ASSERT_EQ(only(host.call<wire::ProduceResponse>(host.client, one.request, 9)).error_code, 0);
   }
@@ -91,7 +91,7 @@ TEST_F(PreferredReplica, serves_while_it_is_in_sync) {
 // A consumer that waits at a follower must not wait there until the follower has caught up.
 TEST_F(PreferredReplica, sends_waiting_consumers_away_when_it_falls_behind) {
   host.create_on("t", {2, 1});
-  FetchOne waiting("t", 0, 0);
+  SinglePartitionFetch waiting("t", 0, 0);
   waiting.request.rack_id = "here";
   waiting.request.max_wait_ms = 1'000'000;
   host.send(host.client, waiting.request, 12);

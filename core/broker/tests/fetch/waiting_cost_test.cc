@@ -28,7 +28,7 @@ class WaitingCost : public testing::TestWithParam<bool> {
   }
 
   void append(int32_t partition) {
-    const ProduceOne one("t", partition, make_batch());
+    const SinglePartitionProduce one("t", partition, make_batch());
     ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
   }
 

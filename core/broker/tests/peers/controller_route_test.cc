@@ -74,7 +74,7 @@ class Route : public testing::Test {
 
   Instant now;
   ScriptedLocal local;
-  ControllerRoute route{{.self = kSelf, .single_node = false, .controller = &local}, now};
+  ControllerRouter route{{.self = kSelf, .single_node = false, .controller = &local}, now};
 };
 
 TEST_F(Route, waits_until_there_is_a_leader) {
@@ -213,7 +213,7 @@ TEST_F(Route, returns_responses_to_the_sender) {
 }
 
 TEST_F(Route, of_a_single_node_cluster_is_local) {
-  ControllerRoute single_node({.self = kSelf, .single_node = true, .controller = &local}, now);
+  ControllerRouter single_node({.self = kSelf, .single_node = true, .controller = &local}, now);
   EXPECT_EQ(single_node.send(heartbeat(1)), ControllerRequestId(1));
   EXPECT_EQ(local.requests.size(), 1U);
   local.replies.push_back({ControllerRequestId(1), response(ErrorCode::not_controller)});

@@ -15,7 +15,7 @@ class Isr : public testing::Test {
 
   void send(int32_t sequence, int16_t acks = -1) {
     const std::string batch = make_batch({.producer = ProducerId(7), .sequence = sequence});
-    host.send(host.client, ProduceOne("t", 0, batch, acks).request, 9);
+    host.send(host.client, SinglePartitionProduce("t", 0, batch, acks).request, 9);
     host.settle();
   }
   ErrorCode produce_error() {
@@ -31,7 +31,7 @@ class Isr : public testing::Test {
                                                  .partition_epoch = partition.partition_epoch,
                                                  .log_start = {},
                                                  .log_end = {}};
-    const int64_t epoch = host.broker().image()->find_broker(WithOtherNode::kOther)->epoch;
+    const int64_t epoch = host.broker().image()->find_broker(TwoNodeHost::kOther)->epoch;
     host.send_to_broker(
         {.what = ReplicationMessage{ReplicationRequest{.broker_epoch = epoch, .partitions = {follower}}}});
     const ReplicationProgress::Partition has{
@@ -60,7 +60,7 @@ class Isr : public testing::Test {
     ASSERT_EQ(host.partition("t").isr().size(), 1U);
   }
 
-  WithOtherNode host{{{"min.insync.replicas", "2"}}};
+  TwoNodeHost host{{{"min.insync.replicas", "2"}}};
 
  private:
   uint64_t streams_ = 0;
@@ -110,7 +110,7 @@ TEST_F(Isr, an_offset_is_out_of_range_only_after_the_leadership_is_confirmed) {
   for (const int32_t session_epoch : {-1, 0}) {
     for (const int32_t wait_ms : {0, 500}) {
       SCOPED_TRACE(testing::Message() << "session epoch " << session_epoch << ", " << wait_ms << " ms");
-      FetchOne ahead("t", 0, 7);
+      SinglePartitionFetch ahead("t", 0, 7);
       ahead.request.session_epoch = session_epoch;
       ahead.request.max_wait_ms = wait_ms;
       host.send(host.client, ahead.request, 12);
@@ -133,7 +133,7 @@ TEST_F(Isr, an_offset_is_out_of_range_only_after_the_leadership_is_confirmed) {
 TEST_F(Isr, a_fetch_that_is_ahead_everywhere_reads_each_partition_a_few_times) {
   constexpr int32_t kPartitions = 200;
   host.create_on("wide", {1, 2}, kPartitions);
-  FetchOne ahead("wide", 0, 7);
+  SinglePartitionFetch ahead("wide", 0, 7);
   ahead.partitions.resize(kPartitions, ahead.partitions[0]);
   for (int32_t index = 0; index < kPartitions; ++index) ahead.partitions[static_cast<size_t>(index)].partition = index;
   ahead.topics[0].partitions = ahead.partitions;
@@ -168,7 +168,7 @@ TEST_F(Isr, each_partition_of_a_request_gets_the_outcome_of_its_own_probe) {
 
 TEST_F(Isr, a_session_probes_again_when_its_topic_was_recreated) {
   follow(0);
-  FetchOne ahead("t", 0, 7);
+  SinglePartitionFetch ahead("t", 0, 7);
   ahead.request.session_epoch = 0;
   host.send(host.client, ahead.request, 12);
   host.pass(Duration::from_ms(300));

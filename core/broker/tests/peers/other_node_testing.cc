@@ -18,7 +18,7 @@ BrokerHost::Settings with_long_session(BrokerHost::Settings settings) {
 
 }  // namespace
 
-WithOtherNode::WithOtherNode(Settings settings)
+TwoNodeHost::TwoNodeHost(Settings settings)
     : TransactionHost(with_long_session(std::move(settings)), std::vector{BrokerId(1)}) {
   broker().peer_opened(kOther, incarnation_);
   const ControllerResponse registered = send_to_controller({RegisterBroker{.id = kOther,
@@ -31,12 +31,12 @@ WithOtherNode::WithOtherNode(Settings settings)
   heartbeat();
 }
 
-void WithOtherNode::send_to_broker(PeerMessage message) {
+void TwoNodeHost::send_to_broker(PeerMessage message) {
   broker().peer_message(kOther, std::move(message));
   settle();
 }
 
-std::vector<PeerMessage> WithOtherNode::take_messages() {
+std::vector<PeerMessage> TwoNodeHost::take_messages() {
   settle();
   std::vector<PeerMessage> taken;
   for (PeerEnvelope& envelope : std::exchange(messages, {})) {
@@ -45,19 +45,19 @@ std::vector<PeerMessage> WithOtherNode::take_messages() {
   return taken;
 }
 
-PeerMessage WithOtherNode::take_message() {
+PeerMessage TwoNodeHost::take_message() {
   std::vector<PeerMessage> taken = take_messages();
   if (taken.size() != 1) throw std::runtime_error("received " + std::to_string(taken.size()) + " messages");
   return std::move(taken.front());
 }
 
-void WithOtherNode::renew_link() {
-  broker().peer_closed(kOther, PeerLoss::link);
+void TwoNodeHost::renew_link() {
+  broker().peer_closed(kOther, PeerCloseReason::link);
   broker().peer_opened(kOther, incarnation_);
   settle();
 }
 
-ControllerResponse WithOtherNode::send_to_controller(ControllerRequest request) {
+ControllerResponse TwoNodeHost::send_to_controller(ControllerRequest request) {
   send_to_broker(
       {.correlation_id = ++last_correlation_id_, .timeout = Duration::from_s(1), .what = std::move(request)});
   const auto reply = std::ranges::find(messages, last_correlation_id_,
@@ -70,7 +70,7 @@ ControllerResponse WithOtherNode::send_to_controller(ControllerRequest request) 
 }
 
 // The controller unfences only a node that follows the metadata log.
-void WithOtherNode::heartbeat(bool wants_fence) {
+void TwoNodeHost::heartbeat(bool wants_fence) {
   const Voter self{.id = kOther, .directory = Uuid{{2}}};
   send_to_broker({.what = QuorumMessage(
                       StreamRequest{.epoch = broker().quorum().epoch, .node = self, .may_vote = false, .log = {}})});
@@ -78,16 +78,16 @@ void WithOtherNode::heartbeat(bool wants_fence) {
       .id = kOther, .epoch = epoch_, .metadata_end = broker().image()->end(), .wants_fence = wants_fence}});
 }
 
-void WithOtherNode::renew_leadership() {
+void TwoNodeHost::renew_leadership() {
   heartbeat(true);
   heartbeat();
 }
 
-void WithOtherNode::create_on_peer(std::string_view name, int32_t partition_count) {
+void TwoNodeHost::create_on_peer(std::string_view name, int32_t partition_count) {
   create_on(name, {kOther.value()}, partition_count);
 }
 
-void WithOtherNode::set_isr(std::string_view name, const std::vector<int32_t>& nodes) {
+void TwoNodeHost::set_isr(std::string_view name, const std::vector<int32_t>& nodes) {
   AlterPartition::Partition wanted{.topic = topic_id(name),
                                    .index = PartitionIndex(0),
                                    .leader_epoch = partition(name).leader_epoch,
@@ -99,7 +99,7 @@ void WithOtherNode::set_isr(std::string_view name, const std::vector<int32_t>& n
   EXPECT_EQ(std::get<AlterPartitionResult>(response.what).errors, std::vector{ErrorCode::none});
 }
 
-void WithOtherNode::create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count) {
+void TwoNodeHost::create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count) {
   std::vector<wire::CreateTopicsRequest::Assignment> assignments(static_cast<size_t>(partition_count));
   for (int32_t index = 0; index < partition_count; ++index) {
     assignments[static_cast<size_t>(index)] = {.partition_index = index, .broker_ids = nodes};
@@ -113,7 +113,7 @@ void WithOtherNode::create_on(std::string_view name, const std::vector<int32_t>&
   EXPECT_EQ(call<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code, 0);
 }
 
-void WithOtherNode::add_partition_on_peer(std::string_view name) {
+void TwoNodeHost::add_partition_on_peer(std::string_view name) {
   const int32_t node = kOther.value();
   wire::CreatePartitionsRequest::Assignment assignment;
   assignment.broker_ids = std::span(&node, 1);
@@ -126,7 +126,7 @@ void WithOtherNode::add_partition_on_peer(std::string_view name) {
   EXPECT_EQ(call<wire::CreatePartitionsResponse>(client, request, 3).results[0].error_code, 0);
 }
 
-const PartitionImage& WithOtherNode::partition(std::string_view topic, int32_t index) {
+const PartitionImage& TwoNodeHost::partition(std::string_view topic, int32_t index) {
   return *broker().image()->find_topic(topic)->find(PartitionIndex(index));
 }
 

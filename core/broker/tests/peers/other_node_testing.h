@@ -2,7 +2,7 @@
 // coordinators of TransactionHost. Node 2 is the test: it receives the broker's messages, and responds or does not.
 // Its rack is "there".
 //
-//   WithOtherNode host;
+//   TwoNodeHost host;
 //   host.create_on_peer("far");                     // on node 2
 //   const PeerMessage request = host.take_message();        // the only message since the last call
 //   host.send_to_broker({.correlation_id = request.correlation_id, .what = TransactionCheckResult{...}});
@@ -15,8 +15,8 @@
 
 namespace ottla {
 
-struct WithOtherNode : TransactionHost {
-  explicit WithOtherNode(Settings settings = {});
+struct TwoNodeHost : TransactionHost {
+  explicit TwoNodeHost(Settings settings = {});
 
   static constexpr BrokerId kOther{2};
   void send_to_broker(PeerMessage message);

@@ -25,7 +25,7 @@ class Requests : public testing::Test {
   // What the leader has.
   void make() {
     leader = *cluster->leader();
-    requests.emplace(QuorumRequests::Options{.self = (*cluster)[leader].voter.id,
+    requests.emplace(QuorumRequestHandler::Options{.self = (*cluster)[leader].voter.id,
                                              .cluster_id = &kClusterId,
                                              .controller = controller.runtime.get(),
                                              .quorum = (*cluster)[leader].quorum.get(),
@@ -84,7 +84,7 @@ class Requests : public testing::Test {
   std::unique_ptr<QuorumCluster> cluster;
   controller_testing::TestCluster controller;  // it has broker 1 and no part in the quorum
   std::vector<BrokerListener> listeners{{"PLAINTEXT", "here", 9092}, {"CONTROLLER", "here", 9093, true}};
-  std::optional<QuorumRequests> requests;
+  std::optional<QuorumRequestHandler> requests;
   size_t leader = 0;
   ControllerResponse response;
   Duration waited{};
@@ -198,7 +198,7 @@ TEST_F(Requests, describe_the_quorum) {
 
   // A node that does not lead returns NOT_CONTROLLER.
   leader = (leader + 1) % 3;
-  requests.emplace(QuorumRequests::Options{.self = voter(leader).id,
+  requests.emplace(QuorumRequestHandler::Options{.self = voter(leader).id,
                                            .cluster_id = &kClusterId,
                                            .controller = controller.runtime.get(),
                                            .quorum = (*cluster)[leader].quorum.get(),

@@ -34,7 +34,7 @@ class MarkersElsewhere : public testing::Test {
     host.send_to_broker({.correlation_id = request.correlation_id, .what = TransactionCheckResult{.errors = {error}}});
   }
 
-  WithOtherNode host;
+  TwoNodeHost host;
   ProducerIdAndEpoch producer;
 };
 
@@ -155,7 +155,7 @@ class CoordinatorElsewhere : public testing::Test {
     while (coordinating_partition(id, 2) != PartitionIndex(1)) id += "d";
   }
   void send(wire::Version version, int32_t sequence = 0) {
-    ProduceOne one(
+    SinglePartitionProduce one(
         "a", 0,
         make_batch(
             {.producer = producer.producer, .epoch = producer.epoch, .sequence = sequence, .transactional = true}));
@@ -185,7 +185,7 @@ class CoordinatorElsewhere : public testing::Test {
     return std::get<TransactionCheckResult>(response.what).errors.at(0);
   }
 
-  WithOtherNode host;
+  TwoNodeHost host;
   std::string id = "i";
   ProducerIdAndEpoch producer{ProducerId(77), ProducerEpoch(3)};
 };
@@ -257,7 +257,7 @@ TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_response_is_l
   sim::SeededEntropy entropy(1);
   Services services(BrokerId(1), settings, host.log(), entropy);
   services.image = host.broker().image();
-  TransactionRoute route(services);
+  TransactionRouter route(services);
   TransactionCheck check{.id = id, .producer = producer, .partitions = {}};
   constexpr auto kInFirstPart = static_cast<int32_t>(limits::kPeerPartitionsMax);
   for (int32_t index = 0; index <= kInFirstPart; ++index) check.partitions.push_back({"a", PartitionIndex(index)});
@@ -266,11 +266,11 @@ TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_response_is_l
   std::vector<PeerEnvelope> request;
   route.collect(request);
   ASSERT_EQ(request.size(), 2U);
-  route.receive(WithOtherNode::kOther,
+  route.receive(TwoNodeHost::kOther,
                 {.correlation_id = request[0].message.correlation_id,
                  .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
                                                 .coordinator_epoch = LeaderEpoch(5)}});
-  route.peer_closed(WithOtherNode::kOther);
+  route.peer_closed(TwoNodeHost::kOther);
   ASSERT_EQ(response.errors.size(), limits::kPeerPartitionsMax + 1);
   EXPECT_EQ(response.errors.back(), ErrorCode::network_exception);
   EXPECT_EQ(response.coordinator_epoch, LeaderEpoch(5));

@@ -26,11 +26,11 @@ class Produce : public testing::Test {
   }
   const ProduceResponse::Partition& produce(const std::string& batch, wire::Version version = 9,
                                             const std::string& topic = "t", int16_t acks = -1) {
-    const ProduceOne one(topic, 0, batch, acks);
+    const SinglePartitionProduce one(topic, 0, batch, acks);
     return only(host.call<ProduceResponse>(client, one.request, version));
   }
   std::vector<std::pair<int64_t, std::string>> fetched(const std::string& topic = "t") {
-    FetchOne fetch(topic, 0, 0);
+    SinglePartitionFetch fetch(topic, 0, 0);
     fetch.request.max_wait_ms = 0;
     return records_of(only(host.call<FetchResponse>(client, fetch.request, 12)));
   }
@@ -48,7 +48,7 @@ TEST_F(Produce, stores_records_in_every_version) {
     EXPECT_EQ(response.log_append_time_ms, -1);
     next += 2;
   }
-  const ProduceOne by_id("", 0, make_batch({.value = "last"}), -1, host.topic_id("t"));
+  const SinglePartitionProduce by_id("", 0, make_batch({.value = "last"}), -1, host.topic_id("t"));
   EXPECT_EQ(only(host.call<ProduceResponse>(client, by_id.request, 13)).base_offset, next);
   const auto records = fetched();
   ASSERT_EQ(records.size(), 21U);
@@ -59,7 +59,7 @@ TEST_F(Produce, stores_records_in_every_version) {
 TEST_F(Produce, waits_for_the_disk_if_the_topic_is_persisted) {
   host.jobs_run = false;
   for (const int16_t acks : {int16_t{1}, int16_t{-1}}) {
-    host.send(client, ProduceOne("t", 0, make_batch(), acks).request, 9);
+    host.send(client, SinglePartitionProduce("t", 0, make_batch(), acks).request, 9);
     host.settle();
     EXPECT_FALSE(host.has_response(client));
     EXPECT_GT(host.job_count(), 0U);
@@ -73,14 +73,14 @@ TEST_F(Produce, waits_for_the_disk_if_the_topic_is_persisted) {
 TEST_F(Produce, is_answered_at_once_if_the_topic_is_replicated) {
   host.create_topic("fast", 1, {{"ottla.durability", "replicated"}});
   host.jobs_run = false;
-  host.send(client, ProduceOne("fast", 0, make_batch(), -1).request, 9);
+  host.send(client, SinglePartitionProduce("fast", 0, make_batch(), -1).request, 9);
   host.turn();
   EXPECT_TRUE(host.has_response(client));
 }
 
 TEST_F(Produce, needs_one_sync_round_for_many_requests) {
   host.jobs_run = false;
-  for (int i = 0; i < 20; ++i) host.send(client, ProduceOne("t", 0, make_batch(), -1).request, 9);
+  for (int i = 0; i < 20; ++i) host.send(client, SinglePartitionProduce("t", 0, make_batch(), -1).request, 9);
   host.turn();
   EXPECT_EQ(host.job_count(), 1U);
   host.run_jobs();
@@ -89,11 +89,11 @@ TEST_F(Produce, needs_one_sync_round_for_many_requests) {
 }
 
 TEST_F(Produce, with_acks_0_gets_no_response_and_closes_the_connection_on_an_error) {
-  host.send(client, ProduceOne("t", 0, make_batch({.value = "quiet"}), 0).request, 9);
+  host.send(client, SinglePartitionProduce("t", 0, make_batch({.value = "quiet"}), 0).request, 9);
   host.settle();
   EXPECT_FALSE(host.has_response(client));
   EXPECT_THAT(fetched(), ElementsAre(Pair(0, "quiet")));
-  host.send(client, ProduceOne("nowhere", 0, make_batch(), 0).request, 9);
+  host.send(client, SinglePartitionProduce("nowhere", 0, make_batch(), 0).request, 9);
   host.settle();
   EXPECT_TRUE(host.closed(client));
 }
@@ -101,10 +101,10 @@ TEST_F(Produce, with_acks_0_gets_no_response_and_closes_the_connection_on_an_err
 TEST_F(Produce, refuses_unknown_partitions_and_invalid_acks) {
   EXPECT_EQ(produce(make_batch(), 9, "t", 2).error_code, code(ErrorCode::invalid_required_acks));
   EXPECT_EQ(produce(make_batch(), 9, "nowhere").error_code, code(ErrorCode::unknown_topic_or_partition));
-  const ProduceOne no_partition("t", 7, make_batch());
+  const SinglePartitionProduce no_partition("t", 7, make_batch());
   EXPECT_EQ(only(host.call<ProduceResponse>(client, no_partition.request, 9)).error_code,
             code(ErrorCode::unknown_topic_or_partition));
-  const ProduceOne no_id("", 0, make_batch(), -1, Uuid{{1, 2, 3}});
+  const SinglePartitionProduce no_id("", 0, make_batch(), -1, Uuid{{1, 2, 3}});
   EXPECT_EQ(only(host.call<ProduceResponse>(client, no_id.request, 13)).error_code, code(ErrorCode::unknown_topic_id));
   EXPECT_THAT(fetched(), SizeIs(0));
 }
@@ -179,7 +179,7 @@ TEST_F(Produce, stores_batches_as_sent_or_compressed_as_the_topic_says) {
                         9, topic)
                     .error_code,
                 0);
-      const auto& partition = only(host.call<FetchResponse>(client, FetchOne(topic, 0, 0).request, 12));
+      const auto& partition = only(host.call<FetchResponse>(client, SinglePartitionFetch(topic, 0, 0).request, 12));
       EXPECT_THAT(records_of(partition), SizeIs(5)) << topic;
       const auto batch = BatchView::only(partition.records->view());
       ASSERT_TRUE(batch.ok());
@@ -196,8 +196,8 @@ TEST_F(Produce, checks_a_large_compressed_batch_in_a_job_and_keeps_the_order) {
   host.jobs_run = false;
   const std::string bomb =
       make_batch({.count = 10, .value = std::string(100'000, 'x'), .compression = CompressionType::gzip});
-  host.send(client, ProduceOne("t", 0, bomb).request, 9);
-  host.send(client, ProduceOne("t", 0, make_batch({.value = "behind"})).request, 9);
+  host.send(client, SinglePartitionProduce("t", 0, bomb).request, 9);
+  host.send(client, SinglePartitionProduce("t", 0, make_batch({.value = "behind"})).request, 9);
   host.turn();
   EXPECT_EQ(host.job_count(), 1U);  // no sync: nothing was appended yet
   host.jobs_run = true;
@@ -214,7 +214,7 @@ TEST_F(Produce, compresses_batches_in_a_job) {
   const auto jobs_for = [&](const std::string& topic, size_t size, CompressionType compression) {
     host.jobs_run = false;
     const auto batch = make_batch({.value = std::string(size, 'x'), .compression = compression});
-    host.send(client, ProduceOne(topic, 0, batch, 1).request, 9);
+    host.send(client, SinglePartitionProduce(topic, 0, batch, 1).request, 9);
     host.turn();
     const size_t count = host.job_count();
     host.jobs_run = true;
@@ -263,7 +263,7 @@ TEST_F(Produce, keeps_acknowledged_records_through_a_power_loss) {
 
 TEST_F(Produce, times_out_when_the_disk_does_not_sync_in_time) {
   host.jobs_run = false;
-  host.send(client, ProduceOne("t", 0, make_batch()).request, 9);
+  host.send(client, SinglePartitionProduce("t", 0, make_batch()).request, 9);
   host.turn();
   host.pass(Duration::from_ms(1001));
   EXPECT_EQ(only(host.receive<ProduceResponse>(client)).error_code, code(ErrorCode::request_timed_out));
@@ -271,7 +271,7 @@ TEST_F(Produce, times_out_when_the_disk_does_not_sync_in_time) {
 
 TEST_F(Produce, with_acks_1_ignores_the_timeout_for_replication) {
   host.jobs_run = false;
-  ProduceOne one("t", 0, make_batch(), 1);
+  SinglePartitionProduce one("t", 0, make_batch(), 1);
   one.request.timeout_ms = 0;
   host.send(client, one.request, 9);
   host.turn();
@@ -291,7 +291,7 @@ TEST_F(Produce, stores_a_batch_that_timed_out_before_the_ones_sent_after_it) {
   client = host.connect();
   host.jobs_run = false;
   const auto batch = [](int32_t sequence) { return make_batch({.producer = ProducerId(99), .sequence = sequence}); };
-  host.send(client, ProduceOne("t", 0, batch(0)).request, 9);
+  host.send(client, SinglePartitionProduce("t", 0, batch(0)).request, 9);
   host.turn();
   host.pass(Duration::from_ms(1001));
   EXPECT_EQ(only(host.receive<ProduceResponse>(client)).error_code, code(ErrorCode::request_timed_out));
@@ -311,7 +311,7 @@ TEST_F(Produce, keeps_the_order_of_batches_while_the_log_is_recovered) {
   client = host.connect();
   host.jobs_run = false;
   for (int i = 0; i < 3; ++i) {
-    host.send(client, ProduceOne("t", 0, make_batch({.producer = ProducerId(99), .sequence = i})).request, 9);
+    host.send(client, SinglePartitionProduce("t", 0, make_batch({.producer = ProducerId(99), .sequence = i})).request, 9);
   }
   host.turn();
   EXPECT_FALSE(host.has_response(client));

@@ -156,14 +156,14 @@ void SimLinks::try_connect(Pair& pair, uint64_t link) {
     forget(from, link);
     trace_.record(from.node, to.node, "no link can be opened");
     give_up_waiting(pair, to);
-    return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+    return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::link); });
   }
   pair.opens = nullptr;
   if (!machine(to).running() || refusing_.contains(to.node)) {
     forget(from, link);
     trace_.record(from.node, to.node, "the link is refused");
     give_up_waiting(pair, to);
-    return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerLoss::process); });
+    return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::process); });
   }
   trace_.record(from.node, to.node, "a link is open");
   for (End& end : pair.ends) {
@@ -181,7 +181,7 @@ void SimLinks::try_connect(Pair& pair, uint64_t link) {
 // This end waited for the link that the other one could not open.
 void SimLinks::give_up_waiting(Pair& pair, End& end) {
   if (!forget(end, pair.link)) return;
-  machine(end).notify([peer = pair.other(end).node](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+  machine(end).notify([peer = pair.other(end).node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::link); });
 }
 
 void SimLinks::deliver_later(Pair& pair, End& from) {
@@ -236,7 +236,7 @@ void SimLinks::close(Pair& pair, End& end, bool opens_another) {
   end.link = 0;
   if (!machine(end).running()) return;
   const BrokerId peer = pair.other(end).node;
-  machine(end).notify([peer](Broker& broker) { broker.peer_closed(peer, PeerLoss::link); });
+  machine(end).notify([peer](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::link); });
   if (opens_another && pair.opens == nullptr) open(pair, end);
 }
 
