@@ -220,12 +220,12 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
 // is noted until the controller knows of it, because the node may stop before it has registered, even cleanly.
 ShutdownKind Broker::Parts::last_shutdown() const {
   Disk& disk = *options.disks.front();
-  const auto noted = read_whole_file(disk, kBootFile, limits::kMetaPropertiesSizeMax);
-  const auto is_note = [&](std::string_view text) { return noted.ok() && noted->view() == BytesView::of(text); };
-  if (is_note(kPowerLossMarker)) return ShutdownKind::power_lost;
+  const auto boot_file = read_whole_file(disk, kBootFile, limits::kMetaPropertiesSizeMax);
+  const auto file_contains = [&](std::string_view text) { return boot_file.ok() && boot_file->view() == BytesView::of(text); };
+  if (file_contains(kPowerLossMarker)) return ShutdownKind::power_lost;
   const auto is_clean = [](const OpenDirectory& directory) { return directory.logs->started_clean(); };
   if (std::ranges::all_of(directories->directories, is_clean)) return ShutdownKind::killed;
-  if (!options.boot_id.empty() && is_note(options.boot_id)) return ShutdownKind::killed;
+  if (!options.boot_id.empty() && file_contains(options.boot_id)) return ShutdownKind::killed;
   if (const auto done = replace_file(disk, kBootFile, BytesView::of(kPowerLossMarker)); !done.ok()) {
     options.sink->warn("could not note that records may be lost", {{"error", describe(done.error(), kBootFile)}});
   }
@@ -315,11 +315,11 @@ void Broker::peer_opened(BrokerId peer, const Incarnation& incarnation) {
   Parts& p = *parts_;
   p.woken = true;
   p.controller->broker_reconnected(peer);
-  p.lost_nodes->reconnected(peer);
+  p.node_liveness->reconnected(peer);
   const Incarnation known = p.last_known(peer);
-  if (known != incarnation && !known.is_zero()) p.peer_ended(peer, known);
+  if (known != incarnation && !known.is_zero()) p.on_peer_process_exited(peer, known);
   p.peers[peer] = incarnation;
-  p.parking->noticed(kMetadataChangeKey);
+  p.parking->on_log_advanced(kMetadataChangeKey);
 }
 
 void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
@@ -328,9 +328,9 @@ void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
   p.route->peer_closed(peer);
   p.replicas->peer_closed(peer);
   if (p.transaction_router != nullptr) p.transaction_router->peer_closed(peer);
-  p.lost_nodes->link_closed(peer, p.now);
+  p.node_liveness->link_closed(peer, p.now);
   if (loss != PeerCloseReason::process) return;
-  p.peer_ended(peer, p.last_known(peer));
+  p.on_peer_process_exited(peer, p.last_known(peer));
   p.peers.erase(peer);
 }
 
@@ -341,9 +341,9 @@ Incarnation Broker::Parts::last_known(BrokerId peer) const {
   return registered == nullptr ? Incarnation() : registered->incarnation;
 }
 
-void Broker::Parts::peer_ended(BrokerId peer, const Incarnation& incarnation) {
+void Broker::Parts::on_peer_process_exited(BrokerId peer, const Incarnation& incarnation) {
   quorum->on_peer_exited(peer);
-  lost_nodes->process_exited(peer, incarnation);
+  node_liveness->process_exited(peer, incarnation);
   controller->broker_exited(peer, incarnation);
 }
 
@@ -434,7 +434,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
       std::any_of(delta.configs().begin(), delta.configs().end(),
                   [](const ConfigResource& resource) { return resource.type == ConfigResource::Type::broker; });
   if ((first || brokers_changed) && apply_broker_settings(*options.settings, *image, self, *options.sink)) {
-    topics->forget_all();
+    topics->invalidate_all();
     groups->reconfigure();
     transactions->reconfigure();
   }
@@ -443,7 +443,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   if (acls_changed && Authorizer::is_enabled(*image, *options.settings)) {
     authorizer = std::make_unique<Authorizer>(*image, *options.settings);
   }
-  lost_nodes->apply(delta, now);
+  node_liveness->apply(delta, now);
   if (first) {
     write_boot_id();
   } else {
@@ -462,7 +462,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   }
   fetch_sessions->image_changed();
   parking->image_reached(image->end());
-  parking->noticed(kMetadataChangeKey);
+  parking->on_log_advanced(kMetadataChangeKey);
 }
 
 // The first image has this broker's registration. If the note were written earlier, a node that loses power, starts,
@@ -487,8 +487,8 @@ bool Broker::Parts::dispatch_controller_replies() {
 bool Broker::Parts::take_notices() {
   const std::span<const ReplicaNotice> notices = replicas->take_notices();
   for (const ReplicaNotice& notice : notices) {
-    fetch_sessions->noticed(notice.number);
-    parking->noticed(notice.number);
+    fetch_sessions->on_log_advanced(notice.number);
+    parking->on_log_advanced(notice.number);
   }
   return !notices.empty();
 }
@@ -515,7 +515,7 @@ void Broker::Parts::continue_shutdown() {
     stage = Stage::draining;
     drain_until = now + drain;
     connections.set_running(false);
-    parking->stop_readers();
+    parking->complete_read_only();
     groups->stop_waiting();
   }
   if (stage == Stage::draining) {

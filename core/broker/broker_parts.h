@@ -48,7 +48,7 @@ struct Broker::Parts final : RequestSink, Services {
   bool dispatch_controller_replies();
   bool take_notices();
   [[nodiscard]] Incarnation last_known(BrokerId peer) const;
-  void peer_ended(BrokerId peer, const Incarnation& incarnation);
+  void on_peer_process_exited(BrokerId peer, const Incarnation& incarnation);
   void write_boot_id();
   void collect_messages(std::vector<PeerEnvelope>& messages);
   void continue_shutdown();

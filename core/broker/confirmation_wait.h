@@ -32,20 +32,20 @@ inline bool all_confirmed(std::span<const LeadershipStatus> outcomes) {
 template <class Respond>
 class DelayedLeadershipCheck final : public Parked {
  public:
-  DelayedLeadershipCheck(Services& services, std::vector<LeadershipProbe> probes, bool only_reads, Respond respond)
-      : services_(services), probes_(std::move(probes)), only_reads_(only_reads), respond_(std::move(respond)) {}
+  DelayedLeadershipCheck(Services& services, std::vector<LeadershipProbe> probes, bool is_read_only, Respond respond)
+      : services_(services), probes_(std::move(probes)), is_read_only_(is_read_only), respond_(std::move(respond)) {}
 
   // Each of thousands of logs may wake the request. So it continues at the first probe without an outcome.
   bool wake(Wake why, LogNumber) override {
     while (outcomes_.size() < probes_.size()) {
       const LeadershipStatus one = outcome_of(probes_[outcomes_.size()]);
-      if (one == LeadershipStatus::unknown && why == Wake::noticed) return false;
+      if (one == LeadershipStatus::unknown && why == Wake::on_log_advanced) return false;
       outcomes_.push_back(one);
     }
     respond_(outcomes_);
     return true;
   }
-  [[nodiscard]] bool only_reads() const override { return only_reads_; }
+  [[nodiscard]] bool is_read_only() const override { return is_read_only_; }
 
  private:
   [[nodiscard]] LeadershipStatus outcome_of(const LeadershipProbe& probe) const {
@@ -58,13 +58,13 @@ class DelayedLeadershipCheck final : public Parked {
   Services& services_;
   const std::vector<LeadershipProbe> probes_;
   std::vector<LeadershipStatus> outcomes_;  // of the first probes
-  const bool only_reads_;
+  const bool is_read_only_;
   Respond respond_;
 };
 
-// Responds at once if there are no probes. `only_reads`: as Parked::only_reads().
+// Responds at once if there are no probes. `is_read_only`: as Parked::is_read_only().
 template <class Respond>
-void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> probes, Duration at_most, bool only_reads,
+void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> probes, Duration at_most, bool is_read_only,
                             Respond respond) {
   if (probes.empty()) return respond({});
   std::vector<LogNumber> logs;
@@ -72,7 +72,7 @@ void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> pro
   std::sort(logs.begin(), logs.end());
   logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
   services.parking->park(
-      std::make_unique<DelayedLeadershipCheck<Respond>>(services, std::move(probes), only_reads, std::move(respond)),
+      std::make_unique<DelayedLeadershipCheck<Respond>>(services, std::move(probes), is_read_only, std::move(respond)),
       services.now + at_most, logs);
 }
 

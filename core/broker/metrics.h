@@ -63,7 +63,7 @@ class Metrics {
   void connection_opened() { ++connections_opened_, ++connections_; }
   void connection_closed() { --connections_; }
   // The broker closed a connection: because of a frame that it could not take, or because it was idle.
-  void frame_refused() { ++frames_refused_; }
+  void frame_rejected() { ++frames_refused_; }
   void closed_idle() { ++closed_idle_; }
 
   // The counters of a topic, made at their first use. The reference is valid until forget().

@@ -34,7 +34,7 @@ class ParkedMemoryPool {
  public:
   static constexpr size_t kStep = 64;
   static constexpr size_t kSizeMax = 1024;  // larger objects are allocated from the heap
-  static constexpr size_t kKeptMax = 256;   // of each size
+  static constexpr size_t kPooledMax = 256;   // of each size
 
   ParkedMemoryPool() = default;
   ParkedMemoryPool(const ParkedMemoryPool&) = delete;
@@ -42,7 +42,7 @@ class ParkedMemoryPool {
   ~ParkedMemoryPool();
 
   void* take(size_t size);
-  void give_back(void* memory, size_t size);
+  void release_to_pool(void* memory, size_t size);
 
  private:
   std::array<std::vector<void*>, kSizeMax / kStep> free_;
@@ -57,13 +57,13 @@ class Parked {
   static void operator delete(void* parked);
   static void operator delete(void* parked, ParkedMemoryPool&) { operator delete(parked); }
 
-  enum class Wake : uint8_t { noticed, deadline, completed, stopping };
+  enum class Wake : uint8_t { on_log_advanced, deadline, completed, stopping };
   virtual ~Parked() = default;
   // `log` is the one that advanced. True: the request is answered, or parked again, and this object goes. On `deadline`
   // and `stopping` it must return true.
   virtual bool wake(Wake why, LogNumber log) = 0;
   // Whether it only reads. Such a request is answered as soon as the broker begins to stop.
-  [[nodiscard]] virtual bool only_reads() const { return false; }
+  [[nodiscard]] virtual bool is_read_only() const { return false; }
   // The client is gone, so it may be destroyed without being woken.
   [[nodiscard]] virtual bool abandoned() const { return false; }
   // The controller has responded, and the image has caught up with the response.

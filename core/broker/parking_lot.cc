@@ -36,10 +36,10 @@ void* ParkedMemoryPool::take(size_t size) {
   return memory;
 }
 
-void ParkedMemoryPool::give_back(void* memory, size_t size) {
+void ParkedMemoryPool::release_to_pool(void* memory, size_t size) {
   if (size <= kSizeMax) {
     auto& list = free_[(size - 1) / kStep];
-    if (list.size() < kKeptMax) {
+    if (list.size() < kPooledMax) {
       list.push_back(memory);
       return;
     }
@@ -59,7 +59,7 @@ void* Parked::operator new(size_t size, ParkedMemoryPool& memory) {
 void Parked::operator delete(void* parked) {
   Origin* origin = static_cast<Origin*>(parked) - 1;
   if (origin->memory != nullptr) {
-    origin->memory->give_back(origin, origin->size);
+    origin->memory->release_to_pool(origin, origin->size);
   } else {
     ::operator delete(origin);
   }
@@ -131,7 +131,7 @@ void Purgatory::wake_with(ParkedId id, Wake&& wake) {
 void Purgatory::wake(ParkedId id, Parked::Wake why, LogNumber log) {
   wake_with(id, [&](Parked& parked) {
     const bool done = parked.wake(why, log);
-    OTTLA_ASSERT(done || why == Parked::Wake::noticed || why == Parked::Wake::completed, why);
+    OTTLA_ASSERT(done || why == Parked::Wake::on_log_advanced || why == Parked::Wake::completed, why);
     return done;
   });
 }
@@ -173,7 +173,7 @@ void Purgatory::unwatch(uint32_t at) {
   free_watches_.push_back(at);
 }
 
-void Purgatory::noticed(LogNumber log) {
+void Purgatory::on_log_advanced(LogNumber log) {
   const Watched* watched = by_log_.find(log);
   if (watched == nullptr || watched->first == kNone) return;
   std::vector<ParkedId> waking = std::exchange(waking_, {});
@@ -184,7 +184,7 @@ void Purgatory::noticed(LogNumber log) {
     // A request that watches the log twice has both entries in a row.
     if (waking.empty() || waking.back() != id) waking.push_back(id);
   }
-  for (const ParkedId id : waking) wake(id, Parked::Wake::noticed, log);
+  for (const ParkedId id : waking) wake(id, Parked::Wake::on_log_advanced, log);
   waking_ = std::move(waking);
 }
 

@@ -25,7 +25,7 @@ class Purgatory final : public Parking {
 
   void wake(ParkedId id, Parked::Wake why) override { wake(id, why, LogNumber(0)); }
 
-  void noticed(LogNumber log);
+  void on_log_advanced(LogNumber log);
   // Wakes the request if it is still parked.
   void wake(ParkedId id, Parked::Wake why, LogNumber log);
   void job_ended(JobId id, const Job& job);
@@ -38,8 +38,8 @@ class Purgatory final : public Parking {
   void stop() {
     stop([](const Parked&) { return true; });
   }
-  void stop_readers() {
-    stop([](const Parked& parked) { return parked.only_reads(); });
+  void complete_read_only() {
+    stop([](const Parked& parked) { return parked.is_read_only(); });
   }
 
   [[nodiscard]] size_t count() const { return count_; }

@@ -26,14 +26,14 @@ class DelayedUntilLoaded final : public Parked {
   // Waits until all of `logs` are ready. They lie in the request's arena.
   DelayedUntilLoaded(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again,
                   std::span<const LogNumber> logs = {})
-      : services_(services), context_(std::move(context)), request_(request), again_(again), logs_(logs) {}
+      : services_(services), context_(std::move(context)), request_(request), retry_(again), logs_(logs) {}
 
   bool wake(Wake why, LogNumber) override {
-    if (why == Wake::noticed) {
+    if (why == Wake::on_log_advanced) {
       while (!logs_.empty() && !is_loading(logs_.front())) logs_ = logs_.subspan(1);
       if (!logs_.empty()) return false;
     }
-    again_(services_, std::move(context_), request_, why == Wake::deadline || why == Wake::stopping);
+    retry_(services_, std::move(context_), request_, why == Wake::deadline || why == Wake::stopping);
     return true;
   }
 
@@ -46,7 +46,7 @@ class DelayedUntilLoaded final : public Parked {
   Services& services_;
   RequestContextPtr context_;
   const M& request_;  // in the request's arena
-  RetryHandler<M> again_;
+  RetryHandler<M> retry_;
   std::span<const LogNumber> logs_;  // those that may still be loading
 };
 

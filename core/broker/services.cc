@@ -30,7 +30,7 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       marks(std::make_unique<Marks>()),
       metrics(std::make_unique<Metrics>()),
       jobs(std::make_unique<JobQueue>()),
-      lost_nodes(std::make_unique<NodeLiveness>()),
+      node_liveness(std::make_unique<NodeLiveness>()),
       validator(std::make_unique<BatchValidator>()),
       cold_reads(std::make_unique<ColdReads>()),
       fetch_scratch(std::make_unique<FetchScratch>()),

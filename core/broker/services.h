@@ -76,7 +76,7 @@ struct Services {
   const std::unique_ptr<Marks> marks;
   const std::unique_ptr<Metrics> metrics;
   const std::unique_ptr<JobQueue> jobs;
-  const std::unique_ptr<NodeLiveness> lost_nodes;
+  const std::unique_ptr<NodeLiveness> node_liveness;
   const std::unique_ptr<BatchValidator> validator;
   const std::unique_ptr<ColdReads> cold_reads;
   const std::unique_ptr<FetchScratch> fetch_scratch;

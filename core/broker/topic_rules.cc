@@ -58,7 +58,7 @@ void TopicConfigCache::changed(const MetadataDelta& delta) {
     if (change.after == nullptr) topics_.erase(change.before->id);
   }
   for (const ConfigResource& resource : delta.configs()) {
-    if (resource.type == ConfigResource::Type::broker) return forget_all();
+    if (resource.type == ConfigResource::Type::broker) return invalidate_all();
     if (resource.type != ConfigResource::Type::topic) continue;
     if (const TopicImage* topic = delta.after()->find_topic(resource.name); topic != nullptr) topics_.erase(topic->id);
   }

@@ -38,7 +38,7 @@ class TopicConfigCache {
   const TopicLogConfig& rules(const MetadataImage& image, const TopicImage& topic) { return of(image, topic).rules; }
 
   void changed(const MetadataDelta& delta);
-  void forget_all() { topics_.clear(); }
+  void invalidate_all() { topics_.clear(); }
 
  private:
   static constexpr size_t kTopicsMax = 10'000;

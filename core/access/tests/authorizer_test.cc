@@ -52,7 +52,7 @@ class AuthorizerTest : public testing::Test {
     const Principal principal{"User", user};
     return Authorizer(*image_, node_).authorize({principal, host}, operation, kTopic, name).allowed;
   }
-  bool allows_some(AclOperation operation, const std::string& user = "alice") {
+  bool is_authorized_for_any(AclOperation operation, const std::string& user = "alice") {
     const Principal principal{"User", user};
     return Authorizer(*image_, node_).authorize_by_resource_type({principal, "10.0.0.1"}, operation, kTopic);
   }
@@ -114,7 +114,7 @@ TEST_F(AuthorizerTest, allows_super_users_everything) {
   EXPECT_TRUE(allows(write, "orders", "root"));
   EXPECT_TRUE(allows(write, "orders", "with,comma"));
   EXPECT_FALSE(allows(write, "orders", "nonsense"));
-  EXPECT_TRUE(allows_some(write, "root"));
+  EXPECT_TRUE(is_authorized_for_any(write, "root"));
 }
 
 TEST_F(AuthorizerTest, ends_the_default_for_a_resource_with_its_first_acl) {
@@ -124,30 +124,30 @@ TEST_F(AuthorizerTest, ends_the_default_for_a_resource_with_its_first_acl) {
   EXPECT_FALSE(allows(write, "orders", "bob"));
   EXPECT_FALSE(allows(write, "orders", "alice"));
   EXPECT_TRUE(allows(write, "invoices", "bob"));
-  EXPECT_TRUE(allows_some(write, "bob"));
+  EXPECT_TRUE(is_authorized_for_any(write, "bob"));
   add({.permission = AclPermission::deny, .operation = write, .name = "*", .principal = "User:bob"});
-  EXPECT_FALSE(allows_some(write, "bob"));
+  EXPECT_FALSE(is_authorized_for_any(write, "bob"));
 }
 
 // A producer without a transactional id needs a topic to which it may write, whichever it is.
 TEST_F(AuthorizerTest, authorizes_by_resource_type) {
-  EXPECT_FALSE(allows_some(write));
+  EXPECT_FALSE(is_authorized_for_any(write));
   add({.operation = read});
-  EXPECT_FALSE(allows_some(write));
+  EXPECT_FALSE(is_authorized_for_any(write));
   add({.operation = write, .name = "orders.eu", .pattern = PatternType::prefixed});
-  EXPECT_TRUE(allows_some(write));
-  EXPECT_FALSE(allows_some(write, "bob"));
+  EXPECT_TRUE(is_authorized_for_any(write));
+  EXPECT_FALSE(is_authorized_for_any(write, "bob"));
   const ImagePtr before = image_;
   add({.permission = AclPermission::deny,
        .operation = write,
        .name = "orders.eu.de",
        .pattern = PatternType::prefixed});
-  EXPECT_TRUE(allows_some(write)) << "others remain";
+  EXPECT_TRUE(is_authorized_for_any(write)) << "others remain";
   add({.permission = AclPermission::deny, .operation = write, .name = "orders", .pattern = PatternType::prefixed});
-  EXPECT_FALSE(allows_some(write));
+  EXPECT_FALSE(is_authorized_for_any(write));
   image_ = before;
   add({.permission = AclPermission::deny, .operation = write, .name = "*"});
-  EXPECT_FALSE(allows_some(write));
+  EXPECT_FALSE(is_authorized_for_any(write));
 }
 
 TEST_F(AuthorizerTest, removes_acls_one_by_one) {

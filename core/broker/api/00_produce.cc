@@ -58,34 +58,34 @@ class ProduceOperation {
   // Responds now, with `error` for each partition that is not done.
   void fail_remaining(ErrorCode error);
   // Takes the results of the job that checked the large batches.
-  void take_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results);
+  void on_batches_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results);
   // Whether the request has to be parked again: because a job must start, or because a check was sent to the
   // coordinator and its response has no parked request to wake yet. Never while a job runs.
-  [[nodiscard]] bool must_park_again() const {
-    return !has(Stage::in_job) && (has(Stage::for_job) || (check_ != nullptr && !check_->waiting.has_value()));
+  [[nodiscard]] bool needs_repark() const {
+    return !has(Stage::validating) && (has(Stage::needs_validation_job) || (check_ != nullptr && !check_->waiting.has_value()));
   }
 
  private:
   enum class Stage : uint8_t {
-    to_append,  // its log may still be loading
-    to_check,   // the transaction's coordinator has to agree first
-    in_check,   // the check was sent to the coordinator
-    for_job,    // the batch is too large to be checked on the loop
-    in_job,
-    to_commit,  // appended, and not yet as safe as `acks` requires
+    needs_append,  // its log may still be loading
+    needs_verification,   // the transaction's coordinator has to agree first
+    verifying,   // the check was sent to the coordinator
+    needs_validation_job,    // the batch is too large to be checked on the loop
+    validating,
+    awaiting_acks,  // appended, and not yet as safe as `acks` requires
     done,
   };
   static constexpr size_t kStageCount = 7;
   static constexpr int64_t kNoOffset = -1;
-  static constexpr wire::Version kZstdSince = 7;
-  static constexpr wire::Version kTopicIdsSince = 13;
+  static constexpr wire::Version kZstdMinVersion = 7;
+  static constexpr wire::Version kTopicIdsMinVersion = 13;
 
   // One partition of the request. Lives in the request's arena.
   struct Part {
     const wire::ProduceRequest::Partition* request = nullptr;
     wire::ProduceResponse::Partition* response = nullptr;
     uint32_t topic = 0;  // index into the topics of the request and of the response
-    Stage stage = Stage::to_append;
+    Stage stage = Stage::needs_append;
     LogNumber log{0};
     VerificationGuard guard{0};          // of a transaction that begins here
     bool checked = false;                // the coordinator has agreed
@@ -100,12 +100,12 @@ class ProduceOperation {
   };
   // The check with the coordinator. Its response is dropped if the request has completed meanwhile.
   struct Check {
-    std::optional<TransactionCheckResult> result;  // on the parts in_check, in their order
+    std::optional<TransactionCheckResult> result;  // on the parts verifying, in their order
     std::optional<ParkedId> waiting;
   };
 
   [[nodiscard]] TopicLookup find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const;
-  [[nodiscard]] TopicLookup find_again(const Part& part) const;
+  [[nodiscard]] TopicLookup refresh_topic(const Part& part) const;
   [[nodiscard]] ErrorCode lookup_error(const TopicLookup& topic, ErrorCode error) const;
   [[nodiscard]] size_t count(Stage stage) const { return counts_[static_cast<size_t>(stage)]; }
   [[nodiscard]] bool has(Stage stage) const { return count(stage) > 0; }
@@ -123,8 +123,8 @@ class ProduceOperation {
 
   bool check_transaction_start(Part& part, Replica& replica);
   void send_check();
-  void take_checks();
-  void refuse_checked(Part& part, ErrorCode error);
+  void apply_verification_result();
+  void fail_verification(Part& part, ErrorCode error);
   void drop_guard(const Part& part);
 
   std::vector<BatchToValidate> take_batches_for_job();
@@ -169,55 +169,55 @@ ProduceOperation::ProduceOperation(Services& services, RequestContextPtr context
       parts_[at++] = Part{.request = &topic.partition_data[j], .response = &results[j], .topic = i};
     }
   }
-  counts_[static_cast<size_t>(Stage::to_append)] = count;
+  counts_[static_cast<size_t>(Stage::needs_append)] = count;
   response_.responses = topics_;
 }
 
 TopicLookup ProduceOperation::find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const {
   const auto& topic = request_->topic_data[part.topic];
-  return context_->version() >= kTopicIdsSince ? auth.find_topic(permission, topic.topic_id)
+  return context_->version() >= kTopicIdsMinVersion ? auth.find_topic(permission, topic.topic_id)
                                                : auth.find_topic(permission, topic.name.view());
 }
 
 // The topic may have been deleted since the first lookup, or the permission revoked.
-TopicLookup ProduceOperation::find_again(const Part& part) const {
+TopicLookup ProduceOperation::refresh_topic(const Part& part) const {
   return find_topic(RequestAuthorizer(*services_, *context_).quiet(), AclOperation::write, part);
 }
 
 // Clients that name topics by id get UNKNOWN_TOPIC_ID.
 ErrorCode ProduceOperation::lookup_error(const TopicLookup& topic, ErrorCode error) const {
   if (!topic.allowed) return ErrorCode::topic_authorization_failed;
-  return topic.image == nullptr && context_->version() >= kTopicIdsSince ? ErrorCode::unknown_topic_id : error;
+  return topic.image == nullptr && context_->version() >= kTopicIdsMinVersion ? ErrorCode::unknown_topic_id : error;
 }
 
 bool ProduceOperation::advance() {
-  take_checks();
+  apply_verification_result();
   for (Part& part : parts_) {
-    if (part.stage == Stage::to_append) append(part);
+    if (part.stage == Stage::needs_append) append(part);
   }
-  if (check_ == nullptr && has(Stage::to_check)) send_check();
+  if (check_ == nullptr && has(Stage::needs_verification)) send_check();
   for (Part& part : parts_) {
-    if (part.stage == Stage::to_commit) check_committed(part);
+    if (part.stage == Stage::awaiting_acks) check_committed(part);
   }
   return finish();
 }
 
 bool ProduceOperation::advance(LogNumber log) {
-  take_checks();
+  apply_verification_result();
   const auto first = std::lower_bound(watched_.begin(), watched_.end(), Watched{.log = log});
   for (auto at = first; at != watched_.end() && at->log == log; ++at) {
-    if (parts_[at->part].stage == Stage::to_append) append(parts_[at->part]);
+    if (parts_[at->part].stage == Stage::needs_append) append(parts_[at->part]);
   }
-  if (check_ == nullptr && has(Stage::to_check)) send_check();
+  if (check_ == nullptr && has(Stage::needs_verification)) send_check();
   for (auto at = first; at != watched_.end() && at->log == log; ++at) {
-    if (parts_[at->part].stage == Stage::to_commit) check_committed(parts_[at->part]);
+    if (parts_[at->part].stage == Stage::awaiting_acks) check_committed(parts_[at->part]);
   }
   return finish();
 }
 
 bool ProduceOperation::finish() {
   const size_t done = count(Stage::done);
-  if (done + count(Stage::to_commit) == parts_.size()) {
+  if (done + count(Stage::awaiting_acks) == parts_.size()) {
     context_->unmute_connection();
   } else {
     context_->mute_connection();
@@ -252,10 +252,10 @@ void ProduceOperation::append(Part& part) {
   const auto validated = services_->validator->validate({.batch = context_->frame().slice_of(records),
                                                          .rules = services_->topic_log_config(*topic),
                                                          .now = services_->wall,
-                                                         .zstd_allowed = context_->version() >= kZstdSince},
+                                                         .zstd_allowed = context_->version() >= kZstdMinVersion},
                                                         BatchValidator::Where::event_loop);
   if (validated.ok()) return append(part, *access.replica, *topic, *validated);
-  if (validated.error().too_large_for_event_loop) return enter(part, Stage::for_job);
+  if (validated.error().too_large_for_event_loop) return enter(part, Stage::needs_validation_job);
   fail(part, validated.error());
 }
 
@@ -285,7 +285,7 @@ void ProduceOperation::append(Part& part, Replica& replica, const TopicImage& to
   }
   part.epoch = replica.leader_epoch();
   part.end = appended->last_offset + 1;
-  enter(part, request_->acks == 0 ? Stage::done : Stage::to_commit);
+  enter(part, request_->acks == 0 ? Stage::done : Stage::awaiting_acks);
 }
 
 // --- Commit
@@ -315,10 +315,10 @@ bool ProduceOperation::committed(int16_t acks, const Replica& replica, Offset en
 
 // --- Transactions: the coordinator verifies or adds the partition before its first batch
 
-constexpr wire::Version kAbortableSince = 11;
-constexpr wire::Version kAddsPartitionsSince = 12;
+constexpr wire::Version kAbortableErrorMinVersion = 11;
+constexpr wire::Version kTransactionV2MinVersion = 12;
 
-BatchView batch_in(const wire::ProduceRequest::Partition& partition) {
+BatchView batch_of(const wire::ProduceRequest::Partition& partition) {
   const auto batch = BatchView::only(partition.records->view());
   OTTLA_ASSERT(batch.ok());
   return *batch;
@@ -334,7 +334,7 @@ bool ProduceOperation::check_transaction_start(Part& part, Replica& replica) {
          "The batch is transactional, and the request names no transactional id.");
     return false;
   }
-  const bool adds = context_->version() >= kAddsPartitionsSince;
+  const bool adds = context_->version() >= kTransactionV2MinVersion;
   part.unchecked = !adds && !services_->settings->get(settings::kTransactionPartitionVerificationEnable);
   if (part.unchecked) return true;
   part.guard = replica.log().start_verification(batch->producer_id(), batch->producer_epoch());
@@ -347,23 +347,23 @@ bool ProduceOperation::check_transaction_start(Part& part, Replica& replica) {
     fail(part, ErrorCode::out_of_order_sequence_number);
     return false;
   }
-  enter(part, Stage::to_check);
+  enter(part, Stage::needs_verification);
   return false;
 }
 
 void ProduceOperation::send_check() {
   TransactionCheck check{.id = std::string(request_->transactional_id->view()),
                          .producer = {},
-                         .adds = context_->version() >= kAddsPartitionsSince,
+                         .adds = context_->version() >= kTransactionV2MinVersion,
                          .partitions = {}};
   for (Part& part : parts_) {
-    if (part.stage != Stage::to_check) continue;
-    const TopicLookup topic = find_again(part);
+    if (part.stage != Stage::needs_verification) continue;
+    const TopicLookup topic = refresh_topic(part);
     if (topic.image == nullptr) {  // it was deleted, or the permission was revoked, since the first lookup
       fail(part, lookup_error(topic, ErrorCode::unknown_topic_or_partition));
       continue;
     }
-    const BatchView batch = batch_in(*part.request);
+    const BatchView batch = batch_of(*part.request);
     const ProducerIdAndEpoch producer{batch.producer_id(), batch.producer_epoch()};
     if (check.partitions.empty()) check.producer = producer;
     if (producer != check.producer) {
@@ -371,7 +371,7 @@ void ProduceOperation::send_check() {
            "All transactional batches of a request must be of one producer.");
       continue;
     }
-    enter(part, Stage::in_check);
+    enter(part, Stage::verifying);
     check.partitions.push_back({topic.image->name, PartitionIndex(part.request->index)});
   }
   if (check.partitions.empty()) return;
@@ -383,39 +383,39 @@ void ProduceOperation::send_check() {
                       pending->result = result;
                       if (pending->waiting) services.parking->wake(*pending->waiting, Parked::Wake::completed);
                     });
-  take_checks();
+  apply_verification_result();
 }
 
-void ProduceOperation::take_checks() {
+void ProduceOperation::apply_verification_result() {
   if (check_ == nullptr || !check_->result) return;
   const TransactionCheckResult result = *std::exchange(check_, nullptr)->result;
   size_t at = 0;
   for (Part& part : parts_) {
-    if (part.stage != Stage::in_check) continue;
+    if (part.stage != Stage::verifying) continue;
     Replica* replica = services_->replicas->find(part.log);
-    const BatchView batch = batch_in(*part.request);
+    const BatchView batch = batch_of(*part.request);
     const ErrorCode error = replica == nullptr
                                 ? result.errors[at]
                                 : effective_error(result, at, replica->log().producers(), batch.producer_id());
     ++at;
     if (error != ErrorCode::none) {
-      refuse_checked(part, error);
+      fail_verification(part, error);
       continue;
     }
     part.checked = true;
-    enter(part, Stage::to_append);
+    enter(part, Stage::needs_append);
     // The marker of the previous transaction may have come meanwhile and ended the guard. A new one is as good: this
     // transaction cannot have ended too, since its marker would have raised the epoch.
-    if (replica != nullptr && context_->version() >= kAddsPartitionsSince) {
+    if (replica != nullptr && context_->version() >= kTransactionV2MinVersion) {
       part.guard = replica->log().start_verification(batch.producer_id(), batch.producer_epoch());
     }
     append(part);
   }
 }
 
-void ProduceOperation::refuse_checked(Part& part, ErrorCode error) {
+void ProduceOperation::fail_verification(Part& part, ErrorCode error) {
   const ErrorCode translated =
-      error_for_producer(error, context_->version() >= kAbortableSince, ErrorCode::not_enough_replicas);
+      error_for_producer(error, context_->version() >= kAbortableErrorMinVersion, ErrorCode::not_enough_replicas);
   drop_guard(part);
   fail(part, translated, "The transaction's coordinator refused the batch.");
 }
@@ -423,7 +423,7 @@ void ProduceOperation::refuse_checked(Part& part, ErrorCode error) {
 // The coordinator refused, or the request no longer waits for it.
 void ProduceOperation::drop_guard(const Part& part) {
   Replica* replica = services_->replicas->find(part.log);
-  if (replica != nullptr) replica->log().drop_verification(batch_in(*part.request).producer_id(), part.guard);
+  if (replica != nullptr) replica->log().drop_verification(batch_of(*part.request).producer_id(), part.guard);
 }
 
 // --- Waiting: for logs to advance, for the coordinator's response, or for the job that validates batches
@@ -434,22 +434,22 @@ class DelayedProduce final : public Parked {
 
   bool wake(Wake why, LogNumber log) override {
     switch (why) {
-      case Wake::noticed: return operation_.advance(log) || was_parked_again();
-      case Wake::completed: return operation_.advance() || was_parked_again();
+      case Wake::on_log_advanced: return operation_.advance(log) || repark_if_needed();
+      case Wake::completed: return operation_.advance() || repark_if_needed();
       case Wake::deadline: operation_.fail_remaining(ErrorCode::request_timed_out); return true;
       case Wake::stopping: operation_.fail_remaining(ErrorCode::not_leader_or_follower); return true;
     }
     OTTLA_UNREACHABLE("a reason to wake");
   }
   bool job_ended(const Job& job) override {
-    operation_.take_validated(finished<BatchValidationJob>(job).results());
+    operation_.on_batches_validated(finished<BatchValidationJob>(job).results());
     if (!operation_.advance()) ProduceOperation::wait(std::move(operation_));
     return true;
   }
 
  private:
-  bool was_parked_again() {
-    if (!operation_.must_park_again()) return false;
+  bool repark_if_needed() {
+    if (!operation_.needs_repark()) return false;
     ProduceOperation::wait(std::move(operation_));
     return true;
   }
@@ -480,15 +480,15 @@ void ProduceOperation::wait(ProduceOperation&& operation) {
 
 std::vector<BatchToValidate> ProduceOperation::take_batches_for_job() {
   std::vector<BatchToValidate> batches;
-  if (!has(Stage::for_job)) return batches;
+  if (!has(Stage::needs_validation_job)) return batches;
   for (Part& part : parts_) {
-    if (part.stage != Stage::for_job) continue;
-    enter(part, Stage::in_job);
-    const TopicImage* topic = find_again(part).image;
+    if (part.stage != Stage::needs_validation_job) continue;
+    enter(part, Stage::validating);
+    const TopicImage* topic = refresh_topic(part).image;
     batches.push_back({.batch = context_->frame().slice_of(part.request->records->view()),
                        .rules = topic != nullptr ? services_->topic_log_config(*topic) : TopicLogConfig(),
                        .now = services_->wall,
-                       .zstd_allowed = context_->version() >= kZstdSince});
+                       .zstd_allowed = context_->version() >= kZstdMinVersion});
   }
   return batches;
 }
@@ -510,12 +510,12 @@ std::span<const LogNumber> ProduceOperation::watch_logs() {
   return logs.first(count);
 }
 
-void ProduceOperation::take_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results) {
+void ProduceOperation::on_batches_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results) {
   size_t at = 0;
   for (Part& part : parts_) {
-    if (part.stage != Stage::in_job) continue;
+    if (part.stage != Stage::validating) continue;
     const auto& result = results[at++];
-    const TopicLookup topic = find_again(part);
+    const TopicLookup topic = refresh_topic(part);
     const PartitionAccess access = access_leader(*services_, topic.image, PartitionIndex(part.request->index));
     if (access.error != ErrorCode::none) {
       fail(part, lookup_error(topic, access.error));
@@ -542,7 +542,7 @@ void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view messag
   if (part.end == Offset(0) && is_retriable(error)) record_rejected_batch(part, error);
   enter(part, Stage::done);
   failed_ = true;
-  if (const TopicImage* topic = find_again(part).image; topic != nullptr) {
+  if (const TopicImage* topic = refresh_topic(part).image; topic != nullptr) {
     ++services_->metrics->topic(topic->name).failed_produces;
   }
 }
@@ -556,7 +556,7 @@ void ProduceOperation::fail(Part& part, const BatchValidationError& problem) {
   wire::Arena& arena = context_->arena();
   // Kafka's own message, which users search for.
   std::string no_key = "Compacted topic cannot accept message without key in topic partition ";
-  if (const TopicImage* topic = find_again(part).image) no_key += topic->name;
+  if (const TopicImage* topic = refresh_topic(part).image) no_key += topic->name;
   const wire::String no_key_text = arena.copy(no_key + "-" + std::to_string(part.request->index));
   const auto errors = arena.array<wire::ProduceResponse::RecordError>(count);
   for (size_t i = 0; i < count; ++i) {
@@ -578,14 +578,14 @@ void ProduceOperation::record_rejected_batch(const Part& part, ErrorCode why) {
 
 void ProduceOperation::fail_remaining(ErrorCode error) {
   for (Part& part : parts_) {
-    if (part.stage == Stage::in_check) drop_guard(part);
+    if (part.stage == Stage::verifying) drop_guard(part);
     if (part.stage != Stage::done) fail(part, error);
   }
   respond();
 }
 
 void ProduceOperation::respond() {
-  constexpr wire::Version kLeaderHintsSince = 10;
+  constexpr wire::Version kLeaderHintsMinVersion = 10;
   if (request_->acks == 0) {
     if (failed_) {
       context_->close_connection("an error in a Produce request with acks=0");
@@ -594,7 +594,7 @@ void ProduceOperation::respond() {
     }
     return;
   }
-  if (failed_ && context_->version() >= kLeaderHintsSince) add_leader_hints();
+  if (failed_ && context_->version() >= kLeaderHintsMinVersion) add_leader_hints();
   context_->respond(response_);
 }
 
@@ -602,7 +602,7 @@ void ProduceOperation::add_leader_hints() {
   LeaderEndpoints<wire::ProduceResponse::NodeEndpoint> endpoints(*services_->image, context_->arena());
   for (const Part& part : parts_) {
     if (part.response->error_code != static_cast<int16_t>(ErrorCode::not_leader_or_follower)) continue;
-    const TopicImage* topic = find_again(part).image;
+    const TopicImage* topic = refresh_topic(part).image;
     if (topic == nullptr) continue;
     const CurrentLeader hint =
         find_current_leader(*services_, *topic, PartitionIndex(part.request->index), context_->listener());

@@ -42,7 +42,7 @@ class FetchOperation {
  public:
   // What an attempt may go on waiting for, instead of responding. Records that have to be read from the disk first are
   // worth more time than the client gave: if it were answered without them, its next fetch would meet the same wait.
-  enum class MayWait : uint8_t { for_records, for_disk, for_nothing };
+  enum class WaitPolicy : uint8_t { for_records, for_disk, no_wait };
 
   FetchOperation(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
       : services_(&services), context_(std::move(context)), request_(&request) {}
@@ -50,12 +50,12 @@ class FetchOperation {
   // Reads the partitions to fetch, and the session. False: the request was answered with an error.
   bool read_request();
   // Reads the partitions, and responds if they have enough or if it may not wait. True: it has responded.
-  bool attempt(MayWait may_wait);
+  bool attempt(WaitPolicy wait_policy);
   // Checks only the partition whose log has advanced. True: an attempt would respond now.
-  bool recheck(LogNumber log, MayWait may_wait);
-  // Parks the request until there is more to find. In `overtime` the client's time no longer counts: the request
+  bool recheck(LogNumber log, WaitPolicy wait_policy);
+  // Parks the request until there is more to find. In `past_max_wait` the client's time no longer counts: the request
   // waits only for the disk or for a confirmation, and is answered when that wait ends.
-  static void wait(FetchOperation&& operation, bool overtime);
+  static void wait(FetchOperation&& operation, bool past_max_wait);
 
   // --- For the request while it is parked
   [[nodiscard]] bool awaits_confirmation() const { return unconfirmed_count_ > 0; }
@@ -84,7 +84,7 @@ class FetchOperation {
   void complete_delayed_fetch(int32_t session_id);
 
   [[nodiscard]] FetchLimits request_limits() const;
-  [[nodiscard]] bool can_complete(MayWait may_wait) const;
+  [[nodiscard]] bool can_complete(WaitPolicy wait_policy) const;
   FetchRead read_partition(FetchPartition& item, FetchLimits& limits);
   bool add(FetchPartition& item, FetchLimits& limits, bool always);
   void recheck(FetchPartition& item);
@@ -94,7 +94,7 @@ class FetchOperation {
   void respond();
   void respond_with_error(ErrorCode error);
   void copy_small_slices(std::span<Part> parts);
-  [[nodiscard]] const TopicImage* find_again(const Part& part) const;
+  [[nodiscard]] const TopicImage* refresh_topic(const Part& part) const;
   void count_metrics(std::span<const Part> parts);
   [[nodiscard]] int32_t update_session(std::span<const Part> parts);
   std::span<wire::FetchResponse::Topic> group_by_topic(std::span<const Part> parts);
@@ -112,7 +112,7 @@ class FetchOperation {
   size_t part_count_ = 0;
 
   // Sums over all partitions, each as it was when it was last looked at (FetchTotals).
-  int64_t found_ = 0;
+  int64_t accumulated_bytes_ = 0;
   int64_t cold_count_ = 0;
   int64_t readable_count_ = 0;  // counts only without a session
   int64_t unconfirmed_count_ = 0;
@@ -211,9 +211,9 @@ void FetchOperation::forget_partitions(FetchSession& session) {
 // --- Attempts
 
 FetchLimits FetchOperation::request_limits() const {
-  constexpr wire::Version kReplicaStateSince = 15;
+  constexpr wire::Version kReplicaStateMinVersion = 15;
   const int32_t replica_id =
-      context_->version() >= kReplicaStateSince ? request_->replica_state.replica_id : request_->replica_id;
+      context_->version() >= kReplicaStateMinVersion ? request_->replica_state.replica_id : request_->replica_id;
   return {.auth = RequestAuthorizer(*services_, *context_),
           .isolation = request_->isolation_level == 1 ? Isolation::committed : Isolation::uncommitted,
           .version = context_->version(),
@@ -224,16 +224,16 @@ FetchLimits FetchOperation::request_limits() const {
 }
 
 // Decides by the sums, so nothing has to be read again.
-bool FetchOperation::can_complete(MayWait may_wait) const {
-  const bool enough = found_ >= std::max(request_->min_bytes, 0) || found_ >= request_limits().size_left;
-  const bool only_cold = cold_count_ > 0 && found_ == 0;
+bool FetchOperation::can_complete(WaitPolicy wait_policy) const {
+  const bool enough = accumulated_bytes_ >= std::max(request_->min_bytes, 0) || accumulated_bytes_ >= request_limits().size_left;
+  const bool only_cold = cold_count_ > 0 && accumulated_bytes_ == 0;
   // In a session any partition may get records, also those that this fetch has not looked at.
   const bool readable = session_id_ != 0 || readable_count_ > 0;
   if (refused_ || !readable || (enough && !only_cold)) return true;
-  return may_wait == MayWait::for_nothing || (may_wait == MayWait::for_disk && !only_cold);
+  return wait_policy == WaitPolicy::no_wait || (wait_policy == WaitPolicy::for_disk && !only_cold);
 }
 
-bool FetchOperation::attempt(MayWait may_wait) {
+bool FetchOperation::attempt(WaitPolicy wait_policy) {
   FetchSession* fetch_session = session();
   if (session_id_ != 0 && fetch_session == nullptr) {
     respond_with_error(ErrorCode::fetch_session_id_not_found);
@@ -250,15 +250,15 @@ bool FetchOperation::attempt(MayWait may_wait) {
   }
   if (fetch_session != nullptr) {
     fetch_session->keep_dirty([&](FetchPartition& item) {
-      const bool has_part = add(item, limits, false);
-      return has_part || item.totals.cold || item.more;
+      const bool in_response = add(item, limits, false);
+      return in_response || item.totals.cold || item.more;
     });
   } else {
     for (FetchPartition& item : items_) add(item, limits, true);
   }
   // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never learn that its offset in
   // another one is out of range.
-  if (awaits_confirmation() ? may_wait != MayWait::for_nothing : !can_complete(may_wait)) return false;
+  if (awaits_confirmation() ? wait_policy != WaitPolicy::no_wait : !can_complete(wait_policy)) return false;
   respond();
   return true;
 }
@@ -277,7 +277,7 @@ FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limi
                                                          .cold = read.cold || read.loading,
                                                          .readable = read.response.error_code == 0 || read.loading,
                                                          .unconfirmed = read.unconfirmed});
-  found_ += item.totals.size - before.size;
+  accumulated_bytes_ += item.totals.size - before.size;
   cold_count_ += int64_t{item.totals.cold} - int64_t{before.cold};
   readable_count_ += int64_t{item.totals.readable} - int64_t{before.readable};
   unconfirmed_count_ += int64_t{item.totals.unconfirmed} - int64_t{before.unconfirmed};
@@ -300,7 +300,7 @@ bool FetchOperation::add(FetchPartition& item, FetchLimits& limits, bool always)
   return true;
 }
 
-bool FetchOperation::recheck(LogNumber log, MayWait may_wait) {
+bool FetchOperation::recheck(LogNumber log, WaitPolicy wait_policy) {
   if (session_id_ != 0) {
     FetchSession* fetch_session = session();
     if (fetch_session == nullptr) return true;
@@ -313,13 +313,13 @@ bool FetchOperation::recheck(LogNumber log, MayWait may_wait) {
                                      [](const Watched& one, LogNumber number) { return one.log < number; });
     if (at != watched_.end() && at->log == log) recheck(items_[at->item]);
   }
-  return !awaits_confirmation() && can_complete(may_wait);
+  return !awaits_confirmation() && can_complete(wait_policy);
 }
 
 void FetchOperation::recheck(FetchPartition& item) {
   services_->fetch_scratch->clear();
   FetchLimits limits = request_limits();
-  const int64_t others = found_ - item.totals.size;
+  const int64_t others = accumulated_bytes_ - item.totals.size;
   limits.size_left = std::max<int64_t>(limits.size_left - others, 0);
   limits.at_least_one = others == 0;
   const bool cold_started = item.cold_started;
@@ -334,12 +334,12 @@ void FetchOperation::recheck(FetchPartition& item) {
 // The session knows the fetch that is parked. So a log that advances can wake it, and so can the session's next fetch.
 class DelayedFetch final : public Parked {
  public:
-  using MayWait = FetchOperation::MayWait;
+  using WaitPolicy = FetchOperation::WaitPolicy;
 
-  DelayedFetch(FetchOperation&& operation, bool overtime) : operation_(std::move(operation)), overtime_(overtime) {}
+  DelayedFetch(FetchOperation&& operation, bool past_max_wait) : operation_(std::move(operation)), past_max_wait_(past_max_wait) {}
   ~DelayedFetch() override { leave_session(); }
 
-  void parked_as(ParkedId id) {
+  void set_parked_id(ParkedId id) {
     id_ = id;
     enter_session();
   }
@@ -347,13 +347,13 @@ class DelayedFetch final : public Parked {
   bool wake(Wake why, LogNumber log) override {
     leave_session();
     switch (why) {
-      case Wake::noticed: {
+      case Wake::on_log_advanced: {
         if (operation_.abandoned()) return true;
-        const MayWait may_wait = operation_.late() ? MayWait::for_disk : MayWait::for_records;
+        const WaitPolicy wait_policy = operation_.late() ? WaitPolicy::for_disk : WaitPolicy::for_records;
         const bool awaited_confirmation = operation_.awaits_confirmation();
         // The sums say that there is enough, so the attempt responds even if it finds a little less: partitions return
         // whole batches, and together they may fit worse than one by one.
-        if (operation_.recheck(log, may_wait) && operation_.attempt(MayWait::for_disk)) return true;
+        if (operation_.recheck(log, wait_policy) && operation_.attempt(WaitPolicy::for_disk)) return true;
         if (operation_.awaits_confirmation() && !awaited_confirmation) {
           FetchOperation::wait(std::move(operation_), true);  // with another deadline
           return true;
@@ -362,16 +362,16 @@ class DelayedFetch final : public Parked {
         return false;
       }
       case Wake::deadline:
-        if (!operation_.attempt(overtime_ ? MayWait::for_nothing : MayWait::for_disk)) {
+        if (!operation_.attempt(past_max_wait_ ? WaitPolicy::no_wait : WaitPolicy::for_disk)) {
           FetchOperation::wait(std::move(operation_), true);
         }
         return true;
       case Wake::completed:  // the next fetch of the session is here
-      case Wake::stopping: operation_.attempt(MayWait::for_nothing); return true;
+      case Wake::stopping: operation_.attempt(WaitPolicy::no_wait); return true;
     }
     OTTLA_UNREACHABLE("a reason to wake");
   }
-  [[nodiscard]] bool only_reads() const override { return true; }
+  [[nodiscard]] bool is_read_only() const override { return true; }
   [[nodiscard]] bool abandoned() const override { return operation_.abandoned(); }
 
  private:
@@ -386,28 +386,28 @@ class DelayedFetch final : public Parked {
 
   FetchOperation operation_;
   ParkedId id_{0};
-  bool overtime_;
+  bool past_max_wait_;
 };
 
 Instant FetchOperation::deadline() const {
   return context_->received() + Duration::from_ms(std::max(request_->max_wait_ms, 0));
 }
 
-void FetchOperation::wait(FetchOperation&& operation, bool overtime) {
+void FetchOperation::wait(FetchOperation&& operation, bool past_max_wait) {
   constexpr Duration kDiskWaitMax = Duration::from_s(30);
   // Short, because a replica that has to confirm may be down for long, and the consumer's other partitions wait, too.
   constexpr Duration kConfirmationWaitMax = Duration::from_ms(250);
-  overtime |= operation.awaits_confirmation();
+  past_max_wait |= operation.awaits_confirmation();
   std::span<LogNumber> logs;
   if (operation.session_id_ == 0 && !operation.watch_logs(logs)) {
-    operation.attempt(MayWait::for_nothing);
+    operation.attempt(WaitPolicy::no_wait);
     return;
   }
-  Instant until = overtime ? operation.context_->received() + kDiskWaitMax : operation.deadline();
+  Instant until = past_max_wait ? operation.context_->received() + kDiskWaitMax : operation.deadline();
   if (operation.awaits_confirmation()) until = operation.services_->now + kConfirmationWaitMax;
   Parking& parking = *operation.services_->parking;
-  auto* waiting = new (parking.memory()) DelayedFetch(std::move(operation), overtime);
-  waiting->parked_as(parking.park(std::unique_ptr<Parked>(waiting), until, logs));
+  auto* waiting = new (parking.memory()) DelayedFetch(std::move(operation), past_max_wait);
+  waiting->set_parked_id(parking.park(std::unique_ptr<Parked>(waiting), until, logs));
 }
 
 // Lists the logs that a parked request watches; a session watches its logs by itself. Returns false if the request
@@ -435,13 +435,13 @@ void FetchOperation::respond_with_error(ErrorCode error) {
 }
 
 void FetchOperation::respond() {
-  constexpr wire::Version kLeaderHintsSince = 16;
+  constexpr wire::Version kLeaderHintsMinVersion = 16;
   const std::span<Part> parts = parts_.first(part_count_);
   copy_small_slices(parts);
   count_metrics(parts);
   wire::FetchResponse response;
   response.session_id = update_session(parts);
-  if (refused_ && context_->version() >= kLeaderHintsSince) response.node_endpoints = add_leader_hints(parts);
+  if (refused_ && context_->version() >= kLeaderHintsMinVersion) response.node_endpoints = add_leader_hints(parts);
   response.responses = group_by_topic(parts);
   context_->respond(response, services_->fetch_scratch->slices);
   services_->fetch_scratch->clear();
@@ -466,7 +466,7 @@ void FetchOperation::copy_small_slices(std::span<Part> parts) {
   std::erase_if(slices, [](const FileSlice& slice) { return slice.file == nullptr; });
 }
 
-const TopicImage* FetchOperation::find_again(const Part& part) const {
+const TopicImage* FetchOperation::refresh_topic(const Part& part) const {
   FetchLimits limits = request_limits();
   limits.auth = limits.auth.quiet();
   return find_fetched_topic(limits, *part.item).image;
@@ -475,7 +475,7 @@ const TopicImage* FetchOperation::find_again(const Part& part) const {
 void FetchOperation::count_metrics(std::span<const Part> parts) {
   for (const Part& part : parts) {
     if (part.size == 0 && part.response.error_code == 0) continue;
-    const TopicImage* topic = find_again(part);
+    const TopicImage* topic = refresh_topic(part);
     if (topic == nullptr) continue;
     TopicMetrics& counts = services_->metrics->topic(topic->name);
     counts.bytes_out += static_cast<uint64_t>(part.size);
@@ -525,7 +525,7 @@ std::span<wire::FetchResponse::NodeEndpoint> FetchOperation::add_leader_hints(st
   for (Part& part : parts) {
     const auto error = static_cast<ErrorCode>(part.response.error_code);
     if (error != ErrorCode::not_leader_or_follower && error != ErrorCode::fenced_leader_epoch) continue;
-    const TopicImage* topic = find_again(part);
+    const TopicImage* topic = refresh_topic(part);
     if (topic == nullptr) continue;
     const CurrentLeader hint =
         find_current_leader(*services_, *topic, PartitionIndex(part.item->index), context_->listener());
@@ -538,11 +538,11 @@ std::span<wire::FetchResponse::NodeEndpoint> FetchOperation::add_leader_hints(st
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::FetchRequest& request) {
-  using MayWait = FetchOperation::MayWait;
+  using WaitPolicy = FetchOperation::WaitPolicy;
   FetchOperation operation(services, std::move(context), request);
   if (!operation.read_request()) return;
   const bool at_once = request.max_wait_ms <= 0;
-  if (!operation.attempt(at_once ? MayWait::for_disk : MayWait::for_records))
+  if (!operation.attempt(at_once ? WaitPolicy::for_disk : WaitPolicy::for_records))
     FetchOperation::wait(std::move(operation), at_once);
 }
 

@@ -43,7 +43,7 @@ constexpr int64_t kEarliestLocal = -4;
 constexpr int64_t kLatestTiered = -5;
 constexpr int64_t kEarliestPending = -6;
 constexpr int32_t kDebuggingReplica = -2;
-constexpr wire::Version kOffsetNotAvailableSince = 5;
+constexpr wire::Version kOffsetNotAvailableMinVersion = 5;
 constexpr Duration kSearchWaitMax = Duration::from_s(30);
 
 // Whether the version has this kind of timestamp.
@@ -99,7 +99,7 @@ class DelayedSearch final : public Parked {
     continue_search(std::move(operation_));
     return true;
   }
-  [[nodiscard]] bool only_reads() const override { return true; }
+  [[nodiscard]] bool is_read_only() const override { return true; }
   [[nodiscard]] bool abandoned() const override { return !operation_.context->open(); }
 
  private:
@@ -191,7 +191,7 @@ class OffsetLookup {
       default: break;
     }
     if (isolation() != Isolation::log_end && !replica.knows_committed_end()) {
-      return fail(result, context_.version() >= kOffsetNotAvailableSince ? ErrorCode::offset_not_available
+      return fail(result, context_.version() >= kOffsetNotAvailableMinVersion ? ErrorCode::offset_not_available
                                                                          : ErrorCode::leader_not_available);
     }
     if (at == kLatest) {

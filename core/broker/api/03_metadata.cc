@@ -32,8 +32,8 @@ using Request = wire::MetadataRequest;
 using Response = wire::MetadataResponse;
 using Created = wire::CreateTopicsResponse;
 
-constexpr wire::Version kIdsSince = 12;
-constexpr wire::Version kListenerErrorSince = 6;
+constexpr wire::Version kTopicIdsMinVersion = 12;
+constexpr wire::Version kListenerNotFoundMinVersion = 6;
 constexpr Duration kCreationWait = Duration::from_s(5);
 constexpr wire::Version kCreateVersion = Created::kApi.versions.last;
 
@@ -83,7 +83,7 @@ class ResponseBuilder {
     if (wants_all_topics(request_, context_.version())) {
       add_all();
     } else {
-      add_wanted();
+      add_requested();
     }
     response_.cluster_id = std::string_view(services_.cluster_id);
     response_.controller_id = view_.controller(services_.self).value();
@@ -116,7 +116,7 @@ class ResponseBuilder {
     response_.topics = topics.first(count);
   }
 
-  void add_wanted() {
+  void add_requested() {
     const RequestedTopics wanted(request_, arena_);
     if (!wanted.ids.empty()) {
       const auto topics = arena_.array<Response::Topic>(wanted.ids.size());
@@ -192,7 +192,7 @@ class ResponseBuilder {
     result.offline_replicas = view_.offline_replicas(partition, arena_);
     ErrorCode error = ErrorCode::none;
     if (result.leader_id == kNoBroker.value()) {
-      error = view_.no_leader_error(partition, context_.version() >= kListenerErrorSince);
+      error = view_.no_leader_error(partition, context_.version() >= kListenerNotFoundMinVersion);
     }
     if (context_.version() == 0) {
       const size_t known = result.replica_nodes.size() + result.isr_nodes.size();
@@ -223,7 +223,7 @@ class DelayedMetadata final : public Parked {
       : services_(services), context_(std::move(context)), request_(request) {}
 
   bool wake(Wake why, LogNumber) override {
-    if (why == Wake::noticed && services_.lost_nodes->awaits_new_leaders(*services_.image, services_.now)) return false;
+    if (why == Wake::on_log_advanced && services_.node_liveness->awaits_new_leaders(*services_.image, services_.now)) return false;
     ResponseBuilder(services_, *context_, request_, nullptr).send();
     return true;
   }
@@ -288,7 +288,7 @@ void refuse(RequestContext& context, const Request& request) {
 
 void handle(Services& services, RequestContextPtr context, const wire::MetadataRequest& request) {
   const bool all = wants_all_topics(request, context->version());
-  if (!all && context->version() < kIdsSince) {
+  if (!all && context->version() < kTopicIdsMinVersion) {
     for (const Request::Topic& topic : *request.topics) {
       if (topic.name.is_null() || !topic.topic_id.is_zero()) return refuse(*context, request);
     }
@@ -309,7 +309,7 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
       return;
     }
   }
-  if (services.lost_nodes->awaits_new_leaders(*services.image, services.now)) {
+  if (services.node_liveness->awaits_new_leaders(*services.image, services.now)) {
     services.parking->park(std::make_unique<DelayedMetadata>(services, std::move(context), request),
                            services.now + NodeLiveness::kDetectionMax, {&kMetadataChangeKey, 1});
     return;

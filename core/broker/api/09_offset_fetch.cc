@@ -21,9 +21,9 @@ namespace {
 using Request = wire::OffsetFetchRequest;
 using Response = wire::OffsetFetchResponse;
 
-constexpr wire::Version kManySince = 8;
-constexpr wire::Version kTopErrorSince = 2;
-constexpr wire::Version kIdsSince = 10;
+constexpr wire::Version kBatchedGroupsMinVersion = 8;
+constexpr wire::Version kTopLevelErrorMinVersion = 2;
+constexpr wire::Version kTopicIdsMinVersion = 10;
 
 // Early versions have no error for the whole group, so each partition carries it.
 void refuse_partitions(const Request::Group& group, ErrorCode error, wire::Arena& arena, Response::Group& result) {
@@ -77,7 +77,7 @@ void filter_unauthorized_topics(const RequestAuthorizer& auth, bool all, wire::A
 
 std::span<const Request::Group> groups_of(const RequestContext& context, const Request& request,
                                           Request::Group& single) {
-  if (context.version() >= kManySince) return {request.groups.begin(), request.groups.size()};
+  if (context.version() >= kBatchedGroupsMinVersion) return {request.groups.begin(), request.groups.size()};
   single.group_id = request.group_id;
   single.topics = request.topics;
   return {&single, 1};
@@ -101,15 +101,15 @@ void respond(Services& services, RequestContextPtr context, const Request& reque
     result.group_id = group.group_id;
     if (error == ErrorCode::none) {
       access.coordinator->fetch_offsets(group, request.require_stable, arena, result);
-      if (context->version() >= kIdsSince && !group.topics) drop_deleted_topics(result, arena);
+      if (context->version() >= kTopicIdsMinVersion && !group.topics) drop_deleted_topics(result, arena);
       filter_unauthorized_topics(auth, !group.topics, arena, result);
     } else {
       result.error_code = static_cast<int16_t>(error);
-      if (context->version() < kTopErrorSince) refuse_partitions(group, error, arena, result);
+      if (context->version() < kTopLevelErrorMinVersion) refuse_partitions(group, error, arena, result);
     }
   }
   Response response;
-  if (context->version() >= kManySince) {
+  if (context->version() >= kBatchedGroupsMinVersion) {
     response.groups = results.first(count);
   } else {
     response.topics = results[0].topics;

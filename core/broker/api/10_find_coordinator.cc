@@ -19,8 +19,8 @@ namespace {
 using Request = wire::FindCoordinatorRequest;
 using Response = wire::FindCoordinatorResponse;
 
-constexpr wire::Version kManyKeysSince = 4;
-constexpr wire::Version kSharesSince = 6;
+constexpr wire::Version kBatchedKeysMinVersion = 4;
+constexpr wire::Version kShareKeyMinVersion = 6;
 constexpr int8_t kGroup = 0;
 constexpr int8_t kTransaction = 1;
 constexpr int8_t kShare = 2;
@@ -53,7 +53,7 @@ Response::Coordinator find(const Services& services, const RequestContext& conte
     return result;
   };
   const bool known = request.key_type >= 0 &&
-                     (request.key_type < kShare || (request.key_type == kShare && context.version() >= kSharesSince));
+                     (request.key_type < kShare || (request.key_type == kShare && context.version() >= kShareKeyMinVersion));
   if (!known) return refuse(ErrorCode::invalid_request);
   const ErrorCode error = authorize(RequestAuthorizer(services, context), request.key_type, key.view());
   if (error != ErrorCode::none) return refuse(error);
@@ -72,7 +72,7 @@ Response::Coordinator find(const Services& services, const RequestContext& conte
 
 void respond(const Services& services, RequestContext& context, const Request& request) {
   Response response;
-  if (context.version() < kManyKeysSince) {
+  if (context.version() < kBatchedKeysMinVersion) {
     const Response::Coordinator result = find(services, context, request, request.key);
     response.error_code = result.error_code;
     response.error_message = result.error_message;
@@ -94,7 +94,7 @@ bool is_any_authorized(const RequestAuthorizer& auth, wire::Version version, con
   const auto allowed = [&](const wire::String& key) {
     return authorize(auth, request.key_type, key.view()) == ErrorCode::none;
   };
-  return version < kManyKeysSince ? allowed(request.key) : std::ranges::any_of(request.coordinator_keys, allowed);
+  return version < kBatchedKeysMinVersion ? allowed(request.key) : std::ranges::any_of(request.coordinator_keys, allowed);
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {

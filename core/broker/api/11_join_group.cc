@@ -10,11 +10,11 @@ using Request = wire::JoinGroupRequest;
 using Response = wire::JoinGroupResponse;
 
 void refuse(RequestContext& context, const Request& request, ErrorCode error) {
-  constexpr wire::Version kNullProtocolSince = 7;
+  constexpr wire::Version kNullProtocolMinVersion = 7;
   Response response;
   response.error_code = static_cast<int16_t>(error);
   response.member_id = request.member_id;
-  if (context.version() >= kNullProtocolSince) response.protocol_name = wire::null;
+  if (context.version() >= kNullProtocolMinVersion) response.protocol_name = wire::null;
   context.respond(response);
 }
 

@@ -13,7 +13,7 @@
 namespace ottla::api::sasl_handshake {
 namespace {
 
-constexpr wire::Version kHeadersSince = 1;
+constexpr wire::Version kSaslAuthenticateMinVersion = 1;
 
 // The settings allow no mechanism but these.
 std::unique_ptr<SaslServer> make_sasl_server(Services& services, const BrokerListener& listener,
@@ -57,7 +57,7 @@ void handle(Services& services, RequestContextPtr context, const wire::SaslHands
   }
   authenticator->begin(std::string(request.mechanism.view()),
                        make_sasl_server(services, services.listener_of(*context), request.mechanism.view()),
-                       *services.password_checks, context->version() < kHeadersSince);
+                       *services.password_checks, context->version() < kSaslAuthenticateMinVersion);
   context->respond(response);
 }
 

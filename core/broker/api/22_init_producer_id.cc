@@ -13,11 +13,11 @@ namespace {
 
 using Request = wire::InitProducerIdRequest;
 
-constexpr wire::Version kFencedSince = 4;
+constexpr wire::Version kProducerFencedMinVersion = 4;
 
 void respond(RequestContext& context, const Request&, const TransactionResult& result) {
   wire::InitProducerIdResponse response;
-  response.error_code = static_cast<int16_t>(error_for(context, result.error, kFencedSince));
+  response.error_code = static_cast<int16_t>(error_for(context, result.error, kProducerFencedMinVersion));
   response.producer_id = result.producer.producer.value();
   response.producer_epoch = result.producer.epoch.value();
   context.respond(response);

@@ -16,13 +16,13 @@ namespace {
 using Request = wire::AddPartitionsToTxnRequest;
 using Response = wire::AddPartitionsToTxnResponse;
 
-constexpr wire::Version kFencedSince = 2;
-constexpr wire::Version kFromBrokersSince = 4;
-constexpr wire::Version kAbortableSince = 5;
+constexpr wire::Version kProducerFencedMinVersion = 2;
+constexpr wire::Version kBrokerRequestMinVersion = 4;
+constexpr wire::Version kAbortableErrorMinVersion = 5;
 
 // Old versions carry one transaction, which is returned in the form of the newer ones.
 std::span<const Request::Transaction> transactions_of(RequestContext& context, const Request& request) {
-  if (context.version() >= kFromBrokersSince) return {request.transactions.begin(), request.transactions.size()};
+  if (context.version() >= kBrokerRequestMinVersion) return {request.transactions.begin(), request.transactions.size()};
   const auto one = context.arena().array<Request::Transaction>(1);
   one[0].transactional_id = request.v3_and_below_transactional_id;
   one[0].producer_id = request.v3_and_below_producer_id;
@@ -54,7 +54,7 @@ class SharedResponse {
   }
   ~SharedResponse() {
     Response response;
-    if (context_->version() >= kFromBrokersSince) {
+    if (context_->version() >= kBrokerRequestMinVersion) {
       response.results_by_transaction = results_;
     } else {
       response.results_by_topic_v3_and_below = results_[0].topic_results;
@@ -86,8 +86,8 @@ class SharedResponse {
 
   wire::Arena& arena() { return context_->arena(); }
   [[nodiscard]] int16_t wire_error(ErrorCode error) const {
-    const bool newer = error == ErrorCode::transaction_abortable && context_->version() < kAbortableSince;
-    return static_cast<int16_t>(newer ? ErrorCode::invalid_txn_state : error_for(*context_, error, kFencedSince));
+    const bool newer = error == ErrorCode::transaction_abortable && context_->version() < kAbortableErrorMinVersion;
+    return static_cast<int16_t>(newer ? ErrorCode::invalid_txn_state : error_for(*context_, error, kProducerFencedMinVersion));
   }
 
   RequestContextPtr context_;
@@ -164,7 +164,7 @@ void act(Services& services, const RequestAuthorizer& auth, const Request::Trans
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const bool from_broker = context->version() >= kFromBrokersSince;
+  const bool from_broker = context->version() >= kBrokerRequestMinVersion;
   const RequestAuthorizer auth(services, *context);
   // Brokers send many transactions at once, on behalf of their producers.
   if (from_broker && !auth.cluster(AclOperation::cluster_action)) {

@@ -12,11 +12,11 @@ namespace {
 
 using Request = wire::AddOffsetsToTxnRequest;
 
-constexpr wire::Version kFencedSince = 2;
+constexpr wire::Version kProducerFencedMinVersion = 2;
 
 void respond(RequestContext& context, const Request&, const TransactionResult& result) {
   wire::AddOffsetsToTxnResponse response;
-  response.error_code = static_cast<int16_t>(error_for(context, result.error, kFencedSince));
+  response.error_code = static_cast<int16_t>(error_for(context, result.error, kProducerFencedMinVersion));
   context.respond(response);
 }
 

@@ -9,13 +9,13 @@ namespace {
 
 using Request = wire::EndTxnRequest;
 
-constexpr wire::Version kFencedSince = 2;
-constexpr wire::Version kV2Since = 5;
+constexpr wire::Version kProducerFencedMinVersion = 2;
+constexpr wire::Version kTransactionV2MinVersion = 5;
 
 void respond(RequestContext& context, const Request&, const TransactionResult& result) {
   wire::EndTxnResponse response;
-  response.error_code = static_cast<int16_t>(error_for(context, result.error, kFencedSince));
-  if (context.version() >= kV2Since) {
+  response.error_code = static_cast<int16_t>(error_for(context, result.error, kProducerFencedMinVersion));
+  if (context.version() >= kTransactionV2MinVersion) {
     response.producer_id = result.producer.producer.value();
     response.producer_epoch = result.producer.epoch.value();
   }
@@ -27,7 +27,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   const auto access =
       find_transaction_coordinator<Request>(services, id, context, request, &respond, &try_handle, last_attempt);
   if (access.coordinator == nullptr) return;
-  const int16_t client_version = context->version() >= kV2Since ? kTransactionsV2 : int16_t{0};
+  const int16_t client_version = context->version() >= kTransactionV2MinVersion ? kTransactionsV2 : int16_t{0};
   const ProducerIdAndEpoch producer{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   access.coordinator->end(
       id, producer, request.committed, client_version,

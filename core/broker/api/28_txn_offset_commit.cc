@@ -23,8 +23,8 @@ namespace {
 using Request = wire::TxnOffsetCommitRequest;
 using Response = wire::TxnOffsetCommitResponse;
 
-constexpr wire::Version kAbortableSince = 4;
-constexpr wire::Version kAddsSince = 5;
+constexpr wire::Version kAbortableErrorMinVersion = 4;
+constexpr wire::Version kTransactionV2MinVersion = 5;
 
 void refuse(RequestContext& context, const Request& request, ErrorCode error) {
   context.respond(make_offset_commit_response<Response>(context.arena(), request, [&](size_t) { return error; }));
@@ -72,7 +72,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
 
   const wire::Version version = context->version();
   const bool checked =
-      version >= kAddsSince || services.settings->get(settings::kTransactionPartitionVerificationEnable);
+      version >= kTransactionV2MinVersion || services.settings->get(settings::kTransactionPartitionVerificationEnable);
   if (!checked) return commit(services, std::move(context), request, VerificationGuard(0), false);
   Log& log = services.replicas->find(access.log)->log();
   const VerificationGuard guard = log.start_verification(producer.producer, producer.epoch);
@@ -87,20 +87,20 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
         replica == nullptr ? result.errors[0]
                            : effective_error(result, 0, replica->log().producers(), ProducerId(request.producer_id));
     if (error == ErrorCode::none) {
-      // The marker of the previous transaction may have ended the guard (see ProduceOperation::take_checks).
-      const bool restarts = replica != nullptr && (*kept)->version() >= kAddsSince;
+      // The marker of the previous transaction may have ended the guard (see ProduceOperation::apply_verification_result).
+      const bool restarts = replica != nullptr && (*kept)->version() >= kTransactionV2MinVersion;
       const ProducerIdAndEpoch of = producer_of(request);
       const VerificationGuard now = restarts ? replica->log().start_verification(of.producer, of.epoch) : guard;
       return commit(services, std::move(*kept), request, now, true);
     }
     if (replica != nullptr) replica->log().drop_verification(ProducerId(request.producer_id), guard);
-    const bool abortable = (*kept)->version() >= kAbortableSince;
+    const bool abortable = (*kept)->version() >= kAbortableErrorMinVersion;
     refuse(**kept, request, error_for_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
   };
   check_transaction(services,
                     {.id = std::string(request.transactional_id.view()),
                      .producer = producer,
-                     .adds = version >= kAddsSince,
+                     .adds = version >= kTransactionV2MinVersion,
                      .partitions = {{std::string(kOffsetsTopic), access.partition}}},
                     on_checked);
 }

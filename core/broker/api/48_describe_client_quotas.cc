@@ -15,7 +15,7 @@ struct Refusal {
 };
 
 enum : unsigned { kUser = 1, kClientId = 2, kIp = 4 };
-constexpr int8_t kExactly = 0;
+constexpr int8_t kMatchTypeExact = 0;
 constexpr int8_t kMatchLast = 2;
 
 Refusal check(const Request& request) {
@@ -30,7 +30,7 @@ Refusal check(const Request& request) {
     if (component.match_type < 0 || component.match_type > kMatchLast) {
       return {ErrorCode::invalid_request, "Match types are 0, 1 and 2."};
     }
-    if ((component.match_type == kExactly) == component.match.is_null()) {
+    if ((component.match_type == kMatchTypeExact) == component.match.is_null()) {
       return {ErrorCode::invalid_request, "A name is given for exact matches, and for no others."};
     }
   }

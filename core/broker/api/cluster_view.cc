@@ -14,7 +14,7 @@ bool directory_is_online(const BrokerImage& broker, const Uuid& directory) {
 }  // namespace
 
 ClusterView ClusterView::of(const Services& services, const RequestContext& context) {
-  return {*services.image, services.listener_of(context).name, *services.lost_nodes, services.now};
+  return {*services.image, services.listener_of(context).name, *services.node_liveness, services.now};
 }
 
 const ListenerImage* ClusterView::endpoint(BrokerId broker) const {

@@ -19,7 +19,7 @@ struct Plan {
   std::vector<std::pair<std::string_view, std::string>> configs;
 };
 
-Plan plan_of(const SettingValues& node, std::string_view topic, int64_t replicas_max) {
+Plan internal_topic_spec(const SettingValues& node, std::string_view topic, int64_t replicas_max) {
   const auto capped = [&](const settings::IntegerSetting& setting) {
     return std::min<int64_t>(node.get(setting), std::max<int64_t>(1, replicas_max));
   };
@@ -51,12 +51,12 @@ bool can_create_internal_topic(const Services& services, std::string_view name) 
   const auto& brokers = services.image->brokers();
   const auto count = std::ranges::count_if(
       brokers, [](const auto& each) { return !each.second->shutting_down && !each.second->directories.empty(); });
-  return count >= plan_of(*services.settings, name, services.internal_replicas_max).replica_count;
+  return count >= internal_topic_spec(*services.settings, name, services.internal_replicas_max).replica_count;
 }
 
 ForwardedRequest make_internal_topic_request(const Services& services, const RequestContext& context,
                                          std::string_view name) {
-  const Plan plan = plan_of(*services.settings, name, services.internal_replicas_max);
+  const Plan plan = internal_topic_spec(*services.settings, name, services.internal_replicas_max);
   std::vector<Creation::Config> configs;
   for (const auto& [key, value] : plan.configs) {
     Creation::Config& config = configs.emplace_back();

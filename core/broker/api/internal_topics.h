@@ -30,9 +30,9 @@ template <class M>
 class DelayedTopicCreation final : public Parked {
  public:
   DelayedTopicCreation(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again)
-      : services_(services), context_(std::move(context)), request_(request), again_(again) {}
+      : services_(services), context_(std::move(context)), request_(request), retry_(again) {}
   bool wake(Wake, LogNumber) override {
-    again_(services_, std::move(context_), request_, true);
+    retry_(services_, std::move(context_), request_, true);
     return true;
   }
 
@@ -40,7 +40,7 @@ class DelayedTopicCreation final : public Parked {
   Services& services_;
   RequestContextPtr context_;
   const M& request_;  // in the request's arena
-  RetryHandler<M> again_;
+  RetryHandler<M> retry_;
 };
 
 // Has the topic created, and then begins the request again for the last time, even if that failed.

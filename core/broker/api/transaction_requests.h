@@ -75,8 +75,8 @@ TransactionCoordinators::Access find_transaction_coordinator(Services& services,
 }
 
 // Older clients do not know PRODUCER_FENCED, and get INVALID_PRODUCER_EPOCH instead.
-inline ErrorCode error_for(const RequestContext& context, ErrorCode error, wire::Version fenced_since) {
-  const bool unknown = error == ErrorCode::producer_fenced && context.version() < fenced_since;
+inline ErrorCode error_for(const RequestContext& context, ErrorCode error, wire::Version fenced_min_version) {
+  const bool unknown = error == ErrorCode::producer_fenced && context.version() < fenced_min_version;
   return unknown ? ErrorCode::invalid_producer_epoch : error;
 }
 

@@ -24,7 +24,7 @@ struct BlockPool::FreeList {
   std::atomic<Block*> returned{nullptr};
   Block* free = nullptr;  // touched by the loop alone
   size_t free_count = 0;
-  size_t least_free = 0;  // since the last trim
+  size_t min_free_count = 0;  // since the last trim
 };
 
 struct BlockPool::Shared {
@@ -34,11 +34,11 @@ struct BlockPool::Shared {
 
   ~Shared() {
     for (FreeList& list : free_lists) {
-      take_returned(list);
+      reclaim_returned_blocks(list);
       while (list.free != nullptr) drop_free(list);
     }
   }
-  void take_returned(FreeList& list) {
+  void reclaim_returned_blocks(FreeList& list) {
     Block* block = list.returned.exchange(nullptr, std::memory_order_acquire);
     while (block != nullptr) {
       Block* next = block->next;
@@ -52,7 +52,7 @@ struct BlockPool::Shared {
     Block* block = list.free;
     list.free = block->next;
     --list.free_count;
-    list.least_free = std::min(list.least_free, list.free_count);
+    list.min_free_count = std::min(list.min_free_count, list.free_count);
     kept.fetch_sub(kSizes[block->size_class], std::memory_order_relaxed);
     return block;
   }
@@ -83,7 +83,7 @@ BytesBlock* BlockPool::take(size_t size) {
   if (at == kSizes.end()) return BytesBlock::allocate(size);
   const auto size_class = static_cast<size_t>(at - kSizes.begin());
   FreeList& list = shared_->free_lists[size_class];
-  if (list.free == nullptr) shared_->take_returned(list);
+  if (list.free == nullptr) shared_->reclaim_returned_blocks(list);
   Block* block = nullptr;
   if (list.free != nullptr) {
     block = shared_->pop_free(list);
@@ -102,9 +102,9 @@ BytesBlock* BlockPool::take(size_t size) {
 
 void BlockPool::trim() {
   for (FreeList& list : shared_->free_lists) {
-    shared_->take_returned(list);
-    for (size_t i = std::min(list.least_free, list.free_count); i > 0; --i) shared_->drop_free(list);
-    list.least_free = list.free_count;
+    shared_->reclaim_returned_blocks(list);
+    for (size_t i = std::min(list.min_free_count, list.free_count); i > 0; --i) shared_->drop_free(list);
+    list.min_free_count = list.free_count;
   }
 }
 

@@ -271,7 +271,7 @@ void Connection::release_completed() {
       }
     }
     waiting_size_ -= slot->size;
-    all_.give_back(slot);
+    all_.release_to_pool(slot);
     --all_.in_flight_;
     ++first_slot_;
     ++first_sequence_;
@@ -352,7 +352,7 @@ void Connection::count_receive_buffer() {
 }
 
 void Connection::fail(std::string_view reason) {
-  if (all_.metrics_ != nullptr) all_.metrics_->frame_refused();
+  if (all_.metrics_ != nullptr) all_.metrics_->frame_rejected();
   close(reason);
 }
 
@@ -366,7 +366,7 @@ void Connection::close(std::string_view reason) {
 void Connection::forget(State next) {
   if (!open()) return;
   state_ = next;
-  for (size_t i = first_slot_; i < slots_.size(); ++i) all_.give_back(slots_[i]);
+  for (size_t i = first_slot_; i < slots_.size(); ++i) all_.release_to_pool(slots_[i]);
   all_.in_flight_ -= in_flight();
   waiting_size_ = 0;
   slots_.clear();

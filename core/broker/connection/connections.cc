@@ -133,7 +133,7 @@ void Connections::tick(Instant now) {
     if (const auto* found = connections_.find(failed_authentications_.front().second))
       (*found)->close("authentication failed");
   }
-  while (idle_at() <= now) {
+  while (next_idle_deadline() <= now) {
     Connection& connection = *oldest_;
     if (connection.in_flight() > 0) {  // the client waits for a response
       mark_active(connection);
@@ -150,14 +150,14 @@ void Connections::tick(Instant now) {
 }
 
 // When the connection that has been idle for longest has to be closed.
-Instant Connections::idle_at() const {
+Instant Connections::next_idle_deadline() const {
   if (oldest_ == nullptr || !options_.idle_max.has_value()) return Instant::never();
   return oldest_->active_ + *options_.idle_max;
 }
 
 Instant Connections::next_deadline() const {
   const Instant delay_end = failed_authentications_.empty() ? Instant::never() : failed_authentications_.front().first;
-  return std::min({idle_at(), delay_end, pending_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
+  return std::min({next_idle_deadline(), delay_end, pending_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
 }
 
 void Connections::mark_active(Connection& connection) {
@@ -206,7 +206,7 @@ Connection::Slot* Connections::take_slot() {
   return slot;
 }
 
-void Connections::give_back(Connection::Slot* slot) {
+void Connections::release_to_pool(Connection::Slot* slot) {
   slot->out = BytesBuffer();
   slot->gaps.clear();
   slot->size = 0;

@@ -84,12 +84,12 @@ class Connections {
 
   void authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator, const SaslStep& step);
   void evict_unauthenticated(Effects& effects);
-  [[nodiscard]] Instant idle_at() const;
+  [[nodiscard]] Instant next_idle_deadline() const;
   void append_newest(Connection& connection);
   void unlink(Connection& connection);
   void mark_active(Connection& connection);
   Connection::Slot* take_slot();
-  void give_back(Connection::Slot* slot);
+  void release_to_pool(Connection::Slot* slot);
 
   Options options_;
   RequestSink& requests_;

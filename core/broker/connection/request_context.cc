@@ -42,7 +42,7 @@ void RequestContext::unmute_connection() {
   start_.owner->unmute(*this);
 }
 
-void RequestDeleter::operator()(RequestContext* context) const { context->pool_->give_back(context); }
+void RequestDeleter::operator()(RequestContext* context) const { context->pool_->release_to_pool(context); }
 
 RequestPool::~RequestPool() {
   OTTLA_ASSERT(out_ == 0, out_);
@@ -79,7 +79,7 @@ RequestContextPtr RequestPool::take(std::shared_ptr<RequestOwner> owner, Bytes f
   return take(std::move(start));
 }
 
-void RequestPool::give_back(RequestContext* context) {
+void RequestPool::release_to_pool(RequestContext* context) {
   OTTLA_ASSERT(context->responded_ || !context->open(), context->start_.header.api_key);
   --out_;
   context->start_ = {};

@@ -148,7 +148,7 @@ class RequestPool {
 
  private:
   friend struct RequestDeleter;
-  void give_back(RequestContext* context);
+  void release_to_pool(RequestContext* context);
 
   std::vector<RequestContext*> free_;
   size_t out_ = 0;

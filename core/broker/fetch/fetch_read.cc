@@ -11,8 +11,8 @@ namespace {
 
 // The other fields are what Kafka returns beside an error.
 void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
-  constexpr wire::Version kStorageErrorSince = 6;
-  if (error == ErrorCode::kafka_storage_error && limits.version < kStorageErrorSince) {
+  constexpr wire::Version kStorageErrorMinVersion = 6;
+  if (error == ErrorCode::kafka_storage_error && limits.version < kStorageErrorMinVersion) {
     error = ErrorCode::not_leader_or_follower;  // an older client knows how to retry on this one
   }
   read.response.error_code = static_cast<int16_t>(error);
@@ -132,7 +132,7 @@ TopicLookup find_fetched_topic(const FetchLimits& limits, const FetchPartition& 
 }
 
 FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& limits) {
-  constexpr wire::Version kZstdSince = 10;
+  constexpr wire::Version kZstdMinVersion = 10;
   FetchRead read;
   read.response.partition_index = item.index;
   read.response.records = wire::empty;
@@ -199,7 +199,7 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
       return read;
     }
   }
-  if (limits.version < kZstdSince && services.topic_log_config(*topic).compression == CompressionType::zstd) {
+  if (limits.version < kZstdMinVersion && services.topic_log_config(*topic).compression == CompressionType::zstd) {
     refuse(read, ErrorCode::unsupported_compression_type, limits);
     return read;
   }

@@ -179,7 +179,7 @@ void FetchSessions::unwatch(const FetchSession& session, uint32_t slot) {
   if (watchers->empty()) watchers_.erase(log);
 }
 
-void FetchSessions::noticed(LogNumber log) {
+void FetchSessions::on_log_advanced(LogNumber log) {
   const std::vector<Watcher>* watchers = watchers_.find(log);
   if (watchers == nullptr) return;
   std::vector<ParkedId> waking = std::exchange(waking_, {});
@@ -191,7 +191,7 @@ void FetchSessions::noticed(LogNumber log) {
     session.advanced.push_back(watcher.item);
     waking.push_back(session.parked);
   }
-  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::noticed);
+  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::on_log_advanced);
   waking_ = std::move(waking);
 }
 
@@ -208,7 +208,7 @@ void FetchSessions::image_changed() {
     }
     if (session->advanced.size() > advanced) waking.push_back(session->parked);
   }
-  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::noticed);
+  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::on_log_advanced);
 }
 
 }  // namespace ottla

@@ -137,7 +137,7 @@ class FetchSessions {
   // The item's partition is in this log now. The item becomes dirty when the log advances.
   void watch(FetchSession& session, FetchPartition& item, LogNumber log);
 
-  void noticed(LogNumber log);
+  void on_log_advanced(LogNumber log);
   // Topics came or went: partitions that were found nowhere may be there now.
   void image_changed();
 

@@ -17,7 +17,7 @@ Duration timeout_of(const ControllerRequest& request) {
   return forwarded == nullptr ? kInternalTimeout : Duration::from_ms(forwarded->timeout_ms);
 }
 
-bool is_for(const PeerMessage& message, LeaderEpoch epoch) {
+bool matches_quorum_epoch(const PeerMessage& message, LeaderEpoch epoch) {
   return message.quorum_epoch == kNoLeaderEpoch || message.quorum_epoch == epoch;
 }
 
@@ -41,9 +41,9 @@ void ControllerRouter::tick(Instant now) {
     const auto& [correlation_id, pending] = *at++;
     if (pending.deadline > now) continue;
     if (pending.sent_to == kNoBroker) {
-      take_final(correlation_id, refusal(ErrorCode::not_controller, "No controller was found in time."));
+      complete_request(correlation_id, refusal(ErrorCode::not_controller, "No controller was found in time."));
     } else {
-      take_final(correlation_id, refusal(ErrorCode::request_timed_out, "The controller did not answer in time."));
+      complete_request(correlation_id, refusal(ErrorCode::request_timed_out, "The controller did not answer in time."));
     }
   }
 }
@@ -103,7 +103,7 @@ bool ControllerRouter::turn() {
 
 void ControllerRouter::receive(BrokerId from, PeerMessage message) {
   if (auto* request = std::get_if<ControllerRequest>(&message.what)) {
-    if (!is_for(message, options_.controller->epoch())) {
+    if (!matches_quorum_epoch(message, options_.controller->epoch())) {
       const ControllerResponse no = refusal(ErrorCode::not_controller, "The request was for another controller.");
       return outgoing_.push_back(
           {.to = from,
@@ -114,7 +114,7 @@ void ControllerRouter::receive(BrokerId from, PeerMessage message) {
   } else if (auto* response = std::get_if<ControllerResponse>(&message.what)) {
     const auto found = pending_.find(message.correlation_id);
     if (found == pending_.end() || found->second.sent_to != from) return;
-    if (is_for(message, found->second.sent_in)) take(message.correlation_id, std::move(*response));
+    if (matches_quorum_epoch(message, found->second.sent_in)) take(message.correlation_id, std::move(*response));
   }
 }
 
@@ -124,19 +124,19 @@ void ControllerRouter::peer_closed(BrokerId peer) {
   for (auto at = pending_.begin(); at != pending_.end();) {
     const auto& [correlation_id, pending] = *at++;
     if (pending.sent_to != peer) continue;
-    take_final(correlation_id, refusal(ErrorCode::request_timed_out,
+    complete_request(correlation_id, refusal(ErrorCode::request_timed_out,
                                        "The connection to the controller was lost, and the request may be done."));
   }
 }
 
 void ControllerRouter::take(uint64_t correlation_id, ControllerResponse response) {
-  if (response.error != ErrorCode::not_controller) return take_final(correlation_id, std::move(response));
+  if (response.error != ErrorCode::not_controller) return complete_request(correlation_id, std::move(response));
   PendingRequest& pending = pending_.at(correlation_id);
   pending.sent_to = kNoBroker;
   pending.next_try = now_ + kRetryDelay;
 }
 
-void ControllerRouter::take_final(uint64_t correlation_id, ControllerResponse response) {
+void ControllerRouter::complete_request(uint64_t correlation_id, ControllerResponse response) {
   replies_.push_back({ControllerRequestId(correlation_id), std::move(response)});
   pending_.erase(correlation_id);
 }

@@ -76,7 +76,7 @@ class ControllerRouter final : public ControllerChannel {
   };
 
   void take(uint64_t correlation_id, ControllerResponse response);
-  void take_final(uint64_t correlation_id, ControllerResponse response);
+  void complete_request(uint64_t correlation_id, ControllerResponse response);
 
   const Options options_;
   Instant now_;

@@ -23,23 +23,23 @@ BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_la
 // lists them all.
 BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal,
                                                 Where where) {
-  std::vector<BatchRefusal> breaches;
+  std::vector<BatchRefusal> record_errors;
   if (is_record_error(refusal.flaw)) {
     auto found = find_record_errors(batch, rules, scratch_, limits::kRecordErrorsMax);
     if (found.ok()) {
-      breaches = std::move(*found);
+      record_errors = std::move(*found);
     } else {
       refusal = found.error();
     }
   }
   if (refusal.flaw == BatchFlaw::uncompressed_too_large && where == Where::event_loop) return needs_job();
-  if (breaches.empty()) return to_error(refusal);
+  if (record_errors.empty()) return to_error(refusal);
   // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
-  const auto decisive = std::find_if(breaches.begin(), breaches.end(), [](const BatchRefusal& breach) {
-    return breach.flaw == BatchFlaw::timestamp_out_of_range;
+  const auto timestamp_error = std::find_if(record_errors.begin(), record_errors.end(), [](const BatchRefusal& record_error) {
+    return record_error.flaw == BatchFlaw::timestamp_out_of_range;
   });
-  const BatchFlaw flaw = decisive != breaches.end() ? decisive->flaw : breaches.front().flaw;
-  return {.code = error_code(flaw), .message = flaw_sentence(flaw), .records = std::move(breaches)};
+  const BatchFlaw flaw = timestamp_error != record_errors.end() ? timestamp_error->flaw : record_errors.front().flaw;
+  return {.code = error_code(flaw), .message = flaw_sentence(flaw), .records = std::move(record_errors)};
 }
 
 Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where) {

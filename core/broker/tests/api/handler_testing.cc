@@ -123,9 +123,9 @@ void Handlers::set_config(ConfigResource::Type type, std::string_view resource, 
 
 void Handlers::apply(const RecordList& records) {
   const ImagePtr before = std::exchange(services.image, metadata_testing::applied(services.image, records));
-  services.lost_nodes->apply(*MetadataDelta::between(before, services.image), services.now);
-  services.topics->forget_all();
-  services.parking->noticed(kMetadataChangeKey);
+  services.node_liveness->apply(*MetadataDelta::between(before, services.image), services.now);
+  services.topics->invalidate_all();
+  services.parking->on_log_advanced(kMetadataChangeKey);
 }
 
 void Handlers::send(int16_t key, wire::Version version, BytesView body) {

@@ -190,7 +190,7 @@ TEST(Metadata, waits_for_the_new_leader_when_a_node_has_just_gone) {
   Handlers broker;
   broker.add_broker({.id = 2});
   const TopicId id = broker.add_topic("t", 1, {2, 1});
-  broker.services.lost_nodes->link_closed(BrokerId(2), broker.services.now);
+  broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
   broker.send(Names({"t"}).request, 13);
   EXPECT_FALSE(broker.has_response());
   broker.add_topic("other", 1);
@@ -220,7 +220,7 @@ TEST(Metadata, waits_each_time_that_a_node_goes) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
-  NodeLiveness& lost = *broker.services.lost_nodes;
+  NodeLiveness& lost = *broker.services.node_liveness;
   for (int time = 0; time < 2; ++time) {
     lost.link_closed(BrokerId(2), broker.services.now);
     broker.send(Names({"t"}).request, 13);
@@ -238,8 +238,8 @@ TEST(Metadata, waits_only_a_moment_for_a_new_leader) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
-  broker.services.lost_nodes->link_closed(BrokerId(2), broker.services.now);
-  broker.services.lost_nodes->process_exited(BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation);
+  broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
+  broker.services.node_liveness->process_exited(BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation);
   broker.send(Names({"t"}).request, 13);
   EXPECT_FALSE(broker.has_response());
   broker.pass(NodeLiveness::kDetectionMax);

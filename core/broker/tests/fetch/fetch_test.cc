@@ -103,9 +103,9 @@ TEST_F(Fetch, reports_an_error_for_each_partition) {
 TEST_F(Fetch, names_the_leader_and_its_address_since_version_16) {
   const TopicId id = host.topic_id("t");
   for (wire::Version version = 13; version <= 18; ++version) {
-    SinglePartitionFetch misled("t", 0, 0, id);
-    (version < 15 ? misled.request.replica_id : misled.request.replica_state.replica_id) = 2;
-    const auto& response = fetch(misled.request, version);
+    SinglePartitionFetch follower_fetch("t", 0, 0, id);
+    (version < 15 ? follower_fetch.request.replica_id : follower_fetch.request.replica_state.replica_id) = 2;
+    const auto& response = fetch(follower_fetch.request, version);
     EXPECT_EQ(only(response).error_code, code(ErrorCode::not_leader_or_follower)) << version;
     EXPECT_EQ(only(response).current_leader.leader_id, version >= 16 ? 1 : -1) << version;
     ASSERT_EQ(response.node_endpoints.size(), version >= 16 ? 1U : 0U) << version;

@@ -262,7 +262,7 @@ TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_response_is_l
   constexpr auto kInFirstPart = static_cast<int32_t>(limits::kPeerPartitionsMax);
   for (int32_t index = 0; index <= kInFirstPart; ++index) check.partitions.push_back({"a", PartitionIndex(index)});
   TransactionCheckResult response;
-  ASSERT_TRUE(route.check(check, [&](const TransactionCheckResult& verdict) { response = verdict; }));
+  ASSERT_TRUE(route.check(check, [&](const TransactionCheckResult& check_result) { response = check_result; }));
   std::vector<PeerEnvelope> request;
   route.collect(request);
   ASSERT_EQ(request.size(), 2U);
