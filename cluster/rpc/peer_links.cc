@@ -345,7 +345,7 @@ void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
     return refuse(describe(self_) + " is calling " + describe(*caller), true);
   }
   if (peer.next != nullptr) close(std::move(peer.next));
-  if (peer.link != nullptr) drop_stale_messages_(peer);
+  if (peer.link != nullptr) close_superseded_link(peer);
   peer.wants_link = false;
   if (is_address(caller->address)) {
     if (peer.address.empty()) peer.address = caller->address;
@@ -431,7 +431,7 @@ void PeerLinks::on_pending_link_failed(Peer& peer, bool is_refused, bool retriab
 }
 
 void PeerLinks::link_opened(Peer& peer) {
-  if (peer.link != nullptr) drop_stale_messages_(peer);
+  if (peer.link != nullptr) close_superseded_link(peer);
   peer.link = std::move(peer.next);
   ++counts_.opened;
   peer.wants_link = false;
@@ -453,7 +453,7 @@ void PeerLinks::link_ended(Peer& peer) {
 }
 
 // The other node has begun a new link. Its undelivered messages of the old one are dropped.
-void PeerLinks::drop_stale_messages_(Peer& peer) {
+void PeerLinks::close_superseded_link(Peer& peer) {
   close(std::move(peer.link));
   std::erase_if(events_, [&](const PeerEvent& events) {
     return events.peer == peer.id && std::holds_alternative<PeerMessage>(events.what);

@@ -153,7 +153,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   void on_pending_link_failed(Peer& peer, bool is_refused, bool retriable);
   void link_opened(Peer& peer);
   void link_ended(Peer& peer);
-  void drop_stale_messages_(Peer& peer);
+  void close_superseded_link(Peer& peer);
 
   // --- Messages
   [[nodiscard]] bool has_undelivered_loss(BrokerId peer) const;

@@ -19,7 +19,7 @@
 namespace ottla::cli {
 namespace {
 
-constexpr Duration kChangeMax = Duration::from_s(30);
+constexpr Duration kVoterChangeTimeout = Duration::from_s(30);
 
 struct QuorumOptions : ConnectionOptions {
   int32_t node = -1;
@@ -130,11 +130,11 @@ void add_voter(const QuorumOptions& options) {
   }
   Request request;
   request.cluster_id = wire::null;
-  request.timeout_ms = static_cast<int32_t>(kChangeMax.ms());
+  request.timeout_ms = static_cast<int32_t>(kVoterChangeTimeout.ms());
   request.voter_id = node.id;
   request.voter_directory_id = node.directory;
   request.listeners = listeners;
-  print_result(options, client.send<wire::AddRaftVoterResponse>(request, kChangeMax + ClusterClient::kTimeout),
+  print_result(options, client.send<wire::AddRaftVoterResponse>(request, kVoterChangeTimeout + ClusterClient::kTimeout),
                "Node " + std::to_string(node.id) + " is a voter now.");
 }
 
@@ -146,7 +146,7 @@ void remove_voter(const QuorumOptions& options) {
   request.cluster_id = wire::null;
   request.voter_id = node.id;
   request.voter_directory_id = node.directory;
-  print_result(options, client.send<wire::RemoveRaftVoterResponse>(request, kChangeMax + ClusterClient::kTimeout),
+  print_result(options, client.send<wire::RemoveRaftVoterResponse>(request, kVoterChangeTimeout + ClusterClient::kTimeout),
                "Node " + std::to_string(node.id) + " is no longer a voter.");
 }
 
