@@ -45,8 +45,8 @@ void read_feature_levels(BytesView batches, Offset from, FeatureMap& levels) {
 
 // By the newest snapshot and the log after it.
 IoResult<FeatureMap> read_finalized_features(Disk& disk) {
-  const std::string folder = TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text();
-  QuorumFilesRead files(disk, folder);
+  const std::string directory = TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text();
+  QuorumFilesRead files(disk, directory);
   while (files.step() != Job::Step::done) {
   }
   if (files.error().has_value()) return Failure(*files.error());
@@ -55,11 +55,11 @@ IoResult<FeatureMap> read_finalized_features(Disk& disk) {
   if (snapshot.has_value()) read_feature_levels(snapshot->batches, Offset(0), levels);
   const Offset covered_end = snapshot.has_value() ? snapshot->end : Offset(0);
 
-  OTTLA_TRY(const auto entries, disk.list(folder));
+  OTTLA_TRY(const auto entries, disk.list(directory));
   std::map<Offset, std::string> segments;
   for (const DirectoryEntry& entry : entries) {
     const auto name = parse_offset_file_name(entry.name);
-    if (name.has_value() && entry.name.ends_with(".log")) segments[name->base] = folder + "/" + entry.name;
+    if (name.has_value() && entry.name.ends_with(".log")) segments[name->base] = directory + "/" + entry.name;
   }
   auto segment = segments.upper_bound(covered_end);
   if (segment != segments.begin()) --segment;
