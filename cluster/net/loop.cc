@@ -29,7 +29,7 @@ std::mutex sigpipe_action_mutex;  // one for the process, as the action is
 
 }  // namespace
 
-Loop::SigpipeGuard::SigpipeGuard() : turn_(sigpipe_action_mutex) {
+Loop::SigpipeGuard::SigpipeGuard() : lock_(sigpipe_action_mutex) {
   const sigset_t pipe = sigpipe_set();
   sigset_t before;
   OTTLA_ASSERT(::pthread_sigmask(SIG_BLOCK, &pipe, &before) == 0);
@@ -39,7 +39,7 @@ Loop::SigpipeGuard::SigpipeGuard() : turn_(sigpipe_action_mutex) {
 
 Loop::SigpipeGuard::~SigpipeGuard() {
   // The lock is still held when the loop could not be made, for lack of a descriptor for example.
-  if (turn_.owns_lock()) restore_action();
+  if (lock_.owns_lock()) restore_action();
   if (was_blocked_) return;
   // A signal that arrived while it was blocked was caused by this loop, so it must not reach the program now.
   const sigset_t pipe = sigpipe_set();
@@ -51,15 +51,15 @@ Loop::SigpipeGuard::~SigpipeGuard() {
 
 void Loop::SigpipeGuard::restore_action() {
   OTTLA_ASSERT(::sigaction(SIGPIPE, &action_, nullptr) == 0);
-  turn_.unlock();
+  lock_.unlock();
 }
 
 Loop::Loop() : events_(port_), scope_(events_) { sigpipe_guard_.restore_action(); }
 Loop::~Loop() noexcept(false) = default;
 
-void Loop::leave(EventHandler& member) {
-  const auto at = std::find(members_.begin(), members_.end(), &member);
-  if (at != members_.end()) members_.erase(at);
+void Loop::leave(EventHandler& handler) {
+  const auto at = std::find(handlers_.begin(), handlers_.end(), &handler);
+  if (at != handlers_.end()) handlers_.erase(at);
 }
 
 void Loop::run_until(const std::function<bool()>& done) {
@@ -83,21 +83,21 @@ void Loop::run_until(const std::function<bool()>& done) {
 
 void Loop::take_turns() {
   const Instant now = monotonic_now();
-  for (size_t at = 0; at < members_.size(); ++at) {
-    EventHandler& member = *members_[at];
-    if (member.wants_turn() || member.next_deadline() <= now) member.turn(now);
+  for (size_t at = 0; at < handlers_.size(); ++at) {
+    EventHandler& handler = *handlers_[at];
+    if (handler.wants_turn() || handler.next_deadline() <= now) handler.turn(now);
     // The member left during its turn, so the others have moved. They get theirs in the next round.
-    if (at >= members_.size() || members_[at] != &member) return;
+    if (at >= handlers_.size() || handlers_[at] != &handler) return;
   }
 }
 
 bool Loop::any_handler_wants_turn() const {
-  return std::any_of(members_.begin(), members_.end(), [](const EventHandler* member) { return member->wants_turn(); });
+  return std::any_of(handlers_.begin(), handlers_.end(), [](const EventHandler* handler) { return handler->wants_turn(); });
 }
 
 void Loop::arm_timer() {
   Instant wanted = Instant::never();
-  for (const EventHandler* member : members_) wanted = std::min(wanted, member->next_deadline());
+  for (const EventHandler* handler : handlers_) wanted = std::min(wanted, handler->next_deadline());
   if (wanted >= timer_deadline_) return;
   timer_deadline_ = wanted;
   const Duration delay = std::max(wanted - monotonic_now(), Duration());

@@ -38,8 +38,8 @@ class Loop {
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
 
-  void join(EventHandler& member) { members_.push_back(&member); }
-  void leave(EventHandler& member);
+  void join(EventHandler& handler) { handlers_.push_back(&handler); }
+  void leave(EventHandler& handler);
 
   // Runs until `done` returns true after a round of turns.
   void run_until(const std::function<bool()>& done);
@@ -64,7 +64,7 @@ class Loop {
     // Held from before the action is read until it is put back. Otherwise a second loop that begins at the same time
     // could take KJ's action for the original one. A fork waits for the lock too: the child would inherit KJ's action,
     // and a lock that no thread there can release.
-    std::unique_lock<std::mutex> turn_;
+    std::unique_lock<std::mutex> lock_;
     struct sigaction action_ {};
     bool was_blocked_ = false;
   };
@@ -80,7 +80,7 @@ class Loop {
   kj::UnixEventPort port_;
   kj::EventLoop events_;
   kj::WaitScope scope_;
-  std::vector<EventHandler*> members_;
+  std::vector<EventHandler*> handlers_;
   // KJ's timer. When a deadline moves away, the timer stays and fires too early, which is cheaper than moving it each
   // time.
   kj::Promise<void> timer_ = nullptr;
