@@ -12,7 +12,7 @@ Host::Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const Sett
   loop_.join(*this);
 }
 
-Host::~Host() { loop_.leave(*this); }
+Host::~Host() { loop_.remove_handler(*this); }
 
 void Host::listen(ListenerId id, std::string name, FileDescriptor socket, const SocketOptions& options,
                   ListenerSecurity security) {

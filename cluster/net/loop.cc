@@ -57,7 +57,7 @@ void Loop::SigpipeGuard::restore_action() {
 Loop::Loop() : events_(port_), scope_(events_) { sigpipe_guard_.restore_action(); }
 Loop::~Loop() noexcept(false) = default;
 
-void Loop::leave(EventHandler& handler) {
+void Loop::remove_handler(EventHandler& handler) {
   const auto at = std::find(handlers_.begin(), handlers_.end(), &handler);
   if (at != handlers_.end()) handlers_.erase(at);
 }

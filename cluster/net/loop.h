@@ -39,7 +39,7 @@ class Loop {
   Loop& operator=(const Loop&) = delete;
 
   void join(EventHandler& handler) { handlers_.push_back(&handler); }
-  void leave(EventHandler& handler);
+  void remove_handler(EventHandler& handler);
 
   // Runs until `done` returns true after a round of turns.
   void run_until(const std::function<bool()>& done);

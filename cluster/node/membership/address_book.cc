@@ -56,7 +56,7 @@ AddressBook::AddressBook(Loop& loop, JobThreads& threads, Disk& disk, const Brok
   loop_.join(*this);
 }
 
-AddressBook::~AddressBook() { loop_.leave(*this); }
+AddressBook::~AddressBook() { loop_.remove_handler(*this); }
 
 bool AddressBook::wants_turn() const {
   return submitter_.any_finished() || (!is_writing_ && broker_.image()->end() != seen_);

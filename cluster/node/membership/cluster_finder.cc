@@ -42,7 +42,7 @@ ClusterDiscovery::ClusterDiscovery(Loop& loop, Links& links, Options options)
 }
 
 ClusterDiscovery::~ClusterDiscovery() {
-  loop_.leave(*this);
+  loop_.remove_handler(*this);
   *self_ = nullptr;
 }
 

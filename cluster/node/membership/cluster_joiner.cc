@@ -16,7 +16,7 @@ ClusterJoiner::ClusterJoiner(Loop& loop, Links& links, Options options)
 }
 
 ClusterJoiner::~ClusterJoiner() {
-  loop_.leave(*this);
+  loop_.remove_handler(*this);
   *self_ = nullptr;
 }
 

@@ -10,7 +10,7 @@ StartupLogger::StartupLogger(Loop& loop, const Node& node, const SettingValues& 
   loop_.join(*this);
 }
 
-StartupLogger::~StartupLogger() { loop_.leave(*this); }
+StartupLogger::~StartupLogger() { loop_.remove_handler(*this); }
 
 std::string StartupLogger::voters() const {
   std::string ids;

@@ -53,7 +53,7 @@ CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const 
   loop_.join(*this);
 }
 
-CertificateReloader::~CertificateReloader() { loop_.leave(*this); }
+CertificateReloader::~CertificateReloader() { loop_.remove_handler(*this); }
 
 void CertificateReloader::turn(Instant now) {
   submitter_.take_finished(finished_);

@@ -42,7 +42,7 @@ NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& lin
   loop_.join(*this);
 }
 
-NodeAuthenticator::~NodeAuthenticator() { loop_.leave(*this); }
+NodeAuthenticator::~NodeAuthenticator() { loop_.remove_handler(*this); }
 
 Result<void, std::string> NodeAuthenticator::open() {
   const SecretsDirectory& folder = files_.folder();

@@ -24,7 +24,7 @@ namespace {
 class Callee final : public PeerConnection::Owner, private EventHandler {
  public:
   explicit Callee(Loop& loop) : loop_(loop) { loop_.join(*this); }
-  ~Callee() noexcept override { loop_.leave(*this); }
+  ~Callee() noexcept override { loop_.remove_handler(*this); }
 
   // Serves a caller that sends `input`, a piece in each turn, and then leaves. What it sends may depend on earlier
   // responses.

@@ -81,7 +81,7 @@ class LinkedNode {
 class TestLoop final : private EventHandler {
  public:
   TestLoop() { loop.join(*this); }
-  ~TestLoop() noexcept override { loop.leave(*this); }
+  ~TestLoop() noexcept override { loop.remove_handler(*this); }
   // Returns false when that takes too long.
   bool run_until(const std::function<bool()>& done, Duration limit = Duration::from_s(20));
   void run_for(Duration duration) {
