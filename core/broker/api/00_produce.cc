@@ -81,7 +81,7 @@ class ProduceOperation {
   static constexpr wire::Version kTopicIdsMinVersion = 13;
 
   // One partition of the request. Lives in the request's arena.
-  struct Part {
+  struct PartitionStatus {
     const wire::ProduceRequest::Partition* request = nullptr;
     wire::ProduceResponse::Partition* response = nullptr;
     uint32_t topic = 0;  // index into the topics of the request and of the response
@@ -93,46 +93,46 @@ class ProduceOperation {
     LeaderEpoch epoch = kNoLeaderEpoch;  // in which the batch was appended
     Offset end{0};                       // after its last record; 0: not appended
   };
-  struct Watched {
+  struct WatchedLog {
     LogNumber log{0};
     uint32_t part = 0;
-    friend auto operator<=>(const Watched&, const Watched&) = default;
+    friend auto operator<=>(const WatchedLog&, const WatchedLog&) = default;
   };
   // The check with the coordinator. Its response is dropped if the request has completed meanwhile.
-  struct Check {
+  struct PendingVerification {
     std::optional<TransactionCheckResult> result;  // on the parts verifying, in their order
     std::optional<ParkedId> waiting;
   };
 
-  [[nodiscard]] TopicLookup find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const;
-  [[nodiscard]] TopicLookup refresh_topic(const Part& part) const;
+  [[nodiscard]] TopicLookup find_topic(const RequestAuthorizer& auth, Permission permission, const PartitionStatus& part) const;
+  [[nodiscard]] TopicLookup refresh_topic(const PartitionStatus& part) const;
   [[nodiscard]] ErrorCode lookup_error(const TopicLookup& topic, ErrorCode error) const;
   [[nodiscard]] size_t count(Stage stage) const { return counts_[static_cast<size_t>(stage)]; }
   [[nodiscard]] bool has(Stage stage) const { return count(stage) > 0; }
-  void enter(Part& part, Stage stage) {
+  void set_stage(PartitionStatus& part, Stage stage) {
     --counts_[static_cast<size_t>(part.stage)];
     ++counts_[static_cast<size_t>(stage)];
     part.stage = stage;
   }
 
   bool finish();
-  void append(Part& part);
-  void append(Part& part, Replica& replica, const TopicImage& topic, LeaderAppend batch);
-  void check_committed(Part& part);
+  void append(PartitionStatus& part);
+  void append(PartitionStatus& part, Replica& replica, const TopicImage& topic, LeaderAppend batch);
+  void check_committed(PartitionStatus& part);
   [[nodiscard]] static bool committed(int16_t acks, const Replica& replica, Offset end);
 
-  bool check_transaction_start(Part& part, Replica& replica);
+  bool check_transaction_start(PartitionStatus& part, Replica& replica);
   void send_check();
   void apply_verification_result();
-  void fail_verification(Part& part, ErrorCode error);
-  void drop_guard(const Part& part);
+  void fail_verification(PartitionStatus& part, ErrorCode error);
+  void drop_guard(const PartitionStatus& part);
 
   std::vector<BatchToValidate> take_batches_for_job();
   std::span<const LogNumber> watch_logs();
 
-  void fail(Part& part, ErrorCode error, std::string_view message = {});
-  void fail(Part& part, const BatchValidationError& problem);
-  void record_rejected_batch(const Part& part, ErrorCode why);
+  void fail(PartitionStatus& part, ErrorCode error, std::string_view message = {});
+  void fail(PartitionStatus& part, const BatchValidationError& validation_error);
+  void record_rejected_batch(const PartitionStatus& part, ErrorCode why);
   void respond();
   void add_leader_hints();
 
@@ -140,11 +140,11 @@ class ProduceOperation {
   RequestContextPtr context_;
   const wire::ProduceRequest* request_;
   std::span<wire::ProduceResponse::Topic> topics_;
-  std::span<Part> parts_;
+  std::span<PartitionStatus> parts_;
   std::array<size_t, kStageCount> counts_{};  // of parts, by stage
-  std::span<Watched> watched_;                // while parked: which part waits for which log, ordered by log
+  std::span<WatchedLog> watched_;                // while parked: which part waits for which log, ordered by log
   wire::ProduceResponse response_;
-  std::shared_ptr<Check> check_;  // while the check is in flight
+  std::shared_ptr<PendingVerification> check_;  // while the check is in flight
   size_t record_errors_ = 0;      // listed so far, of all partitions
   bool failed_ = false;
 };
@@ -155,7 +155,7 @@ ProduceOperation::ProduceOperation(Services& services, RequestContextPtr context
   for (const auto& topic : request.topic_data) count += topic.partition_data.size();
   wire::Arena& arena = context_->arena();
   topics_ = arena.array<wire::ProduceResponse::Topic>(request.topic_data.size());
-  parts_ = std::span(static_cast<Part*>(arena.take(count * sizeof(Part))), count);
+  parts_ = std::span(static_cast<PartitionStatus*>(arena.take(count * sizeof(PartitionStatus))), count);
   size_t at = 0;
   for (uint32_t i = 0; i < topics_.size(); ++i) {
     const auto& topic = request.topic_data[i];
@@ -166,21 +166,21 @@ ProduceOperation::ProduceOperation(Services& services, RequestContextPtr context
     for (size_t j = 0; j < results.size(); ++j) {
       results[j].index = topic.partition_data[j].index;
       results[j].base_offset = kNoOffset;
-      parts_[at++] = Part{.request = &topic.partition_data[j], .response = &results[j], .topic = i};
+      parts_[at++] = PartitionStatus{.request = &topic.partition_data[j], .response = &results[j], .topic = i};
     }
   }
   counts_[static_cast<size_t>(Stage::needs_append)] = count;
   response_.responses = topics_;
 }
 
-TopicLookup ProduceOperation::find_topic(const RequestAuthorizer& auth, Permission permission, const Part& part) const {
+TopicLookup ProduceOperation::find_topic(const RequestAuthorizer& auth, Permission permission, const PartitionStatus& part) const {
   const auto& topic = request_->topic_data[part.topic];
   return context_->version() >= kTopicIdsMinVersion ? auth.find_topic(permission, topic.topic_id)
                                                : auth.find_topic(permission, topic.name.view());
 }
 
 // The topic may have been deleted since the first lookup, or the permission revoked.
-TopicLookup ProduceOperation::refresh_topic(const Part& part) const {
+TopicLookup ProduceOperation::refresh_topic(const PartitionStatus& part) const {
   return find_topic(RequestAuthorizer(*services_, *context_).quiet(), AclOperation::write, part);
 }
 
@@ -192,11 +192,11 @@ ErrorCode ProduceOperation::lookup_error(const TopicLookup& topic, ErrorCode err
 
 bool ProduceOperation::advance() {
   apply_verification_result();
-  for (Part& part : parts_) {
+  for (PartitionStatus& part : parts_) {
     if (part.stage == Stage::needs_append) append(part);
   }
   if (check_ == nullptr && has(Stage::needs_verification)) send_check();
-  for (Part& part : parts_) {
+  for (PartitionStatus& part : parts_) {
     if (part.stage == Stage::awaiting_acks) check_committed(part);
   }
   return finish();
@@ -204,7 +204,7 @@ bool ProduceOperation::advance() {
 
 bool ProduceOperation::advance(LogNumber log) {
   apply_verification_result();
-  const auto first = std::lower_bound(watched_.begin(), watched_.end(), Watched{.log = log});
+  const auto first = std::lower_bound(watched_.begin(), watched_.end(), WatchedLog{.log = log});
   for (auto at = first; at != watched_.end() && at->log == log; ++at) {
     if (parts_[at->part].stage == Stage::needs_append) append(parts_[at->part]);
   }
@@ -229,7 +229,7 @@ bool ProduceOperation::finish() {
 
 // --- Validation
 
-void ProduceOperation::append(Part& part) {
+void ProduceOperation::append(PartitionStatus& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
   const TopicLookup found = find_topic(RequestAuthorizer(*services_, *context_), AclOperation::write, part);
   const TopicImage* topic = found.image;
@@ -255,13 +255,13 @@ void ProduceOperation::append(Part& part) {
                                                          .zstd_allowed = context_->version() >= kZstdMinVersion},
                                                         BatchValidator::Where::event_loop);
   if (validated.ok()) return append(part, *access.replica, *topic, *validated);
-  if (validated.error().too_large_for_event_loop) return enter(part, Stage::needs_validation_job);
+  if (validated.error().too_large_for_event_loop) return set_stage(part, Stage::needs_validation_job);
   fail(part, validated.error());
 }
 
 // --- Append
 
-void ProduceOperation::append(Part& part, Replica& replica, const TopicImage& topic, LeaderAppend batch) {
+void ProduceOperation::append(PartitionStatus& part, Replica& replica, const TopicImage& topic, LeaderAppend batch) {
   const TimestampType type = batch.timestamp_type;
   const size_t size = batch.batch.size();
   const Bytes kept = batch.batch;
@@ -285,12 +285,12 @@ void ProduceOperation::append(Part& part, Replica& replica, const TopicImage& to
   }
   part.epoch = replica.leader_epoch();
   part.end = appended->last_offset + 1;
-  enter(part, request_->acks == 0 ? Stage::done : Stage::awaiting_acks);
+  set_stage(part, request_->acks == 0 ? Stage::done : Stage::awaiting_acks);
 }
 
 // --- Commit
 
-void ProduceOperation::check_committed(Part& part) {
+void ProduceOperation::check_committed(PartitionStatus& part) {
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr) return fail(part, ErrorCode::not_leader_or_follower);
   // The epoch comes first: after a change of the leader the batch may be truncated, and the high watermark may rise
@@ -299,7 +299,7 @@ void ProduceOperation::check_committed(Part& part) {
     return fail(part, ErrorCode::not_leader_or_follower);
   }
   if (committed(request_->acks, *replica, part.end)) {
-    enter(part, Stage::done);
+    set_stage(part, Stage::done);
     if (request_->acks == kAcksAll && !replica->has_min_isr()) {
       fail(part, ErrorCode::not_enough_replicas_after_append);
     }
@@ -326,7 +326,7 @@ BatchView batch_of(const wire::ProduceRequest::Partition& partition) {
 
 // False: the batch was refused, or has to be checked with its coordinator first. A malformed batch may go on: the check
 // of the format refuses it, with a better reason.
-bool ProduceOperation::check_transaction_start(Part& part, Replica& replica) {
+bool ProduceOperation::check_transaction_start(PartitionStatus& part, Replica& replica) {
   const auto batch = BatchView::only(part.request->records->view());
   if (part.checked || !batch.ok() || !batch->attributes().transactional() || !batch->has_producer()) return true;
   if (request_->transactional_id.or_empty().empty()) {
@@ -347,7 +347,7 @@ bool ProduceOperation::check_transaction_start(Part& part, Replica& replica) {
     fail(part, ErrorCode::out_of_order_sequence_number);
     return false;
   }
-  enter(part, Stage::needs_verification);
+  set_stage(part, Stage::needs_verification);
   return false;
 }
 
@@ -356,7 +356,7 @@ void ProduceOperation::send_check() {
                          .producer = {},
                          .adds = context_->version() >= kTransactionV2MinVersion,
                          .partitions = {}};
-  for (Part& part : parts_) {
+  for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::needs_verification) continue;
     const TopicLookup topic = refresh_topic(part);
     if (topic.image == nullptr) {  // it was deleted, or the permission was revoked, since the first lookup
@@ -371,14 +371,14 @@ void ProduceOperation::send_check() {
            "All transactional batches of a request must be of one producer.");
       continue;
     }
-    enter(part, Stage::verifying);
+    set_stage(part, Stage::verifying);
     check.partitions.push_back({topic.image->name, PartitionIndex(part.request->index)});
   }
   if (check.partitions.empty()) return;
-  check_ = std::make_shared<Check>();
+  check_ = std::make_shared<PendingVerification>();
   check_transaction(*services_, std::move(check),
                     [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& result) {
-                      const std::shared_ptr<Check> pending = out.lock();
+                      const std::shared_ptr<PendingVerification> pending = out.lock();
                       if (pending == nullptr) return;  // the request was answered meanwhile
                       pending->result = result;
                       if (pending->waiting) services.parking->wake(*pending->waiting, Parked::Wake::completed);
@@ -390,7 +390,7 @@ void ProduceOperation::apply_verification_result() {
   if (check_ == nullptr || !check_->result) return;
   const TransactionCheckResult result = *std::exchange(check_, nullptr)->result;
   size_t at = 0;
-  for (Part& part : parts_) {
+  for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::verifying) continue;
     Replica* replica = services_->replicas->find(part.log);
     const BatchView batch = batch_of(*part.request);
@@ -403,7 +403,7 @@ void ProduceOperation::apply_verification_result() {
       continue;
     }
     part.checked = true;
-    enter(part, Stage::needs_append);
+    set_stage(part, Stage::needs_append);
     // The marker of the previous transaction may have come meanwhile and ended the guard. A new one is as good: this
     // transaction cannot have ended too, since its marker would have raised the epoch.
     if (replica != nullptr && context_->version() >= kTransactionV2MinVersion) {
@@ -413,7 +413,7 @@ void ProduceOperation::apply_verification_result() {
   }
 }
 
-void ProduceOperation::fail_verification(Part& part, ErrorCode error) {
+void ProduceOperation::fail_verification(PartitionStatus& part, ErrorCode error) {
   const ErrorCode translated =
       error_for_producer(error, context_->version() >= kAbortableErrorMinVersion, ErrorCode::not_enough_replicas);
   drop_guard(part);
@@ -421,7 +421,7 @@ void ProduceOperation::fail_verification(Part& part, ErrorCode error) {
 }
 
 // The coordinator refused, or the request no longer waits for it.
-void ProduceOperation::drop_guard(const Part& part) {
+void ProduceOperation::drop_guard(const PartitionStatus& part) {
   Replica* replica = services_->replicas->find(part.log);
   if (replica != nullptr) replica->log().drop_verification(batch_of(*part.request).producer_id(), part.guard);
 }
@@ -464,7 +464,7 @@ void ProduceOperation::wait(ProduceOperation&& operation) {
   const Duration wait_max =
       operation.request_->acks == kAcksAll ? requested_wait : std::max(requested_wait, kReadyWaitMax);
   const Instant deadline = operation.context_->received() + wait_max;
-  const std::shared_ptr<Check> check = operation.check_;
+  const std::shared_ptr<PendingVerification> check = operation.check_;
   ParkedId id{0};
   if (std::vector<BatchToValidate> batches = operation.take_batches_for_job(); !batches.empty()) {
     auto parked = std::make_unique<DelayedProduce>(std::move(operation));
@@ -481,9 +481,9 @@ void ProduceOperation::wait(ProduceOperation&& operation) {
 std::vector<BatchToValidate> ProduceOperation::take_batches_for_job() {
   std::vector<BatchToValidate> batches;
   if (!has(Stage::needs_validation_job)) return batches;
-  for (Part& part : parts_) {
+  for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::needs_validation_job) continue;
-    enter(part, Stage::validating);
+    set_stage(part, Stage::validating);
     const TopicImage* topic = refresh_topic(part).image;
     batches.push_back({.batch = context_->frame().slice_of(part.request->records->view()),
                        .rules = topic != nullptr ? services_->topic_log_config(*topic) : TopicLogConfig(),
@@ -496,7 +496,7 @@ std::vector<BatchToValidate> ProduceOperation::take_batches_for_job() {
 // The logs of all parts that are not done, each once: a request may name a partition twice.
 std::span<const LogNumber> ProduceOperation::watch_logs() {
   const size_t waiting = parts_.size() - count(Stage::done);
-  watched_ = context_->arena().array<Watched>(waiting);
+  watched_ = context_->arena().array<WatchedLog>(waiting);
   size_t count = 0;
   for (uint32_t at = 0; at < parts_.size(); ++at) {
     if (parts_[at].stage != Stage::done) watched_[count++] = {.log = parts_[at].log, .part = at};
@@ -504,7 +504,7 @@ std::span<const LogNumber> ProduceOperation::watch_logs() {
   std::sort(watched_.begin(), watched_.end());
   const std::span<LogNumber> logs = context_->arena().array<LogNumber>(waiting);
   count = 0;
-  for (const Watched& one : watched_) {
+  for (const WatchedLog& one : watched_) {
     if (count == 0 || logs[count - 1] != one.log) logs[count++] = one.log;
   }
   return logs.first(count);
@@ -512,7 +512,7 @@ std::span<const LogNumber> ProduceOperation::watch_logs() {
 
 void ProduceOperation::on_batches_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results) {
   size_t at = 0;
-  for (Part& part : parts_) {
+  for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::validating) continue;
     const auto& result = results[at++];
     const TopicLookup topic = refresh_topic(part);
@@ -531,7 +531,7 @@ void ProduceOperation::on_batches_validated(std::span<const Result<LeaderAppend,
 
 // --- The response
 
-void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view message) {
+void ProduceOperation::fail(PartitionStatus& part, ErrorCode error, std::string_view message) {
   OTTLA_ASSERT(error != ErrorCode::unknown_server_error && error != ErrorCode::none, error);
   wire::ProduceResponse::Partition& response = *part.response;
   response.error_code = static_cast<int16_t>(error);
@@ -540,7 +540,7 @@ void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view messag
   response.log_start_offset = kNoOffset;
   if (!message.empty()) response.error_message = message;
   if (part.end == Offset(0) && is_retriable(error)) record_rejected_batch(part, error);
-  enter(part, Stage::done);
+  set_stage(part, Stage::done);
   failed_ = true;
   if (const TopicImage* topic = refresh_topic(part).image; topic != nullptr) {
     ++services_->metrics->topic(topic->name).failed_produces;
@@ -548,9 +548,9 @@ void ProduceOperation::fail(Part& part, ErrorCode error, std::string_view messag
 }
 
 // Clients fail the records that are listed, and may send the others again.
-void ProduceOperation::fail(Part& part, const BatchValidationError& problem) {
-  fail(part, problem.code, problem.message);
-  const size_t count = std::min(problem.records.size(), limits::kRecordErrorsMax - record_errors_);
+void ProduceOperation::fail(PartitionStatus& part, const BatchValidationError& validation_error) {
+  fail(part, validation_error.code, validation_error.message);
+  const size_t count = std::min(validation_error.records.size(), limits::kRecordErrorsMax - record_errors_);
   if (count == 0) return;
   record_errors_ += count;
   wire::Arena& arena = context_->arena();
@@ -560,7 +560,7 @@ void ProduceOperation::fail(Part& part, const BatchValidationError& problem) {
   const wire::String no_key_text = arena.copy(no_key + "-" + std::to_string(part.request->index));
   const auto errors = arena.array<wire::ProduceResponse::RecordError>(count);
   for (size_t i = 0; i < count; ++i) {
-    const BatchRefusal& record = problem.records[i];
+    const BatchRefusal& record = validation_error.records[i];
     errors[i].batch_index = record.record_index;
     errors[i].batch_index_error_message =
         record.flaw == BatchFlaw::key_missing ? no_key_text : wire::String(flaw_sentence(record.flaw));
@@ -569,7 +569,7 @@ void ProduceOperation::fail(Part& part, const BatchValidationError& problem) {
 }
 
 // The producer sends this batch again, and the ones behind it must not begin in its place.
-void ProduceOperation::record_rejected_batch(const Part& part, ErrorCode why) {
+void ProduceOperation::record_rejected_batch(const PartitionStatus& part, ErrorCode why) {
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr || part.request->records.is_null()) return;
   const auto batch = BatchView::only(part.request->records->view());
@@ -577,7 +577,7 @@ void ProduceOperation::record_rejected_batch(const Part& part, ErrorCode why) {
 }
 
 void ProduceOperation::fail_remaining(ErrorCode error) {
-  for (Part& part : parts_) {
+  for (PartitionStatus& part : parts_) {
     if (part.stage == Stage::verifying) drop_guard(part);
     if (part.stage != Stage::done) fail(part, error);
   }
@@ -600,7 +600,7 @@ void ProduceOperation::respond() {
 
 void ProduceOperation::add_leader_hints() {
   LeaderEndpoints<wire::ProduceResponse::NodeEndpoint> endpoints(*services_->image, context_->arena());
-  for (const Part& part : parts_) {
+  for (const PartitionStatus& part : parts_) {
     if (part.response->error_code != static_cast<int16_t>(ErrorCode::not_leader_or_follower)) continue;
     const TopicImage* topic = refresh_topic(part).image;
     if (topic == nullptr) continue;
