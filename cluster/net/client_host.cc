@@ -66,16 +66,16 @@ bool ClientHost::run_until(const std::function<bool()>& done, Duration limit) {
   while (true) {
     const Instant now = monotonic_now();
     client_.tick(now);
-    perform();
+    apply_effects();
     if (done()) return true;
     if (now >= deadline) return false;
     client_.tick(monotonic_now());  // `done` may have made new requests
-    perform();
+    apply_effects();
     wait(std::min(deadline, client_.next_deadline()));
   }
 }
 
-void ClientHost::perform() {
+void ClientHost::apply_effects() {
   client_.take_effects(effects_);
   for (const auto& [id, endpoint] : effects_.connect) connect(id, endpoint);
   for (auto& [id, bytes] : effects_.outputs) {
@@ -88,7 +88,7 @@ void ClientHost::perform() {
   for (auto& [id, socket] : sockets_) {
     if (!socket.connecting && !send_to(socket)) broken.push_back(id);
   }
-  for (const ClientConnectionId id : broken) lose(id);
+  for (const ClientConnectionId id : broken) close_connection(id);
 }
 
 void ClientHost::connect(ClientConnectionId id, const ClientEndpoint& endpoint) {
@@ -130,7 +130,7 @@ void ClientHost::handle_events(ClientConnectionId id, short events) {
   const auto at = sockets_.find(id);
   if (at == sockets_.end()) return;
   if (at->second.connecting && !finish_connecting(id, at->second)) return;
-  if ((events & POLLOUT) != 0 && !send_to(at->second)) return lose(id);
+  if ((events & POLLOUT) != 0 && !send_to(at->second)) return close_connection(id);
   if ((events & (POLLIN | POLLHUP | POLLERR)) != 0) read_from(id);
 }
 
@@ -202,7 +202,7 @@ void ClientHost::read_from(ClientConnectionId id) {
     if (size == 0 && socket.tls != nullptr && socket.tls->error().find("alert") != std::string::npos) {
       return fail_to_connect(id, ClientEndpoint(socket.endpoint), "TLS: " + socket.tls->error());
     }
-    if (size == 0 || (size < 0 && error != EAGAIN)) return lose(id);
+    if (size == 0 || (size < 0 && error != EAGAIN)) return close_connection(id);
     if (size < 0) return;
     client_.network().received(id, {buffer_.data(), static_cast<size_t>(size)});
     if (socket.tls == nullptr || static_cast<size_t>(size) < buffer_.size()) return;
@@ -218,7 +218,7 @@ bool ClientHost::send_to(Socket& socket) {
   return unlocked([&] { return send().state; }) != OutputQueue::State::broken;
 }
 
-void ClientHost::lose(ClientConnectionId id) {
+void ClientHost::close_connection(ClientConnectionId id) {
   sockets_.erase(id);
   client_.network().disconnected(id);
 }
@@ -226,7 +226,7 @@ void ClientHost::lose(ClientConnectionId id) {
 void ClientHost::fail_to_connect(ClientConnectionId id, const ClientEndpoint& endpoint, std::string why) {
   connect_errors_[endpoint] = why;
   connect_error_ = std::move(why);
-  lose(id);
+  close_connection(id);
 }
 
 }  // namespace ottla

@@ -59,7 +59,7 @@ class ClientHost {
   // Returns what `call` returns. Other threads may use the client during the call, but not this object.
   template <class Call>
   auto unlocked(Call&& call);
-  void perform();
+  void apply_effects();
   void connect(ClientConnectionId id, const ClientEndpoint& endpoint);
   void wait(Instant until);
   void handle_events(ClientConnectionId id, short events);
@@ -69,7 +69,7 @@ class ClientHost {
   int64_t receive(Socket& socket);
   void read_from(ClientConnectionId id);
   bool send_to(Socket& socket);
-  void lose(ClientConnectionId id);
+  void close_connection(ClientConnectionId id);
   void fail_to_connect(ClientConnectionId id, const ClientEndpoint& endpoint, std::string why);
 
   Client& client_;

@@ -70,7 +70,7 @@ void Host::turn(Instant now) {
   serving_.clear();
   run_handshakes();
   handler_.take_effects(effects_);
-  perform(now);
+  apply_effects(now);
   handler_.turn_ended(monotonic_now());
 }
 
@@ -120,7 +120,7 @@ void Host::run_handshakes() {
 // Drops a connection that the handler has not closed.
 void Host::drop(ClientSocket& connection) {
   handler_.client_closed(connection.id());
-  forget(connection);
+  remove_connection(connection);
 }
 
 // --- New connections
@@ -183,7 +183,7 @@ ClientSocket* Host::find(ConnectionId id) {
   return at == connections_.end() ? nullptr : at->second.get();
 }
 
-void Host::forget(ClientSocket& connection) {
+void Host::remove_connection(ClientSocket& connection) {
   // The listener may be closed by now, but its counters remain.
   if (!connection.is_over_quota)
     quotas_.count_closed(listener_names_.at(connection.listener().value()), connection.address().text);
@@ -262,11 +262,11 @@ bool Host::send_to(ClientSocket& connection) {
     handler_.client_closed(connection.id());
     turn_requested_ = true;
   }
-  forget(connection);
+  remove_connection(connection);
   return false;
 }
 
-void Host::perform(Instant now) {
+void Host::apply_effects(Instant now) {
   for (auto& [id, job] : effects_.jobs) submitter_.start(id, std::move(job));
   for (Output& output : effects_.outputs) {
     ClientSocket* connection = find(output.connection);
@@ -285,7 +285,7 @@ void Host::perform(Instant now) {
     if (connection == nullptr) continue;
     connection->closing = true;
     if (connection->output().empty()) {
-      forget(*connection);
+      remove_connection(*connection);
     } else {
       closing_.emplace_back(now + kCloseTimeout, id);
     }
@@ -303,7 +303,7 @@ void Host::close_expired(Instant now) {
   size_t due = 0;
   while (due < closing_.size() && closing_[due].first <= now) {
     ClientSocket* connection = find(closing_[due++].second);
-    if (connection != nullptr) forget(*connection);
+    if (connection != nullptr) remove_connection(*connection);
   }
   closing_.erase(closing_.begin(), closing_.begin() + static_cast<std::ptrdiff_t>(due));
 }

@@ -98,9 +98,9 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   bool try_hand_off_to_peer_transport(ClientSocket& connection);
   bool read_from(ClientSocket& connection);
   bool send_to(ClientSocket& connection);
-  void perform(Instant now);
+  void apply_effects(Instant now);
   ClientSocket* find(ConnectionId id);
-  void forget(ClientSocket& connection);
+  void remove_connection(ClientSocket& connection);
   void close_expired(Instant now);
 
   Loop& loop_;
