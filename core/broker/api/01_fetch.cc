@@ -60,17 +60,17 @@ class FetchOperation {
   // --- For the request while it is parked
   [[nodiscard]] bool awaits_confirmation() const { return unconfirmed_count_ > 0; }
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
-  [[nodiscard]] bool late() const { return services_->now >= deadline(); }
+  [[nodiscard]] bool is_past_deadline() const { return services_->now >= deadline(); }
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
 
  private:
   // A partition's part of the response. Lives in the request's arena; the slice with its records lies in the scratch.
-  struct Part {
+  struct PartitionResult {
     FetchPartition* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
     wire::FetchResponse::Partition response;
     int64_t size = 0;  // of the records
   };
-  struct Watched {
+  struct WatchedLog {
     LogNumber log{0};
     uint32_t item = 0;
   };
@@ -93,12 +93,12 @@ class FetchOperation {
 
   void respond();
   void respond_with_error(ErrorCode error);
-  void copy_small_slices(std::span<Part> parts);
-  [[nodiscard]] const TopicImage* refresh_topic(const Part& part) const;
-  void count_metrics(std::span<const Part> parts);
-  [[nodiscard]] int32_t update_session(std::span<const Part> parts);
-  std::span<wire::FetchResponse::Topic> group_by_topic(std::span<const Part> parts);
-  std::span<wire::FetchResponse::NodeEndpoint> add_leader_hints(std::span<Part> parts);
+  void copy_small_slices(std::span<PartitionResult> parts);
+  [[nodiscard]] const TopicImage* refresh_topic(const PartitionResult& part) const;
+  void count_metrics(std::span<const PartitionResult> parts);
+  [[nodiscard]] int32_t update_session(std::span<const PartitionResult> parts);
+  std::span<wire::FetchResponse::Topic> group_by_topic(std::span<const PartitionResult> parts);
+  std::span<wire::FetchResponse::NodeEndpoint> add_leader_hints(std::span<PartitionResult> parts);
 
   Services* services_;
   RequestContextPtr context_;
@@ -108,7 +108,7 @@ class FetchOperation {
   bool begins_session_ = false;
 
   // The attempt's parts of the response.
-  std::span<Part> parts_;
+  std::span<PartitionResult> parts_;
   size_t part_count_ = 0;
 
   // Sums over all partitions, each as it was when it was last looked at (FetchTotals).
@@ -118,7 +118,7 @@ class FetchOperation {
   int64_t unconfirmed_count_ = 0;
   bool refused_ = false;
 
-  std::span<Watched> watched_;  // while parked without a session: which item reads which log, ordered by log
+  std::span<WatchedLog> watched_;  // while parked without a session: which item reads which log, ordered by log
 };
 
 // --- The request. Session epoch 0 creates a session, -1 closes it or asks for none, and any other continues it
@@ -246,7 +246,7 @@ bool FetchOperation::attempt(WaitPolicy wait_policy) {
   // Taken once for all attempts: the arena gives nothing back.
   if (parts_.empty()) {
     const size_t count = fetch_session != nullptr ? fetch_session->size() : items_.size();
-    parts_ = std::span(static_cast<Part*>(context_->arena().take(count * sizeof(Part))), count);
+    parts_ = std::span(static_cast<PartitionResult*>(context_->arena().take(count * sizeof(PartitionResult))), count);
   }
   if (fetch_session != nullptr) {
     fetch_session->keep_dirty([&](FetchPartition& item) {
@@ -292,7 +292,7 @@ bool FetchOperation::add(FetchPartition& item, FetchLimits& limits, bool always)
                            read.response.high_watermark != item.sent_high_watermark ||
                            read.response.log_start_offset != item.sent_log_start;
   if (!always && !has_changes) return false;
-  Part& part = parts_[part_count_++];
+  PartitionResult& part = parts_[part_count_++];
   part = {.item = &item, .response = read.response, .size = read.records.size};
   if (part.size == 0) return true;
   part.response.records = wire::Records::elsewhere(static_cast<size_t>(part.size));
@@ -310,7 +310,7 @@ bool FetchOperation::recheck(LogNumber log, WaitPolicy wait_policy) {
     fetch_session->advanced.clear();
   } else {
     const auto at = std::lower_bound(watched_.begin(), watched_.end(), log,
-                                     [](const Watched& one, LogNumber number) { return one.log < number; });
+                                     [](const WatchedLog& one, LogNumber number) { return one.log < number; });
     if (at != watched_.end() && at->log == log) recheck(items_[at->item]);
   }
   return !awaits_confirmation() && can_complete(wait_policy);
@@ -349,7 +349,7 @@ class DelayedFetch final : public Parked {
     switch (why) {
       case Wake::on_log_advanced: {
         if (operation_.abandoned()) return true;
-        const WaitPolicy wait_policy = operation_.late() ? WaitPolicy::for_disk : WaitPolicy::for_records;
+        const WaitPolicy wait_policy = operation_.is_past_deadline() ? WaitPolicy::for_disk : WaitPolicy::for_records;
         const bool awaited_confirmation = operation_.awaits_confirmation();
         // The sums say that there is enough, so the attempt responds even if it finds a little less: partitions return
         // whole batches, and together they may fit worse than one by one.
@@ -414,13 +414,13 @@ void FetchOperation::wait(FetchOperation&& operation, bool past_max_wait) {
 // names a partition twice. No real client does that, and each append would have to look at the partition as often as it
 // is named. So such a request does not wait.
 bool FetchOperation::watch_logs(std::span<LogNumber>& logs) {
-  watched_ = context_->arena().array<Watched>(items_.size());
+  watched_ = context_->arena().array<WatchedLog>(items_.size());
   size_t count = 0;
   for (uint32_t at = 0; at < items_.size(); ++at) {
     if (items_[at].log != LogNumber(0)) watched_[count++] = {.log = items_[at].log, .item = at};
   }
   watched_ = watched_.first(count);
-  std::sort(watched_.begin(), watched_.end(), [](const Watched& a, const Watched& b) { return a.log < b.log; });
+  std::sort(watched_.begin(), watched_.end(), [](const WatchedLog& a, const WatchedLog& b) { return a.log < b.log; });
   logs = context_->arena().array<LogNumber>(count);
   for (size_t at = 0; at < count; ++at) logs[at] = watched_[at].log;
   return std::adjacent_find(logs.begin(), logs.end()) == logs.end();
@@ -436,7 +436,7 @@ void FetchOperation::respond_with_error(ErrorCode error) {
 
 void FetchOperation::respond() {
   constexpr wire::Version kLeaderHintsMinVersion = 16;
-  const std::span<Part> parts = parts_.first(part_count_);
+  const std::span<PartitionResult> parts = parts_.first(part_count_);
   copy_small_slices(parts);
   count_metrics(parts);
   wire::FetchResponse response;
@@ -449,10 +449,10 @@ void FetchOperation::respond() {
 
 // Small records are copied into the response, since a system call for each slice costs more than the copy. That works
 // where the bytes are in memory, as fresh ones are; the host reads the others.
-void FetchOperation::copy_small_slices(std::span<Part> parts) {
+void FetchOperation::copy_small_slices(std::span<PartitionResult> parts) {
   std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
   auto next = slices.begin();
-  for (Part& part : parts) {
+  for (PartitionResult& part : parts) {
     if (part.size == 0) continue;
     FileSlice& slice = *next++;
     const auto size = static_cast<size_t>(part.size);
@@ -466,14 +466,14 @@ void FetchOperation::copy_small_slices(std::span<Part> parts) {
   std::erase_if(slices, [](const FileSlice& slice) { return slice.file == nullptr; });
 }
 
-const TopicImage* FetchOperation::refresh_topic(const Part& part) const {
+const TopicImage* FetchOperation::refresh_topic(const PartitionResult& part) const {
   FetchLimits limits = request_limits();
   limits.auth = limits.auth.quiet();
   return find_fetched_topic(limits, *part.item).image;
 }
 
-void FetchOperation::count_metrics(std::span<const Part> parts) {
-  for (const Part& part : parts) {
+void FetchOperation::count_metrics(std::span<const PartitionResult> parts) {
+  for (const PartitionResult& part : parts) {
     if (part.size == 0 && part.response.error_code == 0) continue;
     const TopicImage* topic = refresh_topic(part);
     if (topic == nullptr) continue;
@@ -485,8 +485,8 @@ void FetchOperation::count_metrics(std::span<const Part> parts) {
 
 // The session remembers what this response contains, so that the next one need not repeat it. Returns the session's id,
 // or 0 when there is none.
-int32_t FetchOperation::update_session(std::span<const Part> parts) {
-  for (const Part& part : parts) {
+int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
+  for (const PartitionResult& part : parts) {
     FetchPartition& item = *part.item;
     item.sent_high_watermark = part.response.high_watermark;
     item.sent_log_start = part.response.log_start_offset;
@@ -500,7 +500,7 @@ int32_t FetchOperation::update_session(std::span<const Part> parts) {
   return fetch_session->id;
 }
 
-std::span<wire::FetchResponse::Topic> FetchOperation::group_by_topic(std::span<const Part> parts) {
+std::span<wire::FetchResponse::Topic> FetchOperation::group_by_topic(std::span<const PartitionResult> parts) {
   wire::Arena& arena = context_->arena();
   const auto partitions = arena.array<wire::FetchResponse::Partition>(parts.size());
   const auto topics = arena.array<wire::FetchResponse::Topic>(parts.size());
@@ -520,9 +520,9 @@ std::span<wire::FetchResponse::Topic> FetchOperation::group_by_topic(std::span<c
   return topics.first(count);
 }
 
-std::span<wire::FetchResponse::NodeEndpoint> FetchOperation::add_leader_hints(std::span<Part> parts) {
+std::span<wire::FetchResponse::NodeEndpoint> FetchOperation::add_leader_hints(std::span<PartitionResult> parts) {
   LeaderEndpoints<wire::FetchResponse::NodeEndpoint> endpoints(*services_->image, context_->arena());
-  for (Part& part : parts) {
+  for (PartitionResult& part : parts) {
     const auto error = static_cast<ErrorCode>(part.response.error_code);
     if (error != ErrorCode::not_leader_or_follower && error != ErrorCode::fenced_leader_epoch) continue;
     const TopicImage* topic = refresh_topic(part);
