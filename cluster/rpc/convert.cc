@@ -42,13 +42,13 @@ bool read_kind(peer::Message::Reader from, const MessageBuffers& memory, PeerMes
 
 }  // namespace
 
-void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* lent) {
+void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* zero_copy_buffers) {
   const auto& [correlation_id, timeout, quorum_epoch, what] = message;
   to.setCorrelationId(correlation_id);
   to.setTimeoutNs(timeout.ns());
   to.setQuorumEpoch(quorum_epoch.value());
   if (const auto* replication = std::get_if<ReplicationMessage>(&what))
-    return write(*replication, to.initReplication(), lent);
+    return write(*replication, to.initReplication(), zero_copy_buffers);
   std::visit(
       [&](const auto& kind) {
         if constexpr (!std::is_same_v<decltype(kind), const ReplicationMessage&>) write(kind, to);

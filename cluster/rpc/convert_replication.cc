@@ -71,7 +71,7 @@ bool is_zero_copy_eligible(const Bytes& batches) {
          reinterpret_cast<uintptr_t>(batches.data()) % alignof(capnp::word) == 0;
 }
 
-void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message, std::vector<Bytes>* lent) {
+void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message, std::vector<Bytes>* zero_copy_buffers) {
   const auto& [window, partitions] = value;
   auto to = message.initBatches();
   to.setCatchingUp(window == ReplicationWindow::catching_up);
@@ -80,9 +80,9 @@ void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder me
     const auto& [stream, start, batches, high_watermark, log_start, leadership_check] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setStart(start.value());
-    if (lent != nullptr && is_zero_copy_eligible(batches)) {
+    if (zero_copy_buffers != nullptr && is_zero_copy_eligible(batches)) {
       list[i].adoptBatches(capnp::Orphanage::getForMessageContaining(message).referenceExternalData(data_of(batches)));
-      lent->push_back(batches);
+      zero_copy_buffers->push_back(batches);
     } else {
       list[i].setBatches(data_of(batches));
     }
@@ -123,8 +123,8 @@ ReplicationProgress::Partition read_progress_partition(peer::ReplicationProgress
 
 }  // namespace
 
-void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to, std::vector<Bytes>* lent) {
-  if (const auto* batches = std::get_if<ReplicationBatches>(&value)) return write(*batches, to, lent);
+void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to, std::vector<Bytes>* zero_copy_buffers) {
+  if (const auto* batches = std::get_if<ReplicationBatches>(&value)) return write(*batches, to, zero_copy_buffers);
   std::visit(
       [&](const auto& what) {
         if constexpr (!std::is_same_v<decltype(what), const ReplicationBatches&>) write(what, to);

@@ -33,14 +33,14 @@ void write(const WriteMarkersRequest& value, peer::WriteMarkersRequest::Builder 
   }
 }
 std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reader from) {
-  const auto read_led = [](peer::PartitionAndEpoch::Reader led) { return read_partition(led.getPartition()); };
+  const auto read_topic_partition = [](peer::PartitionAndEpoch::Reader led) { return read_partition(led.getPartition()); };
   const auto read_epoch = [](peer::PartitionAndEpoch::Reader led) { return LeaderEpoch(led.getLeaderEpoch()); };
   return WriteMarkersRequest{
       .markers = {.producer = {ProducerId(from.getProducerId()), ProducerEpoch(from.getProducerEpoch())},
                   .commit = from.getCommit(),
                   .coordinator_epoch = LeaderEpoch(from.getCoordinatorEpoch()),
                   .transaction_version = from.getTransactionVersion(),
-                  .partitions = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_led)},
+                  .partitions = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_topic_partition)},
       .leader_epochs = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_epoch)};
 }
 

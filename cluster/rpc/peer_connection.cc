@@ -11,51 +11,51 @@
 namespace ottla {
 namespace {
 
-using Place = std::shared_ptr<PeerConnection*>;
+using ConnectionRef = std::shared_ptr<PeerConnection*>;
 
-PeerConnection& connection_at(const Place& place) {
-  KJ_REQUIRE(*place != nullptr, "the connection has ended");
-  return **place;
+PeerConnection& connection_at(const ConnectionRef& connection_ref) {
+  KJ_REQUIRE(*connection_ref != nullptr, "the connection has ended");
+  return **connection_ref;
 }
 
 class Service final : public peer::PeerService::Server {
  public:
-  Service(Place place, PeerConnection::Owner& owner) : place_(std::move(place)), owner_(owner) {}
+  Service(ConnectionRef connection_ref, PeerConnection::Owner& owner) : connection_ref_(std::move(connection_ref)), owner_(owner) {}
 
   kj::Promise<void> describe(DescribeContext context) override {
-    owner_.on_describe(connection_at(place_), context.getResults());
+    owner_.on_describe(connection_at(connection_ref_), context.getResults());
     return kj::READY_NOW;
   }
   kj::Promise<void> open(OpenContext context) override {
-    owner_.on_open(connection_at(place_), context);
+    owner_.on_open(connection_at(connection_ref_), context);
     return kj::READY_NOW;
   }
   kj::Promise<void> openData(OpenDataContext context) override {
-    owner_.on_open_data(connection_at(place_), context);
+    owner_.on_open_data(connection_at(connection_ref_), context);
     return kj::READY_NOW;
   }
-  kj::Promise<void> enroll(EnrollContext context) override { return owner_.on_enroll(connection_at(place_), context); }
+  kj::Promise<void> enroll(EnrollContext context) override { return owner_.on_enroll(connection_at(connection_ref_), context); }
   kj::Promise<void> requestCertificate(RequestCertificateContext context) override {
-    return owner_.on_certificate_request(connection_at(place_), context);
+    return owner_.on_certificate_request(connection_at(connection_ref_), context);
   }
 
  private:
-  Place place_;
+  ConnectionRef connection_ref_;
   PeerConnection::Owner& owner_;
 };
 
 class Receiver final : public peer::MessageReceiver::Server {
  public:
-  Receiver(Place place, PeerConnection::Owner& owner) : place_(std::move(place)), owner_(owner) {}
+  Receiver(ConnectionRef connection_ref, PeerConnection::Owner& owner) : connection_ref_(std::move(connection_ref)), owner_(owner) {}
 
   kj::Promise<void> deliver(DeliverContext context) override {
     const auto params = context.getParams();
-    owner_.on_message(connection_at(place_), params.getNumber(), params.getMessage());
+    owner_.on_message(connection_at(connection_ref_), params.getNumber(), params.getMessage());
     return kj::READY_NOW;
   }
 
  private:
-  Place place_;
+  ConnectionRef connection_ref_;
   PeerConnection::Owner& owner_;
 };
 
@@ -70,10 +70,10 @@ capnp::rpc::twoparty::Side side_of(PeerStream::Side side) {
   return side == PeerStream::Side::caller ? capnp::rpc::twoparty::Side::CLIENT : capnp::rpc::twoparty::Side::SERVER;
 }
 
-kj::Maybe<capnp::Capability::Client> service_for(PeerStream::Side side, const Place& place,
+kj::Maybe<capnp::Capability::Client> service_for(PeerStream::Side side, const ConnectionRef& connection_ref,
                                                  PeerConnection::Owner& owner) {
   if (side == PeerStream::Side::caller) return nullptr;
-  return capnp::Capability::Client(peer::PeerService::Client(kj::heap<Service>(place, owner)));
+  return capnp::Capability::Client(peer::PeerService::Client(kj::heap<Service>(connection_ref, owner)));
 }
 
 }  // namespace
@@ -84,7 +84,7 @@ PeerConnection::PeerConnection(uint64_t number, Owner& owner, FileDescriptor soc
       owner_(owner),
       stream_(std::move(socket), port, side, std::move(tls)),
       network_(stream_, side_of(side), large_messages()),
-      rpc_(network_, service_for(side, place_, owner)),
+      rpc_(network_, service_for(side, connection_ref_, owner)),
       tasks_(*this) {
   add(network_.onDisconnect().then([this] { owner_.on_closed(*this); }));
 }
@@ -96,25 +96,25 @@ peer::PeerService::Client PeerConnection::service() {
   return rpc_.bootstrap(vat).castAs<peer::PeerService>();
 }
 
-peer::MessageReceiver::Client PeerConnection::own_receiver() { return kj::heap<Receiver>(place_, owner_); }
+peer::MessageReceiver::Client PeerConnection::own_receiver() { return kj::heap<Receiver>(connection_ref_, owner_); }
 
-void PeerConnection::trust(peer::MessageReceiver::Client receiver, size_t message_size_max) {
+void PeerConnection::set_authenticated(peer::MessageReceiver::Client receiver, size_t message_size_max) {
   receiver_ = kj::mv(receiver);
-  stream_.allow(message_size_max);
+  stream_.raise_size_limits(message_size_max);
 }
 
 PeerConnection::Delivery PeerConnection::begin_delivery(uint64_t number) {
-  constexpr capnp::MessageSize kUsual{.wordCount = 64, .capCount = 0};
+  constexpr capnp::MessageSize kSizeHint{.wordCount = 64, .capCount = 0};
   peer::MessageReceiver::Client* const receiver =
       receiver_.map([](peer::MessageReceiver::Client& it) { return &it; }).orDefault(nullptr);
   KJ_ASSERT(receiver != nullptr);
-  auto delivery = receiver->deliverRequest(kUsual);
+  auto delivery = receiver->deliverRequest(kSizeHint);
   delivery.setNumber(number);
   return delivery;
 }
 
-void PeerConnection::send(Delivery&& delivery, size_t size, std::vector<Bytes> lent) {
-  stream_.lend(std::move(lent));
+void PeerConnection::send(Delivery&& delivery, size_t size, std::vector<Bytes> zero_copy_buffers) {
+  stream_.add_zero_copy_buffers(std::move(zero_copy_buffers));
   in_flight_size_ += size;
   add(delivery.send().then([this, size, sent_at = monotonic_now()](auto&&) {
     in_flight_size_ -= size;

@@ -45,7 +45,7 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
 
   PeerConnection(uint64_t number, Owner& owner, FileDescriptor socket, kj::UnixEventPort& port, PeerStream::Side side,
                  std::unique_ptr<TlsSession> tls);
-  ~PeerConnection() { *place_ = nullptr; }
+  ~PeerConnection() { *connection_ref_ = nullptr; }
 
   [[nodiscard]] uint64_t number() const { return number_; }
   [[nodiscard]] bool is_outbound() { return network_.getSide() == capnp::rpc::twoparty::Side::CLIENT; }
@@ -55,12 +55,12 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   // What the other node calls to deliver a message.
   peer::MessageReceiver::Client own_receiver();
   // The node at the other end is known, and may send messages of that size.
-  void trust(peer::MessageReceiver::Client receiver, size_t message_size_max);
+  void set_authenticated(peer::MessageReceiver::Client receiver, size_t message_size_max);
   using Delivery = capnp::Request<peer::MessageReceiver::DeliverParams, peer::MessageReceiver::DeliverResults>;
   // A message to be filled in, for a node that is known. It may be dropped instead of sent.
   Delivery begin_delivery(uint64_t number);
-  // `size` is that of the message, for in_flight_size(). The message refers to the bytes in `lent`.
-  void send(Delivery&& delivery, size_t size, std::vector<Bytes> lent);
+  // `size` is that of the message, for in_flight_size(). The message refers to the bytes in `zero_copy_buffers`.
+  void send(Delivery&& delivery, size_t size, std::vector<Bytes> zero_copy_buffers);
   // Of the messages that were sent and not acknowledged yet.
   [[nodiscard]] size_t in_flight_size() const { return in_flight_size_; }
   void add(kj::Promise<void> task) { tasks_.add(kj::mv(task)); }
@@ -76,7 +76,7 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   const uint64_t number_;
   Owner& owner_;
   // Where the connection is. Calls of the other node may outlive it, and find nothing here then.
-  const std::shared_ptr<PeerConnection*> place_ = std::make_shared<PeerConnection*>(this);
+  const std::shared_ptr<PeerConnection*> connection_ref_ = std::make_shared<PeerConnection*>(this);
   PeerStream stream_;
   capnp::TwoPartyVatNetwork network_;
   capnp::RpcSystem<capnp::rpc::twoparty::VatId> rpc_;

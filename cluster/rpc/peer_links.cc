@@ -216,14 +216,14 @@ void PeerLinks::on_open_response(PeerConnection& control, peer::OpenResponse::Re
     return on_connect_failed(peer, false, retriable);
   }
   const auto accepted = response.getAccepted();
-  control.trust(accepted.getReceiver(), limits::kPeerControlSizeMax);
+  control.set_authenticated(accepted.getReceiver(), limits::kPeerControlSizeMax);
   peer.next->incarnation = node->incarnation;
   auto socket = connect_to(peer.next->address, kKeepaliveTimeout);
   if (!socket.ok()) return on_connect_failed(peer, false, true);
   PeerConnection& data = open_connection(std::move(*socket), PeerStream::Side::caller);
   peer.next->data = &data;
   data.peer = peer.id;
-  data.stream().allow(limits::kPeerMessageSizeMax);  // the other node may send queued messages before it responds
+  data.stream().raise_size_limits(limits::kPeerMessageSizeMax);  // the other node may send queued messages before it responds
   auto request = data.service().openDataRequest();
   request.setLink(accepted.getLink());
   request.setReceiver(data.own_receiver());
@@ -231,7 +231,7 @@ void PeerLinks::on_open_response(PeerConnection& control, peer::OpenResponse::Re
       [this, &data](auto&& received) {
         if (data.is_closed) return;
         if (data.identity != peers_.at(data.peer).next->control->identity) return on_closed(data);
-        data.trust(received.getReceiver(), limits::kPeerMessageSizeMax);
+        data.set_authenticated(received.getReceiver(), limits::kPeerMessageSizeMax);
         link_opened(peers_.at(data.peer));
       },
       [this, &data](kj::Exception&&) { on_closed(data); }));
@@ -358,7 +358,7 @@ void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
   peer.next->open_deadline = now + timeout_;
   control.peer = peer.id;
   unlinked_.erase(control.number());
-  control.trust(kj::mv(receiver), limits::kPeerControlSizeMax);
+  control.set_authenticated(kj::mv(receiver), limits::kPeerControlSizeMax);
   auto accepted = response.initAccepted();
   accepted.setLink(peer.next->number);
   accepted.setReceiver(control.own_receiver());
@@ -377,7 +377,7 @@ void PeerLinks::on_open_data(PeerConnection& data, OpenDataContext context) {
   peer.next->data = &data;
   data.peer = peer.id;
   unlinked_.erase(data.number());
-  data.trust(kj::mv(receiver), limits::kPeerMessageSizeMax);
+  data.set_authenticated(kj::mv(receiver), limits::kPeerMessageSizeMax);
   context.getResults().setReceiver(data.own_receiver());
   link_opened(peer);
 }
@@ -499,13 +499,13 @@ void PeerLinks::send_over_link(Peer& peer, const PeerMessage& message) {
   }
   const auto try_send = [&](PeerConnection& connection, size_t size_max, LinkStats::Traffic& count) {
     PeerConnection::Delivery delivery = connection.begin_delivery(link.last_sent + 1);
-    std::vector<Bytes> lent;
-    write(message, delivery.initMessage(), &lent);
+    std::vector<Bytes> zero_copy_buffers;
+    write(message, delivery.initMessage(), &zero_copy_buffers);
     const size_t size = delivery.asReader().getMessage().totalSize().wordCount * sizeof(capnp::word);
     if (size > size_max) return size;
     ++link.last_sent;
     count.add(size);
-    connection.send(kj::mv(delivery), size, std::move(lent));
+    connection.send(kj::mv(delivery), size, std::move(zero_copy_buffers));
     return size_t{0};
   };
   if (try_send(*link.control, limits::kPeerControlSizeMax, counts_.control_sent) == 0) return;

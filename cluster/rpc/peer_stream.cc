@@ -64,7 +64,7 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
 // --- TLS
 
 // The callee's host has seen the whole greeting before it gave the connection away.
-PeerStream::Handshake PeerStream::greet() {
+PeerStream::Handshake PeerStream::exchange_preface() {
   if (std::exchange(preface_remaining_, 0) != 0) {
     std::array<uint8_t, kConnectionPreface.size()> first{};
     return read(first).size == first.size() && first == kConnectionPreface ? Handshake::done : Handshake::failed;
@@ -77,7 +77,7 @@ PeerStream::Handshake PeerStream::greet() {
 PeerStream::Handshake PeerStream::advance_handshake() {
   has_socket_event_ = false;
   if (next_tls_ != nullptr) {
-    if (const Handshake greeted = greet(); greeted != Handshake::done) return greeted;
+    if (const Handshake preface = exchange_preface(); preface != Handshake::done) return preface;
     encrypt(std::move(next_tls_));
   }
   return continue_handshake();
@@ -93,7 +93,7 @@ std::string PeerStream::failure() const {
   return error() == 0 ? "" : std::strerror(error());
 }
 
-void PeerStream::allow(size_t message_size_max) {
+void PeerStream::raise_size_limits(size_t message_size_max) {
   // Cap'n Proto adds an envelope to each message. This leaves room for it.
   message_size_max_ = message_size_max + limits::kUnauthenticatedPeerSizeMax;
   received_max_ = SIZE_MAX;
@@ -128,7 +128,7 @@ kj::Promise<void> PeerStream::writeMessage(kj::ArrayPtr<const int>,
   return kj::READY_NOW;
 }
 
-void PeerStream::lend(std::vector<Bytes> bytes) {
+void PeerStream::add_zero_copy_buffers(std::vector<Bytes> bytes) {
   for (Bytes& one : bytes) zero_copy_buffers_.push_back(std::move(one));
 }
 

@@ -31,7 +31,7 @@ namespace ottla {
 class PeerStream final : public capnp::MessageStream, public StreamSocket {
  public:
   enum class Side : uint8_t { caller, callee };
-  // Nobody is known yet, so little is taken until allow(). With `tls`, all that follows the greeting is encrypted.
+  // Nobody is known yet, so little is taken until raise_size_limits(). With `tls`, all that follows the greeting is encrypted.
   PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls);
 
   // A handshake is costly, so the owner decides when it continues. No message is read or sent before the owner has seen
@@ -43,7 +43,7 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   [[nodiscard]] std::string failure() const;
 
   // Takes messages of up to `message_size_max` bytes from now on, however many come.
-  void allow(size_t message_size_max);
+  void raise_size_limits(size_t message_size_max);
   // Sends what was written, as far as the system takes it.
   void flush(Instant now);
   [[nodiscard]] bool wants_flush() const {
@@ -52,7 +52,7 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   }
   [[nodiscard]] Instant next_deadline() const { return ack_flush_deadline_; }
   // The next messages refer to these bytes, which are sent without copying them.
-  void lend(std::vector<Bytes> bytes);
+  void add_zero_copy_buffers(std::vector<Bytes> bytes);
   [[nodiscard]] const MessageBuffers& memory() const { return *memory_; }
 
   // --- capnp::MessageStream. No descriptors are passed.
@@ -79,7 +79,7 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   bool send_zero_copy(kj::ArrayPtr<const kj::byte> segment);
   [[nodiscard]] BytesView unread() const { return input_.view().from(taken_); }
   void take(size_t size);
-  Handshake greet();
+  Handshake exchange_preface();
   void compact_input();
   void became_ready() override;
 

@@ -20,7 +20,7 @@ kj::Array<capnp::word> sent(const Value& value) {
 }
 
 template <class Struct>
-void look_at(kj::ArrayPtr<const capnp::word> words) {
+void decode_as(kj::ArrayPtr<const capnp::word> words) {
   capnp::ReaderOptions options;
   options.traversalLimitInWords = 1 << 16;
   const auto read_once = [&](kj::ArrayPtr<const capnp::word> from) {
@@ -43,7 +43,7 @@ void look_at(kj::ArrayPtr<const capnp::word> words) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   auto words = kj::heapArray<capnp::word>(size / sizeof(capnp::word));
   if (words.size() != 0) std::memcpy(words.begin(), data, words.asBytes().size());
-  look_at<peer::Message>(words);
-  look_at<peer::Node>(words);
+  decode_as<peer::Message>(words);
+  decode_as<peer::Node>(words);
   return 0;
 }

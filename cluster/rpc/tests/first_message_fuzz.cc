@@ -48,11 +48,11 @@ class Callee final : public PeerConnection::Owner, private EventHandler {
     peer::MessageReceiver::Client receiver = params.getReceiver();
     KJ_REQUIRE(caller.has_value());
     write(*caller, context.getResults().initResponse().initNode());
-    control.trust(kj::mv(receiver), limits::kPeerControlSizeMax);
+    control.set_authenticated(kj::mv(receiver), limits::kPeerControlSizeMax);
     context.getResults().getResponse().initAccepted().setReceiver(control.own_receiver());
   }
   void on_open_data(PeerConnection& data, OpenDataContext context) override {
-    data.trust(context.getParams().getReceiver(), limits::kPeerControlSizeMax);
+    data.set_authenticated(context.getParams().getReceiver(), limits::kPeerControlSizeMax);
     context.getResults().setReceiver(data.own_receiver());
   }
   kj::Promise<void> on_enroll(PeerConnection&, EnrollContext context) override {

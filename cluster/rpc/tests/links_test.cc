@@ -71,11 +71,11 @@ TEST_F(LinksTest, take_no_promise_from_an_unauthenticated_client) {
   capnp::MallocMessageBuilder message;
   message.initRoot<capnp::rpc::Message>().initResolve().initCap().setSenderPromise(0);  // resolves to itself
   const auto words = capnp::messageToFlatArray(message);
-  TestClient outsider(one->port());
-  outsider.send(std::string(kConnectionPreface.begin(), kConnectionPreface.end()) +
+  TestClient foreign_node(one->port());
+  foreign_node.send(std::string(kConnectionPreface.begin(), kConnectionPreface.end()) +
                 std::string(words.asChars().begin(), words.asChars().end()));
   EXPECT_TRUE(
-      loop_.run_until([&] { return has_ended(outsider); }, Duration::from_s(3)));  // the timeout is five seconds
+      loop_.run_until([&] { return has_ended(foreign_node); }, Duration::from_s(3)));  // the timeout is five seconds
 }
 
 // Large batches are sent from where they lie, if they begin at a word, and are slices of the message at the other end.
@@ -124,10 +124,10 @@ TEST_F(LinksTest, count_what_they_carry) {
   EXPECT_GT(sent.ack_time, Duration());
   EXPECT_EQ(sent.connects_failed, 0U);
 
-  const auto outsider = node(3, 1, 0, [](PeerNode& self) { self.cluster = "another"; });
-  outsider->add_peer(*two);
-  outsider->send(2, 1);
-  expect([&] { return two->counts().connects_rejected != 0 && outsider->counts().connects_failed != 0; });
+  const auto foreign_node = node(3, 1, 0, [](PeerNode& self) { self.cluster = "another"; });
+  foreign_node->add_peer(*two);
+  foreign_node->send(2, 1);
+  expect([&] { return two->counts().connects_rejected != 0 && foreign_node->counts().connects_failed != 0; });
 }
 
 TEST_F(LinksTest, reach_a_node_that_only_the_metadata_know) {
@@ -305,8 +305,8 @@ TEST_F(LinksTest, describe_their_node_and_its_peers) {
   one->send(2, 1);
   expect_line(*one, "opened 2 process 1");
   std::optional<Result<NodeDescription, std::string>> response;
-  const auto outsider = node(9);
-  outsider->links().describe_node(one->address(), [&](const auto& result) { response = result; });
+  const auto foreign_node = node(9);
+  foreign_node->links().describe_node(one->address(), [&](const auto& result) { response = result; });
   expect([&] { return response.has_value(); });
   ASSERT_TRUE(response->ok()) << response->error();
   EXPECT_EQ((*response)->node.id, BrokerId(1));
@@ -333,14 +333,14 @@ TEST_F(LinksTest, report_why_nobody_responds) {
 
 TEST_F(LinksTest, pass_the_request_for_an_id_on_to_the_broker) {
   const auto one = node(1);
-  const auto outsider = node(9);
+  const auto foreign_node = node(9);
   one->recorder.respond_to_enrollments_via(&one->links());
   std::optional<Result<ControllerResponse, std::string>> response;
   const auto enroll = [&](BrokerId id) {
     response.reset();
     RegisterBroker broker;
     broker.id = id;
-    outsider->links().enroll(one->address(), broker, [&](const auto& result) { response = result; });
+    foreign_node->links().enroll(one->address(), broker, [&](const auto& result) { response = result; });
     expect([&] { return response.has_value(); });
   };
   enroll(kNoBroker);
@@ -381,10 +381,10 @@ class HostileLinks : public LinksTest {
     (void)clients_.back()->try_send(bytes);
     if (and_close) clients_.back()->close();
     if (clients_.size() < 32) return;
-    settle();
+    drain_clients();
     clients_.clear();
   }
-  void settle() {
+  void drain_clients() {
     friend_->send(1, ++last_);
     expect([&] { return !one_->recorder.numbers.empty() && one_->recorder.numbers.back() == last_; });
     EXPECT_THAT(friend_->recorder.lines, testing::ElementsAre("opened 1 process 1"));
@@ -416,10 +416,10 @@ TEST_F(HostileLinks, survive_malformed_frames) {
       std::string(1 << 20, 'x'),
   };
   for (const std::string& frame : frames) {
-    TestClient liar(one_->port());
-    (void)liar.try_send(kPreface + frame.substr(0, 200'000));
-    EXPECT_TRUE(loop_.run_until([&] { return has_ended(liar); }));
-    settle();
+    TestClient impostor(one_->port());
+    (void)impostor.try_send(kPreface + frame.substr(0, 200'000));
+    EXPECT_TRUE(loop_.run_until([&] { return has_ended(impostor); }));
+    drain_clients();
   }
 }
 
@@ -431,7 +431,7 @@ TEST_F(HostileLinks, accept_nodes_beside_idle_unauthenticated_connections) {
   }
   expect([&] { return has_ended(*clients_.front()); });
   EXPECT_FALSE(has_ended(*clients_.back()));
-  settle();
+  drain_clients();
 }
 
 // The first bytes of a real call, truncated at every byte and with every bit flipped.
@@ -463,7 +463,7 @@ TEST_F(HostileLinks, survive_calls_that_are_truncated_or_damaged) {
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << bit % 8));
     offer(damaged, bit % 2 == 0);
   }
-  settle();
+  drain_clients();
 }
 
 }  // namespace

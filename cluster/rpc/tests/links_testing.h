@@ -32,7 +32,7 @@ class PeerRecorder final : public PeerListener {
   void peer_message(BrokerId from, PeerMessage message) override;
   [[nodiscard]] std::string registered_address(BrokerId) const override { return registered; }
   [[nodiscard]] BrokerId quorum_leader() const override { return BrokerId(7); }
-  void on_foreign_node(const PeerNode& outsider) override { claims.push_back(outsider.cluster); }
+  void on_foreign_node(const PeerNode& foreign_node) override { claims.push_back(foreign_node.cluster); }
 
   // Responds to requests for an id with 5.
   void respond_to_enrollments_via(Links* links) { responder_ = links; }

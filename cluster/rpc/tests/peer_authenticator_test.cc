@@ -73,23 +73,23 @@ TEST_F(SecureLinks, carry_messages_until_a_node_is_no_member_any_more) {
 }
 
 TEST_F(SecureLinks, trust_the_certificate_and_not_what_a_node_claims) {
-  SecureNode liar(*this, 2, 3);
-  expect_rejection(liar, one_, 1, "node 2 has the certificate of node 3");
-  expect_rejection(one_, liar, 2, "node 2 has the certificate of node 3");
+  SecureNode impostor(*this, 2, 3);
+  expect_rejection(impostor, one_, 1, "node 2 has the certificate of node 3");
+  expect_rejection(one_, impostor, 2, "node 2 has the certificate of node 3");
 }
 
 TEST_F(SecureLinks, disclose_nothing_to_a_foreign_node) {
   one_.recorder.respond_to_enrollments_via(&one_.links());
-  SecureNode outsider(*this, 2, 0);
-  expect_rejection(outsider, one_, 1, "it needs an invitation");
+  SecureNode foreign_node(*this, 2, 0);
+  expect_rejection(foreign_node, one_, 1, "it needs an invitation");
   int response_count = 0;
   const auto expect_none = [&](const auto& response) {
     ++response_count;
     EXPECT_FALSE(response.ok());
   };
-  outsider.links().describe_node(one_.address(), expect_none);
-  outsider.links().enroll(one_.address(), {}, expect_none);
-  outsider.links().send_certificate_request(
+  foreign_node.links().describe_node(one_.address(), expect_none);
+  foreign_node.links().enroll(one_.address(), {}, expect_none);
+  foreign_node.links().send_certificate_request(
       one_.address(), {.what = CertificateRequest::What::fetch_authorities}, [&](const auto& response) {
         ++response_count;
         EXPECT_EQ(response.value().refusal, "only a node of the cluster may ask this");
