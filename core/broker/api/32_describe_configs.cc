@@ -37,9 +37,9 @@ struct ResourceKey {
 };
 
 // Describes one resource.
-class Describer {
+class ConfigDescriber {
  public:
-  Describer(Services& services, RequestContext& context, const Request& request)
+  ConfigDescriber(Services& services, RequestContext& context, const Request& request)
       : services_(services), auth_(services, context), arena_(context.arena()), request_(request) {}
 
   void describe(const Request::Resource& resource, Response::Resource& result) {
@@ -224,14 +224,14 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   resources = distinct(resources, arena);
 
   const auto results = arena.array<Response::Resource>(resources.size());
-  Describer describer(services, *context, request);
+  ConfigDescriber describer(services, *context, request);
   for (size_t i = 0; i < resources.size(); ++i) {
     if (i < limits::kConfigResourcesDescribedMax) {
       describer.describe(*resources[i].request, results[i]);
     } else {
       results[i].resource_type = resources[i].type;
       results[i].resource_name = resources[i].name;
-      Describer::refuse(results[i], ErrorCode::invalid_request, "Too many resources in one request.");
+      ConfigDescriber::refuse(results[i], ErrorCode::invalid_request, "Too many resources in one request.");
     }
   }
   Response response;

@@ -5,9 +5,9 @@
 namespace ottla {
 namespace {
 
-class Forwarded final : public Parked {
+class DelayedForward final : public Parked {
  public:
-  Forwarded(RequestContextPtr context, const void* request, ForwardErrorResponder refuse)
+  DelayedForward(RequestContextPtr context, const void* request, ForwardErrorResponder refuse)
       : context_(std::move(context)), request_(request), refuse_(refuse) {}
 
   // The controller may still carry out the request, so the client has to check before it repeats it.
@@ -47,7 +47,7 @@ void forward(Services& services, RequestContextPtr context, const void* request,
   forwarded.client_host = context->client_host();
   forwarded.timeout_ms = wait.ms();
   services.parking->send_to_controller(
-      {std::move(forwarded)}, std::make_unique<Forwarded>(std::move(context), request, refuse), services.now + wait);
+      {std::move(forwarded)}, std::make_unique<DelayedForward>(std::move(context), request, refuse), services.now + wait);
 }
 
 }  // namespace ottla

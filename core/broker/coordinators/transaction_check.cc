@@ -30,7 +30,7 @@ class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
     log_ = access.log;
     if (check_.adds) {
       return access.coordinator->add_partitions(check_.id, check_.producer, check_.partitions, kTransactionsV2,
-                                                std::make_unique<Added>(shared_from_this()));
+                                                std::make_unique<AddPartitionsCallback>(shared_from_this()));
     }
     for (const TopicPartition& partition : check_.partitions) {
       result_.errors.push_back(access.coordinator->verify(check_.id, check_.producer, partition));
@@ -52,9 +52,9 @@ class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
     });
   }
 
-  class Added final : public TransactionReply {
+  class AddPartitionsCallback final : public TransactionReply {
    public:
-    explicit Added(std::shared_ptr<PendingCheck> owner) : owner_(std::move(owner)) {}
+    explicit AddPartitionsCallback(std::shared_ptr<PendingCheck> owner) : owner_(std::move(owner)) {}
     void prepare(const TransactionResult& result) override { error_ = result.error; }
     void send() override { owner_->added(error_); }
     void refuse(ErrorCode error) override { owner_->added(error); }

@@ -110,7 +110,7 @@ void bench_persisted(size_t in_flight) {
     for (size_t round = 0; round < rounds; ++round) {
       world.feed->begin();
       for (size_t client = 0; client < in_flight; ++client) {
-        world.feed->give(world.feed->client(client), BytesView::of(frame));
+        world.feed->write_frame(world.feed->client(client), BytesView::of(frame));
       }
       world.feed->end();
       world.feed->run_jobs();

@@ -48,7 +48,7 @@ std::string frame_of(int16_t key, int16_t version, BytesView body) {
   return std::string(frame.view().text());
 }
 
-class Fuzzed {
+class FuzzHarness {
  public:
   void play(BytesView bytes) {
     host_.log().set_min_level(LogLevel::error);
@@ -77,7 +77,7 @@ class Fuzzed {
         host_.disconnect(client);
         client = ConnectionId();
         return;
-      case 1: return host_.offer(client, script.take(script.next()));
+      case 1: return host_.send_raw(client, script.take(script.next()));
       case 2: return host_.leap(Duration::from_ms(int64_t{1} << script.next() % 24));
       case 3:
         host_.jobs_run = !host_.jobs_run;
@@ -90,7 +90,7 @@ class Fuzzed {
         const int count = versions.last - versions.first + 1;
         const auto version = static_cast<int16_t>(versions.first + script.next() % count);
         const size_t size = script.next();
-        return host_.offer(client, BytesView::of(frame_of(api.key, version, script.take(size))));
+        return host_.send_raw(client, BytesView::of(frame_of(api.key, version, script.take(size))));
       }
     }
   }
@@ -103,6 +103,6 @@ class Fuzzed {
 }  // namespace ottla
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  ottla::Fuzzed().play(ottla::BytesView(data, std::min<size_t>(size, 4096)));
+  ottla::FuzzHarness().play(ottla::BytesView(data, std::min<size_t>(size, 4096)));
   return 0;
 }

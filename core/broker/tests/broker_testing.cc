@@ -170,7 +170,7 @@ void BrokerHost::send_bytes(ConnectionId id, BytesView bytes) {
   }
 }
 
-void BrokerHost::offer(ConnectionId id, BytesView bytes) {
+void BrokerHost::send_raw(ConnectionId id, BytesView bytes) {
   do {
     if (closed(id)) return;
     const std::span<uint8_t> buffer = broker_->receive_buffer(id);
@@ -186,7 +186,7 @@ void BrokerHost::offer(ConnectionId id, BytesView bytes) {
 
 bool BrokerHost::exchange(ConnectionId id, BytesView frame, Duration timeout) {
   clients_.at(id).received.clear();
-  offer(id, frame);
+  send_raw(id, frame);
   const Duration step = std::max(timeout / 100, Duration::from_ms(1));
   for (Duration waited; !has_response(id) && !closed(id) && waited < timeout; waited = waited + step) leap(step);
   const bool responded = has_response(id);

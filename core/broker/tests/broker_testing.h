@@ -68,7 +68,7 @@ class BrokerHost {
   [[nodiscard]] bool closed(ConnectionId id) const;
   void send_bytes(ConnectionId id, BytesView bytes);
   // Sends any bytes, as many in each turn as the broker takes, until all are sent or the connection is closed.
-  void offer(ConnectionId id, BytesView bytes);
+  void send_raw(ConnectionId id, BytesView bytes);
   // The bytes that came and were not read by receive().
   [[nodiscard]] const std::string& received(ConnectionId id) const { return clients_.at(id).received; }
   // Offers a frame and waits for a response or the end of the connection, for at most `timeout` of the broker's time.

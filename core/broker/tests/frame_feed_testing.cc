@@ -14,7 +14,7 @@ void FrameDriver::begin() {
   host_.broker().tick(now_, host_.wall());
 }
 
-void FrameDriver::give(ConnectionId client, BytesView frame) {
+void FrameDriver::write_frame(ConnectionId client, BytesView frame) {
   while (!frame.empty()) {
     const std::span<uint8_t> buffer = host_.broker().receive_buffer(client);
     OTTLA_ASSERT(!buffer.empty(), client);

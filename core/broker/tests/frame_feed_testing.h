@@ -30,14 +30,14 @@ class FrameDriver {
   [[nodiscard]] ConnectionId client(size_t index) const { return clients_[index]; }
   // Begins a turn, in which any number of frames may be given.
   void begin();
-  void give(ConnectionId client, BytesView frame);
+  void write_frame(ConnectionId client, BytesView frame);
   // Ends the turn and takes the outputs as sent.
   void end();
   void run_jobs();
   // Gives one frame in a turn of its own.
   void feed(BytesView frame) {
     begin();
-    give(clients_[0], frame);
+    write_frame(clients_[0], frame);
     end();
   }
 

@@ -107,7 +107,7 @@ TEST(Hostile, an_unfinished_request_does_not_disturb_other_clients) {
     const std::string whole = random_frame(served.api(), served.api().versions().last, prng);
     for (const size_t size : {size_t{1}, size_t{4}, size_t{11}, whole.size() - 1}) {
       waiting.push_back(host.connect());
-      host.offer(waiting.back(), BytesView::of(whole).first(std::min(size, whole.size() - 1)));
+      host.send_raw(waiting.back(), BytesView::of(whole).first(std::min(size, whole.size() - 1)));
       EXPECT_FALSE(host.has_response(waiting.back()));
     }
   }
@@ -175,7 +175,7 @@ TEST(Hostile, unknown_apis_and_versions_close_the_connection) {
       const auto version = static_cast<wire::Version>(number);
       if (served != nullptr && served->takes(version)) continue;
       const ConnectionId connection = host.connect();
-      host.offer(connection, BytesView::of(frame_of(key, version, {})));
+      host.send_raw(connection, BytesView::of(frame_of(key, version, {})));
       EXPECT_TRUE(host.closed(connection)) << key << " v" << version;
       EXPECT_TRUE(host.received(connection).empty());
       host.disconnect(connection);
@@ -191,14 +191,14 @@ TEST(Hostile, large_claimed_sizes_take_no_memory) {
     connections.push_back(host.connect());
     std::string prefix(4, '\0');
     store_be(reinterpret_cast<uint8_t*>(prefix.data()), int32_t{100 * 1024 * 1024 - 1});
-    host.offer(connections.back(), BytesView::of(prefix + std::string("\x00\x00\x00\x0c", 4)));
+    host.send_raw(connections.back(), BytesView::of(prefix + std::string("\x00\x00\x00\x0c", 4)));
   }
   EXPECT_LT(memory_in_use(), before + connections.size() * 64 * 1024);
   for (const int32_t size : {-1, INT32_MIN, INT32_MAX, 100 * 1024 * 1024 + 1}) {
     const ConnectionId connection = host.connect();
     std::string prefix(4, '\0');
     store_be(reinterpret_cast<uint8_t*>(prefix.data()), size);
-    host.offer(connection, BytesView::of(prefix));
+    host.send_raw(connection, BytesView::of(prefix));
     EXPECT_TRUE(host.closed(connection)) << size;
   }
 }
@@ -242,7 +242,7 @@ TEST(Hostile, ten_million_unknown_tags_are_refused_and_take_no_memory) {
   const std::string frame = frame_of(18, 3, BytesView::of(body));
   const size_t before = memory_in_use();
   const ConnectionId connection = host.connect();
-  host.offer(connection, BytesView::of(frame));
+  host.send_raw(connection, BytesView::of(frame));
   EXPECT_TRUE(host.closed(connection));
   EXPECT_TRUE(host.received(connection).empty());
   host.disconnect(connection);

@@ -126,7 +126,7 @@ TEST_F(SaslAuthenticatorTest, accepts_only_sasl_from_an_unauthenticated_client) 
   EXPECT_EQ(send_token(client, "n,,n=alice,r=abc").error_code, number(ErrorCode::illegal_sasl_state));
   client = connect();
   const uint8_t large[] = {0, 16, 0, 0, 0, 18, 0, 0};  // a frame of a megabyte
-  host.offer(client, {large, sizeof large});
+  host.send_raw(client, {large, sizeof large});
   EXPECT_TRUE(host.closed(client));
 }
 
@@ -153,7 +153,7 @@ TEST_F(SaslAuthenticatorTest, accepts_raw_tokens_after_version_0_of_the_handshak
       frame[3] = static_cast<char>(message.size());
       const size_t before = host.received(client).size();
       frame += message;
-      for (const char byte : frame) host.offer(client, BytesView::of(std::string_view(&byte, 1)));
+      for (const char byte : frame) host.send_raw(client, BytesView::of(std::string_view(&byte, 1)));
       return host.received(client).substr(std::min(host.received(client).size(), before + 4));
     };
     const std::string response = exchange(scram.evaluate(exchange(scram.begin())).response);

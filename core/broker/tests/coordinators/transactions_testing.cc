@@ -110,7 +110,7 @@ ErrorCode TransactionHost::produce(const Produced& what) {
   return error_from_wire(only(call_and_wait<wire::ProduceResponse>(one.request, what.version)).error_code);
 }
 
-void TransactionHost::send_marker(const Marked& what) {
+void TransactionHost::send_marker(const MarkerSpec& what) {
   const int32_t index = 0;
   wire::WriteTxnMarkersRequest::Topic topic;
   topic.name = std::string_view(what.topic);
@@ -127,7 +127,7 @@ void TransactionHost::send_marker(const Marked& what) {
   send(client, request, 2);
 }
 
-ErrorCode TransactionHost::mark(const Marked& what) {
+ErrorCode TransactionHost::mark(const MarkerSpec& what) {
   send_marker(what);
   settle();
   const auto& response = receive<wire::WriteTxnMarkersResponse>(client);

@@ -41,15 +41,15 @@ struct TransactionHost : BrokerHost {
     wire::Version version = 11;
   };
   ErrorCode produce(const Produced& what);
-  struct Marked {
+  struct MarkerSpec {
     std::string topic;
     ProducerIdAndEpoch producer;
     bool commit = true;
     int32_t coordinator_epoch = 0;
     int8_t transaction_version = 0;
   };
-  void send_marker(const Marked& what);
-  ErrorCode mark(const Marked& what);
+  void send_marker(const MarkerSpec& what);
+  ErrorCode mark(const MarkerSpec& what);
   // The values of a topic. With `committed` the records of aborted transactions are left out, as clients do.
   std::vector<std::string> read(const std::string& topic, bool committed);
   const wire::FetchResponse::Partition& fetch(const std::string& topic, bool committed, int64_t from = 0);
