@@ -32,7 +32,7 @@ class ReceiveBuffer {
   // Moves the bytes into a block of `capacity`, which must leave space for more.
   void move_to(size_t capacity, BlockPool& pool);
   // Gives the block back if it is empty.
-  void rest();
+  void release_if_empty();
   void clear();
 
  private:
