@@ -54,7 +54,7 @@ Result<std::vector<std::unique_ptr<Disk>>, StartError> open_disks(const SettingV
 }
 
 // Members are in the order of their use: each may use those above it, and is destroyed before them.
-struct Node::Parts {
+struct Node::Components {
   std::vector<std::unique_ptr<Disk>> disks;
   std::unique_ptr<Broker> broker;
   std::optional<BrokerHandler> handler;
@@ -79,7 +79,7 @@ struct Node::Parts {
   void serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address, FileDescriptor socket);
 };
 
-void Node::Parts::use(SettingValues& settings, LockedDirectory own) {
+void Node::Components::use(SettingValues& settings, LockedDirectory own) {
   const auto set = settings.set(settings::kLogDirs.name, own.name, ConfigSource::static_broker);
   OTTLA_ASSERT(set.ok(), own.name);
   disks.push_back(std::move(own.disk));
@@ -88,7 +88,7 @@ void Node::Parts::use(SettingValues& settings, LockedDirectory own) {
 // A node without --join bootstraps a cluster on a new disk, too, although other nodes may have joined it before. They
 // connect to it then. It must not continue as a second cluster that clients mistake for the first. But a foreign node
 // does not stop a cluster that has been running for a while.
-void Node::Parts::on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant started) {
+void Node::Components::on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant started) {
   const bool is_starting = origin == NodeOrigin::bootstrapped || monotonic_now() < started + kStartupPeriod;
   // A node that has just started may not know yet which nodes its cluster has.
   if (claimed.has_value() || !is_starting || !broker->ready() || broker->image()->brokers().size() > 1) return;
@@ -104,14 +104,14 @@ void Node::Parts::on_foreign_node(const PeerNode& foreign_node, const SettingVal
                        ErrorCode::bad_setting};
 }
 
-std::vector<Disk*> Node::Parts::all_disks() const {
+std::vector<Disk*> Node::Components::all_disks() const {
   std::vector<Disk*> all;
   for (const auto& disk : disks) all.push_back(disk.get());
   return all;
 }
 
 Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOptions& options) {
-  auto parts = std::make_unique<Parts>();
+  auto parts = std::make_unique<Components>();
   SettingValues& settings = *options.settings;
   if (const auto foreign = find_foreign_voter(settings)) {
     return Failure(StartError{*foreign + " is refused: it names this node, but the address is not one of this machine",
@@ -192,7 +192,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   parts->certificates = std::make_unique<CertificateReloader>(loop, *options.threads, settings, *options.sink,
                                                               std::move(certificates), options.renew_certificate);
 
-  Parts& all = *parts;
+  Components& all = *parts;
   const auto claimed = [&all, &settings, started = monotonic_now()](const PeerNode& foreign_node) {
     all.on_foreign_node(foreign_node, settings, started);
   };
@@ -217,7 +217,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   return std::unique_ptr<Node>(new Node(std::move(parts)));
 }
 
-void Node::Parts::listen(const SettingValues& settings, std::vector<BoundListener> clients,
+void Node::Components::listen(const SettingValues& settings, std::vector<BoundListener> clients,
                          std::vector<BoundListener> controllers) {
   const Endpoint& first = (clients.empty() ? controllers : clients).front().endpoint;
   bootstrap = address_text(first.advertised_host, first.advertised_port);
@@ -237,7 +237,7 @@ void Node::Parts::listen(const SettingValues& settings, std::vector<BoundListene
   }
 }
 
-void Node::Parts::serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address,
+void Node::Components::serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address,
                                 FileDescriptor socket) {
   metrics_address = endpoint_text("http", std::string(read_endpoint(address)->host), local_port(socket)) + "/metrics";
   page = std::make_unique<MetricsHandler>("/metrics", [this, links = options.links] {
@@ -252,39 +252,39 @@ void Node::Parts::serve_metrics(Loop& loop, const NodeOptions& options, std::str
   metrics_host->listen(ListenerId(0), "METRICS", std::move(socket), {});
 }
 
-Node::Node(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+Node::Node(std::unique_ptr<Components> parts) : components_(std::move(parts)) {}
 Node::~Node() = default;
 
-bool Node::ready() const { return parts_->broker->ready(); }
+bool Node::ready() const { return components_->broker->ready(); }
 const std::optional<StartError>& Node::failed() const {
-  return parts_->claimed.has_value() ? parts_->claimed : parts_->broker->failed();
+  return components_->claimed.has_value() ? components_->claimed : components_->broker->failed();
 }
 
 void Node::stop(Duration drain, Broker::Stop what) {
-  parts_->host->stop_listening();
-  parts_->broker->stop(drain, what);
-  parts_->host->drain();
+  components_->host->stop_listening();
+  components_->broker->stop(drain, what);
+  components_->host->drain();
 }
 
-bool Node::stopped() const { return parts_->broker->stopped(); }
+bool Node::stopped() const { return components_->broker->stopped(); }
 
 void Node::pause() {
-  parts_->host->pause();
-  if (parts_->metrics_host != nullptr) parts_->metrics_host->pause();
+  components_->host->pause();
+  if (components_->metrics_host != nullptr) components_->metrics_host->pause();
 }
 
 void Node::resume() {
-  parts_->host->resume();
-  if (parts_->metrics_host != nullptr) parts_->metrics_host->resume();
+  components_->host->resume();
+  if (components_->metrics_host != nullptr) components_->metrics_host->resume();
 }
 
-bool Node::paused() const { return parts_->host->paused(); }
-const std::vector<std::string>& Node::listeners() const { return parts_->listeners; }
-NodeOrigin Node::origin() const { return parts_->origin; }
-const std::string& Node::bootstrap() const { return parts_->bootstrap; }
-const std::string& Node::local_address() const { return parts_->local_address; }
-std::string Node::address_of(BrokerId node) const { return parts_->handler->registered_address(node); }
-const std::string& Node::metrics_address() const { return parts_->metrics_address; }
-const Broker& Node::broker() const { return *parts_->broker; }
+bool Node::paused() const { return components_->host->paused(); }
+const std::vector<std::string>& Node::listeners() const { return components_->listeners; }
+NodeOrigin Node::origin() const { return components_->origin; }
+const std::string& Node::bootstrap() const { return components_->bootstrap; }
+const std::string& Node::local_address() const { return components_->local_address; }
+std::string Node::address_of(BrokerId node) const { return components_->handler->registered_address(node); }
+const std::string& Node::metrics_address() const { return components_->metrics_address; }
+const Broker& Node::broker() const { return *components_->broker; }
 
 }  // namespace ottla

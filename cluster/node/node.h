@@ -92,9 +92,9 @@ class Node {
   [[nodiscard]] const Broker& broker() const;
 
  private:
-  struct Parts;
-  explicit Node(std::unique_ptr<Parts> parts);
-  std::unique_ptr<Parts> parts_;
+  struct Components;
+  explicit Node(std::unique_ptr<Components> parts);
+  std::unique_ptr<Components> components_;
 };
 
 }  // namespace ottla

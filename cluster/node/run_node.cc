@@ -61,9 +61,9 @@ std::string joined(const std::vector<std::string>& parts) {
   return text;
 }
 
-class Program {
+class NodeRunner {
  public:
-  Program(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, StartupSecurity secure, Instant begun)
+  NodeRunner(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, StartupSecurity secure, Instant begun)
       : loaded_(loaded),
         secure_(std::move(secure)),
         open_disk_(open_disk),
@@ -212,7 +212,7 @@ int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t nod
   // This comes before any thread starts, because threads inherit the signal mask.
   kj::UnixEventPort::captureSignal(SIGTERM);
   kj::UnixEventPort::captureSignal(SIGINT);
-  return Program(loaded, open_disk, node_count, std::move(secure), begun).run();
+  return NodeRunner(loaded, open_disk, node_count, std::move(secure), begun).run();
 }
 
 }  // namespace ottla

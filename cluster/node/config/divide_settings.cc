@@ -17,9 +17,9 @@ constexpr std::string_view kPerNodeSettings[] = {settings::kNodeId.name,
                                            settings::kJoin.name};
 
 // Builds the settings of one node.
-class Part {
+class NodeSettingsBuilder {
  public:
-  Part(const SettingValues& all, size_t index) : all_(all), own_(all), index_(index) {}
+  NodeSettingsBuilder(const SettingValues& all, size_t index) : all_(all), own_(all), index_(index) {}
 
   Result<SettingValues, SettingError> write() {
     set(settings::kNodeId.name, std::to_string(index_ + 1));
@@ -85,7 +85,7 @@ Result<std::vector<SettingValues>, SettingError> divide_settings(const SettingVa
   }
   std::vector<SettingValues> divided;
   for (size_t index = 0; index < node_count; ++index) {
-    OTTLA_TRY(SettingValues own, Part(all, index).write());
+    OTTLA_TRY(SettingValues own, NodeSettingsBuilder(all, index).write());
     divided.push_back(std::move(own));
   }
   return divided;

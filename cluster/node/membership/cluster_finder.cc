@@ -55,7 +55,7 @@ void ClusterDiscovery::turn(Instant now) {
   }
   now_ = now;
   poll_at_ = now + kPollInterval;
-  if (duplicate_id_deadline_ == Instant::never()) conclude();
+  if (duplicate_id_deadline_ == Instant::never()) finish_discovery();
   if (found_.has_value()) return;
   std::string missing;
   for (size_t i = 0; i < voters_.size(); ++i) {
@@ -104,7 +104,7 @@ void ClusterDiscovery::on_description(size_t index, const NodeDescription& descr
     options_.self.cluster = node.cluster;
     links_.set_self(options_.self);
   }
-  conclude();
+  finish_discovery();
 }
 
 void ClusterDiscovery::on_duplicate_id(const std::string& address) {
@@ -118,7 +118,7 @@ std::string duplicate_id_text(const PeerNode& self, const std::string& other) {
          " cannot. A node that joins without a node.id is given a free one";
 }
 
-void ClusterDiscovery::conclude() {
+void ClusterDiscovery::finish_discovery() {
   const BrokerId self = options_.self.id;
   const auto all = [&](const auto& holds) { return std::all_of(voters_.begin(), voters_.end(), holds); };
   const bool all_responded = all([&](const Voter& voter) { return voter.has_responded || voter.at.id == self; });
@@ -131,7 +131,7 @@ void ClusterDiscovery::conclude() {
   }
   const bool ids_known = all([](const Voter& voter) { return voter.at.id != kNoBroker; });
   if (!ids_known && !is_bootstrapped_ && (!is_member_ || now_ < member_deadline_)) return;
-  found_.emplace(Found{.cluster_id = options_.self.cluster, .voters = {}, .existed = is_bootstrapped_});
+  found_.emplace(DiscoveredCluster{.cluster_id = options_.self.cluster, .voters = {}, .existed = is_bootstrapped_});
   for (const Voter& voter : voters_) {
     if (voter.at.id != kNoBroker && (ids_known || voter.at.id != self)) found_->voters.push_back(voter.at);
   }

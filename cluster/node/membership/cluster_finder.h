@@ -31,7 +31,7 @@ class ClusterDiscovery final : private EventHandler {
     JobThreads* threads = nullptr;
     LogSink* sink = nullptr;
   };
-  struct Found {
+  struct DiscoveredCluster {
     std::string cluster_id;
     std::vector<VoterAddress> voters;  // all with known ids. If this node is missing, it joins and does not bootstrap
     bool existed = false;              // the cluster was bootstrapped before
@@ -43,7 +43,7 @@ class ClusterDiscovery final : private EventHandler {
   void listen(FileDescriptor socket);
   // Gives the sockets back, in their order.
   std::vector<FileDescriptor> stop_listening() { return host_->release_listeners(); }
-  [[nodiscard]] const std::optional<Found>& found() const { return found_; }
+  [[nodiscard]] const std::optional<DiscoveredCluster>& found() const { return found_; }
   // Set when the search has failed for good.
   [[nodiscard]] const std::string& error() const { return error_; }
 
@@ -67,7 +67,7 @@ class ClusterDiscovery final : private EventHandler {
   void on_description(size_t index, const NodeDescription& description);
   // Another process has this node's id, and a link to the node that reports it.
   void on_duplicate_id(const std::string& address);
-  void conclude();
+  void finish_discovery();
 
   Loop& loop_;
   Links& links_;
@@ -77,7 +77,7 @@ class ClusterDiscovery final : private EventHandler {
   std::unique_ptr<RejectingHandler> handler_;
   std::unique_ptr<Host> host_;
   std::vector<Voter> voters_;
-  std::optional<Found> found_;
+  std::optional<DiscoveredCluster> found_;
   std::string error_;
   Instant duplicate_id_deadline_ = Instant::never();
   Instant poll_at_;

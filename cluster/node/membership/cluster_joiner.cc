@@ -27,7 +27,7 @@ void ClusterJoiner::turn(Instant now) {
   }
   now_ = now;
   poll_at_ = now + kPollInterval;
-  if (is_member_ && now >= member_deadline_ && duplicate_id_deadline_ == Instant::never()) return conclude();
+  if (is_member_ && now >= member_deadline_ && duplicate_id_deadline_ == Instant::never()) return finish_discovery();
   for (size_t contact = 0; contact < contacts_.size() && !outcome_.has_value(); ++contact) query(contact);
   if (now >= log_at_ && !outcome_.has_value()) log_waiting();
 }
@@ -64,7 +64,7 @@ void ClusterJoiner::query(size_t contact) {
                            const auto is_lost = [](const Contact& one) { return !one.error.empty(); };
                            const bool has_reachable_contact = !std::all_of(me.contacts_.begin(), me.contacts_.end(), is_lost);
                            if (me.is_member_ && !has_reachable_contact && me.duplicate_id_deadline_ == Instant::never())
-                             me.conclude();
+                             me.finish_discovery();
                          }
                        });
 }
@@ -95,7 +95,7 @@ void ClusterJoiner::on_description(Contact& contact, const NodeDescription& desc
     found_.others.emplace(id, other);
     contacts_.push_back({.address = other, .error = {}});  // it may be the controller
   }
-  if (found_.id != kNoBroker) conclude();
+  if (found_.id != kNoBroker) finish_discovery();
 }
 
 void ClusterJoiner::on_duplicate_id(Contact& contact, const std::string& address) {
@@ -130,10 +130,10 @@ void ClusterJoiner::on_registered(Contact& contact, const ControllerResponse& re
     return;
   }
   found_.id = registered->id;
-  conclude();
+  finish_discovery();
 }
 
-void ClusterJoiner::conclude() {
+void ClusterJoiner::finish_discovery() {
   if (!outcome_.has_value()) outcome_.emplace(std::move(found_));
 }
 

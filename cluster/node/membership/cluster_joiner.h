@@ -26,7 +26,7 @@ class ClusterJoiner final : private EventHandler {
     std::string directory;           // for messages
     LogSink* sink = nullptr;
   };
-  struct Found {
+  struct DiscoveredCluster {
     std::string cluster_id;
     BrokerId id = kNoBroker;
     std::map<BrokerId, std::string> others;  // with their addresses
@@ -35,7 +35,7 @@ class ClusterJoiner final : private EventHandler {
   ~ClusterJoiner() override;
 
   // Set when the search has ended.
-  [[nodiscard]] const std::optional<Result<Found, StartError>>& outcome() const { return outcome_; }
+  [[nodiscard]] const std::optional<Result<DiscoveredCluster, StartError>>& outcome() const { return outcome_; }
 
  private:
   static constexpr Duration kPollInterval = Duration::from_ms(100);
@@ -60,7 +60,7 @@ class ClusterJoiner final : private EventHandler {
   void log_waiting();
   // Another process has this node's id.
   void on_duplicate_id(Contact& contact, const std::string& address);
-  void conclude();
+  void finish_discovery();
   void fail(std::string why) { outcome_.emplace(Failure(StartError{std::move(why), ErrorCode::bad_setting})); }
 
   Loop& loop_;
@@ -68,9 +68,9 @@ class ClusterJoiner final : private EventHandler {
   Options options_;
   const bool is_member_;  // the node belonged to a cluster when it started
   std::vector<Contact> contacts_;
-  Found found_;
+  DiscoveredCluster found_;
   bool is_enrolling_ = false;
-  std::optional<Result<Found, StartError>> outcome_;
+  std::optional<Result<DiscoveredCluster, StartError>> outcome_;
   Instant now_;
   Instant poll_at_;
   Instant log_at_;

@@ -27,13 +27,13 @@ void keep_id(SettingValues& node, BrokerId id) {
 }
 
 // Bootstraps a cluster with the other voters, or rejoins it.
-Result<ClusterDiscovery::Found, StartError> find_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
+Result<ClusterDiscovery::DiscoveredCluster, StartError> find_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
                                                       std::vector<VoterAddress> voters,
                                                       std::vector<BoundListener>& clients,
                                                       std::vector<BoundListener>& controllers) {
   const bool ids_known =
       std::all_of(voters.begin(), voters.end(), [](const auto& each) { return each.id != kNoBroker; });
-  if (ids_known && !self.cluster.empty()) return ClusterDiscovery::Found{self.cluster, std::move(voters), true};
+  if (ids_known && !self.cluster.empty()) return ClusterDiscovery::DiscoveredCluster{self.cluster, std::move(voters), true};
   ClusterDiscovery finder(loop, *options.links,
                        {.self = self,
                         .voters = std::move(voters),
@@ -60,7 +60,7 @@ Result<ClusterDiscovery::Found, StartError> find_cluster(Loop& loop, const NodeO
   return *finder.found();
 }
 
-Result<ClusterJoiner::Found, StartError> join_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
+Result<ClusterJoiner::DiscoveredCluster, StartError> join_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
                                                       std::vector<std::string> seeds,
                                                       const std::vector<BoundListener>& clients,
                                                       const std::vector<BoundListener>& controllers) {
@@ -107,7 +107,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
   broker.joined = !seeds.empty();
   broker.voters.emplace();
   if (!seeds.empty()) {
-    OTTLA_TRY(const ClusterJoiner::Found found, join_cluster(loop, options, self, seeds, clients, controllers));
+    OTTLA_TRY(const ClusterJoiner::DiscoveredCluster found, join_cluster(loop, options, self, seeds, clients, controllers));
     origin = NodeOrigin::joined;
     self.id = found.id;
     broker.cluster_id = found.cluster_id;
@@ -116,7 +116,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
       options.links->add(id, address);
     }
   } else if (!voters.empty()) {
-    OTTLA_TRY(const ClusterDiscovery::Found found, find_cluster(loop, options, self, voters, clients, controllers));
+    OTTLA_TRY(const ClusterDiscovery::DiscoveredCluster found, find_cluster(loop, options, self, voters, clients, controllers));
     if (found.existed) origin = NodeOrigin::joined;
     broker.cluster_id = found.cluster_id;
     for (const VoterAddress& voter : found.voters) {

@@ -16,9 +16,9 @@ namespace {
 class WriteSecretsJob final : public Job {
  public:
   static constexpr std::string_view kName = "write secrets";
-  WriteSecretsJob(SecretsDirectory folder, SecretsDirectory::Files files) : folder_(std::move(folder)), left_(std::move(files)) {}
+  WriteSecretsJob(SecretsDirectory folder, SecretsDirectory::Files files) : directory_(std::move(folder)), left_(std::move(files)) {}
   Step step() override {
-    const auto written = folder_.write(left_.begin()->first, left_.begin()->second);
+    const auto written = directory_.write(left_.begin()->first, left_.begin()->second);
     if (written.ok()) left_.erase(left_.begin());
     if (!written.ok()) error_ = written.error();
     return written.ok() && !left_.empty() ? Step::more : Step::done;
@@ -28,7 +28,7 @@ class WriteSecretsJob final : public Job {
   [[nodiscard]] const std::string& error() const { return error_; }
 
  private:
-  SecretsDirectory folder_;
+  SecretsDirectory directory_;
   SecretsDirectory::Files left_;
   std::string error_;
 };
@@ -244,13 +244,13 @@ CertificateResponse NodeAuthenticator::admit(const CertificateRequest& request,
                                              const ControllerResponse& registration) {
   const auto* registered = std::get_if<BrokerRegistered>(&registration.what);
   if (registered == nullptr) return {.refusal = "the controller rejects the node: " + registration.message};
-  const auto response = certify(request, {self_.cluster, registered->id, registered->epoch});
+  const auto response = issue_certificates(request, {self_.cluster, registered->id, registered->epoch});
   if (!response.ok()) return {.refusal = response.error()};
   sink_.info("admitted a node", {{"node", registered->id.value()}, {"address", request.address}});
   return *response;
 }
 
-Result<CertificateResponse, std::string> NodeAuthenticator::certify(const CertificateRequest& request,
+Result<CertificateResponse, std::string> NodeAuthenticator::issue_certificates(const CertificateRequest& request,
                                                                     const NodeIdentity& identity) const {
   OTTLA_TRY(const CertificateInfo of_nodes, read_certificate(nodes_authority_));
   OTTLA_TRY(const CertificateInfo of_clients, read_certificate(clients_authority_));

@@ -108,19 +108,19 @@ Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node,
   SecuritySetup files(node);
   SettingList directories = node.get(settings::kLogDirs);
   while (const auto one = directories.next()) files.directories_.emplace_back(*one);
-  if (const auto before = files.folder_.read(secure_file::kNames); before.ok() && names.empty()) {
+  if (const auto before = files.directory_.read(secure_file::kNames); before.ok() && names.empty()) {
     std::istringstream lines(*before);
     for (std::string name; lines >> name;) names.push_back(name);
   }
   for (const std::string& name : names) files.given_names_ += name + "\n";
   OTTLA_TRY_DONE(set_default(node, settings::kSecure.name, "true"));
-  OTTLA_TRY_DONE(set_listeners(node, files.folder_, names));
+  OTTLA_TRY_DONE(set_listeners(node, files.directory_, names));
   OTTLA_TRY_DONE(set_default(node, settings::kSaslEnabledMechanisms.name, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"));
   files.has_own_certificate_ =
       !is_chosen(node, settings::kSslKeystoreLocation.name) && !is_chosen(node, settings::kSslKeystoreKey.name);
   if (files.has_own_certificate_)
     OTTLA_TRY_DONE(
-        set_default(node, settings::kSslKeystoreLocation.name, files.folder_.path(secure_file::kServerKeystore)));
+        set_default(node, settings::kSslKeystoreLocation.name, files.directory_.path(secure_file::kServerKeystore)));
   if (const auto errors = check_node_settings(node); !errors.empty()) return Failure(errors.front().text);
   // The admin's file names the first listener.
   const std::vector<Endpoint> endpoints = client_endpoints(node);
@@ -146,27 +146,27 @@ Result<void, std::string> SecuritySetup::close_new_directories() const {
 
 Result<void, std::string> SecuritySetup::make(Entropy& entropy) {
   OTTLA_TRY_DONE(close_new_directories());
-  if (!folder_.exists()) {
-    OTTLA_TRY_DONE(folder_.make({{secure_file::kNewPassword, make_password(entropy)}}));
+  if (!directory_.exists()) {
+    OTTLA_TRY_DONE(directory_.make({{secure_file::kNewPassword, make_password(entropy)}}));
     created_directory_ = true;
   }
-  if (folder_.has(secure_file::kNewPassword)) {
-    OTTLA_TRY(password_, folder_.read(secure_file::kNewPassword));
+  if (directory_.has(secure_file::kNewPassword)) {
+    OTTLA_TRY(password_, directory_.read(secure_file::kNewPassword));
   }
   // Once the node has its certificate, new CAs would only lock the others out.
-  if (!folder_.has(secure_file::kNode)) OTTLA_TRY_DONE(make_bootstrap_files(entropy));
-  OTTLA_TRY(sasl_secret_, folder_.read(secure_file::kSaslSecret));
-  const auto before = folder_.read(secure_file::kNames);
-  if (!before.ok() || *before != given_names_) OTTLA_TRY_DONE(folder_.write(secure_file::kNames, given_names_));
+  if (!directory_.has(secure_file::kNode)) OTTLA_TRY_DONE(make_bootstrap_files(entropy));
+  OTTLA_TRY(sasl_secret_, directory_.read(secure_file::kSaslSecret));
+  const auto before = directory_.read(secure_file::kNames);
+  if (!before.ok() || *before != given_names_) OTTLA_TRY_DONE(directory_.write(secure_file::kNames, given_names_));
   return renew_certificate();
 }
 
 Result<void, std::string> SecuritySetup::make_bootstrap_files(Entropy& entropy) const {
-  if (!folder_.has(secure_file::kSaslSecret))
-    OTTLA_TRY_DONE(folder_.write(secure_file::kSaslSecret, make_password(entropy)));
-  OTTLA_TRY_DONE(make_ca_files(folder_, secure_file::kClientCa, secure_file::kClientTruststore,
+  if (!directory_.has(secure_file::kSaslSecret))
+    OTTLA_TRY_DONE(directory_.write(secure_file::kSaslSecret, make_password(entropy)));
+  OTTLA_TRY_DONE(make_ca_files(directory_, secure_file::kClientCa, secure_file::kClientTruststore,
                                       "Ottla's authority for " + names_.front()));
-  return make_ca_files(folder_, secure_file::kNodeCa, secure_file::kNodeTruststore,
+  return make_ca_files(directory_, secure_file::kNodeCa, secure_file::kNodeTruststore,
                               "Ottla's authority for nodes");
 }
 
@@ -186,7 +186,7 @@ void SecuritySetup::apply_to(NodeOptions& options) const {
 
 void SecuritySetup::undo() const {
   std::error_code ignored;  // the start fails for a better reason
-  if (created_directory_) std::filesystem::remove_all(folder_.path(""), ignored);
+  if (created_directory_) std::filesystem::remove_all(directory_.path(""), ignored);
 }
 
 Result<void, std::string> SecuritySetup::finish(SecuritySetup* files, const Node& node) {
@@ -196,7 +196,7 @@ Result<void, std::string> SecuritySetup::finish(SecuritySetup* files, const Node
         "the cluster is secure, and the folder ottla.secure is missing in the data directory. Bring it back from a "
         "backup, or start the node with --secure: that makes new certificates and a new password for the admin"));
   }
-  const SecretsDirectory& folder = files->folder_;
+  const SecretsDirectory& folder = files->directory_;
   if (!node.broker().is_secure())
     return Failure(folder.path("") +
                    " belongs to another cluster than the data beside it. Remove it, and start with --secure");
@@ -236,13 +236,13 @@ bool SecuritySetup::is_renewal_due(const std::string& text) const {
 }
 
 Result<void, std::string> SecuritySetup::renew_certificate() const {
-  const auto server = folder_.read(secure_file::kServerKeystore);
-  if (!is_renewal_due(server.ok() ? *server : "") || !folder_.has(secure_file::kClientCa)) return {};
-  OTTLA_TRY(const std::string authority, folder_.read(secure_file::kClientCa));
+  const auto server = directory_.read(secure_file::kServerKeystore);
+  if (!is_renewal_due(server.ok() ? *server : "") || !directory_.has(secure_file::kClientCa)) return {};
+  OTTLA_TRY(const std::string authority, directory_.read(secure_file::kClientCa));
   OTTLA_TRY(const KeyPair keys, make_key_pair());
   OTTLA_TRY(const std::string certificate,
             issue_server_certificate(authority, keys.public_key, names_, kServerCertificateValidityDays));
-  return folder_.write(secure_file::kServerKeystore, server_file(certificate, keys.private_key));
+  return directory_.write(secure_file::kServerKeystore, server_file(certificate, keys.private_key));
 }
 
 }  // namespace ottla

@@ -41,7 +41,7 @@ class SecuritySetup {
   // The next start gives the admin a new password.
   static Result<void, std::string> renew_password(const SecretsDirectory& folder, Entropy& entropy);
 
-  [[nodiscard]] const SecretsDirectory& folder() const { return folder_; }
+  [[nodiscard]] const SecretsDirectory& folder() const { return directory_; }
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
   [[nodiscard]] const std::string& sasl_secret() const { return sasl_secret_; }
   // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
@@ -49,12 +49,12 @@ class SecuritySetup {
   [[nodiscard]] bool is_renewal_due(const std::string& server_file) const;
 
  private:
-  explicit SecuritySetup(const SettingValues& node) : folder_(first_directory(node)) {}
+  explicit SecuritySetup(const SettingValues& node) : directory_(first_directory(node)) {}
   Result<void, std::string> make_bootstrap_files(Entropy& entropy) const;
   // If that is due, and this node has the CA's key. Any thread may call this.
   [[nodiscard]] Result<void, std::string> renew_certificate() const;
 
-  SecretsDirectory folder_;
+  SecretsDirectory directory_;
   std::vector<std::string> directories_;  // of log.dirs
   std::string given_names_;               // as their file has them
   std::vector<std::string> names_;

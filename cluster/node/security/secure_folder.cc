@@ -25,7 +25,7 @@ bool fsync_directory(const std::string& path) {
 }  // namespace
 
 SecretsDirectory::SecretsDirectory(const std::string& data_directory)
-    : folder_(data_directory + "/" + std::string(kSecretsDirectoryName)) {}
+    : directory_(data_directory + "/" + std::string(kSecretsDirectoryName)) {}
 
 bool SecretsDirectory::has(std::string_view file) const { return ::access(path(file).c_str(), F_OK) == 0; }
 
@@ -38,18 +38,18 @@ Result<void, std::string> SecretsDirectory::write(std::string_view file, const s
 }
 
 Result<void, std::string> SecretsDirectory::remove(std::string_view file) const {
-  if (::unlink(path(file).c_str()) == 0 && fsync_directory(folder_)) return {};
+  if (::unlink(path(file).c_str()) == 0 && fsync_directory(directory_)) return {};
   return Failure("cannot remove " + path(file) + ": " + std::strerror(errno));
 }
 
 Result<void, std::string> SecretsDirectory::make(const Files& files) const {
-  const std::string next = folder_ + ".tmp";
+  const std::string next = directory_ + ".tmp";
   std::error_code ignored;  // mkdir() reports the error
   std::filesystem::remove_all(next, ignored);
-  const auto failure = [&] { return Failure("cannot make " + folder_ + ": " + std::strerror(errno)); };
+  const auto failure = [&] { return Failure("cannot make " + directory_ + ": " + std::strerror(errno)); };
   if (::mkdir(next.c_str(), S_IRWXU) != 0) return failure();
   for (const auto& [file, text] : files) OTTLA_TRY_DONE(write_secret(next + "/" + std::string(file), text));
-  if (std::rename(next.c_str(), folder_.c_str()) != 0 || !fsync_directory(path(".."))) return failure();
+  if (std::rename(next.c_str(), directory_.c_str()) != 0 || !fsync_directory(path(".."))) return failure();
   return {};
 }
 

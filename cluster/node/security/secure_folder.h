@@ -36,7 +36,7 @@ class SecretsDirectory {
   using Files = std::map<std::string_view, std::string>;
   explicit SecretsDirectory(const std::string& data_directory);
 
-  [[nodiscard]] std::string path(std::string_view file) const { return folder_ + "/" + std::string(file); }
+  [[nodiscard]] std::string path(std::string_view file) const { return directory_ + "/" + std::string(file); }
   [[nodiscard]] bool exists() const { return has(""); }
   [[nodiscard]] bool has(std::string_view file) const;
 
@@ -48,7 +48,7 @@ class SecretsDirectory {
   [[nodiscard]] Result<void, std::string> make(const Files& files) const;
 
  private:
-  std::string folder_;
+  std::string directory_;
 };
 
 }  // namespace ottla

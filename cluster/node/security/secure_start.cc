@@ -12,7 +12,7 @@ namespace {
 constexpr const char* kHowToJoin =
     "a node joins a secure cluster by invitation: `ottla invite` on one of its nodes prints the command";
 
-auto misuse(std::string text) { return Failure(StartError{std::move(text), ErrorCode::bad_setting}); }
+auto config_error(std::string text) { return Failure(StartError{std::move(text), ErrorCode::bad_setting}); }
 
 // A node that joins may have a directory beside those of others (data_directory.h). Only that directory shows whether
 // it is secure.
@@ -34,40 +34,40 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
   const bool is_invited = joins && (!source.token.empty() || !source.token_file.empty());
   if (joins && node.origin(settings::kLogDirs.name) == ConfigSource::default_config) {
     OTTLA_TRY(start.directory, choose_directory(node, is_invited));
-    if (start.directory.disk == nullptr && node.get(settings::kSecure)) return misuse(kHowToJoin);
+    if (start.directory.disk == nullptr && node.get(settings::kSecure)) return config_error(kHowToJoin);
     if (start.directory.disk == nullptr) return start;
   }
   if (!is_invited && !SecuritySetup::is_enabled(node)) return start;
   if (!initial_voters(node).empty())
-    return misuse(
+    return config_error(
         "a secure cluster is bootstrapped by one node, and the others join by invitation (ottla invite); expects "
         "settings "
         "that name no other voters");
   auto files = SecuritySetup::configure(node, source.names);
-  if (!files.ok()) return misuse(files.error());
+  if (!files.ok()) return config_error(files.error());
   const SecretsDirectory& folder = files->folder();
   const std::string data = first_directory(node);
   if (start.directory.disk == nullptr) {
     OTTLA_TRY(start.directory, lock_data_directory(data));
   }
   if (!folder.exists() && has_address_book(data)) {
-    return misuse(data +
+    return config_error(data +
                   " has the data of a node of several, and no folder ottla.secure. Only a single node can be made "
                   "secure; others join it with empty directories");
   }
   const bool has_data = start.directory.disk->status("meta.properties").ok();
   if (!joins && !has_data && folder.has(secure_file::kInvited))
-    return misuse("this node was invited, and has not joined yet; expects --join");
+    return config_error("this node was invited, and has not joined yet; expects --join");
   if (joins && !folder.has(secure_file::kNode)) {
-    if (!is_invited) return misuse(kHowToJoin);
+    if (!is_invited) return config_error(kHowToJoin);
     if (has_data || folder.exists())
-      return misuse(data + " has the data of another cluster; an invited node needs an empty directory (log.dirs)");
+      return config_error(data + " has the data of another cluster; an invited node needs an empty directory (log.dirs)");
     using Text = Result<std::string, std::string>;
     const Text token =
         source.token_file.empty() ? Text(source.token) : read_user_file(source.token_file, limits::kTokenSizeMax);
-    if (!token.ok()) return misuse("--token-file: " + token.error());
+    if (!token.ok()) return config_error("--token-file: " + token.error());
     // This comes first, because the token works only once.
-    if (const auto closed = files->close_new_directories(); !closed.ok()) return misuse(closed.error());
+    if (const auto closed = files->close_new_directories(); !closed.ok()) return config_error(closed.error());
     start.incarnation = Uuid::random(entropy);
     const auto accepted = accept_invitation(*token, node, *files, *start.incarnation);
     if (!accepted.ok()) return Failure(StartError{accepted.error()});

@@ -6,7 +6,7 @@
 
 namespace ottla {
 
-std::string WriteBackDisk::Folder::base_path(std::string_view entry) const {
+std::string WriteBackDisk::Directory::base_path(std::string_view entry) const {
   std::string path = parent == nullptr ? std::string() : parent->base_path(base_name);
   if (!path.empty() && !entry.empty()) path += '/';
   return path.append(entry);
@@ -18,13 +18,13 @@ IoResult<std::unique_ptr<WriteBackDisk>> WriteBackDisk::open(std::unique_ptr<Dis
   return disk;
 }
 
-IoResult<> WriteBackDisk::read_names(Folder& folder) {
+IoResult<> WriteBackDisk::read_names(Directory& folder) {
   OTTLA_TRY(const std::vector<DirectoryEntry> entries, base_->list(folder.base_path()));
   for (const DirectoryEntry& entry : entries) {
     if (entry.name.starts_with(kStagingPrefix)) {
       OTTLA_TRY_DONE(remove_from_base(folder.base_path(entry.name), entry.is_directory));
     } else if (entry.is_directory) {
-      auto below = std::make_shared<Folder>();
+      auto below = std::make_shared<Directory>();
       below->parent = &folder;
       below->base_name = entry.name;
       folder.entries[entry.name].folder = below;
@@ -45,7 +45,7 @@ IoResult<> WriteBackDisk::remove_from_base(const std::string& path, bool is_dire
   return base_->remove_directory(path);
 }
 
-IoResult<WriteBackDisk::Folder*> WriteBackDisk::directory_at(std::string_view path, IoOperation operation) {
+IoResult<WriteBackDisk::Directory*> WriteBackDisk::directory_at(std::string_view path, IoOperation operation) {
   OTTLA_ASSERT(is_disk_path(path), path);
   if (path.empty()) return &root_;
   OTTLA_TRY(const Entry entry, entry_at(path, operation));
@@ -55,22 +55,22 @@ IoResult<WriteBackDisk::Folder*> WriteBackDisk::directory_at(std::string_view pa
 
 IoResult<WriteBackDisk::Entry> WriteBackDisk::entry_at(std::string_view path, IoOperation operation) {
   OTTLA_ASSERT(is_disk_path(path), path);
-  OTTLA_TRY(Folder * folder, directory_at(parent_path(path), operation));
+  OTTLA_TRY(Directory * folder, directory_at(parent_path(path), operation));
   const auto at = folder->entries.find(last_name(path));
   if (at == folder->entries.end()) return Failure(IoError(IoError::not_found, operation));
   return at->second;
 }
 
-IoResult<WriteBackDisk::Folder*> WriteBackDisk::parent_for_new_entry(std::string_view path, IoOperation operation) {
+IoResult<WriteBackDisk::Directory*> WriteBackDisk::parent_for_new_entry(std::string_view path, IoOperation operation) {
   OTTLA_ASSERT(is_disk_path(path) && !path.empty(), path);
-  OTTLA_TRY(Folder * folder, directory_at(parent_path(path), operation));
+  OTTLA_TRY(Directory * folder, directory_at(parent_path(path), operation));
   if (folder->entries.contains(last_name(path))) return Failure(IoError(IoError::exists, operation));
   return folder;
 }
 
 IoResult<FilePtr> WriteBackDisk::create(std::string_view path) {
   const std::lock_guard lock(mutex_);
-  OTTLA_TRY(Folder * folder, parent_for_new_entry(path, IoOperation::create));
+  OTTLA_TRY(Directory * folder, parent_for_new_entry(path, IoOperation::create));
   auto content = std::make_shared<Content>(staging_name());
   OTTLA_TRY(FilePtr file, base_->create(folder->base_path(content->base_name)));
   content->open_new(std::move(file));
@@ -84,15 +84,15 @@ IoResult<FilePtr> WriteBackDisk::open(std::string_view path, Access access) {
   const std::lock_guard lock(mutex_);
   OTTLA_TRY(const Entry entry, entry_at(path, IoOperation::open));
   if (entry.file == nullptr) return Failure(IoError(IoError::wrong_kind, IoOperation::open));
-  OTTLA_TRY(const Folder* folder, directory_at(parent_path(path), IoOperation::open));
+  OTTLA_TRY(const Directory* folder, directory_at(parent_path(path), IoOperation::open));
   OTTLA_TRY_DONE(entry.file->open(*base_, folder->base_path(entry.file->base_name)));
   return FilePtr(std::make_shared<WriteBackFile>(entry.file, path, access));
 }
 
 IoResult<> WriteBackDisk::make_directory(std::string_view path) {
   const std::lock_guard lock(mutex_);
-  OTTLA_TRY(Folder * folder, parent_for_new_entry(path, IoOperation::make_directory));
-  auto made = std::make_shared<Folder>();
+  OTTLA_TRY(Directory * folder, parent_for_new_entry(path, IoOperation::make_directory));
+  auto made = std::make_shared<Directory>();
   made->parent = folder;
   made->base_name = staging_name();
   OTTLA_TRY_DONE(base_->make_directory(made->base_path()));
@@ -107,7 +107,7 @@ IoResult<> WriteBackDisk::rename(std::string_view from, std::string_view to) {
   const std::lock_guard lock(mutex_);
   OTTLA_TRY(const Entry entry, entry_at(from, IoOperation::rename));
   if (from == to) return {};
-  OTTLA_TRY(Folder * folder, directory_at(parent_path(from), IoOperation::rename));
+  OTTLA_TRY(Directory * folder, directory_at(parent_path(from), IoOperation::rename));
   const std::string new_name(last_name(to));
   const auto there = folder->entries.find(new_name);
   if (there != folder->entries.end()) {
@@ -136,7 +136,7 @@ IoResult<> WriteBackDisk::remove_directory(std::string_view path) {
 }
 
 IoResult<> WriteBackDisk::remove(std::string_view path, IoOperation operation) {
-  OTTLA_TRY(Folder * folder, directory_at(parent_path(path), operation));
+  OTTLA_TRY(Directory * folder, directory_at(parent_path(path), operation));
   const auto at = folder->entries.find(last_name(path));
   folder->changes.push_back({Change::Kind::remove, at->second, at->first});
   folder->entries.erase(at);
@@ -145,7 +145,7 @@ IoResult<> WriteBackDisk::remove(std::string_view path, IoOperation operation) {
 
 IoResult<std::vector<DirectoryEntry>> WriteBackDisk::list(std::string_view path) {
   const std::lock_guard lock(mutex_);
-  OTTLA_TRY(const Folder* folder, directory_at(path, IoOperation::list));
+  OTTLA_TRY(const Directory* folder, directory_at(path, IoOperation::list));
   std::vector<DirectoryEntry> entries;
   for (const auto& [name, entry] : folder->entries) entries.push_back({name, entry.folder != nullptr});
   return entries;
@@ -156,7 +156,7 @@ IoResult<FileStatus> WriteBackDisk::status(std::string_view path) {
   if (path.empty()) return FileStatus{.is_directory = true, .size = 0};
   OTTLA_TRY(const Entry entry, entry_at(path, IoOperation::status));
   if (entry.folder != nullptr) return FileStatus{.is_directory = true, .size = 0};
-  OTTLA_TRY(const Folder* folder, directory_at(parent_path(path), IoOperation::status));
+  OTTLA_TRY(const Directory* folder, directory_at(parent_path(path), IoOperation::status));
   OTTLA_TRY(const int64_t size, entry.file->size(*base_, folder->base_path(entry.file->base_name)));
   return FileStatus{.is_directory = false, .size = size};
 }
@@ -165,17 +165,17 @@ IoResult<FileStatus> WriteBackDisk::status(std::string_view path) {
 
 IoResult<> WriteBackDisk::sync_directory(std::string_view path) {
   const std::lock_guard lock(mutex_);
-  OTTLA_TRY(Folder * folder, directory_at(path, IoOperation::sync_directory));
+  OTTLA_TRY(Directory * folder, directory_at(path, IoOperation::sync_directory));
   return apply_to_base(*folder);
 }
 
-IoResult<> WriteBackDisk::apply_to_base(Folder& folder) {
+IoResult<> WriteBackDisk::apply_to_base(Directory& folder) {
   for (const Change& change : folder.changes) OTTLA_TRY_DONE(apply_to_base(folder, change));
   folder.changes.clear();
   return {};
 }
 
-IoResult<> WriteBackDisk::apply_to_base(const Folder& folder, const Change& change) {
+IoResult<> WriteBackDisk::apply_to_base(const Directory& folder, const Change& change) {
   const bool file = change.entry.file != nullptr;
   if (change.kind == Change::Kind::remove) {
     if (file) return base_->unlink(folder.base_path(change.name));
@@ -193,7 +193,7 @@ IoResult<> WriteBackDisk::sync_all() {
   return sync_below(root_);
 }
 
-IoResult<> WriteBackDisk::sync_below(Folder& folder) {
+IoResult<> WriteBackDisk::sync_below(Directory& folder) {
   OTTLA_TRY_DONE(apply_to_base(folder));
   for (const auto& [name, entry] : folder.entries) {
     OTTLA_TRY_DONE(entry.file != nullptr ? entry.file->sync() : sync_below(*entry.folder));

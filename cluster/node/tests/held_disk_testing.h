@@ -49,10 +49,10 @@ class WriteBackDisk final : public Disk {
  private:
   class Content;   // the bytes of a file
   class WriteBackFile;  // an open file
-  struct Folder;
+  struct Directory;
   struct Entry {  // either a file or a folder
     std::shared_ptr<Content> file;
-    std::shared_ptr<Folder> folder;
+    std::shared_ptr<Directory> folder;
   };
   // A change of names in a folder that the base does not have yet.
   struct Change {
@@ -61,29 +61,29 @@ class WriteBackDisk final : public Disk {
     Entry entry;
     std::string name;  // for rename: the new one
   };
-  struct Folder {
+  struct Directory {
     std::map<std::string, Entry, std::less<>> entries;
     std::vector<Change> changes;
-    const Folder* parent = nullptr;  // null: the data directory
+    const Directory* parent = nullptr;  // null: the data directory
     std::string base_name;
     [[nodiscard]] std::string base_path(std::string_view entry = {}) const;
   };
 
   explicit WriteBackDisk(std::unique_ptr<Disk> base) : base_(std::move(base)) {}
-  IoResult<> read_names(Folder& folder);
+  IoResult<> read_names(Directory& folder);
   IoResult<> remove_from_base(const std::string& path, bool is_directory);
-  IoResult<Folder*> directory_at(std::string_view path, IoOperation operation);
-  IoResult<Folder*> parent_for_new_entry(std::string_view path, IoOperation operation);
+  IoResult<Directory*> directory_at(std::string_view path, IoOperation operation);
+  IoResult<Directory*> parent_for_new_entry(std::string_view path, IoOperation operation);
   IoResult<Entry> entry_at(std::string_view path, IoOperation operation);
   IoResult<> remove(std::string_view path, IoOperation operation);
   std::string staging_name() { return std::string(kStagingPrefix) + std::to_string(next_staging_id_++); }
-  IoResult<> apply_to_base(Folder& folder);
-  IoResult<> apply_to_base(const Folder& folder, const Change& change);
-  IoResult<> sync_below(Folder& folder);
+  IoResult<> apply_to_base(Directory& folder);
+  IoResult<> apply_to_base(const Directory& folder, const Change& change);
+  IoResult<> sync_below(Directory& folder);
 
   std::unique_ptr<Disk> base_;
   std::mutex mutex_;  // guards all names
-  Folder root_;
+  Directory root_;
   uint64_t next_staging_id_ = 1;
 };
 

@@ -25,7 +25,7 @@ class HostileSockets : public testing::Test {
     bystander_.emplace(node_.port());
   }
   void TearDown() override {
-    settle();
+    drain_all();
     expect_alive();
     EXPECT_EQ(node_.stop(), 0);
   }
@@ -47,7 +47,7 @@ class HostileSockets : public testing::Test {
     waiting_.back().may_wait = true;
     drain_to(kConcurrentConnections - 1);
   }
-  void settle() { drain_to(0); }
+  void drain_all() { drain_to(0); }
 
   void expect_alive() {
     ASSERT_TRUE(node_.alive());
@@ -122,7 +122,7 @@ TEST_F(HostileSockets, survive_requests_cut_at_every_byte) {
       ASSERT_FALSE(HasFailure());
       expect_alive();
     }
-    settle();
+    drain_all();
     if (pass == 0) before = node().resident_size();
   }
   EXPECT_GT(ended(), 20'000U);
@@ -168,7 +168,7 @@ TEST_F(HostileSockets, survive_huge_counts) {
       ASSERT_FALSE(HasFailure());
       expect_alive();
     }
-    settle();
+    drain_all();
     if (pass == 0) before = node().resident_size();
   }
   node().expect_resident_below(before + kMemoryGrowthMax);

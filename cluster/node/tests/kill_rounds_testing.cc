@@ -27,8 +27,8 @@ TopicPartition partition_of(int32_t index) { return {kTopic, PartitionIndex(inde
 
 }  // namespace
 
-struct KillRounds::Writer {
-  Writer(int number_, uint16_t port) : number(number_), client(client_options(port)), host(client) {}
+struct KillRounds::TestProducer {
+  TestProducer(int number_, uint16_t port) : number(number_), client(client_options(port)), host(client) {}
 
   void begin() {
     producer = &client.add_producer({.batch_size = 2048,
@@ -80,12 +80,12 @@ KillRounds::~KillRounds() = default;
 
 bool KillRounds::start() {
   EXPECT_TRUE(node_.start());
-  for (int number = 0; number < kWriters; ++number) {
-    writers_.push_back(std::make_unique<Writer>(number, node_.port()));
-    writers_.back()->begin();
+  for (int number = 0; number < kProducers; ++number) {
+    producers_.push_back(std::make_unique<TestProducer>(number, node_.port()));
+    producers_.back()->begin();
   }
   std::optional<TopicOutcome> outcome;
-  Writer& first = *writers_.front();
+  TestProducer& first = *producers_.front();
   first.client.admin().create_topic({.name = kTopic, .partition_count = kPartitions}, kTimeout,
                                     [&](const TopicOutcome& done) { outcome = done; });
   EXPECT_TRUE(first.host.run_until([&] { return outcome.has_value(); }, kTimeout));
@@ -96,7 +96,7 @@ bool KillRounds::start() {
 bool KillRounds::round() {
   produce(Duration::from_ms(prng_.between(5, 40)));
   // The kill cuts off the requests in flight.
-  for (const auto& writer : writers_) {
+  for (const auto& writer : producers_) {
     writer->append(prng_);
     writer->host.run_until([] { return true; }, Duration());
   }
@@ -107,7 +107,7 @@ bool KillRounds::round() {
   if (options_.guarantee == Guarantee::acknowledged) {
     expect_acknowledged();
   } else {
-    for (const auto& writer : writers_) {
+    for (const auto& writer : producers_) {
       writer->producer->abandon(ErrorCode::transport);
       writer->take_deliveries(true);
       writer->begin();
@@ -122,7 +122,7 @@ bool KillRounds::round() {
 void KillRounds::produce(Duration span) {
   const auto acknowledged = [&] {
     int64_t sum = 0;
-    for (const auto& writer : writers_) {
+    for (const auto& writer : producers_) {
       for (const int64_t count : writer->acknowledged) sum += count;
     }
     return sum;
@@ -132,7 +132,7 @@ void KillRounds::produce(Duration span) {
   const Instant deadline = monotonic_now() + kTimeout;
   Instant until = Instant::never();
   while (monotonic_now() < until) {
-    for (const auto& writer : writers_) {
+    for (const auto& writer : producers_) {
       writer->append(prng_);
       writer->host.run_until([] { return false; }, Duration::from_ms(1));
       writer->take_deliveries(may_fail);
@@ -144,7 +144,7 @@ void KillRounds::produce(Duration span) {
 }
 
 // Reads the unchecked part of every partition.
-bool KillRounds::verify(std::vector<Seen>& seen) {
+bool KillRounds::verify(std::vector<VerifiedPrefix>& seen) {
   Client client(client_options(node_.port()));
   ClientHost host(client);
   Fetcher& fetcher = client.add_fetcher({.reset = std::nullopt});
@@ -177,7 +177,7 @@ bool KillRounds::verify(std::vector<Seen>& seen) {
   return !testing::Test::HasFailure();
 }
 
-void KillRounds::note(int32_t partition, Seen& seen, int64_t offset, std::string_view value) {
+void KillRounds::note(int32_t partition, VerifiedPrefix& seen, int64_t offset, std::string_view value) {
   EXPECT_EQ(offset, seen.end) << "in partition " << partition;
   seen.end = offset + 1;
   int writer = -1;
@@ -194,7 +194,7 @@ void KillRounds::note(int32_t partition, Seen& seen, int64_t offset, std::string
 
 void KillRounds::expect_acknowledged() {
   bool ahead = false;
-  for (const auto& writer : writers_) {
+  for (const auto& writer : producers_) {
     for (size_t at = 0; at < seen_.size(); ++at) {
       const int64_t there = seen_[at].next_number[writer->number];
       EXPECT_GE(there, writer->acknowledged[at]) << "partition " << at << " lost records of writer " << writer->number;
@@ -209,7 +209,7 @@ void KillRounds::expect_acknowledged() {
 void KillRounds::count_lost() {
   for (size_t at = 0; at < seen_.size(); ++at) {
     int64_t acknowledged_end = seen_[at].end;
-    for (const auto& writer : writers_) {
+    for (const auto& writer : producers_) {
       acknowledged_end = std::max(acknowledged_end, std::exchange(writer->acknowledged_end[at], 0));
     }
     counts_.lost += static_cast<uint64_t>(acknowledged_end - seen_[at].end);
@@ -218,7 +218,7 @@ void KillRounds::count_lost() {
 
 void KillRounds::finish() {
   const bool every = options_.guarantee == Guarantee::acknowledged;
-  for (const auto& writer : writers_) {
+  for (const auto& writer : producers_) {
     writer->producer->flush();
     const auto all_responded = [&] {
       writer->take_deliveries(!every);
@@ -226,10 +226,10 @@ void KillRounds::finish() {
     };
     EXPECT_TRUE(writer->host.run_until(all_responded, kTimeout));
   }
-  std::vector<Seen> all(kPartitions);
+  std::vector<VerifiedPrefix> all(kPartitions);
   if (!verify(all)) return;
   if (every) {
-    for (const auto& writer : writers_) {
+    for (const auto& writer : producers_) {
       for (size_t at = 0; at < all.size(); ++at) {
         EXPECT_EQ(all[at].next_number[writer->number], writer->appended[at]) << "partition " << at;
       }

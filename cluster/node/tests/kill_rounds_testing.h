@@ -52,26 +52,26 @@ class KillRounds {
 
  private:
   static constexpr int32_t kPartitions = 4;
-  static constexpr int kWriters = 3;
+  static constexpr int kProducers = 3;
 
-  struct Writer;
+  struct TestProducer;
   // The part of a partition that was checked.
-  struct Seen {
+  struct VerifiedPrefix {
     int64_t end = 0;
     std::map<int, int64_t> next_number;  // by writer
   };
 
   void produce(Duration span);
-  bool verify(std::vector<Seen>& seen);
-  void note(int32_t partition, Seen& seen, int64_t offset, std::string_view value);
+  bool verify(std::vector<VerifiedPrefix>& seen);
+  void note(int32_t partition, VerifiedPrefix& seen, int64_t offset, std::string_view value);
   void expect_acknowledged();
   void count_lost();
 
   Options options_;
   NodeProcess node_;
   Prng prng_;
-  std::vector<std::unique_ptr<Writer>> writers_;
-  std::vector<Seen> seen_;
+  std::vector<std::unique_ptr<TestProducer>> producers_;
+  std::vector<VerifiedPrefix> seen_;
   Counts counts_;
 };
 

@@ -107,11 +107,11 @@ TEST(Node, spreads_partitions_over_its_data_directories) {
     EXPECT_EQ(client.produce("t", "x"), 0);
   }
   const auto count = [&](const char* name) {
-    size_t folders = 0;
+    size_t directories = 0;
     for (const auto& entry : std::filesystem::directory_iterator(directory / name)) {
-      folders += entry.path().filename().string().starts_with("t-") ? 1 : 0;
+      directories += entry.path().filename().string().starts_with("t-") ? 1 : 0;
     }
-    return folders;
+    return directories;
   };
   EXPECT_EQ(count("a"), 2U);
   EXPECT_EQ(count("b"), 2U);
