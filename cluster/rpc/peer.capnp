@@ -463,7 +463,7 @@ struct ReplicationMessage @0xcaa209ed801bf966 {
   }
 }
 
-# --- Transactions. core/broker/peers/transaction_route.h says when a request ends.
+# --- Transactions. core/broker/peers/transaction_router.h says when a request ends.
 
 struct TopicPartition {
   topic @0 :Text;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/access/authorizer.h"
-#include "core/broker/auth/password_checks.h"
+#include "core/broker/auth/password_verifier.h"
 #include "core/broker/broker_parts.h"
 #include "core/broker/coordinators/markers.h"
 #include "core/broker/dynamic_settings.h"
@@ -13,9 +13,9 @@
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/metrics.h"
 #include "core/broker/metrics_page.h"
-#include "core/broker/peers/lost_nodes.h"
-#include "core/broker/peers/transaction_route.h"
-#include "core/broker/topic_rules.h"
+#include "core/broker/peers/node_liveness.h"
+#include "core/broker/peers/transaction_router.h"
+#include "core/broker/topic_log_config.h"
 #include "core/io/whole_file.h"
 #include "core/metadata/features.h"
 #include "core/model/settings_handles.h"

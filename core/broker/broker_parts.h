@@ -14,7 +14,7 @@
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/peers/alter_partition_manager.h"
-#include "core/broker/peers/controller_route.h"
+#include "core/broker/peers/controller_router.h"
 #include "core/broker/peers/quorum_requests.h"
 #include "core/broker/peers/registration.h"
 #include "core/broker/services.h"

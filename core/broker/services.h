@@ -12,7 +12,7 @@
 #include "core/broker/broker.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/job_queue.h"
-#include "core/broker/parking_lot.h"
+#include "core/broker/purgatory.h"
 #include "core/metadata/image.h"
 #include "core/model/settings_values.h"
 

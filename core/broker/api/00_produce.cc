@@ -28,7 +28,7 @@
 #include "core/broker/parking.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/produce/batch_validator.h"
-#include "core/broker/produce/refused_batches.h"
+#include "core/broker/produce/rejected_batches.h"
 #include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
 #include "core/model/limits.h"

@@ -20,7 +20,7 @@
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
-#include "core/broker/topic_rules.h"
+#include "core/broker/topic_log_config.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/21_delete_records.h"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "core/broker/auth/request_authorizer.h"
-#include "core/broker/peers/lost_nodes.h"
+#include "core/broker/peers/node_liveness.h"
 #include "core/broker/services.h"
 #include "core/metadata/image.h"
 #include "core/wire/arena.h"

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "core/access/sasl.h"
-#include "core/broker/auth/password_checks.h"
+#include "core/broker/auth/password_verifier.h"
 #include "core/model/limits.h"
 
 namespace ottla {

@@ -4,7 +4,7 @@
 
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/topic_rules.h"
+#include "core/broker/topic_log_config.h"
 
 namespace ottla {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/broker/broker.h"
-#include "core/broker/peers/controller_route.h"
+#include "core/broker/peers/controller_router.h"
 #include "core/controller/controller_runtime.h"
 #include "core/raft/quorum.h"
 #include "core/wire/messages/55_describe_quorum.h"

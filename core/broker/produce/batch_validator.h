@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "core/base/bytes.h"
-#include "core/broker/topic_rules.h"
+#include "core/broker/topic_log_config.h"
 #include "core/io/job.h"
 #include "core/log/log.h"
 #include "core/model/errors.h"

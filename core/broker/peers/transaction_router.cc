@@ -1,4 +1,4 @@
-#include "core/broker/peers/transaction_route.h"
+#include "core/broker/peers/transaction_router.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/broker/peers/controller_route.h"
+#include "core/broker/peers/controller_router.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/broker/topic_rules.h"
+#include "core/broker/topic_log_config.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/broker/peers/lost_nodes.h"
+#include "core/broker/peers/node_liveness.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/broker/auth/password_checks.h"
+#include "core/broker/auth/password_verifier.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "core/broker/parking_lot.h"
+#include "core/broker/purgatory.h"
 
 #include <algorithm>
 #include <functional>
