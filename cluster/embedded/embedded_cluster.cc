@@ -72,8 +72,8 @@ std::string absolute(std::string_view path) {
 
 // Members are in the order of their use: each may use those above it, and is destroyed before them. The nodes live
 // on the loop's thread.
-struct EmbeddedCluster::Parts {
-  Parts(SettingValues values, size_t count, LogSink& log) : settings(std::move(values)), node_count(count), sink(log) {}
+struct EmbeddedCluster::Components {
+  Components(SettingValues values, size_t count, LogSink& log) : settings(std::move(values)), node_count(count), sink(log) {}
 
   std::optional<EphemeralDirectory> directory;
   SettingValues settings;
@@ -93,7 +93,7 @@ struct EmbeddedCluster::Parts {
   Result<void, ClusterError> close();
 };
 
-Result<void, ClusterError> EmbeddedCluster::Parts::choose_directory() {
+Result<void, ClusterError> EmbeddedCluster::Components::choose_directory() {
   if (is_configured(settings, settings::kLogDirs.name) || is_configured(settings, "log.dir")) return {};
   auto made = EphemeralDirectory::make();
   if (!made.ok()) return Failure(ClusterError{code_of(made.error().cause), made.error().text});
@@ -110,7 +110,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::choose_directory() {
   return {};
 }
 
-Result<void, ClusterError> EmbeddedCluster::Parts::make_secure() {
+Result<void, ClusterError> EmbeddedCluster::Components::make_secure() {
   auto files = SecuritySetup::configure(settings, {});
   if (!files.ok()) return Failure(ClusterError{ErrorCode::bad_setting, files.error()});
   const auto locked = lock_data_directory(first_directory(settings));
@@ -121,7 +121,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::make_secure() {
   return Failure(ClusterError{ErrorCode::kafka_storage_error, made.error()});
 }
 
-Result<void, ClusterError> EmbeddedCluster::Parts::start_nodes() {
+Result<void, ClusterError> EmbeddedCluster::Components::start_nodes() {
   std::optional<ClusterError> failure;
   thread->run_until([&](Loop& loop) {
     if (nodes == nullptr) {
@@ -153,7 +153,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::start_nodes() {
   return {};
 }
 
-Result<void, ClusterError> EmbeddedCluster::Parts::start_node(size_t number) {
+Result<void, ClusterError> EmbeddedCluster::Components::start_node(size_t number) {
   std::optional<ClusterError> failure;
   bool started = false;
   thread->run_until([&](Loop&) {
@@ -172,7 +172,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::start_node(size_t number) {
   return {};
 }
 
-Result<void, ClusterError> EmbeddedCluster::Parts::stop_nodes() {
+Result<void, ClusterError> EmbeddedCluster::Components::stop_nodes() {
   std::optional<ClusterError> failure;
   bool is_stopping = false;
   thread->run_until([&](Loop&) {
@@ -191,7 +191,7 @@ Result<void, ClusterError> EmbeddedCluster::Parts::stop_nodes() {
   return {};
 }
 
-Result<void, ClusterError> EmbeddedCluster::Parts::close() {
+Result<void, ClusterError> EmbeddedCluster::Components::close() {
   Result<void, ClusterError> outcome;
   if (thread) outcome = stop_nodes();
   thread.reset();
@@ -215,20 +215,20 @@ Result<std::unique_ptr<EmbeddedCluster>, ClusterError> EmbeddedCluster::open(con
 }
 
 Result<void, ClusterError> EmbeddedCluster::start() {
-  OTTLA_TRY_DONE(parts_->choose_directory());
-  if (SecuritySetup::is_enabled(parts_->settings)) OTTLA_TRY_DONE(parts_->make_secure());
-  SettingList directories = parts_->settings.get(settings::kLogDirs);
+  OTTLA_TRY_DONE(components_->choose_directory());
+  if (SecuritySetup::is_enabled(components_->settings)) OTTLA_TRY_DONE(components_->make_secure());
+  SettingList directories = components_->settings.get(settings::kLogDirs);
   data_directory_ = absolute(directories.next().value_or(""));
   try {
-    parts_->jobs.emplace(kJobThreads);
+    components_->jobs.emplace(kJobThreads);
   } catch (const std::system_error& error) {
     return Failure(ClusterError{ErrorCode::out_of_resources, std::string("cannot start a thread: ") + error.what()});
   }
   auto thread = LoopThread::start();
   if (!thread.ok()) return Failure(ClusterError{ErrorCode::out_of_resources, thread.error()});
-  parts_->thread = std::move(*thread);
-  OTTLA_TRY_DONE(parts_->start_nodes());
-  for (const Node* node : parts_->nodes->nodes()) {
+  components_->thread = std::move(*thread);
+  OTTLA_TRY_DONE(components_->start_nodes());
+  for (const Node* node : components_->nodes->nodes()) {
     bootstrap_servers_ += (bootstrap_servers_.empty() ? "" : ",") + node->bootstrap();
   }
   return {};
@@ -236,11 +236,11 @@ Result<void, ClusterError> EmbeddedCluster::start() {
 
 EmbeddedCluster::EmbeddedCluster(SettingValues settings, const ClusterOptions& options)
     : sink_(options.log, log_level(settings.get(settings::kLogLevel))),
-      parts_(std::make_unique<Parts>(std::move(settings), static_cast<size_t>(options.node_count), sink_)) {}
+      components_(std::make_unique<Components>(std::move(settings), static_cast<size_t>(options.node_count), sink_)) {}
 
 EmbeddedCluster::~EmbeddedCluster() {
-  if (parts_ == nullptr) return;
-  const auto closed = parts_->close();
+  if (components_ == nullptr) return;
+  const auto closed = components_->close();
   if (!closed.ok()) sink_.error("could not close cleanly", {{"text", closed.error().text}});
 }
 
@@ -285,8 +285,8 @@ Result<void, ClusterError> check_link(const LocalNodes& nodes, int32_t one, int3
 Result<void, ClusterError> EmbeddedCluster::change(
     const std::function<Result<void, ClusterError>(LocalNodes&)>& change) {
   Result<void, ClusterError> outcome;
-  parts_->thread->run_until([&](Loop&) {
-    outcome = change(*parts_->nodes);
+  components_->thread->run_until([&](Loop&) {
+    outcome = change(*components_->nodes);
     return true;
   });
   return outcome;
@@ -317,7 +317,7 @@ Result<void, ClusterError> EmbeddedCluster::start_node(int32_t number) {
     if (nodes.node(found) != nullptr) return wrong_state(name_of(number) + " runs already");
     return {};
   }));
-  return parts_->start_node(static_cast<size_t>(number));
+  return components_->start_node(static_cast<size_t>(number));
 }
 
 Result<void, ClusterError> EmbeddedCluster::pause_node(int32_t number) {
@@ -356,15 +356,15 @@ Result<void, ClusterError> EmbeddedCluster::heal_link(int32_t one, int32_t other
 
 std::string EmbeddedCluster::under_replicated_partition() {
   std::string missing;
-  parts_->thread->run_until([&](Loop&) {
-    missing = find_under_replicated_partition(*parts_->nodes);
+  components_->thread->run_until([&](Loop&) {
+    missing = find_under_replicated_partition(*components_->nodes);
     return true;
   });
   return missing;
 }
 
 Result<void, ClusterError> EmbeddedCluster::close() {
-  const std::unique_ptr<Parts> parts = std::move(parts_);
+  const std::unique_ptr<Components> parts = std::move(components_);
   return parts->close();
 }
 

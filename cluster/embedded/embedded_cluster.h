@@ -69,14 +69,14 @@ class EmbeddedCluster {
   Result<void, ClusterError> close();
 
  private:
-  struct Parts;
+  struct Components;
   EmbeddedCluster(SettingValues settings, const ClusterOptions& options);
   Result<void, ClusterError> start();
   // Runs `change` on the loop's thread.
   Result<void, ClusterError> change(const std::function<Result<void, ClusterError>(LocalNodes&)>& change);
 
   CallbackSink sink_;  // outlives the parts, because they log until they are destroyed
-  std::unique_ptr<Parts> parts_;
+  std::unique_ptr<Components> components_;
   std::string bootstrap_servers_;
   std::string data_directory_;
 };

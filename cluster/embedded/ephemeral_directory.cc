@@ -43,7 +43,7 @@ std::optional<FileDescriptor> lock(const std::string& path) {
 }
 
 // Whether the path still names this directory, and it belongs to this user.
-bool is_ours(const std::string& path, const FileDescriptor& directory) {
+bool is_same_directory(const std::string& path, const FileDescriptor& directory) {
   struct stat opened {};
   struct stat named {};
   return ::fstat(directory.number(), &opened) == 0 && ::lstat(path.c_str(), &named) == 0 &&
@@ -78,7 +78,7 @@ void remove_abandoned(const std::string& parent) {
     if (!is_ephemeral_name(entry->d_name)) continue;
     const std::string path = parent + "/" + entry->d_name;
     const std::optional<FileDescriptor> directory = lock(path);
-    if (!directory || !is_ours(path, *directory) || !has_marker_file(path)) continue;
+    if (!directory || !is_same_directory(path, *directory) || !has_marker_file(path)) continue;
     (void)remove_recursively(path);  // the next process tries again
   }
 }
@@ -109,7 +109,7 @@ Result<EphemeralDirectory, Error> EphemeralDirectory::make() {
       ::rmdir(path.c_str());
       return failed(path, cause);
     }
-    if (!is_ours(path, directory)) continue;
+    if (!is_same_directory(path, directory)) continue;
     const FileDescriptor label(::openat(directory.number(), kLabel, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
     if (!label.is_open()) {
       const IoError cause = os_error(IoOperation::create, errno);

@@ -130,8 +130,8 @@ TEST(SeveralNodes, find_their_data_again) {
     EXPECT_EQ(reader.read("t", written.size()), written);
     ASSERT_TRUE(cluster->close().ok());
   }
-  for (const char* const folder : {"node-1", "node-2", "node-3"}) {
-    EXPECT_TRUE(std::filesystem::exists(directory / "data" + "/" + folder + "/.kafka_cleanshutdown")) << folder;
+  for (const char* const node_directory : {"node-1", "node-2", "node-3"}) {
+    EXPECT_TRUE(std::filesystem::exists(directory / "data" + "/" + node_directory + "/.kafka_cleanshutdown")) << node_directory;
   }
 
   options.node_count = 2;
