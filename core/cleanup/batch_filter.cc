@@ -9,7 +9,7 @@
 
 namespace ottla {
 
-Result<BatchFilter::Outcome, BatchRefusal> BatchFilter::apply(const BatchView& batch, size_t size_max,
+Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& batch, size_t size_max,
                                                               BytesBuffer& out) {
   ++counts_.batches_read;
   const bool control = batch.attributes().control();
@@ -54,7 +54,7 @@ Result<BatchFilter::Outcome, BatchRefusal> BatchFilter::apply(const BatchView& b
     }
     const bool all_stay = found.kept == batch.record_count();
     // A base timestamp that is far away makes the difference in every record longer.
-    const size_t grown = found.plain_size + static_cast<size_t>(found.kept) * 16;
+    const size_t grown = found.uncompressed_size + static_cast<size_t>(found.kept) * 16;
     const bool fits = grown <= limits::kBatchSizeMax - limits::kBatchSizeMax / 16;
     if (found.kept == 0) {
       outcome.kept = drop_records(batch, out);
@@ -79,18 +79,18 @@ Result<BatchFilter::Outcome, BatchRefusal> BatchFilter::apply(const BatchView& b
   return outcome;
 }
 
-Result<std::optional<ControlRecordType>, BatchFlaw> BatchFilter::control_type(const BatchView& batch) {
+Result<std::optional<ControlRecordType>, BatchErrorKind> BatchFilter::control_type(const BatchView& batch) {
   RecordIterator records(batch, scratch_);
   RecordView record;
   const auto more = records.next(record);
   if (!more.ok()) return Failure(more.error().flaw);
   if (!*more) return std::optional<ControlRecordType>();
-  if (!record.has_key()) return Failure(BatchFlaw::control_key_too_short);
+  if (!record.has_key()) return Failure(BatchErrorKind::control_key_too_short);
   OTTLA_TRY(const ControlRecordType type, read_control_key(*record.key()));
   return std::optional<ControlRecordType>(type);
 }
 
-Result<BatchFilter::Survey, BatchRefusal> BatchFilter::survey(const BatchView& batch) {
+Result<BatchFilter::Survey, BatchError> BatchFilter::survey(const BatchView& batch) {
   Survey found;
   kept_.clear();
   RecordIterator records(batch, scratch_);
@@ -104,10 +104,10 @@ Result<BatchFilter::Survey, BatchRefusal> BatchFilter::survey(const BatchView& b
     if (!stays) continue;
     if (found.kept == 0 || record.create_timestamp() < found.earliest) found.earliest = record.create_timestamp();
     ++found.kept;
-    found.plain_size += record.size();
+    found.uncompressed_size += record.size();
     if (!record.has_value() && !batch.attributes().control()) found.has_tombstone = true;
   }
-  found.plain_size += batch_format::kHeaderSize;
+  found.uncompressed_size += batch_format::kHeaderSize;
   return found;
 }
 
@@ -136,7 +136,7 @@ bool BatchFilter::is_last_of_producer(const BatchView& batch) const {
   return batch.attributes().control() && batch.producer_epoch() == last->epoch;
 }
 
-Result<BytesView, BatchRefusal> BatchFilter::rebuild(const BatchView& batch, std::optional<Timestamp> horizon,
+Result<BytesView, BatchError> BatchFilter::rebuild(const BatchView& batch, std::optional<Timestamp> horizon,
                                                      BytesBuffer& out) {
   const BatchAttributes attributes = batch.attributes();
   BatchOptions options;
@@ -158,7 +158,7 @@ Result<BytesView, BatchRefusal> BatchFilter::rebuild(const BatchView& batch, std
     const auto more = records.next(record);
     if (!more.ok() || !*more) {
       builder_.abandon();
-      return Failure(more.ok() ? BatchRefusal(BatchFlaw::records_missing) : more.error());
+      return Failure(more.ok() ? BatchError(BatchErrorKind::records_missing) : more.error());
     }
     if (stays) builder_.append_copy(record);
   }

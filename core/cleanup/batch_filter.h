@@ -40,7 +40,7 @@ struct LastOfProducer {
 };
 using LastOfProducers = HashMap<ProducerId, LastOfProducer>;
 
-struct CompactionRules {
+struct FilterOptions {
   Timestamp now = Timestamp::none();
   int64_t delete_retention_ms = 0;
   // The map has the keys below this offset. A batch that reaches it stays as it is, because its records may not be the
@@ -61,7 +61,7 @@ struct FilterCounts {
 class BatchFilter {
  public:
   BatchFilter(const OffsetMap& keys, CompactionTransactions& transactions, const LastOfProducers& producers,
-              const CompactionRules& rules, Marks& marks)
+              const FilterOptions& rules, Marks& marks)
       : keys_(keys), transactions_(transactions), producers_(producers), rules_(rules), marks_(marks) {}
 
   struct Outcome {
@@ -72,7 +72,7 @@ class BatchFilter {
   };
   // Takes checked batches in the order of their offsets. A result may be larger than its batch was, up to `size_max`. A
   // batch whose records cannot be read is rejected, because it is damaged.
-  Result<Outcome, BatchRefusal> apply(const BatchView& batch, size_t size_max, BytesBuffer& out);
+  Result<Outcome, BatchError> apply(const BatchView& batch, size_t size_max, BytesBuffer& out);
 
   [[nodiscard]] const FilterCounts& counts() const { return counts_; }
 
@@ -82,22 +82,22 @@ class BatchFilter {
     int32_t kept = 0;
     bool has_tombstone = false;  // among those kept
     Timestamp earliest = Timestamp::none();
-    size_t plain_size = 0;
+    size_t uncompressed_size = 0;
   };
 
-  Result<std::optional<ControlRecordType>, BatchFlaw> control_type(const BatchView& batch);
-  Result<Survey, BatchRefusal> survey(const BatchView& batch);
+  Result<std::optional<ControlRecordType>, BatchErrorKind> control_type(const BatchView& batch);
+  Result<Survey, BatchError> survey(const BatchView& batch);
   [[nodiscard]] bool keeps(const BatchView& batch, const RecordView& record);
   void forget(Offset offset) { counts_.removed_tombstones_end = std::max(counts_.removed_tombstones_end, offset + 1); }
   [[nodiscard]] bool is_last_of_producer(const BatchView& batch) const;
-  Result<BytesView, BatchRefusal> rebuild(const BatchView& batch, std::optional<Timestamp> horizon, BytesBuffer& out);
+  Result<BytesView, BatchError> rebuild(const BatchView& batch, std::optional<Timestamp> horizon, BytesBuffer& out);
   Outcome copy_unchanged(const BatchView& batch, BytesBuffer& out);
   BytesView drop_records(const BatchView& batch, BytesBuffer& out);
 
   const OffsetMap& keys_;
   CompactionTransactions& transactions_;
   const LastOfProducers& producers_;
-  CompactionRules rules_;
+  FilterOptions rules_;
   Marks& marks_;
   FilterCounts counts_;
   DecompressionScratch scratch_;

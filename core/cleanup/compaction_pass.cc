@@ -182,7 +182,7 @@ void CompactionPass::begin_compaction() {
   }
   transactions_.emplace(std::move(input_.aborted));
   filter_.emplace(keys_, *transactions_, input_.producers,
-                  CompactionRules{.now = input_.now,
+                  FilterOptions{.now = input_.now,
                                   .delete_retention_ms = input_.settings->delete_retention_ms,
                                   .mapped_end = mapped_end_,
                                   .read_from = input_.read_from},

@@ -53,18 +53,18 @@ std::string_view text(LogError::Code code) {
   OTTLA_UNREACHABLE("a log error without a text");
 }
 
-std::string_view text(FormatFlaw flaw) {
+std::string_view text(FormatError flaw) {
   switch (flaw) {
-    case FormatFlaw::too_short: return "too short";
-    case FormatFlaw::size_mismatch: return "size does not fit its content";
-    case FormatFlaw::too_large: return "too large";
-    case FormatFlaw::bad_version: return "unknown version";
-    case FormatFlaw::bad_checksum: return "checksum does not match";
-    case FormatFlaw::bad_number: return "number out of range";
-    case FormatFlaw::not_ascending: return "entries do not ascend";
-    case FormatFlaw::beyond_log: return "points beyond the log";
-    case FormatFlaw::bad_identity: return "belongs to something else";
-    case FormatFlaw::bad_text: return "line malformed";
+    case FormatError::too_short: return "too short";
+    case FormatError::size_mismatch: return "size does not fit its content";
+    case FormatError::too_large: return "too large";
+    case FormatError::bad_version: return "unknown version";
+    case FormatError::bad_checksum: return "checksum does not match";
+    case FormatError::bad_number: return "number out of range";
+    case FormatError::not_ascending: return "entries do not ascend";
+    case FormatError::beyond_log: return "points beyond the log";
+    case FormatError::bad_identity: return "belongs to something else";
+    case FormatError::bad_text: return "line malformed";
   }
   OTTLA_UNREACHABLE("a flaw without a text");
 }

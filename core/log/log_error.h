@@ -63,7 +63,7 @@ std::string_view text(LogError::Code code);  // "offset out of range"
 
 // The ways in which the bytes of a file can be wrong. The reaction is always the same: the file is not trusted. The
 // reason is only for log messages.
-enum class FormatFlaw : uint8_t {
+enum class FormatError : uint8_t {
   too_short,
   size_mismatch,  // not a whole number of entries, or longer than it says
   too_large,
@@ -75,9 +75,9 @@ enum class FormatFlaw : uint8_t {
   bad_identity,   // belongs to something else
   bad_text,       // a line of the wrong form
 };
-std::string_view text(FormatFlaw flaw);
+std::string_view text(FormatError flaw);
 
 template <class T>
-using FormatResult = Result<T, FormatFlaw>;
+using FormatResult = Result<T, FormatError>;
 
 }  // namespace ottla

@@ -29,7 +29,7 @@ struct LeaderAppend {
   bool verification_required = false;
   int16_t transaction_version = 0;  // of the request for a marker; see ProducerBatch::Marker
   // The timestamp that goes into the header: the broker's time under log_append_time, else the latest of the records'
-  // own (BatchFacts::max_timestamp).
+  // own (ValidatedBatchInfo::max_timestamp).
   TimestampType timestamp_type = TimestampType::create_time;
   Timestamp max_timestamp = Timestamp::none();
   Timestamp now = Timestamp::none();  // for rolling by time where batches have no timestamps

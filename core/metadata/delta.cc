@@ -82,13 +82,13 @@ MetadataResult<> MetadataDelta::for_each_record(BytesView batches, Decompression
                                                 Take&& take) {
   while (!batches.empty()) {
     const auto batch = BatchView::first_of(batches);
-    if (!batch.ok()) return refuse(from, "unreadable batch: " + std::string(flaw_name(batch.error().flaw)));
+    if (!batch.ok()) return refuse(from, "unreadable batch: " + std::string(batch_error_name(batch.error().flaw)));
     if (!batch->attributes().control() && batch->next_offset() > from) {
       RecordIterator records(*batch, scratch);
       RecordView record;
       for (;;) {
         const auto more = records.next(record);
-        if (!more.ok()) return refuse(from, "unreadable batch: " + std::string(flaw_name(more.error().flaw)));
+        if (!more.ok()) return refuse(from, "unreadable batch: " + std::string(batch_error_name(more.error().flaw)));
         if (!*more) break;
         if (!record.value()) return refuse(record.offset(), "a record without a value");
         OTTLA_TRY_DONE(take(*batch, record));

@@ -115,7 +115,7 @@ void append_snapshot_end(Offset offset, LeaderEpoch epoch, Timestamp now, BatchB
 FormatResult<QuorumMembers> read_voters(BytesView value) {
   wire::Arena arena;
   wire::VotersRecord content;
-  if (!wire::decode(value, 0, arena, content).ok()) return Failure(FormatFlaw::bad_text);
+  if (!wire::decode(value, 0, arena, content).ok()) return Failure(FormatError::bad_text);
   const auto read = [](const auto& listed, VoterSet& into) {
     if (listed.size() > limits::kQuorumVotersMax) return false;
     for (const auto& voter : listed) into.put({.id = BrokerId(voter.voter_id), .directory = voter.voter_directory_id});
@@ -124,7 +124,7 @@ FormatResult<QuorumMembers> read_voters(BytesView value) {
   QuorumMembers members;
   if (!read(content.voters, members.voters) || !read(content.ottla_removed_voters, members.removed) ||
       !read(content.ottla_replaced_voters, members.replaced)) {
-    return Failure(FormatFlaw::too_large);
+    return Failure(FormatError::too_large);
   }
   return members;
 }
@@ -135,10 +135,10 @@ FormatResult<std::optional<QuorumMembers>> voters_in(const BatchView& batch, Dec
   RecordView record;
   while (true) {
     const auto more = records.next(record);
-    if (!more.ok()) return Failure(FormatFlaw::bad_text);
+    if (!more.ok()) return Failure(FormatError::bad_text);
     if (!*more) return members;
     const auto type = record.has_key() ? read_control_key(*record.key()) : ControlRecordType::unknown;
-    if (!type.ok()) return Failure(FormatFlaw::bad_text);
+    if (!type.ok()) return Failure(FormatError::bad_text);
     if (*type != ControlRecordType::kraft_voters || !record.has_value()) continue;
     OTTLA_TRY(members, read_voters(*record.value()));
   }

@@ -88,7 +88,7 @@ void encode_quorum_state(const QuorumState& state, BytesBuffer& out) {
 }
 
 FormatResult<QuorumState> decode_quorum_state(BytesView bytes) {
-  if (bytes.size() > limits::kQuorumStateSizeMax) return Failure(FormatFlaw::too_large);
+  if (bytes.size() > limits::kQuorumStateSizeMax) return Failure(FormatError::too_large);
   Reader reader(bytes.text());
   QuorumState state;
   std::optional<int64_t> version;
@@ -127,9 +127,9 @@ FormatResult<QuorumState> decode_quorum_state(BytesView bytes) {
     }
     return reader.skip_value();
   });
-  if (!read || !reader.at_end() || !version.has_value() || !epoch.has_value()) return Failure(FormatFlaw::bad_text);
-  if (*version < 0 || *version > 1) return Failure(FormatFlaw::bad_version);
-  if (!in_range || *epoch < -1 || *epoch >= INT32_MAX) return Failure(FormatFlaw::bad_number);
+  if (!read || !reader.at_end() || !version.has_value() || !epoch.has_value()) return Failure(FormatError::bad_text);
+  if (*version < 0 || *version > 1) return Failure(FormatError::bad_version);
+  if (!in_range || *epoch < -1 || *epoch >= INT32_MAX) return Failure(FormatError::bad_number);
   state.epoch = LeaderEpoch(static_cast<int32_t>(*epoch));
   return state;
 }

@@ -45,10 +45,10 @@ FormatResult<ControlRecords> read_control(const BatchView& batch, DecompressionS
   bool first = true;
   while (true) {
     const auto more = records.next(record);
-    if (!more.ok()) return Failure(FormatFlaw::bad_text);
+    if (!more.ok()) return Failure(FormatError::bad_text);
     if (!*more) return found;
     const auto type = record.has_key() ? read_control_key(*record.key()) : ControlRecordType::unknown;
-    if (!type.ok()) return Failure(FormatFlaw::bad_text);
+    if (!type.ok()) return Failure(FormatError::bad_text);
     if (*type == ControlRecordType::snapshot_header) found.header = first;
     if (*type == ControlRecordType::snapshot_footer) found.footer = true;
     if (*type == ControlRecordType::kraft_voters && record.has_value()) {
@@ -102,25 +102,25 @@ FormatResult<Bytes> decode_snapshot(const SnapshotId& id, const Bytes& bytes, Qu
   Offset next(0);
   for (BytesView rest = bytes; !rest.empty();) {
     const auto batch = BatchView::first_of(rest);
-    if (!batch.ok()) return Failure(FormatFlaw::size_mismatch);
-    if (!check_stored(*batch, scratch).ok()) return Failure(FormatFlaw::bad_checksum);
-    if (batch->base_offset() != next || batch->leader_epoch() != id.epoch) return Failure(FormatFlaw::bad_identity);
+    if (!batch.ok()) return Failure(FormatError::size_mismatch);
+    if (!check_stored(*batch, scratch).ok()) return Failure(FormatError::bad_checksum);
+    if (batch->base_offset() != next || batch->leader_epoch() != id.epoch) return Failure(FormatError::bad_identity);
     const bool first = rest.size() == bytes.size();
     const size_t start = bytes.size() - rest.size();
     next = batch->next_offset();
     rest = rest.from(batch->size());
     if (!batch->attributes().control()) {
-      if (first) return Failure(FormatFlaw::bad_text);
+      if (first) return Failure(FormatError::bad_text);
       continue;
     }
     OTTLA_TRY(const ControlRecords found, read_control(*batch, scratch, members));
-    if (found.header != first || found.footer != rest.empty()) return Failure(FormatFlaw::bad_text);
+    if (found.header != first || found.footer != rest.empty()) return Failure(FormatError::bad_text);
     // There are control batches at the two ends, and nowhere else.
     if (found.footer) return bytes.slice(records_start, start - records_start);
-    if (!first) return Failure(FormatFlaw::bad_text);
+    if (!first) return Failure(FormatError::bad_text);
     records_start = bytes.size() - rest.size();
   }
-  return Failure(FormatFlaw::too_short);
+  return Failure(FormatError::too_short);
 }
 
 Job::Step QuorumFilesRead::step() { return has_listed_ ? read_newest() : list_files(); }
@@ -162,7 +162,7 @@ Job::Step QuorumFilesRead::read_newest() {
   }
   QuorumMembers members;
   const auto batches =
-      bytes.ok() ? decode_snapshot(id, *bytes, members) : FormatResult<Bytes>(Failure(FormatFlaw::size_mismatch));
+      bytes.ok() ? decode_snapshot(id, *bytes, members) : FormatResult<Bytes>(Failure(FormatError::size_mismatch));
   if (!batches.ok()) {
     damaged_.push_back(id);
     return unread_.empty() ? Step::done : Step::more;

@@ -179,7 +179,7 @@ void BatchBuilder::write_header(uint8_t* to) const {
   store_be(to + kRecordCount, record_count_);
 }
 
-size_t BatchBuilder::plain_size() const {
+size_t BatchBuilder::uncompressed_size() const {
   OTTLA_ASSERT(out_ != nullptr);
   return out_->size() - start_ + plain_.size();
 }

@@ -10,7 +10,7 @@
 // grow, and what the snappy library allocates for each block.
 //
 // The caller must make sure that everything fits the format; anything else asserts. Before it appends, it checks a
-// record with record_size_max() and the batch with plain_size(). A batch may have limits::kBatchSizeMax bytes
+// record with record_size_max() and the batch with uncompressed_size(). A batch may have limits::kBatchSizeMax bytes
 // (kBatchUncompressedSizeMax if it will be compressed). Offset deltas and the record count must fit an int32.
 #pragma once
 
@@ -69,11 +69,11 @@ class BatchBuilder {
   [[nodiscard]] int32_t record_count() const { return record_count_; }
   [[nodiscard]] Offset next_offset() const { return options_.base_offset + next_offset_delta_; }
   // The exact size of the batch if it were not compressed.
-  [[nodiscard]] size_t plain_size() const;
+  [[nodiscard]] size_t uncompressed_size() const;
   // The size that finish() will probably write, judged by how well this builder's last batches compressed with the
   // codec.
   [[nodiscard]] size_t estimated_size() const;
-  // The most that this record can add to plain_size().
+  // The most that this record can add to uncompressed_size().
   static size_t record_size_max(const RecordToAppend& record);
 
  private:

@@ -18,7 +18,7 @@
 namespace ottla {
 
 // The partition's rules for a producer's batch, beyond the format.
-struct AppendRules {
+struct AppendConstraints {
   size_t batch_size_max = limits::kBatchSizeMax;  // max.message.bytes
   size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax;
   bool keys_required = false;  // true if the topic is compacted
@@ -34,7 +34,7 @@ struct AppendRules {
 };
 
 // Facts that the check found itself. The header only claims them.
-struct BatchFacts {
+struct ValidatedBatchInfo {
   int32_t record_count = 0;
   // The latest timestamp of the records, -1 if none has one. The header may have another, which Kafka's broker corrects
   // instead of refusing the batch. We do the same when we append it (batch_patch.h, set_timestamp). For LogAppendTime
@@ -44,10 +44,10 @@ struct BatchFacts {
   size_t records_size = 0;                  // uncompressed and without the header
 };
 
-Result<BatchFacts, BatchRefusal> check_append(const BatchView& batch, const AppendRules& rules,
+Result<ValidatedBatchInfo, BatchError> check_append(const BatchView& batch, const AppendConstraints& rules,
                                               DecompressionScratch& scratch);
 
-Result<BatchFacts, BatchRefusal> check_stored(const BatchView& batch, DecompressionScratch& scratch,
+Result<ValidatedBatchInfo, BatchError> check_stored(const BatchView& batch, DecompressionScratch& scratch,
                                               size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax);
 
 }  // namespace ottla

@@ -19,7 +19,7 @@ void set_base_offset(std::span<uint8_t> batch, Offset base_offset);
 void set_leader_epoch(std::span<uint8_t> batch, LeaderEpoch epoch);
 
 // Under log_append_time, `max_timestamp` is the broker's time, which becomes the timestamp of every record. Under
-// create_time it is the latest timestamp of the records (BatchFacts::max_timestamp).
+// create_time it is the latest timestamp of the records (ValidatedBatchInfo::max_timestamp).
 void set_timestamp(std::span<uint8_t> batch, TimestampType type, Timestamp max_timestamp);
 // Like the function above, but `header` is a copy of only the first bytes of a batch of `batch_size`.
 void set_timestamp(std::span<uint8_t> header, size_t batch_size, TimestampType type, Timestamp max_timestamp);

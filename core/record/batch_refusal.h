@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-enum class BatchFlaw : uint8_t {
+enum class BatchErrorKind : uint8_t {
   // the frame of the batch
   truncated,
   size_too_small,
@@ -53,22 +53,22 @@ enum class BatchFlaw : uint8_t {
   control_value_too_short,
   control_version_invalid,
 };
-inline constexpr size_t kBatchFlawCount = static_cast<size_t>(BatchFlaw::control_version_invalid) + 1;
+inline constexpr size_t kBatchErrorKindCount = static_cast<size_t>(BatchErrorKind::control_version_invalid) + 1;
 
-struct BatchRefusal {
-  BatchFlaw flaw;
+struct BatchError {
+  BatchErrorKind flaw;
   int32_t record_index = -1;  // the record that has the flaw, counted from 0; -1: not a record's
 
-  constexpr BatchRefusal(BatchFlaw why, int32_t record = -1)  // NOLINT(google-explicit-constructor): a flaw is one
+  constexpr BatchError(BatchErrorKind why, int32_t record = -1)  // NOLINT(google-explicit-constructor): a flaw is one
       : flaw(why), record_index(record) {}
 
-  friend constexpr bool operator==(const BatchRefusal&, const BatchRefusal&) = default;
+  friend constexpr bool operator==(const BatchError&, const BatchError&) = default;
 };
 
 // Never `none` and never unknown_server_error. Only corrupt_message is retriable: the bytes may have been damaged on
 // their way. With any other flaw, the producer would send the same wrong bytes again.
-ErrorCode error_code(BatchFlaw flaw);
-std::string_view flaw_name(BatchFlaw flaw);      // "crc_mismatch"
-std::string_view flaw_sentence(BatchFlaw flaw);  // "The batch's checksum does not match its bytes."
+ErrorCode error_code(BatchErrorKind flaw);
+std::string_view batch_error_name(BatchErrorKind flaw);      // "crc_mismatch"
+std::string_view batch_error_message(BatchErrorKind flaw);  // "The batch's checksum does not match its bytes."
 
 }  // namespace ottla

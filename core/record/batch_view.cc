@@ -13,36 +13,36 @@ using batch_format::kLengthEnd;
 using batch_format::kMagic;
 using batch_format::kMagicV2;
 
-Result<BatchView, BatchRefusal> BatchView::first_of(BytesView bytes) {
-  if (bytes.size() < kLengthEnd) return Failure(BatchFlaw::truncated);
+Result<BatchView, BatchError> BatchView::first_of(BytesView bytes) {
+  if (bytes.size() < kLengthEnd) return Failure(BatchErrorKind::truncated);
   const auto length = load_be<int32_t>(bytes.data() + kLength);
-  if (length < kLegacyLengthMin) return Failure(BatchFlaw::size_too_small);
-  if (bytes.size() <= kMagic) return Failure(BatchFlaw::truncated);
+  if (length < kLegacyLengthMin) return Failure(BatchErrorKind::size_too_small);
+  if (bytes.size() <= kMagic) return Failure(BatchErrorKind::truncated);
 
   // All versions have the magic in the same place, so an old batch can be told from damage.
   const auto magic = static_cast<int8_t>(bytes[kMagic]);
-  if (magic == 0 || magic == 1) return Failure(BatchFlaw::legacy_format);
-  if (magic != kMagicV2) return Failure(BatchFlaw::unknown_magic);
+  if (magic == 0 || magic == 1) return Failure(BatchErrorKind::legacy_format);
+  if (magic != kMagicV2) return Failure(BatchErrorKind::unknown_magic);
 
   const size_t size = kLengthEnd + static_cast<size_t>(length);
-  if (size < kHeaderSize) return Failure(BatchFlaw::size_too_small);
-  if (size > limits::kBatchSizeMax) return Failure(BatchFlaw::size_too_large);
-  if (size > bytes.size()) return Failure(BatchFlaw::truncated);
+  if (size < kHeaderSize) return Failure(BatchErrorKind::size_too_small);
+  if (size > limits::kBatchSizeMax) return Failure(BatchErrorKind::size_too_large);
+  if (size > bytes.size()) return Failure(BatchErrorKind::truncated);
 
   const BatchView batch(bytes.first(size));
   const bool known = batch.attributes().has_known_compression();
   if (!known || batch.attributes().has_reserved_bits()) {
     // A producer resends a batch that was damaged on the way, and gives up on one that is refused for good. Only the
     // checksum tells which of the two an unknown attribute is.
-    if (!batch.crc_matches()) return Failure(BatchFlaw::crc_mismatch);
-    return Failure(known ? BatchFlaw::reserved_attributes : BatchFlaw::unknown_compression);
+    if (!batch.crc_matches()) return Failure(BatchErrorKind::crc_mismatch);
+    return Failure(known ? BatchErrorKind::reserved_attributes : BatchErrorKind::unknown_compression);
   }
   return batch;
 }
 
-Result<BatchView, BatchRefusal> BatchView::only(BytesView bytes) {
+Result<BatchView, BatchError> BatchView::only(BytesView bytes) {
   OTTLA_TRY(const BatchView batch, first_of(bytes));
-  if (batch.size() != bytes.size()) return Failure(BatchFlaw::trailing_bytes);
+  if (batch.size() != bytes.size()) return Failure(BatchErrorKind::trailing_bytes);
   return batch;
 }
 

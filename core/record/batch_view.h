@@ -30,9 +30,9 @@ constexpr Sequence sequence_after(Sequence at, int32_t count) {
 class BatchView {
  public:
   // The first batch in `bytes`. More may follow: bytes.from(batch.size()) is where the next one starts.
-  static Result<BatchView, BatchRefusal> first_of(BytesView bytes);
+  static Result<BatchView, BatchError> first_of(BytesView bytes);
   // The only batch in `bytes`. A partition of a Produce request must be like this.
-  static Result<BatchView, BatchRefusal> only(BytesView bytes);
+  static Result<BatchView, BatchError> only(BytesView bytes);
 
   [[nodiscard]] BytesView bytes() const { return bytes_; }
   [[nodiscard]] size_t size() const { return bytes_.size(); }

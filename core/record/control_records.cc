@@ -8,9 +8,9 @@ constexpr int16_t kMarkerVersion = 0;
 
 }  // namespace
 
-Result<ControlRecordType, BatchFlaw> read_control_key(BytesView key) {
-  if (key.size() < control_key(ControlRecordType::abort).size()) return Failure(BatchFlaw::control_key_too_short);
-  if (load_be<int16_t>(key.data()) < 0) return Failure(BatchFlaw::control_version_invalid);
+Result<ControlRecordType, BatchErrorKind> read_control_key(BytesView key) {
+  if (key.size() < control_key(ControlRecordType::abort).size()) return Failure(BatchErrorKind::control_key_too_short);
+  if (load_be<int16_t>(key.data()) < 0) return Failure(BatchErrorKind::control_version_invalid);
   const auto type = load_be<int16_t>(key.data() + sizeof(int16_t));
   const bool known = type >= static_cast<int16_t>(ControlRecordType::abort) &&
                      type <= static_cast<int16_t>(ControlRecordType::kraft_voters);
@@ -25,9 +25,9 @@ std::array<uint8_t, 4> control_key(ControlRecordType type) {
   return key;
 }
 
-Result<EndTransactionMarker, BatchFlaw> read_end_transaction_marker(BytesView value) {
-  if (value.size() < end_transaction_marker({}).size()) return Failure(BatchFlaw::control_value_too_short);
-  if (load_be<int16_t>(value.data()) < 0) return Failure(BatchFlaw::control_version_invalid);
+Result<EndTransactionMarker, BatchErrorKind> read_end_transaction_marker(BytesView value) {
+  if (value.size() < end_transaction_marker({}).size()) return Failure(BatchErrorKind::control_value_too_short);
+  if (load_be<int16_t>(value.data()) < 0) return Failure(BatchErrorKind::control_version_invalid);
   return EndTransactionMarker{load_be<int32_t>(value.data() + sizeof kMarkerVersion)};
 }
 

@@ -23,7 +23,7 @@ enum class ControlRecordType : int16_t {
 
 // A key of a later version begins with the fields of this one, so its type can be read all the same. Fails with
 // control_key_too_short or, for a negative version, with control_version_invalid.
-Result<ControlRecordType, BatchFlaw> read_control_key(BytesView key);
+Result<ControlRecordType, BatchErrorKind> read_control_key(BytesView key);
 std::array<uint8_t, 4> control_key(ControlRecordType type);
 
 // The value of an abort record or a commit record.
@@ -32,7 +32,7 @@ struct EndTransactionMarker {
 
   friend bool operator==(const EndTransactionMarker&, const EndTransactionMarker&) = default;
 };
-Result<EndTransactionMarker, BatchFlaw> read_end_transaction_marker(BytesView value);
+Result<EndTransactionMarker, BatchErrorKind> read_end_transaction_marker(BytesView value);
 std::array<uint8_t, 6> end_transaction_marker(const EndTransactionMarker& marker);
 
 // The end of a producer's transaction in one partition.

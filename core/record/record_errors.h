@@ -10,14 +10,14 @@
 namespace ottla {
 
 // Whether the flaw is a single record's violation of a topic's rule: the batch can be read all the same.
-constexpr bool is_record_error(BatchFlaw flaw) {
-  return flaw == BatchFlaw::key_missing || flaw == BatchFlaw::timestamp_out_of_range;
+constexpr bool is_record_error(BatchErrorKind flaw) {
+  return flaw == BatchErrorKind::key_missing || flaw == BatchErrorKind::timestamp_out_of_range;
 }
 
 // Walks the batch once more and lists the record errors, at most `count_max`, in the order of the records. A record
 // that breaks both rules is listed for its key, as in Kafka. Fails where the batch turns out to be unreadable further
 // on.
-Result<std::vector<BatchRefusal>, BatchRefusal> find_record_errors(const BatchView& batch, const AppendRules& rules,
+Result<std::vector<BatchError>, BatchError> find_record_errors(const BatchView& batch, const AppendConstraints& rules,
                                                                    DecompressionScratch& scratch, size_t count_max);
 
 }  // namespace ottla

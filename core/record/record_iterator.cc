@@ -5,7 +5,7 @@
 
 namespace ottla {
 
-using record_grammar::ContiguousCursor;
+using record_parser::ContiguousCursor;
 
 void HeadersView::Iterator::decode() {
   if (left_ == 0) return;
@@ -31,13 +31,13 @@ RecordIterator::RecordIterator(const BatchView& batch, DecompressionScratch& scr
   }
 }
 
-Result<bool, BatchRefusal> RecordIterator::next(RecordView& out) {
+Result<bool, BatchError> RecordIterator::next(RecordView& out) {
   if (index_ >= batch_.record_count()) return false;
   size_t length_size = 0;
   OTTLA_TRY(const BytesView body, next_body(length_size));
 
   ContiguousCursor in(body.begin(), body.end());
-  if (!read_fields(in, out.fields_)) return Failure(BatchRefusal(in.flaw(), index_));
+  if (!read_fields(in, out.fields_)) return Failure(BatchError(in.flaw(), index_));
   out.size_ = length_size + body.size();
   out.headers_ = BytesView(out.fields_.headers, static_cast<size_t>(body.end() - out.fields_.headers));
   out.offset_ = batch_.offset_at(out.fields_.offset_delta);
@@ -45,7 +45,7 @@ Result<bool, BatchRefusal> RecordIterator::next(RecordView& out) {
   out.sequence_ = base.value() < 0 ? kNoSequence : sequence_after(base, out.fields_.offset_delta);
   int64_t timestamp = 0;
   if (__builtin_add_overflow(batch_.base_timestamp().ms(), out.fields_.timestamp_delta, &timestamp)) {
-    return Failure(BatchRefusal(BatchFlaw::timestamp_overflow, index_));
+    return Failure(BatchError(BatchErrorKind::timestamp_overflow, index_));
   }
   out.create_timestamp_ = Timestamp::from_ms(timestamp);
   const bool stamped = batch_.attributes().timestamp_type() == TimestampType::log_append_time;
@@ -54,27 +54,27 @@ Result<bool, BatchRefusal> RecordIterator::next(RecordView& out) {
   return true;
 }
 
-Result<BytesView, BatchRefusal> RecordIterator::next_body(size_t& length_size) {
+Result<BytesView, BatchError> RecordIterator::next_body(size_t& length_size) {
   if (window_.has_value()) {
     window_->consume(std::exchange(pending_, 0));
-    if (!window_->fill(kVarintMax)) return Failure(BatchRefusal(window_->flaw(), index_));
+    if (!window_->fill(kVarintMax)) return Failure(BatchError(window_->flaw(), index_));
     rest_ = BytesView(window_->data(), window_->size());
   }
   ContiguousCursor at(rest_.begin(), rest_.end());
   int32_t length = 0;
   if (!at.varint(length)) {
-    const bool cut_off = at.flaw() == BatchFlaw::record_cut_off;
-    return Failure(BatchRefusal(cut_off ? BatchFlaw::records_missing : at.flaw(), index_));
+    const bool cut_off = at.flaw() == BatchErrorKind::record_cut_off;
+    return Failure(BatchError(cut_off ? BatchErrorKind::records_missing : at.flaw(), index_));
   }
-  if (length < 0) return Failure(BatchRefusal(BatchFlaw::negative_size, index_));
+  if (length < 0) return Failure(BatchError(BatchErrorKind::negative_size, index_));
   const auto size = static_cast<size_t>(length);
   length_size = static_cast<size_t>(at.place() - rest_.begin());
   if (window_.has_value()) {
-    if (!window_->fill_growing(length_size + size)) return Failure(BatchRefusal(window_->flaw(), index_));
+    if (!window_->fill_growing(length_size + size)) return Failure(BatchError(window_->flaw(), index_));
     rest_ = BytesView(window_->data(), window_->size());
     pending_ = length_size + size;
   }
-  if (rest_.size() - length_size < size) return Failure(BatchRefusal(BatchFlaw::records_missing, index_));
+  if (rest_.size() - length_size < size) return Failure(BatchError(BatchErrorKind::records_missing, index_));
   const BytesView body = rest_.slice(length_size, size);
   rest_ = rest_.from(length_size + size);
   return body;

@@ -97,7 +97,7 @@ class RecordView {
   Timestamp timestamp_;
   Timestamp create_timestamp_;
   Sequence sequence_;
-  record_grammar::RecordFields fields_;
+  record_parser::RecordFields fields_;
   BytesView headers_;
   size_t size_ = 0;
 };
@@ -109,11 +109,11 @@ class RecordIterator {
                  size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax);
 
   // Reads the next record into `out`; false after the last one.
-  Result<bool, BatchRefusal> next(RecordView& out);
+  Result<bool, BatchError> next(RecordView& out);
 
  private:
   // Finds the next record's body and moves past it.
-  Result<BytesView, BatchRefusal> next_body(size_t& length_size);
+  Result<BytesView, BatchError> next_body(size_t& length_size);
 
   BatchView batch_;
   std::optional<RecordWindow> window_;  // for a compressed batch

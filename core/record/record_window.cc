@@ -28,7 +28,7 @@ RecordWindow::RecordWindow(DecompressionScratch& scratch, const BatchView& batch
 
 RecordWindow::~RecordWindow() { scratch_.lent_ = false; }
 
-bool RecordWindow::fill_slowly(size_t wanted) {
+bool RecordWindow::fill_slow_path(size_t wanted) {
   OTTLA_ASSERT(wanted <= buffer_.size(), wanted, buffer_.size());
   std::memmove(buffer_.data(), data(), size());
   end_ -= std::exchange(begin_, 0);
@@ -41,7 +41,7 @@ bool RecordWindow::fill_slowly(size_t wanted) {
 bool RecordWindow::fill_growing(size_t wanted) {
   while (size() < wanted && !ended_) {
     if (size() == buffer_.size()) buffer_.resize(2 * buffer_.size());
-    if (!fill_slowly(std::min(wanted, buffer_.size()))) return false;
+    if (!fill_slow_path(std::min(wanted, buffer_.size()))) return false;
   }
   return true;
 }
@@ -55,11 +55,11 @@ bool RecordWindow::read_more() {
   const Result<size_t, CompressionError> read = stream_.read(out);
   if (!read.ok()) {
     const bool large = read.error() == CompressionError::too_large;
-    flaw_ = large ? BatchFlaw::uncompressed_too_large : BatchFlaw::compressed_malformed;
+    flaw_ = large ? BatchErrorKind::uncompressed_too_large : BatchErrorKind::compressed_malformed;
     return false;
   }
   if (*read > 0 && allowed == 0) {
-    flaw_ = BatchFlaw::uncompressed_too_large;
+    flaw_ = BatchErrorKind::uncompressed_too_large;
     return false;
   }
   total_ += *read;

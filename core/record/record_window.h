@@ -29,13 +29,13 @@ class RecordWindow {
 
   // Reads on until the window has `wanted` bytes, or all remaining ones if there are fewer. If false, see flaw(). The
   // bytes may move, so get data() again.
-  bool fill(size_t wanted) { return size() >= wanted || fill_slowly(wanted); }
+  bool fill(size_t wanted) { return size() >= wanted || fill_slow_path(wanted); }
   // Like fill(), for more than kSize bytes. The window grows as bytes arrive, to at most twice their number.
   bool fill_growing(size_t wanted);
-  [[nodiscard]] BatchFlaw flaw() const { return flaw_; }
+  [[nodiscard]] BatchErrorKind flaw() const { return flaw_; }
 
  private:
-  bool fill_slowly(size_t wanted);
+  bool fill_slow_path(size_t wanted);
   bool read_more();
 
   DecompressionScratch& scratch_;
@@ -46,10 +46,10 @@ class RecordWindow {
   size_t total_ = 0;
   size_t total_max_;
   bool ended_ = false;
-  BatchFlaw flaw_ = BatchFlaw::compressed_malformed;
+  BatchErrorKind flaw_ = BatchErrorKind::compressed_malformed;
 };
 
-namespace record_grammar {
+namespace record_parser {
 
 // Reads a record that may be larger than the window. Skipped bytes pass through and are forgotten.
 class WindowCursor {
@@ -58,8 +58,8 @@ class WindowCursor {
 
   [[nodiscard]] static const uint8_t* place() { return nullptr; }
   [[nodiscard]] bool at_end() const { return left_ == 0; }
-  [[nodiscard]] BatchFlaw flaw() const { return flaw_; }
-  bool refuse(BatchFlaw flaw) {
+  [[nodiscard]] BatchErrorKind flaw() const { return flaw_; }
+  bool refuse(BatchErrorKind flaw) {
     flaw_ = flaw;
     return false;
   }
@@ -75,11 +75,11 @@ class WindowCursor {
   }
   bool skip(int32_t size) {
     auto rest = static_cast<size_t>(size);
-    if (rest > left_) return refuse(BatchFlaw::record_cut_off);
+    if (rest > left_) return refuse(BatchErrorKind::record_cut_off);
     left_ -= rest;
     while (rest > 0) {
       if (!window_->fill(1)) return refuse(window_->flaw());
-      if (window_->size() == 0) return refuse(BatchFlaw::records_missing);
+      if (window_->size() == 0) return refuse(BatchErrorKind::records_missing);
       const size_t part = std::min(rest, window_->size());
       window_->consume(part);
       rest -= part;
@@ -93,7 +93,7 @@ class WindowCursor {
   bool read(size_t longest, Read field) {
     const size_t wanted = std::min(longest, left_);
     if (!window_->fill(wanted)) return refuse(window_->flaw());
-    if (window_->size() < wanted) return refuse(BatchFlaw::records_missing);
+    if (window_->size() < wanted) return refuse(BatchErrorKind::records_missing);
     ContiguousCursor in(window_->data(), window_->data() + wanted);
     if (!field(in)) return refuse(in.flaw());
     const auto used = static_cast<size_t>(in.place() - window_->data());
@@ -104,8 +104,8 @@ class WindowCursor {
 
   RecordWindow* window_;
   size_t left_;
-  BatchFlaw flaw_ = BatchFlaw::record_cut_off;
+  BatchErrorKind flaw_ = BatchErrorKind::record_cut_off;
 };
 
-}  // namespace record_grammar
+}  // namespace record_parser
 }  // namespace ottla

@@ -179,7 +179,7 @@ ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const Pro
   if (records.empty()) return ErrorCode::none;
   const size_t size = records.size_in_batch();
   if (size + batch_format::kHeaderSize > options_.batch_size_max) return ErrorCode::message_too_large;
-  if (gathering_ && (batch_transaction_ != transaction || builder_.plain_size() + size > options_.batch_size_max)) {
+  if (gathering_ && (batch_transaction_ != transaction || builder_.uncompressed_size() + size > options_.batch_size_max)) {
     append_batch();
   }
   if (!gathering_ && !lost_) begin_batch(transaction);

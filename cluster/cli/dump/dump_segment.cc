@@ -58,7 +58,7 @@ class SegmentDump {
     const int64_t left = size_ - position_;
     if (!load(std::min<int64_t>(left, batch_format::kHeaderSize))) return false;
     auto batch = BatchView::first_of(buffer_.view());
-    if (!batch.ok() && batch.error().flaw == BatchFlaw::truncated &&
+    if (!batch.ok() && batch.error().flaw == BatchErrorKind::truncated &&
         left > static_cast<int64_t>(batch_format::kHeaderSize)) {
       const int64_t size = int64_t{batch_format::kLengthEnd} + load_be<int32_t>(buffer_.data() + batch_format::kLength);
       if (size <= left) {
@@ -73,11 +73,11 @@ class SegmentDump {
     return true;
   }
 
-  bool refuse(BatchRefusal refusal, int64_t left) {
-    std::string what(flaw_sentence(refusal.flaw));
+  bool refuse(BatchError refusal, int64_t left) {
+    std::string what(batch_error_message(refusal.flaw));
     // These flaws leave the size of the batch intact, so the next one can be found.
-    const bool can_continue = refusal.flaw == BatchFlaw::crc_mismatch || refusal.flaw == BatchFlaw::unknown_compression ||
-                         refusal.flaw == BatchFlaw::reserved_attributes;
+    const bool can_continue = refusal.flaw == BatchErrorKind::crc_mismatch || refusal.flaw == BatchErrorKind::unknown_compression ||
+                         refusal.flaw == BatchErrorKind::reserved_attributes;
     if (!can_continue) {
       const bool zeros = std::all_of(buffer_.view().begin(), buffer_.view().end(), [](uint8_t b) { return b == 0; });
       if (zeros) what = "There are zeros where a batch should start, as preallocated files and crashes leave them.";
@@ -114,7 +114,7 @@ class SegmentDump {
     line.number("crc", batch.crc());
     line.boolean("crcValid", crc_valid);
     dump_.print(std::move(line));
-    if (!crc_valid) dump_.problem(position_, flaw_sentence(BatchFlaw::crc_mismatch));
+    if (!crc_valid) dump_.problem(position_, batch_error_message(BatchErrorKind::crc_mismatch));
     return crc_valid;
   }
 
@@ -133,9 +133,9 @@ class SegmentDump {
 
   void dump_records(const BatchView& batch) {
     const auto checked = check_stored(batch, scratch_);
-    const bool is_reported = !checked.ok() && checked.error().flaw == BatchFlaw::crc_mismatch;
+    const bool is_reported = !checked.ok() && checked.error().flaw == BatchErrorKind::crc_mismatch;
     if (!checked.ok() && !is_reported) {
-      std::string what(flaw_sentence(checked.error().flaw));
+      std::string what(batch_error_message(checked.error().flaw));
       if (checked.error().record_index >= 0) what += " Record " + std::to_string(checked.error().record_index) + ".";
       dump_.problem(position_, what);
     }
@@ -155,7 +155,7 @@ class SegmentDump {
     if (record.sequence() != kNoSequence) line.number("sequence", record.sequence().value());
     if (control) {
       const auto type = read_control_key(record.key().value_or(BytesView()));
-      line.text("controlType", type.ok() ? text(*type) : flaw_name(type.error()));
+      line.text("controlType", type.ok() ? text(*type) : batch_error_name(type.error()));
       if (type.ok() && (*type == ControlRecordType::abort || *type == ControlRecordType::commit)) {
         const auto marker = read_end_transaction_marker(record.value().value_or(BytesView()));
         if (marker.ok()) line.number("coordinatorEpoch", marker->coordinator_epoch);

@@ -560,10 +560,10 @@ void ProduceOperation::fail(PartitionStatus& part, const BatchValidationError& v
   const wire::String no_key_text = arena.copy(no_key + "-" + std::to_string(part.request->index));
   const auto errors = arena.array<wire::ProduceResponse::RecordError>(count);
   for (size_t i = 0; i < count; ++i) {
-    const BatchRefusal& record = validation_error.records[i];
+    const BatchError& record = validation_error.records[i];
     errors[i].batch_index = record.record_index;
     errors[i].batch_index_error_message =
-        record.flaw == BatchFlaw::key_missing ? no_key_text : wire::String(flaw_sentence(record.flaw));
+        record.flaw == BatchErrorKind::key_missing ? no_key_text : wire::String(batch_error_message(record.flaw));
   }
   part.response->record_errors = errors;
 }

@@ -9,8 +9,8 @@
 namespace ottla {
 namespace {
 
-BatchValidationError to_error(BatchRefusal refusal) {
-  BatchValidationError problem{.code = error_code(refusal.flaw), .message = flaw_sentence(refusal.flaw), .records = {}};
+BatchValidationError to_error(BatchError refusal) {
+  BatchValidationError problem{.code = error_code(refusal.flaw), .message = batch_error_message(refusal.flaw), .records = {}};
   if (refusal.record_index >= 0) problem.records.push_back(refusal);
   return problem;
 }
@@ -21,9 +21,9 @@ BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_la
 
 // The check stops at the first flaw. A record that breaks a rule of the topic may be one of many, and the response
 // lists them all.
-BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal,
+BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendConstraints& rules, BatchError refusal,
                                                 Where where) {
-  std::vector<BatchRefusal> record_errors;
+  std::vector<BatchError> record_errors;
   if (is_record_error(refusal.flaw)) {
     auto found = find_record_errors(batch, rules, scratch_, limits::kRecordErrorsMax);
     if (found.ok()) {
@@ -32,14 +32,14 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
       refusal = found.error();
     }
   }
-  if (refusal.flaw == BatchFlaw::uncompressed_too_large && where == Where::event_loop) return needs_job();
+  if (refusal.flaw == BatchErrorKind::uncompressed_too_large && where == Where::event_loop) return needs_job();
   if (record_errors.empty()) return to_error(refusal);
   // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
-  const auto timestamp_error = std::find_if(record_errors.begin(), record_errors.end(), [](const BatchRefusal& record_error) {
-    return record_error.flaw == BatchFlaw::timestamp_out_of_range;
+  const auto timestamp_error = std::find_if(record_errors.begin(), record_errors.end(), [](const BatchError& record_error) {
+    return record_error.flaw == BatchErrorKind::timestamp_out_of_range;
   });
-  const BatchFlaw flaw = timestamp_error != record_errors.end() ? timestamp_error->flaw : record_errors.front().flaw;
-  return {.code = error_code(flaw), .message = flaw_sentence(flaw), .records = std::move(record_errors)};
+  const BatchErrorKind flaw = timestamp_error != record_errors.end() ? timestamp_error->flaw : record_errors.front().flaw;
+  return {.code = error_code(flaw), .message = batch_error_message(flaw), .records = std::move(record_errors)};
 }
 
 Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where) {
@@ -48,7 +48,7 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   if (!batch.ok()) return Failure(to_error(batch.error()));
   const TopicLogConfig& topic = input.rules;
 
-  AppendRules rules;
+  AppendConstraints rules;
   rules.batch_size_max = std::min(topic.batch_size_max, limits::kBatchSizeMax);
   rules.uncompressed_size_max = event_loop ? limits::kInlineUncompressedMax : limits::kBatchUncompressedSizeMax;
   rules.keys_required = topic.compacted;
@@ -98,7 +98,7 @@ Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& bat
   builder_.finish();
   if (converted_.size() > std::min(rules.batch_size_max, limits::kBatchSizeMax)) {
     converted_.clear();
-    return Failure(to_error(BatchFlaw::size_too_large));
+    return Failure(to_error(BatchErrorKind::size_too_large));
   }
   return converted_.freeze();
 }

@@ -31,7 +31,7 @@ struct BatchToValidate {
 struct BatchValidationError {
   ErrorCode code = ErrorCode::none;
   std::string_view message;
-  std::vector<BatchRefusal> records;    // the records at fault; empty where the batch as a whole is
+  std::vector<BatchError> records;    // the records at fault; empty where the batch as a whole is
   bool too_large_for_event_loop = false;  // not refused: a job has to validate the batch
 };
 
@@ -43,7 +43,7 @@ class BatchValidator {
   Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where);
 
  private:
-  BatchValidationError find_error(const BatchView& batch, const AppendRules& rules, BatchRefusal refusal, Where where);
+  BatchValidationError find_error(const BatchView& batch, const AppendConstraints& rules, BatchError refusal, Where where);
   Result<Bytes, BatchValidationError> convert(const BatchView& batch, const TopicLogConfig& rules);
 
   DecompressionScratch scratch_;

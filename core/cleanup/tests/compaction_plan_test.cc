@@ -9,7 +9,7 @@ namespace {
 
 using log_testing::at_ms;
 
-std::vector<SegmentInfo> facts_of(const std::vector<int64_t>& bases, int64_t size = 100) {
+std::vector<SegmentInfo> batch_info_of(const std::vector<int64_t>& bases, int64_t size = 100) {
   std::vector<SegmentInfo> info;
   for (size_t i = 0; i + 1 < bases.size(); ++i) {
     info.push_back({.base = Offset(bases[i]),
@@ -24,7 +24,7 @@ std::vector<SegmentInfo> facts_of(const std::vector<int64_t>& bases, int64_t siz
 }
 
 TEST(CompactionPlan, ends_at_the_active_segment_the_stable_end_or_the_lag) {
-  const auto segments = facts_of({0, 10, 20, 30, 40});
+  const auto segments = batch_info_of({0, 10, 20, 30, 40});
   const LogSettings settings;
   const auto end_of = [&](int64_t stable, int64_t compacted, int64_t lag) {
     LogSettings changed = settings;
@@ -42,7 +42,7 @@ TEST(CompactionPlan, ends_at_the_active_segment_the_stable_end_or_the_lag) {
 }
 
 TEST(CompactionPlan, compares_dirty_bytes_with_compacted_ones) {
-  const auto segments = facts_of({0, 10, 20, 30, 40});
+  const auto segments = batch_info_of({0, 10, 20, 30, 40});
   LogSettings settings;
   CompactionRange range = compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at_ms(100));
   EXPECT_EQ(range.first_dirty, Offset(10));
@@ -59,7 +59,7 @@ TEST(CompactionPlan, compares_dirty_bytes_with_compacted_ones) {
 }
 
 TEST(CompactionPlan, starts_over_when_the_checkpoint_cannot_be_right) {
-  const auto segments = facts_of({10, 20, 30});
+  const auto segments = batch_info_of({10, 20, 30});
   EXPECT_EQ(compactable_range(segments, Offset(12), Offset(30), Offset(3), {}, at_ms(0)).first_dirty, Offset(12));
   EXPECT_EQ(compactable_range(segments, Offset(12), Offset(30), Offset(31), {}, at_ms(0)).first_dirty, Offset(12));
 }
@@ -68,14 +68,14 @@ TEST(CompactionPlan, merges_segments_that_fit_into_one) {
   LogSettings settings;
   settings.segment_size_max = 250;
   using Groups = std::vector<SegmentGroup>;
-  const auto segments = facts_of({0, 10, 20, 30, 40, 50});
+  const auto segments = batch_info_of({0, 10, 20, 30, 40, 50});
   EXPECT_EQ(group_segments(segments, Offset(50), settings), (Groups{{0, 2}, {2, 4}, {4, 5}}));
   EXPECT_EQ(group_segments(segments, Offset(25), settings), (Groups{{0, 2}, {2, 3}}));
   settings.segment_size_max = 1000;
   settings.segment_index_size_max = 36;
   EXPECT_EQ(group_segments(segments, Offset(50), settings), (Groups{{0, 3}, {3, 5}})) << "the time indexes' 12 each";
   settings.segment_index_size_max = 1000;
-  const auto far = facts_of({0, 10, INT32_MAX, int64_t{INT32_MAX} + 1, int64_t{INT32_MAX} + 2});
+  const auto far = batch_info_of({0, 10, INT32_MAX, int64_t{INT32_MAX} + 1, int64_t{INT32_MAX} + 2});
   EXPECT_EQ(group_segments(far, Offset(INT64_MAX), settings), (Groups{{0, 2}, {2, 4}}));
 }
 

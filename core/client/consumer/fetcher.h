@@ -76,7 +76,7 @@ class AbortedBatches {
 // Calls visit(const BatchView&, const RecordView&) for the records from the position on, without control records and
 // aborted ones. It stops at damaged bytes, and returns what is wrong with them.
 template <class Visit>
-Result<void, BatchRefusal> for_each_record(const Fetched& fetched, DecompressionScratch& scratch, Visit&& visit);
+Result<void, BatchError> for_each_record(const Fetched& fetched, DecompressionScratch& scratch, Visit&& visit);
 
 class Fetcher {
  public:
@@ -154,13 +154,13 @@ class Fetcher {
 };
 
 template <class Visit>
-Result<void, BatchRefusal> for_each_record(const Fetched& fetched, DecompressionScratch& scratch, Visit&& visit) {
+Result<void, BatchError> for_each_record(const Fetched& fetched, DecompressionScratch& scratch, Visit&& visit) {
   BytesView rest = fetched.records.view();
   AbortedBatches aborted(fetched.aborted);
   while (!rest.empty()) {
     OTTLA_TRY(const BatchView batch, BatchView::first_of(rest));
     rest = rest.from(batch.size());
-    if (fetched.checks_crcs && !batch.crc_matches()) return Failure(BatchRefusal(BatchFlaw::crc_mismatch));
+    if (fetched.checks_crcs && !batch.crc_matches()) return Failure(BatchError(BatchErrorKind::crc_mismatch));
     if (aborted.contain(batch) || batch.attributes().control() || batch.last_offset() < fetched.position) continue;
     RecordIterator records(batch, scratch);
     RecordView record;

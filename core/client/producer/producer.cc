@@ -89,10 +89,10 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
     }
   }
   PartitionQueue& queue = *recent_;
-  if (!queue.open.tokens.empty() && queue.builder.plain_size() + size_max > options_.batch_size) {
+  if (!queue.open.tokens.empty() && queue.builder.uncompressed_size() + size_max > options_.batch_size) {
     const size_t larger = std::min({options_.waiting_batch_size, options_.request_size_max, queue.waiting_size_max});
     const bool may_grow = is_backlogged(queue) || (run.has_more && !queue.batches.empty());
-    if (!may_grow || queue.builder.plain_size() + size_max > larger) close(queue);
+    if (!may_grow || queue.builder.uncompressed_size() + size_max > larger) close(queue);
   }
   if (queue.open.tokens.empty()) {
     queue.builder.start({.compression = options_.compression}, queue.open.bytes);

@@ -44,13 +44,13 @@ void AbortedIndex::encode(BytesBuffer& out) const {
 }
 
 FormatResult<AbortedIndex> AbortedIndex::decode(Offset base, Offset log_end, BytesView bytes) {
-  if (bytes.size() > limits::kAbortedIndexSizeMax) return Failure(FormatFlaw::too_large);
-  if (bytes.size() % kEntrySize != 0) return Failure(FormatFlaw::size_mismatch);
+  if (bytes.size() > limits::kAbortedIndexSizeMax) return Failure(FormatError::too_large);
+  if (bytes.size() % kEntrySize != 0) return Failure(FormatError::size_mismatch);
   AbortedIndex index;
   index.entries_.reserve(bytes.size() / kEntrySize);
   for (size_t at = 0; at < bytes.size(); at += kEntrySize) {
     const uint8_t* from = bytes.data() + at;
-    if (load_be<int16_t>(from) != kAbortedEntryVersion) return Failure(FormatFlaw::bad_version);
+    if (load_be<int16_t>(from) != kAbortedEntryVersion) return Failure(FormatError::bad_version);
     AbortedTransaction aborted;
     aborted.producer_id = ProducerId(load_be<int64_t>(from + 2));
     aborted.first_offset = Offset(load_be<int64_t>(from + 10));
@@ -58,14 +58,14 @@ FormatResult<AbortedIndex> AbortedIndex::decode(Offset base, Offset log_end, Byt
     aborted.last_stable_offset = Offset(load_be<int64_t>(from + 26));
     if (aborted.producer_id.value() < 0 || aborted.first_offset < Offset(0) ||
         aborted.first_offset >= aborted.last_offset) {
-      return Failure(FormatFlaw::bad_number);
+      return Failure(FormatError::bad_number);
     }
-    if (aborted.last_offset < base || aborted.last_offset >= log_end) return Failure(FormatFlaw::beyond_log);
+    if (aborted.last_offset < base || aborted.last_offset >= log_end) return Failure(FormatError::beyond_log);
     if (aborted.last_stable_offset < Offset(0) || aborted.last_stable_offset > aborted.last_offset + 1) {
-      return Failure(FormatFlaw::bad_number);
+      return Failure(FormatError::bad_number);
     }
     if (!index.entries_.empty() && aborted.last_offset <= index.entries_.back().last_offset) {
-      return Failure(FormatFlaw::not_ascending);
+      return Failure(FormatError::not_ascending);
     }
     index.entries_.push_back(aborted);
   }

@@ -36,25 +36,25 @@ void append_checkpoint_header(BytesBuffer& out, size_t count) {
 }
 
 FormatResult<CheckpointText> read_checkpoint_text(BytesView bytes, size_t size_max, size_t count_max) {
-  if (bytes.size() > size_max) return Failure(FormatFlaw::too_large);
+  if (bytes.size() > size_max) return Failure(FormatError::too_large);
   CheckpointText text;
   text.lines = bytes.text();
   const auto version_line = take_until(text.lines, '\n');
-  if (!version_line) return Failure(FormatFlaw::too_short);
+  if (!version_line) return Failure(FormatError::too_short);
   const auto version = read_decimal(*version_line);
-  if (!version) return Failure(FormatFlaw::bad_text);
-  if (*version != 0) return Failure(FormatFlaw::bad_version);
+  if (!version) return Failure(FormatError::bad_text);
+  if (*version != 0) return Failure(FormatError::bad_version);
 
   const auto count_line = take_until(text.lines, '\n');
-  if (!count_line) return Failure(FormatFlaw::too_short);
+  if (!count_line) return Failure(FormatError::too_short);
   const auto count = read_decimal(*count_line);
-  if (!count) return Failure(FormatFlaw::bad_number);
-  if (static_cast<uint64_t>(*count) > count_max) return Failure(FormatFlaw::too_large);
+  if (!count) return Failure(FormatError::bad_number);
+  if (static_cast<uint64_t>(*count) > count_max) return Failure(FormatError::too_large);
 
   text.count = static_cast<size_t>(*count);
   const auto line_count = static_cast<size_t>(std::count(text.lines.begin(), text.lines.end(), '\n'));
   if (line_count != text.count || (!text.lines.empty() && text.lines.back() != '\n')) {
-    return Failure(FormatFlaw::size_mismatch);
+    return Failure(FormatError::size_mismatch);
   }
   return text;
 }

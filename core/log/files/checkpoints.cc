@@ -18,10 +18,10 @@ constexpr std::string_view kMetadataTopicId = "topic_id: ";
 FormatResult<OffsetCheckpointLine> read_offset_line(std::string_view line) {
   const auto topic = take_until(line, ' ');
   const auto partition_text = topic ? take_until(line, ' ') : std::nullopt;
-  if (!partition_text || validate_topic_name(*topic)) return Failure(FormatFlaw::bad_text);
+  if (!partition_text || validate_topic_name(*topic)) return Failure(FormatError::bad_text);
   const auto partition = read_decimal(*partition_text, INT32_MAX);
   const auto offset = read_decimal(line);
-  if (!partition || !offset) return Failure(FormatFlaw::bad_number);
+  if (!partition || !offset) return Failure(FormatError::bad_number);
   return OffsetCheckpointLine{{std::string(*topic), PartitionIndex(static_cast<int32_t>(*partition))}, Offset(*offset)};
 }
 
@@ -54,7 +54,7 @@ FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesVi
   HashSet<TopicPartition> seen;
   for (size_t i = 0; i < text.count; ++i) {
     OTTLA_TRY(OffsetCheckpointLine line, read_offset_line(*take_until(text.lines, '\n')));
-    if (!seen.insert(line.partition)) return Failure(FormatFlaw::bad_identity);
+    if (!seen.insert(line.partition)) return Failure(FormatError::bad_identity);
     lines.push_back(std::move(line));
   }
   return lines;
@@ -69,7 +69,7 @@ void encode_cleaner_sum(BytesView cleaner_checkpoint, BytesBuffer& out) {
 FormatResult<uint32_t> decode_cleaner_sum(BytesView bytes) {
   OTTLA_TRY(ByteReader body, open_framed_file("otcl", 1, limits::kCheckpointFileSizeMax, bytes));
   const auto sum = body.number<uint32_t>();
-  if (!body.done()) return Failure(FormatFlaw::size_mismatch);
+  if (!body.done()) return Failure(FormatError::size_mismatch);
   return sum;
 }
 
@@ -82,21 +82,21 @@ void encode_partition_metadata(const TopicId& topic_id, BytesBuffer& out) {
 }
 
 FormatResult<TopicId> decode_partition_metadata(BytesView bytes) {
-  if (bytes.size() > limits::kPartitionMetadataSizeMax) return Failure(FormatFlaw::too_large);
+  if (bytes.size() > limits::kPartitionMetadataSizeMax) return Failure(FormatError::too_large);
   std::string_view rest = bytes.text();
   const auto version_line = take_until(rest, '\n');
-  if (!version_line) return Failure(FormatFlaw::too_short);
+  if (!version_line) return Failure(FormatError::too_short);
   const auto version_text = value_after(kMetadataVersion, *version_line);
-  if (!version_text) return Failure(FormatFlaw::bad_text);
+  if (!version_text) return Failure(FormatError::bad_text);
   const auto version = read_decimal(*version_text);
-  if (!version) return Failure(FormatFlaw::bad_number);
-  if (*version != 0) return Failure(FormatFlaw::bad_version);
+  if (!version) return Failure(FormatError::bad_number);
+  if (*version != 0) return Failure(FormatError::bad_version);
 
   if (rest.ends_with('\n')) rest.remove_suffix(1);  // Kafka writes none; editors do
   const auto id_text = value_after(kMetadataTopicId, rest);
-  if (!id_text) return Failure(FormatFlaw::bad_text);
+  if (!id_text) return Failure(FormatError::bad_text);
   const auto id = Uuid::parse(*id_text);
-  if (!id || id->is_zero() || id->text() != *id_text) return Failure(FormatFlaw::bad_identity);
+  if (!id || id->is_zero() || id->text() != *id_text) return Failure(FormatError::bad_identity);
   return *id;
 }
 

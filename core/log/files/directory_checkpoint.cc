@@ -57,10 +57,10 @@ FormatResult<DirectoryCheckpoint> decode_directory_checkpoint(BytesView bytes) {
             open_framed_file(kCheckpointMagic, kCheckpointVersion, limits::kCheckpointFileSizeMax, bytes));
   DirectoryCheckpoint checkpoint;
   const auto flags = body.number<uint16_t>();
-  if ((flags & ~kCleanShutdownFlag) != 0) return Failure(FormatFlaw::bad_version);
+  if ((flags & ~kCleanShutdownFlag) != 0) return Failure(FormatError::bad_version);
   checkpoint.clean = (flags & kCleanShutdownFlag) != 0;
   const size_t count = body.count(kEntrySizeMin);
-  if (count > limits::kPartitionsPerDirectoryMax) return Failure(FormatFlaw::too_large);
+  if (count > limits::kPartitionsPerDirectoryMax) return Failure(FormatError::too_large);
   checkpoint.partitions.reserve(count);
   for (size_t i = 0; i < count; ++i) {
     PartitionCheckpoint at;
@@ -78,16 +78,16 @@ FormatResult<DirectoryCheckpoint> decode_directory_checkpoint(BytesView bytes) {
                                .size = body.number<int64_t>(),
                                .largest_timestamp = Timestamp::from_ms(body.number<int64_t>())};
     if (oldest != kUnknownOldest) at.oldest = oldest;
-    if (body.failed()) return Failure(FormatFlaw::size_mismatch);
+    if (body.failed()) return Failure(FormatError::size_mismatch);
     std::copy(id.begin(), id.end(), at.topic_id.bytes.begin());
-    if (validate_topic_name(at.partition.topic)) return Failure(FormatFlaw::bad_text);
-    if (at.partition.partition < PartitionIndex(0) || !is_valid(at)) return Failure(FormatFlaw::bad_number);
+    if (validate_topic_name(at.partition.topic)) return Failure(FormatError::bad_text);
+    if (at.partition.partition < PartitionIndex(0) || !is_valid(at)) return Failure(FormatError::bad_number);
     if (!checkpoint.partitions.empty() && checkpoint.partitions.back().partition >= at.partition) {
-      return Failure(FormatFlaw::not_ascending);
+      return Failure(FormatError::not_ascending);
     }
     checkpoint.partitions.push_back(std::move(at));
   }
-  if (!body.done()) return Failure(FormatFlaw::size_mismatch);
+  if (!body.done()) return Failure(FormatError::size_mismatch);
   return checkpoint;
 }
 

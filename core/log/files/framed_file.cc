@@ -24,12 +24,12 @@ void FramedFileWriter::finish() {
 }
 
 FormatResult<ByteReader> open_framed_file(std::string_view magic, int16_t version, size_t size_max, BytesView bytes) {
-  if (bytes.size() > size_max) return Failure(FormatFlaw::too_large);
-  if (bytes.size() < kFrameBodyAt) return Failure(FormatFlaw::too_short);
-  if (bytes.first(kFrameCrcAt) != BytesView::of(magic)) return Failure(FormatFlaw::bad_identity);
+  if (bytes.size() > size_max) return Failure(FormatError::too_large);
+  if (bytes.size() < kFrameBodyAt) return Failure(FormatError::too_short);
+  if (bytes.first(kFrameCrcAt) != BytesView::of(magic)) return Failure(FormatError::bad_identity);
   if (load_be<uint32_t>(bytes.data() + kFrameCrcAt) != crc32c(bytes.from(kFrameVersionAt)))
-    return Failure(FormatFlaw::bad_checksum);
-  if (load_be<int16_t>(bytes.data() + kFrameVersionAt) != version) return Failure(FormatFlaw::bad_version);
+    return Failure(FormatError::bad_checksum);
+  if (load_be<int16_t>(bytes.data() + kFrameVersionAt) != version) return Failure(FormatError::bad_version);
   return ByteReader(bytes.from(kFrameBodyAt));
 }
 

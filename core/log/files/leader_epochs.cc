@@ -72,14 +72,14 @@ FormatResult<LeaderEpochs> LeaderEpochs::decode(BytesView bytes) {
   for (size_t i = 0; i < text.count; ++i) {
     std::string_view line = *take_until(text.lines, '\n');
     const auto epoch_text = take_until(line, ' ');
-    if (!epoch_text) return Failure(FormatFlaw::bad_text);
+    if (!epoch_text) return Failure(FormatError::bad_text);
     const auto epoch = read_decimal(*epoch_text, INT32_MAX);
     const auto start = read_decimal(line);
-    if (!epoch || !start) return Failure(FormatFlaw::bad_number);
+    if (!epoch || !start) return Failure(FormatError::bad_number);
     const EpochStart entry{LeaderEpoch(static_cast<int32_t>(*epoch)), Offset(*start)};
     if (!epochs.lines_.empty() &&
         (entry.epoch <= epochs.lines_.back().epoch || entry.start_offset <= epochs.lines_.back().start_offset)) {
-      return Failure(FormatFlaw::not_ascending);
+      return Failure(FormatError::not_ascending);
     }
     epochs.lines_.push_back(entry);
   }

@@ -59,15 +59,15 @@ FormatResult<OffsetIndex> OffsetIndex::decode(Offset base, int64_t log_size, Byt
   for (size_t i = 0; i < count; ++i) {
     const uint8_t* from = bytes.data() + i * kEntrySize;
     const Entry entry{load_be<uint32_t>(from), load_be<uint32_t>(from + 4)};
-    if (entry.relative_offset > INT32_MAX || entry.position > INT32_MAX) return Failure(FormatFlaw::bad_number);
-    if (base.value() > INT64_MAX - entry.relative_offset) return Failure(FormatFlaw::bad_number);
+    if (entry.relative_offset > INT32_MAX || entry.position > INT32_MAX) return Failure(FormatError::bad_number);
+    if (base.value() > INT64_MAX - entry.relative_offset) return Failure(FormatError::bad_number);
     if (!index.entries_.empty()) {
       const Entry& last = index.entries_.back();
       if (entry.relative_offset <= last.relative_offset || entry.position <= last.position) {
-        return Failure(FormatFlaw::not_ascending);
+        return Failure(FormatError::not_ascending);
       }
     }
-    if (entry.position >= log_size) return Failure(FormatFlaw::beyond_log);
+    if (entry.position >= log_size) return Failure(FormatError::beyond_log);
     index.entries_.push_back(entry);
   }
   return index;

@@ -40,15 +40,15 @@ void ProducerState::encode_snapshot(BytesBuffer& out) const {
 
 FormatResult<ProducerState> ProducerState::decode_snapshot(Offset snapshot_offset, BytesView bytes,
                                                            size_t producers_max) {
-  if (bytes.size() > limits::kProducerSnapshotSizeMax) return Failure(FormatFlaw::too_large);
+  if (bytes.size() > limits::kProducerSnapshotSizeMax) return Failure(FormatError::too_large);
   ByteReader reader(bytes);
   const auto version = reader.number<int16_t>();
   const auto crc = reader.number<uint32_t>();
-  if (reader.failed()) return Failure(FormatFlaw::too_short);
-  if (version != kSnapshotVersion) return Failure(FormatFlaw::bad_version);
-  if (crc != crc32c(bytes.from(kSnapshotCrcEnd))) return Failure(FormatFlaw::bad_checksum);
+  if (reader.failed()) return Failure(FormatError::too_short);
+  if (version != kSnapshotVersion) return Failure(FormatError::bad_version);
+  if (crc != crc32c(bytes.from(kSnapshotCrcEnd))) return Failure(FormatError::bad_checksum);
   const size_t count = reader.count(kSnapshotEntrySize);
-  if (reader.failed() || reader.left() != count * kSnapshotEntrySize) return Failure(FormatFlaw::size_mismatch);
+  if (reader.failed() || reader.left() != count * kSnapshotEntrySize) return Failure(FormatError::size_mismatch);
 
   ProducerState state(producers_max);
   state.map_end_ = snapshot_offset;
@@ -66,17 +66,17 @@ FormatResult<ProducerState> ProducerState::decode_snapshot(Offset snapshot_offse
     producer.transaction_first_offset = Offset(reader.number<int64_t>());
     if (id < ProducerId(0) || producer.epoch < kNoProducerEpoch || last.last_sequence < kNoSequence ||
         last.last_offset < Offset(-1) || last.offset_delta < 0 || producer.transaction_first_offset < Offset(-1)) {
-      return Failure(FormatFlaw::bad_number);
+      return Failure(FormatError::bad_number);
     }
     if (last.last_offset >= snapshot_offset || producer.transaction_first_offset >= snapshot_offset) {
-      return Failure(FormatFlaw::beyond_log);
+      return Failure(FormatError::beyond_log);
     }
     if (last.last_offset >= Offset(0)) {
-      if (last.first_offset() < Offset(0)) return Failure(FormatFlaw::bad_number);
+      if (last.first_offset() < Offset(0)) return Failure(FormatError::bad_number);
       producer.window.push(last);
     }
     if (producer.in_transaction()) state.open_.push_back({producer.transaction_first_offset, id});
-    if (!state.producers_.try_emplace(id, producer).second) return Failure(FormatFlaw::bad_identity);
+    if (!state.producers_.try_emplace(id, producer).second) return Failure(FormatError::bad_identity);
   }
   // Kafka writes producers in any order.
   const auto earlier = [](const OpenTransaction& a, const OpenTransaction& b) {
@@ -85,7 +85,7 @@ FormatResult<ProducerState> ProducerState::decode_snapshot(Offset snapshot_offse
   const auto same = [](const OpenTransaction& a, const OpenTransaction& b) { return a.first_offset == b.first_offset; };
   std::sort(state.open_.begin(), state.open_.end(), earlier);
   if (std::adjacent_find(state.open_.begin(), state.open_.end(), same) != state.open_.end()) {
-    return Failure(FormatFlaw::bad_identity);
+    return Failure(FormatError::bad_identity);
   }
   return state;
 }
@@ -125,7 +125,7 @@ FormatResult<bool> ProducerState::restore_windows(BytesView bytes) {
   for (size_t i = 0; i < count; ++i) {
     Restored restored{ProducerId(reader.number<int64_t>()), {}};
     const auto size = reader.number<uint8_t>();
-    if (size == 0 || size > limits::kProducerWindow) return Failure(FormatFlaw::bad_number);
+    if (size == 0 || size > limits::kProducerWindow) return Failure(FormatError::bad_number);
     for (uint8_t j = 0; j < size; ++j) {
       Batch batch;
       batch.last_offset = Offset(reader.number<int64_t>());
@@ -134,17 +134,17 @@ FormatResult<bool> ProducerState::restore_windows(BytesView bytes) {
       batch.offset_delta = reader.number<int32_t>();
       if (batch.last_sequence < kNoSequence || batch.offset_delta < 0 ||
           batch.last_offset < Offset(batch.offset_delta)) {
-        return Failure(FormatFlaw::bad_number);
+        return Failure(FormatError::bad_number);
       }
       if (j > 0 && batch.first_offset() <= restored.window.batches[j - 1].last_offset) {
-        return Failure(FormatFlaw::not_ascending);
+        return Failure(FormatError::not_ascending);
       }
       restored.window.push(batch);
     }
-    if (!all.empty() && restored.id <= all.back().id) return Failure(FormatFlaw::not_ascending);
+    if (!all.empty() && restored.id <= all.back().id) return Failure(FormatError::not_ascending);
     all.push_back(restored);
   }
-  if (!reader.done()) return Failure(FormatFlaw::size_mismatch);
+  if (!reader.done()) return Failure(FormatError::size_mismatch);
 
   bool all_known = true;
   for (const Restored& restored : all) {

@@ -45,9 +45,9 @@ FormatResult<ReplacementNote> decode_replacement_note(BytesView bytes) {
     file.end = Offset(body.number<int64_t>());
     file.size = body.number<int64_t>();
     file.chunks_crc = body.number<uint32_t>();
-    if (!body.failed() && (file.end < Offset(0) || file.size < 0)) return Failure(FormatFlaw::bad_number);
+    if (!body.failed() && (file.end < Offset(0) || file.size < 0)) return Failure(FormatError::bad_number);
   }
-  if (!body.done()) return Failure(FormatFlaw::size_mismatch);
+  if (!body.done()) return Failure(FormatError::size_mismatch);
   return note;
 }
 

@@ -68,8 +68,8 @@ IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks,
   auto offsets = OffsetIndex::decode(base, summary.size, *index);
   auto timestamps = TimeIndex::decode(base, summary.end, *times);
   if (!offsets.ok() || !timestamps.ok()) {
-    const bool ahead = (!offsets.ok() && offsets.error() == FormatFlaw::beyond_log) ||
-                       (!timestamps.ok() && timestamps.error() == FormatFlaw::beyond_log);
+    const bool ahead = (!offsets.ok() && offsets.error() == FormatError::beyond_log) ||
+                       (!timestamps.ok() && timestamps.error() == FormatError::beyond_log);
     marks.hit(ahead ? Mark::index_ahead_of_log : Mark::index_damaged);
     return std::unique_ptr<SegmentIndexes>();
   }

@@ -105,22 +105,22 @@ FormatResult<SideFileContent> decode_side_file(BytesView bytes) {
   std::copy(id.begin(), id.end(), content.topic_id.bytes.begin());
   content.leader_epochs_crc = body.number<uint32_t>();
   const size_t count = body.count(kSegmentEntrySizeMin);
-  if (count > limits::kSegmentsPerPartitionMax) return Failure(FormatFlaw::too_large);
+  if (count > limits::kSegmentsPerPartitionMax) return Failure(FormatError::too_large);
   content.segments.reserve(count);
   for (size_t i = 0; i < count; ++i) {
     SegmentSummary segment = read_segment(body);
-    if (body.failed()) return Failure(FormatFlaw::size_mismatch);
-    if (!is_valid(segment)) return Failure(FormatFlaw::bad_number);
+    if (body.failed()) return Failure(FormatError::size_mismatch);
+    if (!is_valid(segment)) return Failure(FormatError::bad_number);
     if (!content.segments.empty()) {
       const SegmentSummary& previous = content.segments.back();
-      if (previous.base >= segment.base || previous.end > segment.base) return Failure(FormatFlaw::not_ascending);
+      if (previous.base >= segment.base || previous.end > segment.base) return Failure(FormatError::not_ascending);
     }
     content.segments.push_back(std::move(segment));
   }
   content.windows_offset = Offset(body.number<int64_t>());
   const BytesView windows = body.bytes(body.number<uint32_t>());
-  if (!body.done()) return Failure(FormatFlaw::size_mismatch);
-  if (content.windows_offset < Offset(-1)) return Failure(FormatFlaw::bad_number);
+  if (!body.done()) return Failure(FormatError::size_mismatch);
+  if (content.windows_offset < Offset(-1)) return Failure(FormatError::bad_number);
   content.windows = Bytes::copy_of(windows);
   return content;
 }

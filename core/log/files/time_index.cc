@@ -58,15 +58,15 @@ FormatResult<TimeIndex> TimeIndex::decode(Offset base, Offset log_end, BytesView
   for (size_t i = 0; i < count; ++i) {
     const uint8_t* from = bytes.data() + i * kEntrySize;
     const Entry entry{load_be<int64_t>(from), load_be<uint32_t>(from + 8)};
-    if (entry.timestamp_ms < 0 || entry.relative_offset > INT32_MAX) return Failure(FormatFlaw::bad_number);
-    if (base.value() > INT64_MAX - entry.relative_offset) return Failure(FormatFlaw::bad_number);
+    if (entry.timestamp_ms < 0 || entry.relative_offset > INT32_MAX) return Failure(FormatError::bad_number);
+    if (base.value() > INT64_MAX - entry.relative_offset) return Failure(FormatError::bad_number);
     if (!index.entries_.empty()) {
       const Entry& last = index.entries_.back();
       if (entry.timestamp_ms <= last.timestamp_ms || entry.relative_offset <= last.relative_offset) {
-        return Failure(FormatFlaw::not_ascending);
+        return Failure(FormatError::not_ascending);
       }
     }
-    if (base + entry.relative_offset >= log_end) return Failure(FormatFlaw::beyond_log);
+    if (base + entry.relative_offset >= log_end) return Failure(FormatError::beyond_log);
     index.entries_.push_back(entry);
   }
   return index;

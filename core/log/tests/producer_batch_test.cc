@@ -78,7 +78,7 @@ TEST(ProducerBatch, an_emptied_marker_changes_nothing) {
 TEST(ProducerBatch, is_not_read_from_an_impossible_header) {
   const auto read = [](const record_testing::RawBatch& raw) {
     const std::string bytes = raw.encode();
-    return log_testing::flaw_of_log(ProducerBatch::of(BatchView::only(BytesView::of(bytes)).value()));
+    return log_testing::log_error_of(ProducerBatch::of(BatchView::only(BytesView::of(bytes)).value()));
   };
   record_testing::RawBatch good;
   good.producer_id = 7;

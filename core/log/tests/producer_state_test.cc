@@ -148,7 +148,7 @@ TEST(ProducerState, markers_of_transaction_version_2_need_a_higher_epoch_than_th
 TEST(ProducerState, opens_transactions_only_with_a_guard_if_verification_is_required) {
   Partition p;
   const auto check = [&](VerificationGuard guard) {
-    return log_testing::flaw_of_log(p.state.check(p.data(1, 0, 0, 1, true), BatchOrigin::client, guard, true));
+    return log_testing::log_error_of(p.state.check(p.data(1, 0, 0, 1, true), BatchOrigin::client, guard, true));
   };
   EXPECT_EQ(check(VerificationGuard(0)), "batch does not fit the producer's transaction");
   const VerificationGuard guard = p.state.start_verification(ProducerId(1), ProducerEpoch(0));

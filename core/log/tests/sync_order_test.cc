@@ -200,24 +200,24 @@ TEST(SyncOrder, the_trace_check_notices_every_wrong_order) {
       "fdatasync(5</d/t-0/1.log>) = 0",
       "fsync(6</d/t-0>) = 0",
       R"(write(3</dev/null>, "acknowledged 0", 14) = 14)"};
-  const auto flaws_of = [](const std::vector<std::string>& lines) {
+  const auto errors_of = [](const std::vector<std::string>& lines) {
     ::testing::TestPartResultArray flaws;
     const ::testing::ScopedFakeTestPartResultReporter reporter(&flaws);
     Trace trace;
     for (const std::string& line : lines) trace.read(line);
     return flaws.size();
   };
-  EXPECT_EQ(flaws_of(intact), 0);
+  EXPECT_EQ(errors_of(intact), 0);
   for (const size_t sync : {2U, 3U, 4U}) {
     auto lines = intact;
     lines[sync] = "";
-    EXPECT_EQ(flaws_of(lines), 1) << sync;
+    EXPECT_EQ(errors_of(lines), 1) << sync;
     lines[sync] = intact[sync].substr(0, intact[sync].size() - 1) + "-1 EIO (Input/output error)";
-    EXPECT_EQ(flaws_of(lines), 1) << sync;
+    EXPECT_EQ(errors_of(lines), 1) << sync;
   }
   auto lines = intact;
   std::swap(lines[1], lines[3]);
-  EXPECT_EQ(flaws_of(lines), 1);
+  EXPECT_EQ(errors_of(lines), 1);
 }
 
 }  // namespace

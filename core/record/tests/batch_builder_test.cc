@@ -40,15 +40,15 @@ TEST(BatchBuilder, its_batches_pass_the_check_and_read_back_the_same) {
                    .transactional = idempotent && prng.chance(1, 2)},
                   out);
     append_samples(builder, records);
-    const size_t plain_size = builder.plain_size();
+    const size_t uncompressed_size = builder.uncompressed_size();
     const BatchView batch = BatchView::only(builder.finish()).value();
 
     RC_ASSERT(out.view().first(6) == BytesView::of("before"));
     RC_ASSERT(out.view().from(6) == batch.bytes());
-    const auto facts = check_append(batch, AppendRules(), scratch);
+    const auto facts = check_append(batch, AppendConstraints(), scratch);
     RC_ASSERT(facts.ok());
     RC_ASSERT(facts->max_timestamp == batch.max_timestamp());
-    RC_ASSERT(facts->records_size + batch_format::kHeaderSize == plain_size);
+    RC_ASSERT(facts->records_size + batch_format::kHeaderSize == uncompressed_size);
     RC_ASSERT(read_samples(batch, scratch) == records);
   }));
 }
@@ -121,7 +121,7 @@ TEST(BatchBuilder, estimates_the_size_from_earlier_batches) {
     builder.start({.compression = CompressionType::zstd}, out);
     for (int i = 0; i < 100; ++i) builder.append({.timestamp = Timestamp::from_ms(i), .value = BytesView::of(value)});
     estimated = builder.estimated_size();
-    EXPECT_GE(builder.plain_size(), 100'000U);
+    EXPECT_GE(builder.uncompressed_size(), 100'000U);
     written = builder.finish().size();
     if (batch == 0) {
       EXPECT_GE(estimated, 100'000U) << "nothing is known yet: as if nothing compressed";
@@ -143,10 +143,10 @@ TEST(BatchBuilder, bounds_the_size_of_a_record_before_it_is_appended) {
     const RecordToAppend record{.timestamp = Timestamp::from_ms(static_cast<int64_t>(prng.next() >> 2)),
                                 .key = BytesView::of(key),
                                 .headers = {&header, 1}};
-    const size_t before = builder.plain_size();
+    const size_t before = builder.uncompressed_size();
     builder.append(record);
-    EXPECT_LE(builder.plain_size() - before, BatchBuilder::record_size_max(record));
-    EXPECT_GE(builder.plain_size() - before + kVarintMax + kVarlongMax + kVarintMax,
+    EXPECT_LE(builder.uncompressed_size() - before, BatchBuilder::record_size_max(record));
+    EXPECT_GE(builder.uncompressed_size() - before + kVarintMax + kVarlongMax + kVarintMax,
               BatchBuilder::record_size_max(record));
   }
 }
@@ -210,7 +210,7 @@ TEST(BatchView, finds_one_batch_after_another) {
     rest = rest.from(batch.size());
   }
   EXPECT_EQ(expected, Offset(30));
-  EXPECT_EQ(BatchView::only(out.view()).error().flaw, BatchFlaw::trailing_bytes);
+  EXPECT_EQ(BatchView::only(out.view()).error().flaw, BatchErrorKind::trailing_bytes);
 }
 
 TEST(BatchPatch, sets_offset_and_epoch_without_touching_the_checksum) {
@@ -276,8 +276,8 @@ TEST(ControlRecords, keys_of_later_versions_and_types_can_be_skipped) {
   EXPECT_EQ(read("00050000ffff").value(), ControlRecordType::abort);
   EXPECT_EQ(read("00000007").value(), ControlRecordType::unknown);
   EXPECT_EQ(read("0000ffff").value(), ControlRecordType::unknown);
-  EXPECT_EQ(read("000000").error(), BatchFlaw::control_key_too_short);
-  EXPECT_EQ(read("ffff0000").error(), BatchFlaw::control_version_invalid);
+  EXPECT_EQ(read("000000").error(), BatchErrorKind::control_key_too_short);
+  EXPECT_EQ(read("ffff0000").error(), BatchErrorKind::control_version_invalid);
 }
 
 TEST(ControlRecords, markers_of_later_versions_still_have_their_coordinators_epoch) {
@@ -287,8 +287,8 @@ TEST(ControlRecords, markers_of_later_versions_still_have_their_coordinators_epo
   };
   EXPECT_EQ(read("00000000000c").value().coordinator_epoch, 12);
   EXPECT_EQ(read("00010000000c0001").value().coordinator_epoch, 12);
-  EXPECT_EQ(read("0000000000").error(), BatchFlaw::control_value_too_short);
-  EXPECT_EQ(read("80000000000c").error(), BatchFlaw::control_version_invalid);
+  EXPECT_EQ(read("0000000000").error(), BatchErrorKind::control_value_too_short);
+  EXPECT_EQ(read("80000000000c").error(), BatchErrorKind::control_version_invalid);
   const EndTransactionMarker marker{-5};
   EXPECT_EQ(read_end_transaction_marker(BytesView(end_transaction_marker(marker))).value(), marker);
 }

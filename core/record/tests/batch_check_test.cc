@@ -19,13 +19,13 @@ using record_testing::kAllTypes;
 using record_testing::RawBatch;
 using record_testing::RawRecord;
 
-Result<BatchFacts, BatchRefusal> append(const std::string& bytes, const AppendRules& rules = {}) {
+Result<ValidatedBatchInfo, BatchError> append(const std::string& bytes, const AppendConstraints& rules = {}) {
   DecompressionScratch scratch;
   OTTLA_TRY(const BatchView batch, BatchView::only(bytes_of(bytes)));
   return check_append(batch, rules, scratch);
 }
 
-Result<BatchFacts, BatchRefusal> store(const std::string& bytes) {
+Result<ValidatedBatchInfo, BatchError> store(const std::string& bytes) {
   DecompressionScratch scratch;
   OTTLA_TRY(const BatchView batch, BatchView::first_of(bytes_of(bytes)));
   return check_stored(batch, scratch);
@@ -33,9 +33,9 @@ Result<BatchFacts, BatchRefusal> store(const std::string& bytes) {
 
 // A wrong batch and the flaw that it must be refused with. Its checksum is right, unless that is the flaw.
 struct BadBatch {
-  BatchFlaw flaw;
+  BatchErrorKind flaw;
   RawBatch batch;
-  AppendRules rules = {};
+  AppendConstraints rules = {};
   int32_t record_index = -1;
 };
 
@@ -61,50 +61,50 @@ RawBatch with_body(std::string body, int32_t count = 1) {
   return batch;
 }
 
-AppendRules rules_with(void (*change)(AppendRules&)) {
-  AppendRules rules;
+AppendConstraints rules_with(void (*change)(AppendConstraints&)) {
+  AppendConstraints rules;
   change(rules);
   return rules;
 }
 
 std::vector<BadBatch> bad_headers() {
   return {
-      {BatchFlaw::size_too_small, with([](RawBatch& b) { b.length = 13; })},
-      {BatchFlaw::size_too_small, with([](RawBatch& b) { b.length = 48; })},
-      {BatchFlaw::size_too_small, with([](RawBatch& b) { b.length = -1; })},
-      {BatchFlaw::size_too_large, with([](RawBatch& b) { b.length = std::numeric_limits<int32_t>::max(); })},
-      {BatchFlaw::size_too_large, with([](RawBatch&) {}), rules_with([](AppendRules& r) { r.batch_size_max = 61; })},
-      {BatchFlaw::truncated, with([](RawBatch& b) { b.length = 500; })},
-      {BatchFlaw::trailing_bytes, with([](RawBatch& b) { b.length = 52; })},
-      {BatchFlaw::legacy_format, with([](RawBatch& b) { b.magic = 0; })},
-      {BatchFlaw::legacy_format, with([](RawBatch& b) { b.magic = 1; })},
-      {BatchFlaw::unknown_magic, with([](RawBatch& b) { b.magic = 3; })},
-      {BatchFlaw::unknown_magic, with([](RawBatch& b) { b.magic = -1; })},
-      {BatchFlaw::crc_mismatch, with([](RawBatch& b) { b.crc = 7; })},
-      {BatchFlaw::unknown_compression, with([](RawBatch& b) { b.attributes = 5; })},
-      {BatchFlaw::unknown_compression, with([](RawBatch& b) { b.attributes = 7; })},
-      {BatchFlaw::reserved_attributes, with([](RawBatch& b) { b.attributes = 0x80; })},
-      {BatchFlaw::reserved_attributes, with([](RawBatch& b) { b.attributes = 0x8000; })},
-      {BatchFlaw::base_offset_not_zero, with([](RawBatch& b) { b.base_offset = 1; })},
-      {BatchFlaw::base_offset_not_zero, with([](RawBatch& b) { b.base_offset = -1; })},
-      {BatchFlaw::record_count_invalid, with([](RawBatch& b) { b.record_count = 0; })},
-      {BatchFlaw::record_count_invalid, with([](RawBatch& b) { b.record_count = -1; })},
-      {BatchFlaw::last_offset_delta_mismatch, with([](RawBatch& b) { b.last_offset_delta = 1; })},
-      {BatchFlaw::last_offset_delta_mismatch, with([](RawBatch& b) { b.last_offset_delta = -1; })},
-      {BatchFlaw::last_offset_delta_mismatch,
+      {BatchErrorKind::size_too_small, with([](RawBatch& b) { b.length = 13; })},
+      {BatchErrorKind::size_too_small, with([](RawBatch& b) { b.length = 48; })},
+      {BatchErrorKind::size_too_small, with([](RawBatch& b) { b.length = -1; })},
+      {BatchErrorKind::size_too_large, with([](RawBatch& b) { b.length = std::numeric_limits<int32_t>::max(); })},
+      {BatchErrorKind::size_too_large, with([](RawBatch&) {}), rules_with([](AppendConstraints& r) { r.batch_size_max = 61; })},
+      {BatchErrorKind::truncated, with([](RawBatch& b) { b.length = 500; })},
+      {BatchErrorKind::trailing_bytes, with([](RawBatch& b) { b.length = 52; })},
+      {BatchErrorKind::legacy_format, with([](RawBatch& b) { b.magic = 0; })},
+      {BatchErrorKind::legacy_format, with([](RawBatch& b) { b.magic = 1; })},
+      {BatchErrorKind::unknown_magic, with([](RawBatch& b) { b.magic = 3; })},
+      {BatchErrorKind::unknown_magic, with([](RawBatch& b) { b.magic = -1; })},
+      {BatchErrorKind::crc_mismatch, with([](RawBatch& b) { b.crc = 7; })},
+      {BatchErrorKind::unknown_compression, with([](RawBatch& b) { b.attributes = 5; })},
+      {BatchErrorKind::unknown_compression, with([](RawBatch& b) { b.attributes = 7; })},
+      {BatchErrorKind::reserved_attributes, with([](RawBatch& b) { b.attributes = 0x80; })},
+      {BatchErrorKind::reserved_attributes, with([](RawBatch& b) { b.attributes = 0x8000; })},
+      {BatchErrorKind::base_offset_not_zero, with([](RawBatch& b) { b.base_offset = 1; })},
+      {BatchErrorKind::base_offset_not_zero, with([](RawBatch& b) { b.base_offset = -1; })},
+      {BatchErrorKind::record_count_invalid, with([](RawBatch& b) { b.record_count = 0; })},
+      {BatchErrorKind::record_count_invalid, with([](RawBatch& b) { b.record_count = -1; })},
+      {BatchErrorKind::last_offset_delta_mismatch, with([](RawBatch& b) { b.last_offset_delta = 1; })},
+      {BatchErrorKind::last_offset_delta_mismatch, with([](RawBatch& b) { b.last_offset_delta = -1; })},
+      {BatchErrorKind::last_offset_delta_mismatch,
        with([](RawBatch& b) { b.record_count = b.last_offset_delta = std::numeric_limits<int32_t>::max(); })},
-      {BatchFlaw::control_from_client, with([](RawBatch& b) { b.attributes = 0x20; })},
-      {BatchFlaw::log_append_time_from_client, with([](RawBatch& b) { b.attributes = 0x08; })},
-      {BatchFlaw::delete_horizon_from_client, with([](RawBatch& b) { b.attributes = 0x40; })},
-      {BatchFlaw::producer_id_invalid, with([](RawBatch& b) { b.producer_id = -2; })},
-      {BatchFlaw::producer_epoch_invalid, with([](RawBatch& b) { b.producer_id = b.base_sequence = 0; })},
-      {BatchFlaw::sequence_invalid, with([](RawBatch& b) { b.producer_id = b.producer_epoch = 0; })},
-      {BatchFlaw::transactional_without_producer, with([](RawBatch& b) { b.attributes = 0x10; })},
-      {BatchFlaw::zstd_not_allowed, RawBatch().compressed(CompressionType::zstd),
-       rules_with([](AppendRules& r) { r.zstd_allowed = false; })},
-      {BatchFlaw::compressed_malformed, with([](RawBatch& b) { b.attributes = 1; }), {}, 0},
-      {BatchFlaw::uncompressed_too_large, with_body(RawRecord().encode()).compressed(CompressionType::lz4),
-       rules_with([](AppendRules& r) { r.uncompressed_size_max = 5; }), 0},
+      {BatchErrorKind::control_from_client, with([](RawBatch& b) { b.attributes = 0x20; })},
+      {BatchErrorKind::log_append_time_from_client, with([](RawBatch& b) { b.attributes = 0x08; })},
+      {BatchErrorKind::delete_horizon_from_client, with([](RawBatch& b) { b.attributes = 0x40; })},
+      {BatchErrorKind::producer_id_invalid, with([](RawBatch& b) { b.producer_id = -2; })},
+      {BatchErrorKind::producer_epoch_invalid, with([](RawBatch& b) { b.producer_id = b.base_sequence = 0; })},
+      {BatchErrorKind::sequence_invalid, with([](RawBatch& b) { b.producer_id = b.producer_epoch = 0; })},
+      {BatchErrorKind::transactional_without_producer, with([](RawBatch& b) { b.attributes = 0x10; })},
+      {BatchErrorKind::zstd_not_allowed, RawBatch().compressed(CompressionType::zstd),
+       rules_with([](AppendConstraints& r) { r.zstd_allowed = false; })},
+      {BatchErrorKind::compressed_malformed, with([](RawBatch& b) { b.attributes = 1; }), {}, 0},
+      {BatchErrorKind::uncompressed_too_large, with_body(RawRecord().encode()).compressed(CompressionType::lz4),
+       rules_with([](AppendConstraints& r) { r.uncompressed_size_max = 5; }), 0},
   };
 }
 
@@ -115,70 +115,70 @@ std::vector<BadBatch> bad_records() {
   RawRecord wrong_delta;
   wrong_delta.offset_delta = 1;
   std::vector<BadBatch> bad_batches = {
-      {BatchFlaw::records_missing, with_body(one, 2), {}, 1},
-      {BatchFlaw::bytes_after_records, with_body(one + one)},
-      {BatchFlaw::bytes_after_records, with_body(one + '\0')},
-      {BatchFlaw::records_missing, with_record([](RawRecord& r) { r.length = 100; }), {}, 0},
-      {BatchFlaw::records_missing, with_record([](RawRecord& r) { r.length = 1'000'000; }), {}, 0},
-      {BatchFlaw::records_missing, with_body("\x80\x80\x80", 1), {}, 0},
-      {BatchFlaw::varint_overflow, with_body(overflowing + one), {}, 0},
-      {BatchFlaw::negative_size, with_record([](RawRecord& r) { r.length = -1; }), {}, 0},
-      {BatchFlaw::negative_size, with_record([](RawRecord& r) { r.key_size = -2; }), {}, 0},
-      {BatchFlaw::negative_size, with_record([](RawRecord& r) { r.value_size = -2; }), {}, 0},
-      {BatchFlaw::negative_size, with_record([](RawRecord& r) { r.header_count = -1; }), {}, 0},
-      {BatchFlaw::negative_size,
+      {BatchErrorKind::records_missing, with_body(one, 2), {}, 1},
+      {BatchErrorKind::bytes_after_records, with_body(one + one)},
+      {BatchErrorKind::bytes_after_records, with_body(one + '\0')},
+      {BatchErrorKind::records_missing, with_record([](RawRecord& r) { r.length = 100; }), {}, 0},
+      {BatchErrorKind::records_missing, with_record([](RawRecord& r) { r.length = 1'000'000; }), {}, 0},
+      {BatchErrorKind::records_missing, with_body("\x80\x80\x80", 1), {}, 0},
+      {BatchErrorKind::varint_overflow, with_body(overflowing + one), {}, 0},
+      {BatchErrorKind::negative_size, with_record([](RawRecord& r) { r.length = -1; }), {}, 0},
+      {BatchErrorKind::negative_size, with_record([](RawRecord& r) { r.key_size = -2; }), {}, 0},
+      {BatchErrorKind::negative_size, with_record([](RawRecord& r) { r.value_size = -2; }), {}, 0},
+      {BatchErrorKind::negative_size, with_record([](RawRecord& r) { r.header_count = -1; }), {}, 0},
+      {BatchErrorKind::negative_size,
        with_record([](RawRecord& r) {
          r.header_count = 1;
          r.headers = encode_varint(-1) + encode_varint(0);
        }),
        {},
        0},
-      {BatchFlaw::negative_size,
+      {BatchErrorKind::negative_size,
        with_record([](RawRecord& r) {
          r.header_count = 1;
          r.headers = encode_varint(0) + encode_varint(-2);
        }),
        {},
        0},
-      {BatchFlaw::record_cut_off, with_record([](RawRecord& r) { r.key_size = 50; }), {}, 0},
-      {BatchFlaw::record_cut_off, with_record([](RawRecord& r) { r.value_size = 7; }), {}, 0},
-      {BatchFlaw::record_cut_off, with_record([](RawRecord& r) { r.header_count = 1; }), {}, 0},
-      {BatchFlaw::record_cut_off,
+      {BatchErrorKind::record_cut_off, with_record([](RawRecord& r) { r.key_size = 50; }), {}, 0},
+      {BatchErrorKind::record_cut_off, with_record([](RawRecord& r) { r.value_size = 7; }), {}, 0},
+      {BatchErrorKind::record_cut_off, with_record([](RawRecord& r) { r.header_count = 1; }), {}, 0},
+      {BatchErrorKind::record_cut_off,
        with_record([](RawRecord& r) {
          r.header_count = std::numeric_limits<int32_t>::max();
          r.headers = std::string(20, '\0');
        }),
        {},
        0},
-      {BatchFlaw::record_cut_off, with_body(std::string("\0abcdef", 7)), {}, 0},
-      {BatchFlaw::record_length_mismatch, with_record([](RawRecord& r) { r.headers = "x"; }), {}, 0},
-      {BatchFlaw::record_attributes, with_record([](RawRecord& r) { r.attributes = 1; }), {}, 0},
-      {BatchFlaw::offset_delta_mismatch, with_body(wrong_delta.encode()), {}, 0},
-      {BatchFlaw::offset_delta_mismatch, with_body(one + one, 2), {}, 1},
-      {BatchFlaw::varint_overflow, with_record([](RawRecord& r) { r.key_size = int64_t{1} << 40; }), {}, 0},
-      {BatchFlaw::timestamp_overflow,
+      {BatchErrorKind::record_cut_off, with_body(std::string("\0abcdef", 7)), {}, 0},
+      {BatchErrorKind::record_length_mismatch, with_record([](RawRecord& r) { r.headers = "x"; }), {}, 0},
+      {BatchErrorKind::record_attributes, with_record([](RawRecord& r) { r.attributes = 1; }), {}, 0},
+      {BatchErrorKind::offset_delta_mismatch, with_body(wrong_delta.encode()), {}, 0},
+      {BatchErrorKind::offset_delta_mismatch, with_body(one + one, 2), {}, 1},
+      {BatchErrorKind::varint_overflow, with_record([](RawRecord& r) { r.key_size = int64_t{1} << 40; }), {}, 0},
+      {BatchErrorKind::timestamp_overflow,
        with_record([](RawRecord& r) { r.timestamp_delta = std::numeric_limits<int64_t>::max(); }),
        {},
        0},
-      {BatchFlaw::timestamp_out_of_range, RawBatch(),
-       rules_with([](AppendRules& r) { r.earliest = Timestamp::from_ms(1001); }), 0},
-      {BatchFlaw::timestamp_out_of_range, RawBatch(),
-       rules_with([](AppendRules& r) { r.latest = Timestamp::from_ms(999); }), 0},
-      {BatchFlaw::key_missing, with_record([](RawRecord& r) {
+      {BatchErrorKind::timestamp_out_of_range, RawBatch(),
+       rules_with([](AppendConstraints& r) { r.earliest = Timestamp::from_ms(1001); }), 0},
+      {BatchErrorKind::timestamp_out_of_range, RawBatch(),
+       rules_with([](AppendConstraints& r) { r.latest = Timestamp::from_ms(999); }), 0},
+      {BatchErrorKind::key_missing, with_record([](RawRecord& r) {
          r.key.clear();
          r.key_size = -1;
        }),
-       rules_with([](AppendRules& r) { r.keys_required = true; }), 0},
+       rules_with([](AppendConstraints& r) { r.keys_required = true; }), 0},
   };
   return bad_batches;
 }
 
 TEST(BatchCheck, refuses_each_wrong_header_with_its_own_flaw) {
   for (const BadBatch& bad : bad_headers()) {
-    SCOPED_TRACE(flaw_name(bad.flaw));
+    SCOPED_TRACE(batch_error_name(bad.flaw));
     const auto facts = append(bad.batch.encode(), bad.rules);
     ASSERT_FALSE(facts.ok());
-    EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(bad.flaw));
+    EXPECT_EQ(batch_error_name(facts.error().flaw), batch_error_name(bad.flaw));
     EXPECT_EQ(facts.error().record_index, bad.record_index);
   }
 }
@@ -187,11 +187,11 @@ TEST(BatchCheck, refuses_each_wrong_record_in_every_codec) {
   for (const CompressionType type : kAllTypes) {
     SCOPED_TRACE(compression_name(type));
     for (const BadBatch& bad : bad_records()) {
-      SCOPED_TRACE(flaw_name(bad.flaw));
+      SCOPED_TRACE(batch_error_name(bad.flaw));
       const RawBatch batch = type == CompressionType::none ? bad.batch : bad.batch.compressed(type);
       const auto facts = append(batch.encode(), bad.rules);
       ASSERT_FALSE(facts.ok());
-      EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(bad.flaw));
+      EXPECT_EQ(batch_error_name(facts.error().flaw), batch_error_name(bad.flaw));
       EXPECT_EQ(facts.error().record_index, bad.record_index);
     }
   }
@@ -206,7 +206,7 @@ TEST(BatchCheck, refuses_wrong_records_that_do_not_fit_the_window) {
     const auto flaw_of = [&](const RawRecord& record) {
       const RawBatch batch = with_body(record.encode());
       const auto facts = append((type == CompressionType::none ? batch : batch.compressed(type)).encode());
-      return facts.ok() ? "none" : flaw_name(facts.error().flaw);
+      return facts.ok() ? "none" : batch_error_name(facts.error().flaw);
     };
     EXPECT_EQ(flaw_of(large), "none");
     RawRecord bad = large;
@@ -236,46 +236,46 @@ TEST(BatchCheck, refuses_wrong_records_that_do_not_fit_the_window) {
 
 TEST(BatchCheck, refuses_flaws_that_only_a_stored_batch_can_have) {
   const std::vector<BadBatch> bad_batches = {
-      {BatchFlaw::offset_out_of_range, with([](RawBatch& b) { b.base_offset = -1; })},
-      {BatchFlaw::offset_out_of_range, with([](RawBatch& b) { b.base_offset = std::numeric_limits<int64_t>::max(); })},
-      {BatchFlaw::record_count_invalid, with([](RawBatch& b) { b.record_count = -1; })},
-      {BatchFlaw::last_offset_delta_mismatch, with([](RawBatch& b) { b.record_count = 2; })},
-      {BatchFlaw::bytes_after_records, with([](RawBatch& b) { b.record_count = 0; })},
-      {BatchFlaw::control_key_too_short, with([](RawBatch& b) { b.attributes = 0x20; }), {}, 0},
+      {BatchErrorKind::offset_out_of_range, with([](RawBatch& b) { b.base_offset = -1; })},
+      {BatchErrorKind::offset_out_of_range, with([](RawBatch& b) { b.base_offset = std::numeric_limits<int64_t>::max(); })},
+      {BatchErrorKind::record_count_invalid, with([](RawBatch& b) { b.record_count = -1; })},
+      {BatchErrorKind::last_offset_delta_mismatch, with([](RawBatch& b) { b.record_count = 2; })},
+      {BatchErrorKind::bytes_after_records, with([](RawBatch& b) { b.record_count = 0; })},
+      {BatchErrorKind::control_key_too_short, with([](RawBatch& b) { b.attributes = 0x20; }), {}, 0},
   };
   for (const BadBatch& bad : bad_batches) {
     const auto facts = store(bad.batch.encode());
-    ASSERT_FALSE(facts.ok()) << flaw_name(bad.flaw);
-    EXPECT_EQ(flaw_name(facts.error().flaw), flaw_name(bad.flaw));
+    ASSERT_FALSE(facts.ok()) << batch_error_name(bad.flaw);
+    EXPECT_EQ(batch_error_name(facts.error().flaw), batch_error_name(bad.flaw));
     EXPECT_EQ(facts.error().record_index, bad.record_index);
   }
 }
 
 TEST(BatchCheck, every_flaw_has_a_test) {
-  std::set<BatchFlaw> described = {BatchFlaw::control_value_too_short,
-                                   BatchFlaw::control_version_invalid,  // control_records
-                                   BatchFlaw::control_key_too_short, BatchFlaw::offset_out_of_range};  // stored batches
+  std::set<BatchErrorKind> described = {BatchErrorKind::control_value_too_short,
+                                   BatchErrorKind::control_version_invalid,  // control_records
+                                   BatchErrorKind::control_key_too_short, BatchErrorKind::offset_out_of_range};  // stored batches
   for (const BadBatch& bad : bad_headers()) described.insert(bad.flaw);
   for (const BadBatch& bad : bad_records()) described.insert(bad.flaw);
-  for (size_t i = 0; i < kBatchFlawCount; ++i) {
-    EXPECT_TRUE(described.contains(static_cast<BatchFlaw>(i))) << flaw_name(static_cast<BatchFlaw>(i));
+  for (size_t i = 0; i < kBatchErrorKindCount; ++i) {
+    EXPECT_TRUE(described.contains(static_cast<BatchErrorKind>(i))) << batch_error_name(static_cast<BatchErrorKind>(i));
   }
 }
 
-TEST(BatchRefusal, its_code_tells_the_producer_whether_to_try_again) {
-  for (size_t i = 0; i < kBatchFlawCount; ++i) {
-    const auto flaw = static_cast<BatchFlaw>(i);
+TEST(BatchError, its_code_tells_the_producer_whether_to_try_again) {
+  for (size_t i = 0; i < kBatchErrorKindCount; ++i) {
+    const auto flaw = static_cast<BatchErrorKind>(i);
     EXPECT_NE(error_code(flaw), ErrorCode::none);
     EXPECT_NE(error_code(flaw), ErrorCode::unknown_server_error);
     EXPECT_FALSE(is_local(error_code(flaw)));
     EXPECT_EQ(is_retriable(error_code(flaw)), error_code(flaw) == ErrorCode::corrupt_message);
-    EXPECT_TRUE(flaw_sentence(flaw).ends_with('.'));
+    EXPECT_TRUE(batch_error_message(flaw).ends_with('.'));
   }
-  EXPECT_EQ(static_cast<int>(error_code(BatchFlaw::crc_mismatch)), 2);
-  EXPECT_EQ(static_cast<int>(error_code(BatchFlaw::size_too_large)), 10);
-  EXPECT_EQ(static_cast<int>(error_code(BatchFlaw::timestamp_out_of_range)), 32);
-  EXPECT_EQ(static_cast<int>(error_code(BatchFlaw::unknown_compression)), 76);
-  EXPECT_EQ(static_cast<int>(error_code(BatchFlaw::legacy_format)), 87);
+  EXPECT_EQ(static_cast<int>(error_code(BatchErrorKind::crc_mismatch)), 2);
+  EXPECT_EQ(static_cast<int>(error_code(BatchErrorKind::size_too_large)), 10);
+  EXPECT_EQ(static_cast<int>(error_code(BatchErrorKind::timestamp_out_of_range)), 32);
+  EXPECT_EQ(static_cast<int>(error_code(BatchErrorKind::unknown_compression)), 76);
+  EXPECT_EQ(static_cast<int>(error_code(BatchErrorKind::legacy_format)), 87);
 }
 
 TEST(BatchCheck, returns_the_latest_timestamp_even_if_the_header_is_wrong) {
@@ -288,7 +288,7 @@ TEST(BatchCheck, returns_the_latest_timestamp_even_if_the_header_is_wrong) {
   RawBatch batch = with_body(RawRecord().encode() + late.encode() + early.encode(), 3);
   batch.max_timestamp = 99;
   for (const CompressionType type : kAllTypes) {
-    const BatchFacts facts = append((type == CompressionType::none ? batch : batch.compressed(type)).encode()).value();
+    const ValidatedBatchInfo facts = append((type == CompressionType::none ? batch : batch.compressed(type)).encode()).value();
     EXPECT_EQ(facts.max_timestamp.ms(), 1500);
     EXPECT_EQ(facts.max_timestamp_offset_delta, 1);
     EXPECT_EQ(facts.record_count, 3);
@@ -297,7 +297,7 @@ TEST(BatchCheck, returns_the_latest_timestamp_even_if_the_header_is_wrong) {
 }
 
 TEST(BatchCheck, timestamp_bounds_allow_missing_timestamps_and_may_be_endless) {
-  AppendRules rules;
+  AppendConstraints rules;
   rules.bound_timestamps(Timestamp::from_ms(1'000'000), 10, 20);
   const auto accepts = [&](int64_t timestamp) {
     RawBatch batch;
@@ -345,7 +345,7 @@ TEST(BatchCheck, accepts_stored_batches_that_no_producer_may_send) {
   compacted.attributes = 0x48;
   EXPECT_TRUE(store(compacted.encode()).ok());
   compacted.last_offset_delta = 3;
-  EXPECT_EQ(store(compacted.encode()).error().flaw, BatchFlaw::offset_delta_mismatch);
+  EXPECT_EQ(store(compacted.encode()).error().flaw, BatchErrorKind::offset_delta_mismatch);
 }
 
 }  // namespace

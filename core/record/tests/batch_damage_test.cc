@@ -14,10 +14,10 @@ using record_testing::bytes_of;
 using record_testing::kAllTypes;
 using record_testing::RawBatch;
 
-Result<BatchFacts, BatchRefusal> try_append(const std::string& bytes) {
+Result<ValidatedBatchInfo, BatchError> try_append(const std::string& bytes) {
   DecompressionScratch scratch;
   OTTLA_TRY(const BatchView batch, BatchView::only(bytes_of(bytes)));
-  return check_append(batch, AppendRules(), scratch);
+  return check_append(batch, AppendConstraints(), scratch);
 }
 
 // A flipped attribute bit is damage, not a mistake of the producer: it should send the batch again.
@@ -25,9 +25,9 @@ TEST(BatchView, unknown_attributes_under_a_wrong_checksum_are_damage) {
   RawBatch batch;
   batch.crc = 7;
   batch.attributes = 0x80;
-  EXPECT_EQ(try_append(batch.encode()).error().flaw, BatchFlaw::crc_mismatch);
+  EXPECT_EQ(try_append(batch.encode()).error().flaw, BatchErrorKind::crc_mismatch);
   batch.attributes = 5;
-  EXPECT_EQ(try_append(batch.encode()).error().flaw, BatchFlaw::crc_mismatch);
+  EXPECT_EQ(try_append(batch.encode()).error().flaw, BatchErrorKind::crc_mismatch);
 }
 
 std::string sample_batch(CompressionType type) {
@@ -50,13 +50,13 @@ TEST(BatchCheck, refuses_a_batch_that_is_cut_at_any_byte) {
     for (size_t size = 0; size < whole.size(); ++size) {
       const auto facts = try_append(whole.substr(0, size));
       ASSERT_FALSE(facts.ok()) << size;
-      EXPECT_EQ(facts.error().flaw, BatchFlaw::truncated) << size;
+      EXPECT_EQ(facts.error().flaw, BatchErrorKind::truncated) << size;
       // The same with a header whose length agrees.
       if (size < batch_format::kHeaderSize) continue;
       std::string bytes = whole.substr(0, size);
       store_be(reinterpret_cast<uint8_t*>(bytes.data()) + batch_format::kLength,
                static_cast<int32_t>(size - batch_format::kLengthEnd));
-      EXPECT_EQ(try_append(bytes).error().flaw, BatchFlaw::crc_mismatch) << size;
+      EXPECT_EQ(try_append(bytes).error().flaw, BatchErrorKind::crc_mismatch) << size;
     }
   }
 }
@@ -93,7 +93,7 @@ TEST(BatchCheck, survives_any_flipped_bit_in_the_body) {
         byte = static_cast<char>(byte ^ (1 << bit));
         const std::string bytes = batch.encode();
         const BatchView view = BatchView::only(bytes_of(bytes)).value();
-        const auto facts = check_append(view, AppendRules(), scratch);
+        const auto facts = check_append(view, AppendConstraints(), scratch);
         refused += facts.ok() ? 0 : 1;
         if (facts.ok()) {
           EXPECT_EQ(record_testing::read_samples(view, scratch).size(), 12U);

@@ -110,12 +110,12 @@ TEST(GoldenBatches, read_as_kafka_reads_them) {
     const auto batch = BatchView::only(bytes_of(golden.bytes));
     if (golden.expected.contains("legacy")) {
       ASSERT_FALSE(batch.ok());
-      EXPECT_EQ(batch.error().flaw, BatchFlaw::legacy_format);
+      EXPECT_EQ(batch.error().flaw, BatchErrorKind::legacy_format);
       continue;
     }
-    ASSERT_TRUE(batch.ok()) << flaw_name(batch.error().flaw);
+    ASSERT_TRUE(batch.ok()) << batch_error_name(batch.error().flaw);
     const auto facts = check_stored(*batch, scratch);
-    ASSERT_TRUE(facts.ok()) << flaw_name(facts.error().flaw);
+    ASSERT_TRUE(facts.ok()) << batch_error_name(facts.error().flaw);
     EXPECT_EQ(describe(*batch, golden.expected, scratch), golden.expected);
     if (batch->record_count() > 0) {
       EXPECT_EQ(facts->max_timestamp, batch->max_timestamp());
@@ -132,7 +132,7 @@ TEST(GoldenBatches, batches_of_producers_pass_the_check) {
     if (e.contains("legacy")) continue;
     const bool sendable = e["baseOffset"] == 0 && !e["control"] && e["count"] == int64_t{e["lastOffsetDelta"]} + 1 &&
                           e["timestampType"] == "CreateTime" && e["deleteHorizonMs"].is_null();
-    const auto facts = check_append(BatchView::only(bytes_of(golden.bytes)).value(), AppendRules(), scratch);
+    const auto facts = check_append(BatchView::only(bytes_of(golden.bytes)).value(), AppendConstraints(), scratch);
     EXPECT_EQ(facts.ok(), sendable);
     passed += facts.ok() ? 1 : 0;
   }

@@ -58,7 +58,7 @@ TEST(RecordMemory, checking_and_iterating_an_uncompressed_batch_allocates_nothin
   DecompressionScratch scratch;
   const AllocCount count;
   const BatchView batch = BatchView::only(bytes_of(bytes)).value();
-  EXPECT_TRUE(check_append(batch, AppendRules(), scratch).ok());
+  EXPECT_TRUE(check_append(batch, AppendConstraints(), scratch).ok());
   EXPECT_TRUE(check_stored(batch, scratch).ok());
   EXPECT_GT(count_headers(RecordIterator(batch, scratch)), 1000U);
   EXPECT_EQ(count.so_far(), 0U);
@@ -69,9 +69,9 @@ TEST(RecordMemory, a_used_scratch_checks_and_iterates_compressed_batches_without
     const std::string bytes = batch_of(type, 2000, 300);
     const BatchView batch = BatchView::only(bytes_of(bytes)).value();
     DecompressionScratch scratch;
-    ASSERT_TRUE(check_append(batch, AppendRules(), scratch).ok());
+    ASSERT_TRUE(check_append(batch, AppendConstraints(), scratch).ok());
     const AllocCount count;
-    EXPECT_TRUE(check_append(batch, AppendRules(), scratch).ok());
+    EXPECT_TRUE(check_append(batch, AppendConstraints(), scratch).ok());
     RecordIterator records(batch, scratch);
     RecordView record;
     while (records.next(record).value()) continue;
@@ -136,15 +136,15 @@ TEST(RecordMemory, refuses_decompression_bombs_in_little_memory) {
 
     const size_t before = heap_size();
     DecompressionScratch scratch;
-    const auto facts = check_append(view, AppendRules(), scratch);
+    const auto facts = check_append(view, AppendConstraints(), scratch);
     ASSERT_FALSE(facts.ok());
-    EXPECT_EQ(facts.error().flaw, BatchFlaw::uncompressed_too_large) << compression_name(type);
+    EXPECT_EQ(facts.error().flaw, BatchErrorKind::uncompressed_too_large) << compression_name(type);
     EXPECT_LT(heap_size() - before, 8 * limits::kMiB) << compression_name(type);
 
     // An iterator returns whole records, so it may use memory up to the bound. It frees it at the next batch.
     RecordIterator records(view, scratch, 32 * limits::kMiB);
     RecordView record;
-    EXPECT_EQ(records.next(record).error().flaw, BatchFlaw::uncompressed_too_large);
+    EXPECT_EQ(records.next(record).error().flaw, BatchErrorKind::uncompressed_too_large);
     EXPECT_LT(heap_size() - before, 72 * limits::kMiB) << compression_name(type);
   }
 }
@@ -167,7 +167,7 @@ TEST(RecordMemory, a_scratch_frees_the_memory_of_one_large_record) {
     EXPECT_EQ(record.value()->size(), value.size());
   }
   EXPECT_GT(heap_size() - before, 40 * limits::kMiB);
-  ASSERT_TRUE(check_append(BatchView::only(bytes_of(small)).value(), AppendRules(), scratch).ok());
+  ASSERT_TRUE(check_append(BatchView::only(bytes_of(small)).value(), AppendConstraints(), scratch).ok());
   EXPECT_LT(heap_size() - before, limits::kMiB);
 }
 

@@ -45,7 +45,7 @@ Reading read(const BatchView& batch, DecompressionScratch& scratch) {
   RecordIterator records(batch, scratch, kUncompressedSizeMax);
   RecordView record;
   for (;;) {
-    const Result<bool, BatchRefusal> more = records.next(record);
+    const Result<bool, BatchError> more = records.next(record);
     if (!more.ok()) return reading;
     if (!*more) break;
     add(reading, record);
@@ -86,7 +86,7 @@ void run(BytesView bytes, DecompressionScratch& scratch, BatchBuilder& builder) 
     OTTLA_ASSERT(error_code(batch.error().flaw) != ErrorCode::none);
     return;
   }
-  AppendRules rules;
+  AppendConstraints rules;
   rules.uncompressed_size_max = kUncompressedSizeMax;
   const bool appendable = check_append(*batch, rules, scratch).ok();
   const auto stored = check_stored(*batch, scratch, kUncompressedSizeMax);

@@ -48,7 +48,7 @@ BytesBuffer make_batch(CompressionType type, size_t value_size, BatchBuilder& bu
   Prng prng(7);
   BytesBuffer out;
   builder.start({.compression = type}, out);
-  for (int64_t i = 0; builder.plain_size() < kRecordsSize; ++i) {
+  for (int64_t i = 0; builder.uncompressed_size() < kRecordsSize; ++i) {
     const std::string key = "key-" + std::to_string(i % 1000);
     const std::string value = value_of(prng, value_size);
     builder.append({.timestamp = Timestamp::from_ms(1'700'000'000'000 + i / 4),
@@ -91,8 +91,8 @@ void print_row(CompressionType type, size_t value_size) {
   DecompressionScratch scratch;
   const BytesBuffer bytes = make_batch(type, value_size, builder);
   const BatchView batch = BatchView::only(bytes.view()).value();
-  const AppendRules rules;
-  BatchFacts facts;
+  const AppendConstraints rules;
+  ValidatedBatchInfo facts;
 
   const double check = seconds_of([&] { facts = check_append(batch, rules, scratch).value(); });
   const double crc = seconds_of([&] {

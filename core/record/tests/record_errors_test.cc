@@ -28,8 +28,8 @@ Bytes twelve_records(CompressionType compression) {
   return out.freeze();
 }
 
-AppendRules strict_rules() {
-  AppendRules rules;
+AppendConstraints strict_constraints() {
+  AppendConstraints rules;
   rules.keys_required = true;
   rules.bound_timestamps(kNow, 1000, 1000);
   return rules;
@@ -41,28 +41,28 @@ TEST(RecordErrors, lists_every_record_that_breaks_a_rule) {
     const auto batch = BatchView::only(bytes);
     ASSERT_TRUE(batch.ok());
     DecompressionScratch scratch;
-    const auto first = check_append(*batch, strict_rules(), scratch);
+    const auto first = check_append(*batch, strict_constraints(), scratch);
     ASSERT_FALSE(first.ok());
     EXPECT_TRUE(is_record_error(first.error().flaw));
 
-    const auto all = find_record_errors(*batch, strict_rules(), scratch, 100);
+    const auto all = find_record_errors(*batch, strict_constraints(), scratch, 100);
     ASSERT_TRUE(all.ok());
-    EXPECT_THAT(*all, ElementsAre(BatchRefusal(BatchFlaw::key_missing, 0), BatchRefusal(BatchFlaw::key_missing, 3),
-                                  BatchRefusal(BatchFlaw::key_missing, 6), BatchRefusal(BatchFlaw::key_missing, 9),
-                                  BatchRefusal(BatchFlaw::timestamp_out_of_range, 11)));
-    EXPECT_EQ(find_record_errors(*batch, strict_rules(), scratch, 2)->size(), 2U);
-    EXPECT_TRUE(find_record_errors(*batch, AppendRules(), scratch, 100)->empty());
+    EXPECT_THAT(*all, ElementsAre(BatchError(BatchErrorKind::key_missing, 0), BatchError(BatchErrorKind::key_missing, 3),
+                                  BatchError(BatchErrorKind::key_missing, 6), BatchError(BatchErrorKind::key_missing, 9),
+                                  BatchError(BatchErrorKind::timestamp_out_of_range, 11)));
+    EXPECT_EQ(find_record_errors(*batch, strict_constraints(), scratch, 2)->size(), 2U);
+    EXPECT_TRUE(find_record_errors(*batch, AppendConstraints(), scratch, 100)->empty());
   }
 }
 
 TEST(RecordErrors, reports_a_batch_that_decompresses_to_too_much) {
   const Bytes bytes = twelve_records(CompressionType::gzip);
-  AppendRules rules = strict_rules();
+  AppendConstraints rules = strict_constraints();
   rules.uncompressed_size_max = 20;
   DecompressionScratch scratch;
   const auto found = find_record_errors(BatchView::only(bytes).value(), rules, scratch, 100);
   ASSERT_FALSE(found.ok());
-  EXPECT_EQ(found.error().flaw, BatchFlaw::uncompressed_too_large);
+  EXPECT_EQ(found.error().flaw, BatchErrorKind::uncompressed_too_large);
 }
 
 }  // namespace

@@ -86,16 +86,16 @@ TEST(AbortedIndex, rejects_impossible_entries) {
   };
   const AbortedTransaction good = aborted(1, 990, 1010, 995);
   EXPECT_EQ(decode({good}), "accepted");
-  EXPECT_EQ(decode({good, good}), text(FormatFlaw::not_ascending));
+  EXPECT_EQ(decode({good, good}), text(FormatError::not_ascending));
   EXPECT_EQ(decode({good, aborted(1, 1020, 1021, 1021), aborted(2, 1000, 1015, 1016)}),
-            text(FormatFlaw::not_ascending));
-  EXPECT_EQ(decode({aborted(1, 990, 999, 995)}), text(FormatFlaw::beyond_log))
+            text(FormatError::not_ascending));
+  EXPECT_EQ(decode({aborted(1, 990, 999, 995)}), text(FormatError::beyond_log))
       << "the marker lies in the segment before";
-  EXPECT_EQ(decode({aborted(1, 990, 2000, 995)}), text(FormatFlaw::beyond_log));
-  EXPECT_EQ(decode({aborted(-1, 990, 1010, 995)}), text(FormatFlaw::bad_number));
-  EXPECT_EQ(decode({aborted(1, -1, 1010, 995)}), text(FormatFlaw::bad_number));
-  EXPECT_EQ(decode({aborted(1, 990, 1010, 1012)}), text(FormatFlaw::bad_number));
-  EXPECT_EQ(decode({aborted(1, 990, 1010, -1)}), text(FormatFlaw::bad_number));
+  EXPECT_EQ(decode({aborted(1, 990, 2000, 995)}), text(FormatError::beyond_log));
+  EXPECT_EQ(decode({aborted(-1, 990, 1010, 995)}), text(FormatError::bad_number));
+  EXPECT_EQ(decode({aborted(1, -1, 1010, 995)}), text(FormatError::bad_number));
+  EXPECT_EQ(decode({aborted(1, 990, 1010, 1012)}), text(FormatError::bad_number));
+  EXPECT_EQ(decode({aborted(1, 990, 1010, -1)}), text(FormatError::bad_number));
 
   AbortedIndex index;
   index.append(good);
@@ -107,10 +107,10 @@ TEST(AbortedIndex, rejects_impossible_entries) {
   bytes = encoded(index);
   bytes[1] = 1;
   EXPECT_EQ(flaw_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes))),
-            text(FormatFlaw::bad_version));
+            text(FormatError::bad_version));
   EXPECT_EQ(flaw_of(AbortedIndex::decode(kAbortedBase, Offset(2000),
                                          BytesView::of(std::string(limits::kAbortedIndexSizeMax + 1, '\0')))),
-            text(FormatFlaw::too_large));
+            text(FormatError::too_large));
 }
 
 TEST(AbortedIndex, is_rejected_or_read_unchanged_when_truncated_or_flipped_anywhere) {

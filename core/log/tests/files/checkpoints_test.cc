@@ -48,20 +48,20 @@ TEST(OffsetCheckpoint, may_have_any_order) {
 
 TEST(OffsetCheckpoint, is_rejected_when_the_text_is_impossible) {
   EXPECT_EQ(flaw_of(read_offsets("0\n1\nt 0 5\n")), "accepted");
-  EXPECT_EQ(flaw_of(read_offsets("")), text(FormatFlaw::too_short));
-  EXPECT_EQ(flaw_of(read_offsets("0\n")), text(FormatFlaw::too_short));
-  EXPECT_EQ(flaw_of(read_offsets("2\n1\nt 0 5\n")), text(FormatFlaw::bad_version));
-  EXPECT_EQ(flaw_of(read_offsets("0\n2\nt 0 5\n")), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(flaw_of(read_offsets("0\n0\nt 0 5\n")), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(flaw_of(read_offsets("0\n1\nt 0 5")), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(flaw_of(read_offsets("0\n1000001\n")), text(FormatFlaw::too_large));
-  EXPECT_EQ(flaw_of(read_offsets("0\n2\nt 0 5\nt 0 6\n")), text(FormatFlaw::bad_identity));
+  EXPECT_EQ(flaw_of(read_offsets("")), text(FormatError::too_short));
+  EXPECT_EQ(flaw_of(read_offsets("0\n")), text(FormatError::too_short));
+  EXPECT_EQ(flaw_of(read_offsets("2\n1\nt 0 5\n")), text(FormatError::bad_version));
+  EXPECT_EQ(flaw_of(read_offsets("0\n2\nt 0 5\n")), text(FormatError::size_mismatch));
+  EXPECT_EQ(flaw_of(read_offsets("0\n0\nt 0 5\n")), text(FormatError::size_mismatch));
+  EXPECT_EQ(flaw_of(read_offsets("0\n1\nt 0 5")), text(FormatError::size_mismatch));
+  EXPECT_EQ(flaw_of(read_offsets("0\n1000001\n")), text(FormatError::too_large));
+  EXPECT_EQ(flaw_of(read_offsets("0\n2\nt 0 5\nt 0 6\n")), text(FormatError::bad_identity));
   for (const char* bad : {"", "t", "t 0", " 0 5", ".. 0 5", "t/u 0 5"}) {
-    EXPECT_EQ(flaw_of(read_offsets("0\n1\n" + std::string(bad) + "\n")), text(FormatFlaw::bad_text)) << bad;
+    EXPECT_EQ(flaw_of(read_offsets("0\n1\n" + std::string(bad) + "\n")), text(FormatError::bad_text)) << bad;
   }
   for (const char* bad : {"t  0 5", "t -1 5", "t 0 -5", "t 01 5", "t 0 05", "t 2147483648 5", "t 0 9223372036854775808",
                           "t 0 5 ", "t x 5", "t 0 "}) {
-    EXPECT_EQ(flaw_of(read_offsets("0\n1\n" + std::string(bad) + "\n")), text(FormatFlaw::bad_number)) << bad;
+    EXPECT_EQ(flaw_of(read_offsets("0\n1\n" + std::string(bad) + "\n")), text(FormatError::bad_number)) << bad;
   }
 }
 
@@ -86,15 +86,15 @@ TEST(PartitionMetadata, is_rejected_when_it_is_impossible) {
   const std::string id = "ASNFZ4mrze_-3LqYdlQyEA";
   EXPECT_EQ(read("version: 0\ntopic_id: " + id), "accepted");
   EXPECT_EQ(read("version: 0\ntopic_id: " + id + "\n"), "accepted") << "editors add a line end";
-  EXPECT_EQ(read(""), text(FormatFlaw::too_short));
-  EXPECT_EQ(read("version: 1\ntopic_id: " + id), text(FormatFlaw::bad_version));
-  EXPECT_EQ(read("version: x\ntopic_id: " + id), text(FormatFlaw::bad_number));
-  EXPECT_EQ(read("topic_id: " + id + "\nversion: 0"), text(FormatFlaw::bad_text));
-  EXPECT_EQ(read("version: 0\ntopic: " + id), text(FormatFlaw::bad_text));
-  EXPECT_EQ(read("version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAA"), text(FormatFlaw::bad_identity))
+  EXPECT_EQ(read(""), text(FormatError::too_short));
+  EXPECT_EQ(read("version: 1\ntopic_id: " + id), text(FormatError::bad_version));
+  EXPECT_EQ(read("version: x\ntopic_id: " + id), text(FormatError::bad_number));
+  EXPECT_EQ(read("topic_id: " + id + "\nversion: 0"), text(FormatError::bad_text));
+  EXPECT_EQ(read("version: 0\ntopic: " + id), text(FormatError::bad_text));
+  EXPECT_EQ(read("version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAA"), text(FormatError::bad_identity))
       << "an id of zeros belongs to no topic";
-  EXPECT_EQ(read("version: 0\ntopic_id: " + id.substr(1)), text(FormatFlaw::bad_identity));
-  EXPECT_EQ(read(std::string(limits::kPartitionMetadataSizeMax + 1, 'v')), text(FormatFlaw::too_large));
+  EXPECT_EQ(read("version: 0\ntopic_id: " + id.substr(1)), text(FormatError::bad_identity));
+  EXPECT_EQ(read(std::string(limits::kPartitionMetadataSizeMax + 1, 'v')), text(FormatError::too_large));
   for (size_t size = 0; size < 43; ++size) {
     EXPECT_NE(read(("version: 0\ntopic_id: " + id).substr(0, size)), "accepted") << size;
   }
@@ -212,19 +212,19 @@ TEST(DirectoryCheckpoint, is_rejected_when_it_is_impossible_though_its_checksum_
     return read(bytes);
   };
   EXPECT_EQ(read(good), "accepted");
-  EXPECT_EQ(with(9, 1), text(FormatFlaw::bad_version));
-  EXPECT_EQ(with(11, 2), text(FormatFlaw::bad_version)) << "a flag of a later version";
-  EXPECT_EQ(with(15, 3), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(with(12, '\xff'), text(FormatFlaw::size_mismatch)) << "a count beyond the bytes allocates nothing";
-  EXPECT_EQ(with(15, 1), text(FormatFlaw::size_mismatch)) << "one entry too many";
-  EXPECT_EQ(with(18, '/'), text(FormatFlaw::bad_text));
-  EXPECT_EQ(with(18, 'p'), text(FormatFlaw::not_ascending));
-  EXPECT_EQ(with(24, '\x80'), text(FormatFlaw::bad_number));
-  EXPECT_EQ(with(44, '\x7f'), text(FormatFlaw::bad_number)) << "it starts above its end";
-  EXPECT_EQ(with(76, '\x7f'), text(FormatFlaw::bad_number)) << "readers would see more than there is";
-  EXPECT_EQ(with(100, '\x7f'), text(FormatFlaw::bad_number)) << "its oldest segment ends above its end";
-  EXPECT_EQ(with(108, '\x7f'), text(FormatFlaw::bad_number)) << "its oldest segment is larger than all of them";
-  EXPECT_EQ(read(good + '\0'), text(FormatFlaw::size_mismatch));
+  EXPECT_EQ(with(9, 1), text(FormatError::bad_version));
+  EXPECT_EQ(with(11, 2), text(FormatError::bad_version)) << "a flag of a later version";
+  EXPECT_EQ(with(15, 3), text(FormatError::size_mismatch));
+  EXPECT_EQ(with(12, '\xff'), text(FormatError::size_mismatch)) << "a count beyond the bytes allocates nothing";
+  EXPECT_EQ(with(15, 1), text(FormatError::size_mismatch)) << "one entry too many";
+  EXPECT_EQ(with(18, '/'), text(FormatError::bad_text));
+  EXPECT_EQ(with(18, 'p'), text(FormatError::not_ascending));
+  EXPECT_EQ(with(24, '\x80'), text(FormatError::bad_number));
+  EXPECT_EQ(with(44, '\x7f'), text(FormatError::bad_number)) << "it starts above its end";
+  EXPECT_EQ(with(76, '\x7f'), text(FormatError::bad_number)) << "readers would see more than there is";
+  EXPECT_EQ(with(100, '\x7f'), text(FormatError::bad_number)) << "its oldest segment ends above its end";
+  EXPECT_EQ(with(108, '\x7f'), text(FormatError::bad_number)) << "its oldest segment is larger than all of them";
+  EXPECT_EQ(read(good + '\0'), text(FormatError::size_mismatch));
 }
 
 TEST(CleanerSum, has_the_checksum_and_is_rejected_when_truncated_or_flipped) {

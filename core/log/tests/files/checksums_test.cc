@@ -219,18 +219,18 @@ TEST(SideFile, is_rejected_when_it_is_impossible_though_its_checksum_is_right) {
     return flaw_of(decode_side_file(bytes.view()));
   };
   EXPECT_EQ(with(9, 1), "accepted");
-  EXPECT_EQ(with(9, 2), text(FormatFlaw::bad_version));
-  EXPECT_EQ(with(kFirst - 1, 1), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(with(kFirst - 4, '\xff'), text(FormatFlaw::size_mismatch)) << "a count beyond the bytes allocates nothing";
-  EXPECT_EQ(with(kFirst, '\x80'), text(FormatFlaw::bad_number));
-  EXPECT_EQ(with(kFirst + 15, 99), text(FormatFlaw::bad_number)) << "it ends before it begins";
-  EXPECT_EQ(with(kFirst + 16, 1), text(FormatFlaw::bad_number)) << "larger than a segment";
-  EXPECT_EQ(with(kFirst + 47, '\x96'), text(FormatFlaw::bad_number))
+  EXPECT_EQ(with(9, 2), text(FormatError::bad_version));
+  EXPECT_EQ(with(kFirst - 1, 1), text(FormatError::size_mismatch));
+  EXPECT_EQ(with(kFirst - 4, '\xff'), text(FormatError::size_mismatch)) << "a count beyond the bytes allocates nothing";
+  EXPECT_EQ(with(kFirst, '\x80'), text(FormatError::bad_number));
+  EXPECT_EQ(with(kFirst + 15, 99), text(FormatError::bad_number)) << "it ends before it begins";
+  EXPECT_EQ(with(kFirst + 16, 1), text(FormatError::bad_number)) << "larger than a segment";
+  EXPECT_EQ(with(kFirst + 47, '\x96'), text(FormatError::bad_number))
       << "its timestamp belongs to an offset beyond its end";
-  EXPECT_EQ(with(kFirst + 72, '\xff'), text(FormatFlaw::size_mismatch)) << "more chunks than there are bytes for";
-  EXPECT_EQ(with(kFirst + 76, 1), text(FormatFlaw::bad_number)) << "chunks that do not rise";
-  EXPECT_EQ(with(kSecond + 7, 100), text(FormatFlaw::not_ascending));
-  EXPECT_EQ(with(kSecond + 7, 149 - 256), text(FormatFlaw::not_ascending)) << "it begins inside the segment before";
+  EXPECT_EQ(with(kFirst + 72, '\xff'), text(FormatError::size_mismatch)) << "more chunks than there are bytes for";
+  EXPECT_EQ(with(kFirst + 76, 1), text(FormatError::bad_number)) << "chunks that do not rise";
+  EXPECT_EQ(with(kSecond + 7, 100), text(FormatError::not_ascending));
+  EXPECT_EQ(with(kSecond + 7, 149 - 256), text(FormatError::not_ascending)) << "it begins inside the segment before";
 }
 
 }  // namespace

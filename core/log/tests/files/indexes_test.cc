@@ -95,15 +95,15 @@ TEST(OffsetIndex, rejects_impossible_entries) {
   };
   const std::string good = encoded(offset_index({{1009, 4100}, {1025, 9000}}));
   EXPECT_EQ(decode(good), "accepted");
-  EXPECT_EQ(decode(good, 9000), text(FormatFlaw::beyond_log));
-  EXPECT_EQ(decode(good.substr(1)), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(decode(good.substr(8) + good.substr(0, 8)), text(FormatFlaw::not_ascending));
-  EXPECT_EQ(decode(good + good.substr(8)), text(FormatFlaw::not_ascending));
+  EXPECT_EQ(decode(good, 9000), text(FormatError::beyond_log));
+  EXPECT_EQ(decode(good.substr(1)), text(FormatError::size_mismatch));
+  EXPECT_EQ(decode(good.substr(8) + good.substr(0, 8)), text(FormatError::not_ascending));
+  EXPECT_EQ(decode(good + good.substr(8)), text(FormatError::not_ascending));
   EXPECT_EQ(decode(std::string(8, '\0') + good), "accepted") << "the first entry may be all zeros";
-  EXPECT_EQ(decode(good + std::string(8, '\0') + good), text(FormatFlaw::not_ascending)) << "zeros in the middle";
-  EXPECT_EQ(decode("\x80" + good.substr(1)), text(FormatFlaw::bad_number));
-  EXPECT_EQ(flaw_of(OffsetIndex::decode(Offset(INT64_MAX), 10'000, BytesView::of(good))), text(FormatFlaw::bad_number));
-  EXPECT_EQ(decode(std::string(limits::kIndexFileSizeMax + 8, '\0')), text(FormatFlaw::too_large));
+  EXPECT_EQ(decode(good + std::string(8, '\0') + good), text(FormatError::not_ascending)) << "zeros in the middle";
+  EXPECT_EQ(decode("\x80" + good.substr(1)), text(FormatError::bad_number));
+  EXPECT_EQ(flaw_of(OffsetIndex::decode(Offset(INT64_MAX), 10'000, BytesView::of(good))), text(FormatError::bad_number));
+  EXPECT_EQ(decode(std::string(limits::kIndexFileSizeMax + 8, '\0')), text(FormatError::too_large));
 }
 
 TEST(OffsetIndex, survives_a_round_trip_and_finds_what_a_scan_finds) {
@@ -190,12 +190,12 @@ TEST(TimeIndex, rejects_impossible_entries) {
   };
   const std::string good = encoded(time_index({time(50, 1003), time(70, 1010)}));
   EXPECT_EQ(decode(good), "accepted");
-  EXPECT_EQ(decode(good, Offset(1010)), text(FormatFlaw::beyond_log));
-  EXPECT_EQ(decode(good.substr(4)), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(decode(good.substr(12) + good.substr(0, 12)), text(FormatFlaw::not_ascending));
-  EXPECT_EQ(decode("\xff" + good.substr(1)), text(FormatFlaw::bad_number));
-  EXPECT_EQ(decode(good.substr(0, 8) + "\x80" + good.substr(9)), text(FormatFlaw::bad_number));
-  EXPECT_EQ(decode(std::string(limits::kIndexFileSizeMax / 12 * 12 + 12, '\0')), text(FormatFlaw::too_large));
+  EXPECT_EQ(decode(good, Offset(1010)), text(FormatError::beyond_log));
+  EXPECT_EQ(decode(good.substr(4)), text(FormatError::size_mismatch));
+  EXPECT_EQ(decode(good.substr(12) + good.substr(0, 12)), text(FormatError::not_ascending));
+  EXPECT_EQ(decode("\xff" + good.substr(1)), text(FormatError::bad_number));
+  EXPECT_EQ(decode(good.substr(0, 8) + "\x80" + good.substr(9)), text(FormatError::bad_number));
+  EXPECT_EQ(decode(std::string(limits::kIndexFileSizeMax / 12 * 12 + 12, '\0')), text(FormatError::too_large));
 }
 
 TEST(TimeIndex, survives_a_round_trip_and_finds_what_a_scan_finds) {

@@ -64,7 +64,7 @@ inline auto flaw_of(const auto& result) {
 }
 
 template <class T>
-std::string flaw_of_log(const LogResult<T>& result) {
+std::string log_error_of(const LogResult<T>& result) {
   return result.ok() ? std::string("accepted") : std::string(text(result.error().code()));
 }
 

@@ -126,7 +126,7 @@ TEST(ProducerWindows, are_rejected_if_they_are_truncated_or_a_flipped_bit_makes_
           << "it was rejected, and still changed the state";
       return Failure(restored.error());
     }
-    if (!*restored) return Failure(FormatFlaw::bad_identity);
+    if (!*restored) return Failure(FormatError::bad_identity);
     return state;
   };
   log_testing::expect_truncations_rejected(bytes, decode);
@@ -150,20 +150,20 @@ TEST(ProducerSnapshot, with_impossible_content_is_rejected_despite_a_right_check
   };
   using std::string_view_literals::operator""sv;
   EXPECT_EQ(with(0, "\0\1"sv), "accepted");
-  EXPECT_EQ(with(0, "\0\2"sv), text(FormatFlaw::bad_version));
-  EXPECT_EQ(with(6, "\x7f\xff\xff\xff"sv), text(FormatFlaw::size_mismatch)) << "a count beyond the bytes";
-  EXPECT_EQ(with(9, "\2"sv), text(FormatFlaw::size_mismatch));
-  EXPECT_EQ(with(10, "\x80"sv), text(FormatFlaw::bad_number));
-  EXPECT_EQ(with(18, "\x80"sv), text(FormatFlaw::bad_number)) << "the epoch";
-  EXPECT_EQ(with(20, "\x80"sv), text(FormatFlaw::bad_number)) << "the sequence";
-  EXPECT_EQ(with(24, "\x80"sv), text(FormatFlaw::bad_number)) << "the last offset";
-  EXPECT_EQ(with(24, "\1"sv), text(FormatFlaw::beyond_log));
-  EXPECT_EQ(with(35, "\4"sv), text(FormatFlaw::bad_number)) << "it starts below 0";
-  EXPECT_EQ(with(48, "\0"sv), text(FormatFlaw::beyond_log)) << "a transaction from the future";
-  EXPECT_EQ(with(kSecond + 7, "\1"sv), text(FormatFlaw::bad_identity)) << "the same producer twice";
-  EXPECT_EQ(with(kSecond + 45, "\x08"sv), text(FormatFlaw::bad_identity))
+  EXPECT_EQ(with(0, "\0\2"sv), text(FormatError::bad_version));
+  EXPECT_EQ(with(6, "\x7f\xff\xff\xff"sv), text(FormatError::size_mismatch)) << "a count beyond the bytes";
+  EXPECT_EQ(with(9, "\2"sv), text(FormatError::size_mismatch));
+  EXPECT_EQ(with(10, "\x80"sv), text(FormatError::bad_number));
+  EXPECT_EQ(with(18, "\x80"sv), text(FormatError::bad_number)) << "the epoch";
+  EXPECT_EQ(with(20, "\x80"sv), text(FormatError::bad_number)) << "the sequence";
+  EXPECT_EQ(with(24, "\x80"sv), text(FormatError::bad_number)) << "the last offset";
+  EXPECT_EQ(with(24, "\1"sv), text(FormatError::beyond_log));
+  EXPECT_EQ(with(35, "\4"sv), text(FormatError::bad_number)) << "it starts below 0";
+  EXPECT_EQ(with(48, "\0"sv), text(FormatError::beyond_log)) << "a transaction from the future";
+  EXPECT_EQ(with(kSecond + 7, "\1"sv), text(FormatError::bad_identity)) << "the same producer twice";
+  EXPECT_EQ(with(kSecond + 45, "\x08"sv), text(FormatError::bad_identity))
       << "two transactions begin at the same offset";
-  EXPECT_EQ(flaw_of(read(std::string(limits::kProducerSnapshotSizeMax + 1, '\0'))), text(FormatFlaw::too_large));
+  EXPECT_EQ(flaw_of(read(std::string(limits::kProducerSnapshotSizeMax + 1, '\0'))), text(FormatError::too_large));
 }
 
 }  // namespace

@@ -162,7 +162,7 @@ void Invariants::read(const Fetched& fetched, Content& content) {
   });
   if (!done.ok())
     report_violation(fetched.partition.text() +
-                     ": a torn batch was served: " + std::string(flaw_sentence(done.error().flaw)));
+                     ": a torn batch was served: " + std::string(batch_error_message(done.error().flaw)));
 }
 
 Invariants::Content Invariants::observe(const Fetched& fetched) {
