@@ -14,7 +14,7 @@ constexpr int kDone = 0;
 constexpr int kFailed = 1;
 constexpr int kUsageError = 2;  // the command line is wrong
 
-struct Misuse : std::runtime_error {
+struct UsageError : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
@@ -32,12 +32,12 @@ void check_commands(const CLI::App& program, int argc, char** argv) {
       there += (there.empty() ? "" : ", ") + command->get_name();
     }
     if (there.empty() || (i == argc && at->get_require_subcommand_min() == 0)) return;
-    if (i == argc) throw Misuse(path.append(" needs a command: ").append(there).append("; --help says more"));
+    if (i == argc) throw UsageError(path.append(" needs a command: ").append(there).append("; --help says more"));
     if (i == 1 && std::string(argv[i]) == "sim") {
-      throw Misuse("sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim");
+      throw UsageError("sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim");
     }
     if (next == nullptr) {
-      throw Misuse(path.append(" has no command \"").append(argv[i]).append("\", only ").append(there));
+      throw UsageError(path.append(" has no command \"").append(argv[i]).append("\", only ").append(there));
     }
     at = next;
     path += " " + at->get_name();
@@ -84,8 +84,8 @@ int run(int argc, char** argv) {
   try {
     check_commands(program, argc, argv);
     program.parse(argc, argv);
-  } catch (const Misuse& misuse) {
-    std::fprintf(stderr, "ottla: %s\n", misuse.what());
+  } catch (const UsageError& usage_error) {
+    std::fprintf(stderr, "ottla: %s\n", usage_error.what());
     return kUsageError;
   } catch (const CLI::ParseError& error) {
     return program.exit(error) == 0 ? kDone : kUsageError;

@@ -108,8 +108,8 @@ void show(const ConfigOptions& options) {
   size_t shown = 0;
   for (const std::string& name : options.settings) {
     const auto& configs = response.results[0].configs;
-    const auto is_it = [&](const auto& config) { return config.name.view() == name; };
-    if (std::none_of(configs.begin(), configs.end(), is_it)) {
+    const auto has_name = [&](const auto& config) { return config.name.view() == name; };
+    if (std::none_of(configs.begin(), configs.end(), has_name)) {
       throw CommandError(text_of(options) + " has no setting \"" + name + "\". `ottla config show " + options.kind +
                          " " + options.name + " --all` shows all that there are");
     }

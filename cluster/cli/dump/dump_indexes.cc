@@ -22,14 +22,14 @@ template <class Index, class Decode>
 Index valid_prefix(BytesView bytes, FileDump& dump, Decode decode) {
   auto whole = decode(bytes);
   if (whole.ok()) return std::move(whole).value();
-  size_t sound = 0;
+  size_t valid_count = 0;
   size_t wrong = bytes.size() / Index::kEntrySize + 1;
-  while (wrong - sound > 1) {
-    const size_t middle = sound + (wrong - sound) / 2;
-    (decode(bytes.first(middle * Index::kEntrySize)).ok() ? sound : wrong) = middle;
+  while (wrong - valid_count > 1) {
+    const size_t middle = valid_count + (wrong - valid_count) / 2;
+    (decode(bytes.first(middle * Index::kEntrySize)).ok() ? valid_count : wrong) = middle;
   }
-  dump.problem(static_cast<int64_t>(sound * Index::kEntrySize), text(whole.error()));
-  return decode(bytes.first(sound * Index::kEntrySize)).value();
+  dump.problem(static_cast<int64_t>(valid_count * Index::kEntrySize), text(whole.error()));
+  return decode(bytes.first(valid_count * Index::kEntrySize)).value();
 }
 
 // Checks that a batch starts at the entry's position and ends at its offset or before. (Kafka's followers write one
