@@ -20,7 +20,7 @@ Job::Step SyncJob::step() {
   // The names of new partitions' folders go first, with one sync for all of them.
   if (!root_synced_) {
     root_synced_ = true;
-    const auto is_new = [](const SyncItem& item) { return item.folder_is_new; };
+    const auto is_new = [](const SyncItem& item) { return item.directory_is_new; };
     if (std::any_of(items_.begin(), items_.end(), is_new)) {
       const bool synced = disk_.sync_directory("").ok();
       for (size_t index = 0; index < items_.size(); ++index) {
@@ -45,7 +45,7 @@ Job::Step SyncJob::step() {
   return item_ == items_.size() ? Step::done : Step::more;
 }
 
-Job::Step ReplaceFiles::step() {
+Job::Step ReplaceFilesJob::step() {
   if (done_ == files_.size()) return Step::done;
   const auto& [path, bytes] = files_[done_++];
   if (const auto replaced = replace_file(disk_, path, bytes); !replaced.ok()) {
@@ -55,7 +55,7 @@ Job::Step ReplaceFiles::step() {
   return done_ == files_.size() ? Step::done : Step::more;
 }
 
-Job::Step DeleteFolder::step() {
+Job::Step DeleteDirectoryJob::step() {
   if (!entries_.has_value()) {
     auto entries = disk_.list(folder_);
     if (!entries.ok()) return fail(entries.error());

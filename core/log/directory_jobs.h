@@ -39,11 +39,11 @@ class SyncJob final : public Job {
 };
 
 // Replaces small files one after another, up to the first failure.
-class ReplaceFiles final : public Job {
+class ReplaceFilesJob final : public Job {
  public:
   static constexpr std::string_view kName = "replace files";
 
-  ReplaceFiles(Disk& disk, std::vector<std::pair<std::string, Bytes>> files) : disk_(disk), files_(std::move(files)) {}
+  ReplaceFilesJob(Disk& disk, std::vector<std::pair<std::string, Bytes>> files) : disk_(disk), files_(std::move(files)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -58,11 +58,11 @@ class ReplaceFiles final : public Job {
 
 // Deletes a partition directory that was renamed for it. If it fails, or a crash comes, the next startup finds the rest
 // and deletes it.
-class DeleteFolder final : public Job {
+class DeleteDirectoryJob final : public Job {
  public:
   static constexpr std::string_view kName = "delete folder";
 
-  DeleteFolder(Disk& disk, std::string folder) : disk_(disk), folder_(std::move(folder)) {}
+  DeleteDirectoryJob(Disk& disk, std::string folder) : disk_(disk), folder_(std::move(folder)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }

@@ -57,7 +57,7 @@ LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, Top
     // The first round syncs it. If a crash before that leaves it empty, nothing that was acknowledged is lost.
     if (const auto written = (*file)->write(0, bytes.view()); !written.ok()) return Failure(LogError(written.error()));
     log->pending_load_.checkpointed(start);
-    log->sync_.folder_created(host.files, *file);
+    log->sync_.on_directory_created(host.files, *file);
     log->producers_.set_map_end(start);
     log->state_ = LogState::ready;
     return log->begin_segment(start);

@@ -238,7 +238,7 @@ LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offse
   const Timestamp at = largest.ms() >= 0 ? largest : now;
   // Until the first round has synced the folder, the log rolls only where it must: see sync_progress.h.
   const bool may_wait =
-      !sync_.folder_is_durable() && segments_.size() == 1 && content.size() + size <= limits::kSegmentSizeMax;
+      !sync_.directory_is_durable() && segments_.size() == 1 && content.size() + size <= limits::kSegmentSizeMax;
   if (!may_wait && content.size() + size > settings_->segment_size_max) {
     host_.marks.hit(Mark::rolled_by_size);
   } else if (static_cast<int64_t>(content.indexes()->offsets.encoded_size() + OffsetIndex::kEntrySize) >

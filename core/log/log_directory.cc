@@ -68,14 +68,14 @@ LogResult<Log*> LogDirectory::create(const TopicPartition& partition, const Topi
 // The folder is renamed first. After a crash it is either the whole partition or one to be deleted, and never a part of
 // a partition.
 LogResult<> LogDirectory::remove(const TopicPartition& partition) {
-  const std::string renamed = deleted_folder_name(partition, Uuid::random(entropy_));
+  const std::string renamed = deleted_directory_name(partition, Uuid::random(entropy_));
   OTTLA_TRY_DONE(detach(partition, renamed));
-  jobs_.start(std::make_unique<DeleteFolder>(disk, renamed));
+  jobs_.start(std::make_unique<DeleteDirectoryJob>(disk, renamed));
   return {};
 }
 
 LogResult<std::string> LogDirectory::mark_stray(const TopicPartition& partition) {
-  std::string stray = stray_folder_name(partition, Uuid::random(entropy_));
+  std::string stray = stray_directory_name(partition, Uuid::random(entropy_));
   OTTLA_TRY_DONE(detach(partition, stray));
   return stray;
 }
@@ -234,7 +234,7 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
     }
   } else if (checkpoint_job_ == id) {
     checkpoint_job_.reset();
-    const auto& job = finished<ReplaceFiles>(*result);
+    const auto& job = finished<ReplaceFilesJob>(*result);
     if (job.error().has_value()) sink.warn("cannot write the checkpoints", {{"error", describe(*job.error(), "")}});
     if (job.error().has_value() && *job.error() == IoError::no_space) ran_out_of_space();
     checkpoints_done(!job.error().has_value());
@@ -242,8 +242,8 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
     Log* log = find(*owner);
     job_ended(id);
     if (log != nullptr) log->completed(id, *result);
-  } else if (result->name() == DeleteFolder::kName) {
-    const auto& job = finished<DeleteFolder>(*result);
+  } else if (result->name() == DeleteDirectoryJob::kName) {
+    const auto& job = finished<DeleteDirectoryJob>(*result);
     if (job.error().has_value())
       sink.warn("cannot delete a partition directory", {{"error", describe(*job.error(), job.folder())}});
   } else {
@@ -424,11 +424,11 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
   OTTLA_TRY(const auto entries, disk.list(""));
   for (const DirectoryEntry& entry : entries) {
     if (!entry.is_directory) continue;
-    if (is_deleted_folder(entry.name)) {
-      jobs_.start(std::make_unique<DeleteFolder>(disk, entry.name));
+    if (is_deleted_directory(entry.name)) {
+      jobs_.start(std::make_unique<DeleteDirectoryJob>(disk, entry.name));
       continue;
     }
-    auto partition = parse_partition_folder(entry.name);
+    auto partition = parse_partition_directory(entry.name);
     if (!partition.has_value() || partition->text() != entry.name) continue;
     LogOrigin origin{.partition = *partition,
                      .topic_id = {},
@@ -502,7 +502,7 @@ void LogDirectory::start_checkpoint_job(bool clean) {
   }
   std::swap(lowering_, lowering_next_);
   ++last_checkpoint_;
-  checkpoint_job_ = jobs_.start(std::make_unique<ReplaceFiles>(disk, std::move(written)));
+  checkpoint_job_ = jobs_.start(std::make_unique<ReplaceFilesJob>(disk, std::move(written)));
 }
 
 void LogDirectory::checkpoints_done(bool succeeded) {

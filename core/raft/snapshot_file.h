@@ -73,13 +73,13 @@ class QuorumFilesRead final : public Job {
   std::optional<ReplicatedLog::Snapshot> snapshot_;
 };
 
-// Makes quorum-state durable. With `folder_is_new` it first does the same for the folder's own name.
+// Makes quorum-state durable. With `directory_is_new` it first does the same for the folder's own name.
 class VoteSave final : public Job {
  public:
   static constexpr std::string_view kName = "save vote";
 
-  VoteSave(Disk& disk, std::string folder, bool folder_is_new, QuorumState state)
-      : disk_(disk), folder_(std::move(folder)), folder_is_new_(folder_is_new), state_(std::move(state)) {}
+  VoteSave(Disk& disk, std::string folder, bool directory_is_new, QuorumState state)
+      : disk_(disk), folder_(std::move(folder)), folder_is_new_(directory_is_new), state_(std::move(state)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }

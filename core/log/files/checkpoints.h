@@ -44,8 +44,8 @@ inline constexpr std::string_view kDeletedSuffix = ".deleted";
 // Compaction's files: a new segment while it is written, and the replacement note beside it (replacement_note.h).
 inline constexpr std::string_view kCleanedLogSuffix = ".log.cleaned";
 inline constexpr std::string_view kReplacementNoteSuffix = ".index.swap";
-inline constexpr std::string_view kFolderDeleteSuffix = "-delete";
-inline constexpr std::string_view kFolderStraySuffix = "-stray";
+inline constexpr std::string_view kDeleteDirectorySuffix = "-delete";
+inline constexpr std::string_view kStrayDirectorySuffix = "-stray";
 
 // "00000000000000000042.log"
 std::string offset_file_name(Offset base, std::string_view suffix);
@@ -59,12 +59,12 @@ struct OffsetFileName {
 std::optional<OffsetFileName> parse_offset_file_name(std::string_view name);
 
 // Parses "topic-7". Nothing when the folder is not a partition's, as one that ends in "-delete".
-std::optional<TopicPartition> parse_partition_folder(std::string_view name);
+std::optional<TopicPartition> parse_partition_directory(std::string_view name);
 // "topic-7.<32 hex digits>-delete". The topic is truncated where the name would be too long for a file system.
-std::string deleted_folder_name(const TopicPartition& partition, const Uuid& unique);
-bool is_deleted_folder(std::string_view name);
+std::string deleted_directory_name(const TopicPartition& partition, const Uuid& unique);
+bool is_deleted_directory(std::string_view name);
 // "topic-7.<32 hex digits>-stray": the folder of a partition that does not belong to this broker.
-std::string stray_folder_name(const TopicPartition& partition, const Uuid& unique);
+std::string stray_directory_name(const TopicPartition& partition, const Uuid& unique);
 
 // --- Kafka's offset checkpoints: "0\n<count>\n", then "<topic> <partition> <offset>\n" for each partition
 

@@ -29,17 +29,17 @@ std::string hex(const Uuid& id) {
   return text;
 }
 
-struct FolderParts {
+struct DirectoryNameParts {
   std::string_view topic;
   PartitionIndex partition;
 };
-std::optional<FolderParts> split_folder(std::string_view name) {
+std::optional<DirectoryNameParts> split_directory_name(std::string_view name) {
   const size_t dash = name.rfind('-');
   if (dash == std::string_view::npos) return std::nullopt;
   const auto partition = read_decimal(name.substr(dash + 1), INT32_MAX);
   const std::string_view topic = name.substr(0, dash);
   if (!partition || validate_topic_name(topic)) return std::nullopt;
-  return FolderParts{topic, PartitionIndex(static_cast<int32_t>(*partition))};
+  return DirectoryNameParts{topic, PartitionIndex(static_cast<int32_t>(*partition))};
 }
 
 }  // namespace
@@ -71,15 +71,15 @@ std::optional<OffsetFileName> parse_offset_file_name(std::string_view name) {
   return std::nullopt;
 }
 
-std::optional<TopicPartition> parse_partition_folder(std::string_view name) {
-  const auto parts = split_folder(name);
+std::optional<TopicPartition> parse_partition_directory(std::string_view name) {
+  const auto parts = split_directory_name(name);
   if (!parts) return std::nullopt;
   return TopicPartition{std::string(parts->topic), parts->partition};
 }
 
 namespace {
 
-std::string marked_folder_name(const TopicPartition& partition, const Uuid& unique, std::string_view suffix) {
+std::string suffixed_directory_name(const TopicPartition& partition, const Uuid& unique, std::string_view suffix) {
   std::string end = "-" + std::to_string(partition.partition.value()) + "." + hex(unique);
   end += suffix;
   return partition.topic.substr(0, limits::kFileNameSizeMax - end.size()) + end;
@@ -87,23 +87,23 @@ std::string marked_folder_name(const TopicPartition& partition, const Uuid& uniq
 
 }  // namespace
 
-std::string deleted_folder_name(const TopicPartition& partition, const Uuid& unique) {
-  return marked_folder_name(partition, unique, kFolderDeleteSuffix);
+std::string deleted_directory_name(const TopicPartition& partition, const Uuid& unique) {
+  return suffixed_directory_name(partition, unique, kDeleteDirectorySuffix);
 }
 
-std::string stray_folder_name(const TopicPartition& partition, const Uuid& unique) {
-  return marked_folder_name(partition, unique, kFolderStraySuffix);
+std::string stray_directory_name(const TopicPartition& partition, const Uuid& unique) {
+  return suffixed_directory_name(partition, unique, kStrayDirectorySuffix);
 }
 
-bool is_deleted_folder(std::string_view name) {
-  if (!name.ends_with(kFolderDeleteSuffix)) return false;
-  name.remove_suffix(kFolderDeleteSuffix.size());
+bool is_deleted_directory(std::string_view name) {
+  if (!name.ends_with(kDeleteDirectorySuffix)) return false;
+  name.remove_suffix(kDeleteDirectorySuffix.size());
   if (name.size() <= kUniqueDigits) return false;
   const std::string_view unique = name.substr(name.size() - kUniqueDigits);
   name.remove_suffix(kUniqueDigits);
   if (!std::all_of(unique.begin(), unique.end(), is_hex_digit) || name.back() != '.') return false;
   name.remove_suffix(1);
-  return split_folder(name).has_value();
+  return split_directory_name(name).has_value();
 }
 
 }  // namespace ottla

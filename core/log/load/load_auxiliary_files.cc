@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-LoadResult<TopicId> identify_topic(const PartitionFolder& folder, const TopicId& wanted, bool stopped_clean) {
+LoadResult<TopicId> identify_topic(const PartitionDirectory& folder, const TopicId& wanted, bool stopped_clean) {
   const std::string path = folder.path(kPartitionMetadataFile);
   const auto bytes = read_whole_file(folder.disk, path, limits::kPartitionMetadataSizeMax);
   if (!bytes.ok() && bytes.error() != IoError::not_found && !is_unreadable(bytes.error())) {
@@ -41,7 +41,7 @@ LoadResult<TopicId> identify_topic(const PartitionFolder& folder, const TopicId&
   return *id;
 }
 
-LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionFolder& folder, TopicId& topic_id) {
+LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& folder, TopicId& topic_id) {
   using Content = std::optional<SideFileContent>;
   const auto bytes = read_whole_file(folder.disk, folder.path(kSideFile), limits::kSideFileSizeMax);
   if (!bytes.ok() && bytes.error() == IoError::not_found) {
@@ -64,7 +64,7 @@ LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionFolder&
 
 // Epoch entries below the trusted end were durable before the recovery point passed them. Their file has no checksum,
 // so the side file has it. If the checksum differs, the lines are rebuilt from the batches' own epochs.
-IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionFolder& folder, const SideFileContent* side_file) {
+IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& folder, const SideFileContent* side_file) {
   const auto bytes = read_whole_file(folder.disk, folder.path(kLeaderEpochFile), limits::kLeaderEpochFileSizeMax);
   if (!bytes.ok() && bytes.error() != IoError::not_found && !is_unreadable(bytes.error())) {
     return Failure(bytes.error());
@@ -80,7 +80,7 @@ IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionFolder& folder,
   return std::optional<LeaderEpochs>();
 }
 
-IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionFolder& folder,
+IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionDirectory& folder,
                                                               const PartitionCheckpoint& stop,
                                                               const SideFileContent& side_file) {
   const auto summary = std::find_if(
@@ -90,7 +90,7 @@ IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionFol
   return read_indexes(folder.disk, folder.marks, folder.name, *summary);
 }
 
-IoResult<std::optional<ProducerState>> read_snapshot(const PartitionFolder& folder, Offset offset,
+IoResult<std::optional<ProducerState>> read_snapshot(const PartitionDirectory& folder, Offset offset,
                                                      size_t producers_max) {
   const auto bytes =
       read_whole_file(folder.disk, folder.path(offset, kSnapshotSuffix), limits::kProducerSnapshotSizeMax);

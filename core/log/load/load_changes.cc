@@ -8,7 +8,7 @@
 
 namespace ottla {
 
-using Kind = FolderChange::Kind;
+using Kind = FileOperation::Kind;
 
 namespace {
 
@@ -25,7 +25,7 @@ std::string_view reason_of(SegmentScan::Stop stop) {
 }
 
 // The files that do not count any more: those below the first segment of the log, and all behind its last batch.
-std::vector<RecoveryTruncation> truncations_of(const FolderFiles& files, const LoadedLog& log, bool last_was_read) {
+std::vector<RecoveryTruncation> truncations_of(const PartitionFiles& files, const LoadedLog& log, bool last_was_read) {
   const SegmentContent& last = log.segments.back().content;
   RecoveryTruncation front{.reason = "the segments are below the log start offset", .at = files.segments.front().base};
   RecoveryTruncation tail{.reason = reason_of(log.stop), .at = last.end()};
@@ -44,10 +44,10 @@ std::vector<RecoveryTruncation> truncations_of(const FolderFiles& files, const L
 
 }  // namespace
 
-FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& files, Offset log_start, Marks& marks,
+FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles& files, Offset log_start, Marks& marks,
                                      ReadLog& read) {
   LoadedLog& log = read.log;
-  FolderChanges changes;
+  FileOperations changes;
   std::vector<Offset> dropped = plan.dropped;
   for (size_t index = log.segments.size(); index < plan.segments.size(); ++index) {
     dropped.push_back(plan.segments[index].base);
@@ -86,7 +86,7 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
       ++all.segment_count;
     }
     if (all.size > 0) log.truncations.push_back(all);
-    for (FolderChange& change : start_empty(log_start, rest, files, read)) changes.push_back(std::move(change));
+    for (FileOperation& change : start_empty(log_start, rest, files, read)) changes.push_back(std::move(change));
     return changes;
   }
   const Offset newest = plan.exact ? log.log_end : std::min(plan.trusted_end, log.log_end);
@@ -106,8 +106,8 @@ FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& fi
   return changes;
 }
 
-FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const FolderFiles& files, ReadLog& read) {
-  FolderChanges changes;
+FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files, ReadLog& read) {
+  FileOperations changes;
   for (const Offset base : bases) changes.push_back({.kind = Kind::unlink_segment, .at = base});
   changes.push_back({.kind = Kind::unlink_side_file});
   for (const Offset at : files.snapshots) changes.push_back({.kind = Kind::unlink_snapshot, .at = at});
@@ -126,7 +126,7 @@ FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const 
   return changes;
 }
 
-void forget_above_end(const FolderFiles& files, Offset newest_snapshot, ReadLog& read, FolderChanges& changes) {
+void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, ReadLog& read, FileOperations& changes) {
   LoadedLog& log = read.log;
   for (const Offset at : files.snapshots) {
     if (at > newest_snapshot) changes.push_back({.kind = Kind::unlink_snapshot, .at = at});
@@ -154,18 +154,18 @@ void forget_above_end(const FolderFiles& files, Offset newest_snapshot, ReadLog&
   changes.push_back({.kind = Kind::write_side_file, .bytes = bytes.freeze()});
 }
 
-void sync_now(Offset base, ReadLog& read, FolderChanges& changes) {
+void sync_now(Offset base, ReadLog& read, FileOperations& changes) {
   changes.push_back({.kind = Kind::sync_file, .at = base});
   std::erase(read.unsynced, base);
 }
 
-void sync_what_was_read(const ReadLog& read, FolderChanges& changes) {
+void sync_what_was_read(const ReadLog& read, FileOperations& changes) {
   for (const Offset base : read.unsynced) changes.push_back({.kind = Kind::sync_file, .at = base});
 }
 
 namespace {
 
-IoResult<> begin_file(const PartitionFolder& folder, Offset base) {
+IoResult<> begin_file(const PartitionDirectory& folder, Offset base) {
   const std::string path = folder.path(base, kLogSuffix);
   const std::string made = path + std::string(kReplacementSuffix);
   OTTLA_TRY_DONE(unlink_if_exists(folder.disk, made));
@@ -177,7 +177,7 @@ IoResult<> begin_file(const PartitionFolder& folder, Offset base) {
 
 }  // namespace
 
-IoResult<> apply(const FolderChange& change, const PartitionFolder& folder, const std::vector<OpenSegment>& open) {
+IoResult<> apply(const FileOperation& change, const PartitionDirectory& folder, const std::vector<OpenSegment>& open) {
   const auto file = [&]() -> File& {
     const auto found =
         std::find_if(open.begin(), open.end(), [&](const OpenSegment& one) { return one.base == change.at; });

@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-struct FolderChange {
+struct FileOperation {
   enum class Kind : uint8_t {
     truncate_file,        // shortens a segment's file to `size` bytes
     sync_file,            // makes a segment's bytes durable
@@ -35,7 +35,7 @@ struct FolderChange {
   int64_t size = 0;
   Bytes bytes = {};
 };
-using FolderChanges = std::vector<FolderChange>;
+using FileOperations = std::vector<FileOperation>;
 
 // The state of a load after the batches are read. The functions below bring it up to date with the changes that they
 // list.
@@ -46,28 +46,28 @@ struct ReadLog {
 };
 
 // Recovery: the log ends inside a file that continues, or before files that follow.
-FolderChanges changes_after_recovery(const LoadPlan& plan, const FolderFiles& files, Offset log_start, Marks& marks,
+FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles& files, Offset log_start, Marks& marks,
                                      ReadLog& read);
 
 struct Truncation {
   int64_t served_end = 0;  // readers have slices of the last segment's file up to here
   bool rewrite = false;    // a sync failed, so that no file is trusted beyond what was synced before
 };
-FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& files, const Truncation& truncation,
+FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFiles& files, const Truncation& truncation,
                                        Marks& marks, ReadLog& read);
 
 // Drops everything: the log restarts empty at `start`, empty. `bases` are the segments in the folder, in the order of
 // their deletion.
-FolderChanges start_empty(Offset start, const std::vector<Offset>& bases, const FolderFiles& files, ReadLog& read);
+FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files, ReadLog& read);
 
 // Makes one change. `open` holds the files that were read.
-IoResult<> apply(const FolderChange& change, const PartitionFolder& folder, const std::vector<OpenSegment>& open);
+IoResult<> apply(const FileOperation& change, const PartitionDirectory& folder, const std::vector<OpenSegment>& open);
 
 // --- Shared by recovery and truncation
 
 // Drops what snapshots, epochs and the side file say of offsets at or above the log end.
-void forget_above_end(const FolderFiles& files, Offset newest_snapshot, ReadLog& read, FolderChanges& changes);
-void sync_now(Offset base, ReadLog& read, FolderChanges& changes);
-void sync_what_was_read(const ReadLog& read, FolderChanges& changes);
+void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, ReadLog& read, FileOperations& changes);
+void sync_now(Offset base, ReadLog& read, FileOperations& changes);
+void sync_what_was_read(const ReadLog& read, FileOperations& changes);
 
 }  // namespace ottla

@@ -30,7 +30,7 @@ IoResult<SegmentScan> scan_whole(const FilePtr& file, Offset base, const Segment
 // ".swap" name. Then the crash came before it replaced the originals. The new file is complete, so the replacement is
 // finished here. If it were dropped instead, originals that are unlinked already would be missing. A file that is not
 // whole was never durable, and replaces nothing.
-LoadResult<> finish_swap(Offset base, const PartitionFolder& folder, FolderFiles& files) {
+LoadResult<> finish_swap(Offset base, const PartitionDirectory& folder, PartitionFiles& files) {
   const std::string log = folder.path(base, kLogSuffix);
   const std::string swap = log + std::string(kSwapSuffix);
   OTTLA_TRY(FilePtr file, folder.disk.open(swap, Access::read));
@@ -69,7 +69,7 @@ LoadResult<> finish_swap(Offset base, const PartitionFolder& folder, FolderFiles
 //
 // If the file is the new one, originals that it replaces may be left, and are removed. They still have the records that
 // compaction dropped. If they counted again, a value could return whose tombstone is already gone from a later segment.
-LoadResult<> resolve_replacement_note(Offset base, const PartitionFolder& folder, FolderFiles& files) {
+LoadResult<> resolve_replacement_note(Offset base, const PartitionDirectory& folder, PartitionFiles& files) {
   folder.marks.hit(Mark::replaced_by_compaction);
   const std::string log = folder.path(base, kLogSuffix);
   const std::string note_path = folder.path(base, kReplacementNoteSuffix);
@@ -116,9 +116,9 @@ LoadResult<> resolve_replacement_note(Offset base, const PartitionFolder& folder
 
 }  // namespace
 
-IoResult<FolderListing> list_folder(const PartitionFolder& folder) {
+IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& folder) {
   OTTLA_TRY(const std::vector<DirectoryEntry> entries, folder.disk.list(folder.name));
-  FolderListing listing;
+  PartitionListing listing;
   for (const DirectoryEntry& entry : entries) {
     if (entry.is_directory) continue;
     const auto name = parse_offset_file_name(entry.name);
@@ -140,7 +140,7 @@ IoResult<FolderListing> list_folder(const PartitionFolder& folder) {
 
 // Swaps and replacement notes have their own functions. All other leftovers are unlinked: a new file counts only under
 // its final name, and a file that is to be deleted left the log before it got its name.
-LoadResult<> settle(const Leftover& leftover, const PartitionFolder& folder, FolderFiles& files) {
+LoadResult<> settle(const Leftover& leftover, const PartitionDirectory& folder, PartitionFiles& files) {
   const OffsetFileName& name = leftover.name;
   if (is_finished_swap(leftover)) return finish_swap(name.base, folder, files);
   if (name.state == kSwapSuffix && name.suffix == kIndexSuffix)

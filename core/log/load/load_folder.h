@@ -14,7 +14,7 @@
 
 namespace ottla {
 
-struct PartitionFolder {
+struct PartitionDirectory {
   Disk& disk;
   Marks& marks;
   std::string name;
@@ -31,13 +31,13 @@ struct Leftover {
   std::string file;
 };
 
-struct FolderListing {
-  FolderFiles files;  // the segments' sizes are not known yet
+struct PartitionListing {
+  PartitionFiles files;  // the segments' sizes are not known yet
   std::vector<Leftover> leftovers;
 };
 
-IoResult<FolderListing> list_folder(const PartitionFolder& folder);
+IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& folder);
 // Removes a leftover or finishes what it was for, and corrects `files` to match. Names are not synced afterwards.
-LoadResult<> settle(const Leftover& leftover, const PartitionFolder& folder, FolderFiles& files);
+LoadResult<> settle(const Leftover& leftover, const PartitionDirectory& folder, PartitionFiles& files);
 
 }  // namespace ottla

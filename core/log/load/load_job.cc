@@ -54,7 +54,7 @@ LoadJob::Next LoadJob::prepare() {
     files.pop_back();
     return Phase::prepare;
   }
-  OTTLA_TRY(listing_, list_folder(folder_));
+  OTTLA_TRY(listing_, list_partition_directory(folder_));
   // While the log is loaded, leftovers are compaction's, which cleans up after itself.
   return input_.known.has_value() || listing_.leftovers.empty() ? Phase::plan : Phase::settle;
 }
@@ -162,7 +162,7 @@ LoadJob::Next LoadJob::replay() {
   return begin_changes(changes_after_truncation(plan_, listing_.files, truncation, folder_.marks, read_));
 }
 
-LoadJob::Next LoadJob::begin_changes(FolderChanges changes) {
+LoadJob::Next LoadJob::begin_changes(FileOperations changes) {
   changes_ = std::move(changes);
   std::reverse(changes_.begin(), changes_.end());
   return Phase::change;

@@ -94,20 +94,20 @@ class LoadJob final : public Job {
   Next plan_truncation();
   Next start_empty_at(Offset start);
   Next begin_replay(std::unique_ptr<SegmentIndexes> active_indexes);
-  Next begin_changes(FolderChanges changes);
+  Next begin_changes(FileOperations changes);
   void finish();
   void restore_windows(ProducerState& producers) const;
 
   Input input_;
-  PartitionFolder folder_;
+  PartitionDirectory folder_;
   Phase phase_;
-  FolderListing listing_;
+  PartitionListing listing_;
   LoadPlan plan_;
   std::optional<Offset> whole_snapshot_;  // the one that producer state started from
   std::unique_ptr<LogReplay> replay_;
   ReadLog read_;
   std::vector<OpenSegment> open_;
-  FolderChanges changes_;  // still to be made, the next one last
+  FileOperations changes_;  // still to be made, the next one last
   std::optional<LoadError> error_;
 };
 

@@ -17,7 +17,7 @@ void LoadPlan::read_from(Offset offset) {
 // The newest snapshot at or below the trusted end is the best start for producer state. A snapshot above the trusted
 // end may be older than a truncation that a crash half undid. It would know sequences that were never kept, and reject
 // what a producer sends again.
-void LoadPlan::choose_snapshots(const std::vector<Offset>& in_folder) {
+void LoadPlan::choose_snapshots(const std::vector<Offset>& in_directory) {
   Offset newest = std::min(trusted_end, truncate_to.value_or(trusted_end));
   // The aborted index of a segment that is read comes from the replay of all its batches, so the replay starts there.
   const auto first_read = std::find_if(segments.begin(), segments.end(), [](const auto& one) { return one.read; });
@@ -30,7 +30,7 @@ void LoadPlan::choose_snapshots(const std::vector<Offset>& in_folder) {
     }
     return false;
   };
-  for (const Offset at : in_folder) {
+  for (const Offset at : in_directory) {
     if (at <= newest && at >= segments.front().base && !lies_inside_a_segment(at)) snapshots.push_back(at);
   }
 }
@@ -39,7 +39,7 @@ namespace {
 
 class RecoveryPlanner {
  public:
-  RecoveryPlanner(const std::string& folder, const FolderFiles& files, const AuxiliaryFiles& auxiliary,
+  RecoveryPlanner(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
                   const KnownEnds& known, Marks& marks)
       : folder_(folder), files_(files), side_file_(auxiliary.side_file), known_(known), marks_(marks) {
     plan_.trusted_end = known.trusted_end;
@@ -199,7 +199,7 @@ class RecoveryPlanner {
   }
 
   const std::string& folder_;
-  const FolderFiles& files_;
+  const PartitionFiles& files_;
   const SideFileContent* const side_file_;
   const KnownEnds& known_;
   Marks& marks_;
@@ -208,7 +208,7 @@ class RecoveryPlanner {
 
 }  // namespace
 
-LoadResult<LoadPlan> plan_recovery(const std::string& folder, const FolderFiles& files, const AuxiliaryFiles& auxiliary,
+LoadResult<LoadPlan> plan_recovery(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
                                    const KnownEnds& known, Marks& marks) {
   return RecoveryPlanner(folder, files, auxiliary, known, marks).plan(auxiliary);
 }

@@ -48,7 +48,7 @@ struct CompactedRange {
 };
 
 // A partition directory without its leftovers (load_folder.h).
-struct FolderFiles {
+struct PartitionFiles {
   std::vector<SegmentFile> segments;      // by base
   std::vector<Offset> snapshots;          // the newest first
   std::vector<CompactedRange> compacted;  // originals in these ranges were replaced, and are not missing
@@ -107,11 +107,11 @@ struct LoadPlan {
   // Plans to read every batch from `offset` on.
   void read_from(Offset offset);
   // Fills `snapshots` with those of the folder that producer state may start from.
-  void choose_snapshots(const std::vector<Offset>& in_folder);
+  void choose_snapshots(const std::vector<Offset>& in_directory);
 };
 
 // The plan of a recovery. It points into the side file.
-LoadResult<LoadPlan> plan_recovery(const std::string& folder, const FolderFiles& files, const AuxiliaryFiles& auxiliary,
+LoadResult<LoadPlan> plan_recovery(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
                                    const KnownEnds& known, Marks& marks);
 
 // The plan of a truncation: `segments` and `epochs` are the loaded log's. It points into `segments`.

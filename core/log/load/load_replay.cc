@@ -4,7 +4,7 @@
 
 namespace ottla {
 
-LogReplay::LogReplay(const PartitionFolder& folder, const LoadPlan& plan, LogSettingsPtr settings,
+LogReplay::LogReplay(const PartitionDirectory& folder, const LoadPlan& plan, LogSettingsPtr settings,
                      ProducerState producers, std::unique_ptr<SegmentIndexes> active_indexes)
     : folder_(folder),
       plan_(plan),

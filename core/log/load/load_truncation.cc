@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-using Kind = FolderChange::Kind;
+using Kind = FileOperation::Kind;
 
 LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const LeaderEpochs& epochs, Offset truncate_to,
                          const std::vector<Offset>& snapshots) {
@@ -31,10 +31,10 @@ LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const Lead
   return plan;
 }
 
-FolderChanges changes_after_truncation(const LoadPlan& plan, const FolderFiles& files, const Truncation& truncation,
+FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFiles& files, const Truncation& truncation,
                                        Marks& marks, ReadLog& read) {
   LoadedLog& log = read.log;
-  FolderChanges changes;
+  FileOperations changes;
   std::vector<Offset> dropped = plan.dropped;
   const Offset base = log.segments.back().content.base();
   const Offset end = log.segments.back().content.end();

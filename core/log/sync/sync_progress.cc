@@ -10,7 +10,7 @@ void SyncProgress::set_end(Offset end) {
   folder_ = Folder::durable;
 }
 
-void SyncProgress::folder_created(FilePool& files, const FilePtr& metadata) {
+void SyncProgress::on_directory_created(FilePool& files, const FilePtr& metadata) {
   folder_ = Folder::created;
   // When many partitions are created at once, some of their files are closed, and a sync of everything covers them.
   metadata_closed_ = files.pinned_count() >= kMetadataHeldMax;
@@ -29,8 +29,8 @@ void SyncProgress::begin(FilePool& files, bool all, SyncItem& item) {
     item.files.push_back(std::move(*file));
     metadata_.close();
   }
-  item.folder_is_new = folder_ == Folder::created;
-  if (item.folder_is_new) folder_ = Folder::syncing;
+  item.directory_is_new = folder_ == Folder::created;
+  if (item.directory_is_new) folder_ = Folder::syncing;
   names_dirty_ = false;
   if (all) bytes_dirty_ = false;
 }

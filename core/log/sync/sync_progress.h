@@ -33,8 +33,8 @@ class SyncProgress {
   [[nodiscard]] bool names_dirty() const { return names_dirty_; }
   void bytes_changed() { bytes_dirty_ = true; }
   void names_changed() { names_dirty_ = true; }
-  void folder_created(FilePool& files, const FilePtr& metadata);
-  [[nodiscard]] bool folder_is_durable() const { return folder_ == Folder::durable; }
+  void on_directory_created(FilePool& files, const FilePtr& metadata);
+  [[nodiscard]] bool directory_is_durable() const { return folder_ == Folder::durable; }
 
   // --- Rounds
   [[nodiscard]] bool is_running() const { return running_; }

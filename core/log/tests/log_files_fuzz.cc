@@ -157,9 +157,9 @@ void names(BytesView bytes) {
   if (const auto file = parse_offset_file_name(name)) {
     OTTLA_ASSERT(offset_file_name(file->base, file->suffix) + std::string(file->state) == name, name);
   }
-  const auto folder = parse_partition_folder(name);
+  const auto folder = parse_partition_directory(name);
   if (folder) OTTLA_ASSERT(folder->text() == name, name);
-  OTTLA_ASSERT(!folder || !is_deleted_folder(name), name);
+  OTTLA_ASSERT(!folder || !is_deleted_directory(name), name);
 }
 
 // A batch's header may say anything. It is rejected, or producer state takes it and can be written and read.

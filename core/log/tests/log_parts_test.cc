@@ -102,24 +102,24 @@ TEST(SyncProgress, syncs_a_new_folder_in_the_first_round) {
   sim::SimDisk disk(1);
   FilePool files(disk, 4);
   SyncProgress sync(Offset(0));
-  sync.folder_created(files, files.create("a").value());
+  sync.on_directory_created(files, files.create("a").value());
   sync.names_changed();
-  EXPECT_FALSE(sync.folder_is_durable());
+  EXPECT_FALSE(sync.directory_is_durable());
   SyncItem item = up_to(Offset(3));
   item.folder = "t-0";
   sync.begin(files, true, item);
-  EXPECT_TRUE(item.folder_is_new);
+  EXPECT_TRUE(item.directory_is_new);
   EXPECT_EQ(item.files.size(), 1U);
   EXPECT_FALSE(sync.dirty());
   sync.bytes_changed();
   sync.ended();
   EXPECT_TRUE(sync.succeeded(item));
   EXPECT_EQ(sync.end(), Offset(3));
-  EXPECT_TRUE(sync.folder_is_durable());
+  EXPECT_TRUE(sync.directory_is_durable());
   EXPECT_TRUE(sync.dirty()) << "these bytes came during the round";
   SyncItem next = up_to(Offset(3));
   sync.begin(files, true, next);
-  EXPECT_FALSE(next.folder_is_new);
+  EXPECT_FALSE(next.directory_is_new);
   EXPECT_TRUE(next.files.empty());
 }
 

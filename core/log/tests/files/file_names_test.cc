@@ -71,38 +71,38 @@ TEST(FileNames, of_partition_folders_are_topic_and_number) {
        {TopicPartition{"t", PartitionIndex(0)}, TopicPartition{"a-1", PartitionIndex(2)},
         TopicPartition{"__consumer_offsets", PartitionIndex(49)}, TopicPartition{longest, PartitionIndex(99'999)},
         TopicPartition{"-", PartitionIndex(INT32_MAX)}}) {
-    EXPECT_EQ(parse_partition_folder(partition.text()), partition) << partition.text();
+    EXPECT_EQ(parse_partition_directory(partition.text()), partition) << partition.text();
   }
   for (const std::string& name : std::vector<std::string>{
            "", "t", "-0", "t-", "t-x", "t--1x", "t-01", "t-+1", "t-2147483648", "t 1-0", "..-0", ".-0", "t/u-0",
            std::string(limits::kTopicNameSizeMax + 1, 't') + "-0", "lost+found", "t-0.tmp",
            "t-0.0123456789abcdef0123456789abcdef-delete", "t-0.0123456789abcdef0123456789abcdef-future",
            "t-0.0123456789abcdef0123456789abcdef-stray"}) {
-    EXPECT_FALSE(parse_partition_folder(name).has_value()) << name;
+    EXPECT_FALSE(parse_partition_directory(name).has_value()) << name;
   }
 }
 
 TEST(FileNames, of_stray_folders_are_neither_partitions_nor_deleted_ones) {
   Uuid id;
   id.bytes.fill(0xab);
-  const std::string name = stray_folder_name({"orders", PartitionIndex(7)}, id);
+  const std::string name = stray_directory_name({"orders", PartitionIndex(7)}, id);
   EXPECT_EQ(name, "orders-7.abababababababababababababababab-stray");
-  EXPECT_FALSE(is_deleted_folder(name));
-  EXPECT_FALSE(parse_partition_folder(name).has_value());
-  EXPECT_EQ(stray_folder_name({std::string(249, 't'), PartitionIndex(INT32_MAX)}, id).size(), 255U);
+  EXPECT_FALSE(is_deleted_directory(name));
+  EXPECT_FALSE(parse_partition_directory(name).has_value());
+  EXPECT_EQ(stray_directory_name({std::string(249, 't'), PartitionIndex(INT32_MAX)}, id).size(), 255U);
 }
 
 TEST(FileNames, of_deleted_folders_fit_a_file_system) {
   Uuid id;
   for (size_t i = 0; i < id.bytes.size(); ++i) id.bytes[i] = static_cast<uint8_t>(i * 17);
-  const std::string name = deleted_folder_name({"orders", PartitionIndex(7)}, id);
+  const std::string name = deleted_directory_name({"orders", PartitionIndex(7)}, id);
   EXPECT_EQ(name, "orders-7.00112233445566778899aabbccddeeff-delete");
-  EXPECT_TRUE(is_deleted_folder(name));
+  EXPECT_TRUE(is_deleted_directory(name));
 
-  const std::string longest = deleted_folder_name({std::string(249, 't'), PartitionIndex(INT32_MAX)}, id);
+  const std::string longest = deleted_directory_name({std::string(249, 't'), PartitionIndex(INT32_MAX)}, id);
   EXPECT_EQ(longest.size(), limits::kFileNameSizeMax);
-  EXPECT_TRUE(is_deleted_folder(longest));
-  EXPECT_FALSE(parse_partition_folder(longest).has_value());
+  EXPECT_TRUE(is_deleted_directory(longest));
+  EXPECT_FALSE(parse_partition_directory(longest).has_value());
 }
 
 TEST(FileNames, of_folders_in_use_are_never_those_of_deleted_ones) {
@@ -111,7 +111,7 @@ TEST(FileNames, of_folders_in_use_are_never_those_of_deleted_ones) {
                            "t-x.00112233445566778899aabbccddeeff-delete", "00112233445566778899aabbccddeeff-delete",
                            ".00112233445566778899aabbccddeeff-delete", "t-0_00112233445566778899aabbccddeeff-delete",
                            "t-0.00112233445566778899aabbccddeeff-delete-0"}) {
-    EXPECT_FALSE(is_deleted_folder(name)) << name;
+    EXPECT_FALSE(is_deleted_directory(name)) << name;
   }
 }
 

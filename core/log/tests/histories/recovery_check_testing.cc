@@ -59,7 +59,7 @@ bool HistoryRun::ends_may_be(Offset start, Offset end, Offset needed) {
     return false;
   }
   // (If nothing of a partition was ever synced, any of its names may have survived.)
-  if (start > std::max(model_.log_start, model_.highest_log_start) && folder_durable_) {
+  if (start > std::max(model_.log_start, model_.highest_log_start) && directory_durable_) {
     violate("the log starts at " + number(start) + ", above where it was raised to");
     return false;
   }

@@ -122,7 +122,7 @@ bool HistoryRun::start_and_load(bool exact) {
   }
   Log* found = log();
   if (found == nullptr) {
-    if (folder_durable_) violate("the partition is gone");
+    if (directory_durable_) violate("the partition is gone");
     make_log();
     return disk_.has_power();
   }

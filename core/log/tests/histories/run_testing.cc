@@ -191,7 +191,7 @@ void HistoryRun::observe() {
   const Offset reported = settings_.persisted ? log.durable_end() : log.synced_end();
   if (reported < model_.acknowledged) return violate("the durable end went back");
   model_.acknowledged = reported;
-  if (log.synced_end() > Offset(0)) folder_durable_ = true;
+  if (log.synced_end() > Offset(0)) directory_durable_ = true;
 }
 
 // A truncation has ended.

@@ -150,7 +150,7 @@ class HistoryRun {
   LogModel model_;
   LeaderEpoch epoch_{0};
   LogNumber number_{0};
-  bool folder_durable_ = false;
+  bool directory_durable_ = false;
   bool recovering_ = false;
   bool sync_failed_ = false;  // in this process; then the page cache cannot be trusted, and a kill proves nothing
   bool disk_full_ = false;

@@ -10,10 +10,10 @@ namespace ottla::log_testing {
 namespace {
 
 // "unlink 40, sync folder": what was listed, less the two syncs that end every list.
-std::string listed(const FolderChanges& changes) {
-  using Kind = FolderChange::Kind;
+std::string listed(const FileOperations& changes) {
+  using Kind = FileOperation::Kind;
   std::string text;
-  for (const FolderChange& change : changes) {
+  for (const FileOperation& change : changes) {
     const std::string at = std::to_string(change.at.value());
     if (!text.empty()) text += ", ";
     switch (change.kind) {
@@ -82,7 +82,7 @@ TEST(LoadChanges, of_a_truncation) {
        "0..20 20..40 40..45 45..45"},
   };
   const std::vector<SegmentSummary> current = summaries_of("0..20 20..40 40..55");
-  const FolderFiles files = folder_of("0..20 20..40 40..55", {Offset(55), Offset(40)});
+  const PartitionFiles files = folder_of("0..20 20..40 40..55", {Offset(55), Offset(40)});
   for (const Row& row : rows) {
     SCOPED_TRACE(row.description);
     Marks marks;
@@ -104,7 +104,7 @@ TEST(LoadChanges, of_a_truncation) {
 // Compaction had put 0..40 in the place of two segments, and the second one's file waits to be unlinked.
 TEST(LoadChanges, of_a_truncation_remove_originals_that_would_count_again) {
   const std::vector<SegmentSummary> current = summaries_of("0..40 40..55");
-  const FolderFiles files = folder_of("0..40 20..40 40..55");
+  const PartitionFiles files = folder_of("0..40 20..40 40..55");
   const LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(10), {});
   ReadLog read = read_log("0..10");
   Marks marks;
@@ -141,7 +141,7 @@ TEST(LoadChanges, of_a_recovery) {
   };
   for (const Row& row : rows) {
     Marks marks;
-    const FolderFiles files = folder_of(row.folder);
+    const PartitionFiles files = folder_of(row.folder);
     AuxiliaryFiles auxiliary;
     auxiliary.epochs.emplace();
     const KnownEnds known{

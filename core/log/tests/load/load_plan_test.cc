@@ -45,7 +45,7 @@ struct PlanRow {
 };
 
 std::string planned(const PlanRow& row, Marks& marks) {
-  FolderFiles files = folder_of(row.folder, row.snapshots);
+  PartitionFiles files = folder_of(row.folder, row.snapshots);
   files.compacted = row.compacted;
   SideFileContent side_file;
   if (row.side_file != "-") side_file.segments = summaries_of(row.side_file);

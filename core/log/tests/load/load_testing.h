@@ -51,8 +51,8 @@ inline std::vector<NotedSegment> noted(std::string_view text) {
   return segments;
 }
 
-inline FolderFiles folder_of(std::string_view segments, std::vector<Offset> snapshots = {}) {
-  FolderFiles files;
+inline PartitionFiles folder_of(std::string_view segments, std::vector<Offset> snapshots = {}) {
+  PartitionFiles files;
   files.snapshots = std::move(snapshots);
   for (const NotedSegment& one : noted(segments)) {
     files.segments.push_back(
