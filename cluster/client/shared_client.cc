@@ -42,7 +42,7 @@ Result<std::shared_ptr<SharedClient>, ClientError> SharedClient::start(Client::O
 SharedClient::SharedClient(Client::Options options, FileDescriptor wakeup)
     : bootstrap_(options.network.bootstrap), wakeup_(std::move(wakeup)) {
   client_.emplace(ClientHost::with_entropy(std::move(options)));
-  host_.emplace(*client_, static_cast<ClientHost::Sharing*>(this));
+  host_.emplace(*client_, static_cast<ClientHost::LockHooks*>(this));
 }
 
 SharedClient::~SharedClient() {

@@ -31,7 +31,7 @@ struct ClientError {
   std::string text;  // for a person: what went wrong, and what would be right
 };
 
-class SharedClient final : ClientHost::Sharing {
+class SharedClient final : ClientHost::LockHooks {
  public:
   // Is called after each turn of the client, while the lock is held.
   class Observer {

@@ -42,7 +42,7 @@ Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::En
 }  // namespace
 
 // The client needs the time before its first turn: the deadlines of early requests count from here.
-ClientHost::ClientHost(Client& client, Sharing* sharing) : client_(client), buffer_(kReadMax), sharing_(sharing) {
+ClientHost::ClientHost(Client& client, LockHooks* lock_hooks) : client_(client), buffer_(kReadMax), lock_hooks_(lock_hooks) {
   client_.tick(monotonic_now());
 }
 
@@ -54,10 +54,10 @@ Client::Options ClientHost::with_entropy(Client::Options options) {
 
 template <class Call>
 auto ClientHost::unlocked(Call&& call) {
-  if (sharing_ == nullptr) return call();
-  sharing_->release_lock();
+  if (lock_hooks_ == nullptr) return call();
+  lock_hooks_->release_lock();
   auto result = call();
-  sharing_->acquire_lock();
+  lock_hooks_->acquire_lock();
   return result;
 }
 
@@ -117,7 +117,7 @@ void ClientHost::wait(Instant until) {
   // Rounded up, since a turn before the deadline would do nothing.
   const Duration left = std::max(until - monotonic_now(), Duration());
   const int64_t ms = std::min<int64_t>((left + Duration::from_ns(999'999)).ms(), 1000);
-  const int found = sharing_ != nullptr ? sharing_->sleep(polled, static_cast<int>(ms))
+  const int found = lock_hooks_ != nullptr ? lock_hooks_->sleep(polled, static_cast<int>(ms))
                                         : ::poll(polled.data(), polled.size(), static_cast<int>(ms));
   if (found <= 0) return;
   client_.tick(monotonic_now());

@@ -22,16 +22,16 @@ namespace ottla {
 class ClientHost {
  public:
   // For programs whose threads share the client: releases their lock while this thread is in a system call.
-  class Sharing {
+  class LockHooks {
    public:
-    virtual ~Sharing() = default;
+    virtual ~LockHooks() = default;
     // Sleeps until one of the sockets is ready, or for `ms`, and returns what poll() returns.
     virtual int sleep(std::vector<pollfd>& sockets, int ms) = 0;
     virtual void release_lock() = 0;
     virtual void acquire_lock() = 0;
   };
 
-  explicit ClientHost(Client& client, Sharing* sharing = nullptr);
+  explicit ClientHost(Client& client, LockHooks* lock_hooks = nullptr);
   // Adds the system's entropy, which a client needs for SASL.
   static Client::Options with_entropy(Client::Options options);
 
@@ -79,7 +79,7 @@ class ClientHost {
   std::shared_ptr<TlsClient> tls_;
   std::string connect_error_;
   std::map<ClientEndpoint, std::string> connect_errors_;
-  Sharing* const sharing_;
+  LockHooks* const lock_hooks_;
 };
 
 }  // namespace ottla
