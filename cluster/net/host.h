@@ -58,7 +58,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void connect_peers(PeerTransport& peers) { peers_ = &peers; }
 
   // Gives the handler a turn soon. Call it after a call to the handler between turns.
-  void poke() { turn_requested_ = true; }
+  void request_turn() { turn_requested_ = true; }
   // Gives the handler a turn after everything that is sent. A handler that stops waits for its last responses to be
   // sent.
   void drain() { draining_ = turn_requested_ = true; }

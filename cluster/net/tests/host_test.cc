@@ -58,12 +58,12 @@ TEST(Host, sends_all_responses_before_it_closes) {
 
 TEST(Host, notifies_the_handler_of_closed_connections) {
   EchoHost host;
-  TestClient polite(host.port());
-  TestClient rude(host.port());
-  polite.send("a"), rude.send("b");
-  EXPECT_EQ(polite.receive(1) + rude.receive(1), "ab");
-  polite.close();
-  rude.abort();
+  TestClient closing_client(host.port());
+  TestClient resetting_client(host.port());
+  closing_client.send("a"), resetting_client.send("b");
+  EXPECT_EQ(closing_client.receive(1) + resetting_client.receive(1), "ab");
+  closing_client.close();
+  resetting_client.abort();
   EXPECT_TRUE(host.eventually([](Host& it, EchoHandler& handler) {
     return handler.closed.size() == 2 && handler.clients.empty() && it.counts().connections == 0;
   }));
@@ -144,7 +144,7 @@ TEST(Host, meets_the_handlers_deadlines) {
   const Instant wanted = monotonic_now() + Duration::from_ms(60);
   const size_t turns = host.on_loop([&](Host& it, EchoHandler& handler) {
     handler.wake_at = wanted;
-    it.poke();
+    it.request_turn();
     return handler.turns;
   });
   EXPECT_TRUE(host.eventually([](Host&, EchoHandler& handler) { return handler.wake_at == Instant::never(); }));
@@ -304,7 +304,7 @@ TEST_F(HostQuotas, change_while_it_runs) {
   EXPECT_TRUE(waits(second));
   host.on_loop([&](Host& it, EchoHandler&) {
     set("max.connections", "2");
-    it.poke();
+    it.request_turn();
     return 0;
   });
   EXPECT_EQ(second.receive(1), "x");

@@ -131,7 +131,7 @@ TEST(Tls, opens_no_client_before_its_handshake_and_lets_the_handler_close_it) {
     EXPECT_EQ(handler.closed.size(), 1U);
     EXPECT_EQ(it.counts().connections, 2U);
     handler.close_handshakes();
-    it.poke();
+    it.request_turn();
     return 0;
   });
   EXPECT_TRUE(idle.ended());
