@@ -393,7 +393,7 @@ void Broker::take_effects(Effects& effects) {
     p.broker_epoch = p.registration->epoch();
     p.quorum_leader = p.quorum->leader();
     p.internal_replicas_max = static_cast<int64_t>(p.quorum->voters().count());
-    moved |= p.take_notices();
+    moved |= p.take_change_events();
     p.alter_partition->turn(p.broker_epoch);
     if (p.stage == Parts::Stage::starting && p.registration->may_serve(*p.image)) {
       p.stage = Parts::Stage::ready;
@@ -484,8 +484,8 @@ bool Broker::Parts::dispatch_controller_replies() {
   return !replies.empty();
 }
 
-bool Broker::Parts::take_notices() {
-  const std::span<const ReplicaNotice> notices = replicas->take_notices();
+bool Broker::Parts::take_change_events() {
+  const std::span<const ReplicaNotice> notices = replicas->take_change_events();
   for (const ReplicaNotice& notice : notices) {
     fetch_sessions->on_log_advanced(notice.number);
     parking->on_log_advanced(notice.number);

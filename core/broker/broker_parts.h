@@ -46,7 +46,7 @@ struct Broker::Parts final : RequestSink, Services {
 
   void take_committed(const MetadataDelta& delta);
   bool dispatch_controller_replies();
-  bool take_notices();
+  bool take_change_events();
   [[nodiscard]] Incarnation last_known(BrokerId peer) const;
   void on_peer_process_exited(BrokerId peer, const Incarnation& incarnation);
   void write_boot_id();

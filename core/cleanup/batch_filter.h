@@ -33,12 +33,12 @@ namespace ottla {
 
 // A producer that the log still remembers. Its last batch must stay. Otherwise a recovery that reads nothing but the
 // log would accept a retry of that batch. If the last batch may still be truncated, the one before it must stay too.
-struct LastOfProducer {
+struct LastRecordOfProducer {
   Offset last_offset{-1};  // of its last batch of data; -1: the producer is known by markers alone
   ProducerEpoch epoch = kNoProducerEpoch;
   bool last_unknown = false;  // the last data batch is unknown, so all are kept
 };
-using LastOfProducers = HashMap<ProducerId, LastOfProducer>;
+using LastRecordsOfProducers = HashMap<ProducerId, LastRecordOfProducer>;
 
 struct FilterOptions {
   Timestamp now = Timestamp::none();
@@ -60,7 +60,7 @@ struct FilterCounts {
 
 class BatchFilter {
  public:
-  BatchFilter(const OffsetMap& keys, CompactionTransactions& transactions, const LastOfProducers& producers,
+  BatchFilter(const OffsetMap& keys, CompactionTransactions& transactions, const LastRecordsOfProducers& producers,
               const FilterOptions& rules, Marks& marks)
       : keys_(keys), transactions_(transactions), producers_(producers), rules_(rules), marks_(marks) {}
 
@@ -96,7 +96,7 @@ class BatchFilter {
 
   const OffsetMap& keys_;
   CompactionTransactions& transactions_;
-  const LastOfProducers& producers_;
+  const LastRecordsOfProducers& producers_;
   FilterOptions rules_;
   Marks& marks_;
   FilterCounts counts_;

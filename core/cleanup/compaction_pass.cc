@@ -160,7 +160,7 @@ void CompactionPass::map_batch(const BatchView& batch) {
       }
     }
   }
-  if (!batch.attributes().control() && batch.has_producer()) lasts_[batch.producer_id()] = batch.last_offset();
+  if (!batch.attributes().control() && batch.has_producer()) last_offsets_[batch.producer_id()] = batch.last_offset();
   if (batch.last_offset() >= input_.first_dirty) mapped_end_ = std::max(mapped_end_, batch.next_offset());
 }
 
@@ -173,11 +173,11 @@ void CompactionPass::begin_compaction() {
   info.reserve(input_.sources.size());
   for (const CompactionSource& source : input_.sources) info.push_back(source.info);
   groups_ = group_segments(info, mapped_end_, *input_.settings);
-  for (const ProducerId id : lasts_.sorted_keys()) {
-    LastOfProducer* remembered = input_.producers.find(id);
+  for (const ProducerId id : last_offsets_.sorted_keys()) {
+    LastRecordOfProducer* remembered = input_.producers.find(id);
     // A producer that is known by markers alone has a newer epoch than its data, which only the marker records.
     if (remembered == nullptr || (remembered->last_offset < Offset(0) && !remembered->last_unknown)) continue;
-    remembered->last_offset = *lasts_.find(id);
+    remembered->last_offset = *last_offsets_.find(id);
     remembered->last_unknown = false;
   }
   transactions_.emplace(std::move(input_.aborted));
@@ -252,7 +252,7 @@ void CompactionPass::copy_batch(const BatchView& batch) {
 }
 
 void CompactionPass::keep(BytesView batch) {
-  content_->append(PlacedBatch::of(batch), input_.settings->index_interval);
+  content_->append(StoredBatchHeader::of(batch), input_.settings->index_interval);
 }
 
 IoResult<> CompactionPass::close_copy() {

@@ -61,7 +61,7 @@ struct CompactionInput {
   Offset compactable_end;
   Offset read_from{INT64_MAX};              // where followers still replicate (batch_filter.h)
   std::vector<AbortedTransaction> aborted;  // all transactions that touch the sources
-  LastOfProducers producers;
+  LastRecordsOfProducers producers;
   LogSettingsPtr settings;
   Timestamp now = Timestamp::none();
   HashSecret secret{};
@@ -140,7 +140,7 @@ class CompactionPass {
   std::optional<SegmentScan> scan_;
 
   OffsetMap keys_;
-  HashMap<ProducerId, Offset> lasts_;  // the last offset of each producer's data in the dirty part
+  HashMap<ProducerId, Offset> last_offsets_;  // the last offset of each producer's data in the dirty part
   Offset mapped_end_;
   bool map_full_ = false;
   std::optional<CompactionTransactions> map_transactions_;

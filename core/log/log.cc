@@ -18,7 +18,7 @@ std::string_view text(LogState state) {
   OTTLA_UNREACHABLE("a state without a text");
 }
 
-Log::Log(LogHost& host, LogNumber number, LogOrigin origin, LogSettingsPtr settings)
+Log::Log(LogHost& host, LogNumber number, CheckpointedLogState origin, LogSettingsPtr settings)
     : host_(host),
       number_(number),
       partition_(std::move(origin.partition)),
@@ -40,7 +40,7 @@ Log::~Log() {
 
 LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, TopicPartition partition, TopicId topic_id,
                                             LogSettingsPtr settings, Offset start) {
-  LogOrigin origin{.partition = std::move(partition),
+  CheckpointedLogState origin{.partition = std::move(partition),
                    .topic_id = topic_id,
                    .log_start = start,
                    .recovery_point = start,
@@ -145,12 +145,12 @@ void Log::give_up(LogState state, std::string why) {
 LogResult<> Log::begin_epoch(LeaderEpoch epoch) {
   OTTLA_TRY_DONE(check_open());
   if (epoch < epochs_.latest()) return Failure(LogError::epoch_too_old);
-  if (epochs_.assign(epoch, log_end_)) unsealed_.epochs_changed(log_end_);
+  if (epochs_.assign(epoch, log_end_)) pending_seal_.epochs_changed(log_end_);
   return {};
 }
 
 Offset Log::stable_end(Offset high_watermark) const {
-  const std::optional<Offset> unstable = producers_.first_unstable(high_watermark);
+  const std::optional<Offset> unstable = producers_.first_unstable_offset(high_watermark);
   // A transaction may have begun below a log start that was raised since.
   return unstable.has_value() ? std::min(std::max(*unstable, log_start_), high_watermark) : high_watermark;
 }
@@ -207,7 +207,7 @@ LogResult<> Log::raise_log_start(Offset start) {
   if (start <= log_start_) return {};
   OTTLA_TRY_DONE(check_open());
   log_start_ = start;
-  if (epochs_.truncate_start(start)) unsealed_.epochs_changed(start);
+  if (epochs_.truncate_start(start)) pending_seal_.epochs_changed(start);
   producers_.truncate_start(start);
   return {};
 }
@@ -221,7 +221,7 @@ size_t Log::release_below_log_start(Instant now) {
     segments_.erase(segments_.begin());
     ++count;
   }
-  if (count > 0) unsealed_.change_side_file();
+  if (count > 0) pending_seal_.change_side_file();
   return count;
 }
 
@@ -273,7 +273,7 @@ LogResult<> Log::replace_segments(uint64_t generation, Offset first, Offset end,
   for (auto gone = std::next(from); gone != to; ++gone) schedule_deletion(**gone, now);
   *from = std::make_unique<Segment>(std::move(compacted));
   segments_.erase(std::next(from), to);
-  unsealed_.change_side_file();
+  pending_seal_.change_side_file();
   sync_.names_changed();
   become_dirty();
   return {};

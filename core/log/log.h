@@ -59,12 +59,12 @@ class ColdRead;
 class LoadJob;
 class OffsetForTime;
 class SealJob;
-enum class SearchFor : uint8_t;
+enum class TimestampSearch : uint8_t;
 
 class Log {
  public:
   // A dormant log, of a partition whose folder exists.
-  Log(LogHost& host, LogNumber number, LogOrigin origin, LogSettingsPtr settings);
+  Log(LogHost& host, LogNumber number, CheckpointedLogState origin, LogSettingsPtr settings);
   ~Log();
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;
@@ -159,7 +159,7 @@ class Log {
   // The high watermark never falls, so transactions that ended below it can be forgotten.
   void advance_high_watermark(Offset high_watermark) {
     high_watermark_ = high_watermark;
-    producers_.forget_decided(high_watermark);
+    producers_.remove_replicated_transactions(high_watermark);
   }
   // The latest value passed to advance_high_watermark(). After a restart it is that of the last checkpoint. A
   // truncation may have left less.
@@ -171,10 +171,10 @@ class Log {
   // No sync round has taken some of the log's bytes or names yet.
   [[nodiscard]] bool dirty() const { return sync_.dirty(); }
   // A round takes everything, the bytes and names of closed segments, or names alone.
-  enum class SyncWhat : uint8_t { all, closed, names };
-  [[nodiscard]] bool has_unsynced(SyncWhat what) const;
+  enum class SyncScope : uint8_t { all, closed, names };
+  [[nodiscard]] bool has_unsynced(SyncScope what) const;
   // Not to be called while syncing().
-  [[nodiscard]] SyncItem sync_item(SyncWhat what = SyncWhat::all);
+  [[nodiscard]] SyncItem sync_item(SyncScope what = SyncScope::all);
   [[nodiscard]] bool syncing() const { return sync_.is_running(); }
   // The item's syncs succeeded or failed.
   void synced(const SyncItem& item, bool succeeded);
@@ -277,7 +277,7 @@ class Log {
   LogError lookup_failed(const Segment& segment, IoError error);
   JobId start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max, bool whole);
   void cold_read_done(ColdRead& job);
-  LogResult<JobId> start_search(std::span<const size_t> segments, SearchFor wanted, Timestamp timestamp, Offset end);
+  LogResult<JobId> start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp, Offset end);
   void search_done(const OffsetForTime& job);
 
   // log_sync.cc, log.cc, log_load.cc
@@ -309,7 +309,7 @@ class Log {
   DormantLog dormant_;
   PendingLoad pending_load_;
   SyncProgress sync_;
-  Unsealed unsealed_;
+  PendingSeal pending_seal_;
   SegmentDeletionQueue deletions_;
 
   bool append_failing_ = false;                              // the last write failed

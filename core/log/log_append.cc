@@ -123,12 +123,12 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
 }
 
 void Log::apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body) {
-  const PlacedBatch placed = PlacedBatch::of(BytesView(header));
+  const StoredBatchHeader placed = StoredBatchHeader::of(BytesView(header));
   Segment& segment = active_segment();
   segment.append(placed, settings_->index_interval);
   const LeaderEpoch epoch(load_be<int32_t>(header.data() + batch_format::kLeaderEpoch));
   if (epoch > epochs_.latest() && epochs_.assign(epoch, placed.base_offset)) {
-    unsealed_.epochs_changed(placed.base_offset);
+    pending_seal_.epochs_changed(placed.base_offset);
   }
   log_end_ = placed.last_offset + 1;
   replay(producer, producers_, segment.content());
@@ -300,7 +300,7 @@ LogResult<> Log::begin_segment(Offset base) {
   if (!segments_.empty()) {
     release_preallocation();
     active_segment().content().complete_time_index();
-    unsealed_.segment_closed(active().size(), producers_, log_end_);
+    pending_seal_.segment_closed(active().size(), producers_, log_end_);
   }
   host_.files.adopt(segment->file, std::move(*file));
   segments_.push_back(std::move(segment));

@@ -154,11 +154,11 @@ void LogDirectory::sync_due() {
   if (lazy_due_) {
     lazy_due_ = false;
     closed_.clear();
-    start_lazy_round(lazy_, Log::SyncWhat::all);
+    start_lazy_round(lazy_, Log::SyncScope::all);
   } else if (!flush_now_.empty()) {
-    start_lazy_round(flush_now_, Log::SyncWhat::all);
+    start_lazy_round(flush_now_, Log::SyncScope::all);
   } else if (!closed_.empty() && now_ >= closed_due_) {
-    start_lazy_round(closed_, Log::SyncWhat::closed);
+    start_lazy_round(closed_, Log::SyncScope::closed);
   }
 }
 
@@ -191,7 +191,7 @@ bool LogDirectory::wants_sync_all(const std::vector<SyncItem>& items) const {
 }
 
 void LogDirectory::start_persisted_round() {
-  std::vector<SyncItem> items = take_items({{&dirty_, Log::SyncWhat::all}, {&names_, Log::SyncWhat::names}});
+  std::vector<SyncItem> items = take_items({{&dirty_, Log::SyncScope::all}, {&names_, Log::SyncScope::names}});
   if (items.empty()) return;
   round_began_ = now_;
   if (wants_sync_all(items)) {
@@ -204,7 +204,7 @@ void LogDirectory::start_persisted_round() {
   for (auto& part : parts) round_.push_back(jobs_.start(std::make_unique<SyncJob>(disk, std::move(part), false)));
 }
 
-void LogDirectory::start_lazy_round(std::vector<LogNumber>& logs, Log::SyncWhat what) {
+void LogDirectory::start_lazy_round(std::vector<LogNumber>& logs, Log::SyncScope what) {
   std::vector<SyncItem> items = take_items({{&logs, what}});
   if (items.empty()) return;
   const bool all = wants_sync_all(items);
@@ -261,10 +261,10 @@ void LogDirectory::job_ended(JobId id) {
   }
 }
 
-std::vector<LogNotice> LogDirectory::take_notices() {
+std::vector<LogChangeEvent> LogDirectory::take_change_events() {
   std::sort(changed_.begin(), changed_.end());
   changed_.erase(std::unique(changed_.begin(), changed_.end()), changed_.end());
-  std::vector<LogNotice> notices;
+  std::vector<LogChangeEvent> notices;
   notices.reserve(changed_.size());
   for (const LogNumber number : changed_) notices.push_back({number});
   changed_.clear();
@@ -369,7 +369,7 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
     if (checkpoint.ok()) {
       started_clean_ = stopped_clean && checkpoint->clean;
       for (PartitionCheckpoint& one : checkpoint->partitions) {
-        LogOrigin origin{.partition = one.partition,
+        CheckpointedLogState origin{.partition = one.partition,
                          .topic_id = one.topic_id,
                          .log_start = one.log_start,
                          .recovery_point = one.recovery_point,
@@ -395,11 +395,11 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
   }
   // Without our own checkpoint, Kafka's are used. They hold less, but can be trusted as much. Without either, every log
   // is read from its beginning.
-  OTTLA_TRY_DONE(read_offsets(kRecoveryPointFile, &LogOrigin::recovery_point, origins));
-  return read_offsets(kLogStartFile, &LogOrigin::log_start, origins);
+  OTTLA_TRY_DONE(read_offsets(kRecoveryPointFile, &CheckpointedLogState::recovery_point, origins));
+  return read_offsets(kLogStartFile, &CheckpointedLogState::log_start, origins);
 }
 
-IoResult<> LogDirectory::read_offsets(std::string_view file, Offset LogOrigin::*field, Origins& origins) {
+IoResult<> LogDirectory::read_offsets(std::string_view file, Offset CheckpointedLogState::*field, Origins& origins) {
   OTTLA_TRY(const auto bytes, read_if_readable(disk, file));
   if (!bytes.has_value()) {
     marks.hit(Mark::checkpoint_missing);
@@ -412,7 +412,7 @@ IoResult<> LogDirectory::read_offsets(std::string_view file, Offset LogOrigin::*
     return {};
   }
   for (const OffsetCheckpointLine& line : *lines) {
-    LogOrigin& origin = origins[line.partition];
+    CheckpointedLogState& origin = origins[line.partition];
     origin.partition = line.partition;
     origin.*field = line.offset;
   }
@@ -430,7 +430,7 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
     }
     auto partition = parse_partition_directory(entry.name);
     if (!partition.has_value() || partition->text() != entry.name) continue;
-    LogOrigin origin{.partition = *partition,
+    CheckpointedLogState origin{.partition = *partition,
                      .topic_id = {},
                      .log_start = Offset(0),
                      .recovery_point = Offset(0),
@@ -512,7 +512,7 @@ void LogDirectory::checkpoints_done(bool succeeded) {
     for (const LogNumber number : lowered) lowering_next_.push_back(number);
     if (!lowering_next_.empty()) next_checkpoint_ = std::min(next_checkpoint_, now_ + kRetryDelay);
     checkpointing_.clear();
-    if (stop_step_ == StopStep::checkpointing) stop_step_ = StopStep::stopped;  // the next startup takes longer
+    if (shutdown_phase_ == ShutdownPhase::checkpointing) shutdown_phase_ = ShutdownPhase::stopped;  // the next startup takes longer
     return;
   }
   std::erase_if(gone_, [&](const auto& one) { return one.second.checkpoint < last_checkpoint_; });
@@ -522,8 +522,8 @@ void LogDirectory::checkpoints_done(bool succeeded) {
   for (const LogNumber number : lowered) {
     if (Log* log = find(number); log != nullptr) log->recovery_point_lowered();
   }
-  if (stop_step_ == StopStep::checkpointing) {
-    stop_step_ = StopStep::stopped;
+  if (shutdown_phase_ == ShutdownPhase::checkpointing) {
+    shutdown_phase_ = ShutdownPhase::stopped;
     return;
   }
   if (std::exchange(checkpoint_again_, false) || !lowering_next_.empty()) start_checkpoint_job(false);
@@ -536,7 +536,7 @@ bool LogDirectory::is_in_checkpoint(const TopicPartition& partition, const Topic
 
 void LogDirectory::stop() {
   if (stopping()) return;
-  stop_step_ = StopStep::waiting;
+  shutdown_phase_ = ShutdownPhase::waiting;
   closing = true;
   advance_shutdown();
 }
@@ -561,24 +561,24 @@ void LogDirectory::advance_shutdown() {
   const auto any_waits = [&] {
     return std::any_of(logs_.begin(), logs_.end(), [](const auto& one) { return one.second->waits_for_jobs(); });
   };
-  if (stop_step_ == StopStep::waiting) {
+  if (shutdown_phase_ == ShutdownPhase::waiting) {
     if (syncing() || checkpoint_job_.has_value() || any_waits()) return;
-    stop_step_ = StopStep::syncing;
+    shutdown_phase_ = ShutdownPhase::syncing;
     sync();
   }
-  if (stop_step_ == StopStep::syncing) {
+  if (shutdown_phase_ == ShutdownPhase::syncing) {
     if (syncing() || any_waits()) return;
     if (!dirty_.empty() || !lazy_.empty() || !names_.empty()) {
       // A sync failed, and its batches were written again to a new file.
       sync();
       if (syncing()) return;
     }
-    stop_step_ = StopStep::sealing;
+    shutdown_phase_ = ShutdownPhase::sealing;
     seal_all();
   }
-  if (stop_step_ == StopStep::sealing) {
+  if (shutdown_phase_ == ShutdownPhase::sealing) {
     if (any_waits()) return;
-    stop_step_ = StopStep::checkpointing;
+    shutdown_phase_ = ShutdownPhase::checkpointing;
     start_checkpoint_job(true);
   }
 }

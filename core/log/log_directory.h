@@ -56,7 +56,7 @@ struct LogDirectoryOptions {
 };
 
 // Something happened to this log that the directory's owner may react to. The log itself shows what.
-struct LogNotice {
+struct LogChangeEvent {
   LogNumber log{0};
 };
 
@@ -104,13 +104,13 @@ class LogDirectory final : public LogHost {
   void write_checkpoints();
   // Returns false and leaves the result alone when the job is not this directory's.
   bool completed(JobId id, JobResult&& result);
-  std::vector<LogNotice> take_notices();
+  std::vector<LogChangeEvent> take_change_events();
 
   // --- Stop. Jobs sync, seal and checkpoint everything. The process may end when stopped(). Appends and truncations
   // fail with not_ready from here on.
   void stop();
-  [[nodiscard]] bool stopping() const { return stop_step_ != StopStep::none; }
-  [[nodiscard]] bool stopped() const { return stop_step_ == StopStep::stopped; }
+  [[nodiscard]] bool stopping() const { return shutdown_phase_ != ShutdownPhase::none; }
+  [[nodiscard]] bool stopped() const { return shutdown_phase_ == ShutdownPhase::stopped; }
 
   // To be called when a job of a log ended whose result goes elsewhere: a compaction pass.
   void job_ended(JobId id);
@@ -130,16 +130,16 @@ class LogDirectory final : public LogHost {
   static constexpr Duration kRetryDelay = Duration::from_s(1);
 
   // The contents of the checkpoints, by partition.
-  using Origins = std::map<TopicPartition, LogOrigin>;
+  using Origins = std::map<TopicPartition, CheckpointedLogState>;
   IoResult<> drop_own_files_after_kafka();
   IoResult<> read_checkpoints(Origins& origins);
-  IoResult<> read_offsets(std::string_view file, Offset LogOrigin::*field, Origins& origins);
+  IoResult<> read_offsets(std::string_view file, Offset CheckpointedLogState::*field, Origins& origins);
   IoResult<> add_dormant(Origins& origins);
   IoResult<> remove_clean_shutdown_file();
-  using Syncing = std::pair<std::vector<LogNumber>*, Log::SyncWhat>;
+  using Syncing = std::pair<std::vector<LogNumber>*, Log::SyncScope>;
   std::vector<SyncItem> take_items(std::initializer_list<Syncing> queues);
   void start_persisted_round();
-  void start_lazy_round(std::vector<LogNumber>& logs, Log::SyncWhat what);
+  void start_lazy_round(std::vector<LogNumber>& logs, Log::SyncScope what);
   void unlink_what_is_due();
   [[nodiscard]] bool wants_sync_all(const std::vector<SyncItem>& items) const;
   void sync_done(SyncJob& job);
@@ -194,8 +194,8 @@ class LogDirectory final : public LogHost {
   Instant next_checkpoint_;
   Instant next_expiry_;
   bool started_clean_ = false;
-  enum class StopStep : uint8_t { none, waiting, syncing, sealing, checkpointing, stopped };
-  StopStep stop_step_ = StopStep::none;
+  enum class ShutdownPhase : uint8_t { none, waiting, syncing, sealing, checkpointing, stopped };
+  ShutdownPhase shutdown_phase_ = ShutdownPhase::none;
   Instant round_began_;  // the last one over `persisted` logs
   std::optional<Duration> round_time_;
 };

@@ -27,7 +27,7 @@ LogResult<> Log::truncate_to(Offset end) {
   OTTLA_TRY_DONE(check_ready());
   if (end < log_start_) return Failure(LogError::offset_out_of_range);
   if (end >= log_end_) {
-    if (epochs_.truncate_end(std::max(end, log_end_))) unsealed_.epochs_changed(log_end_);
+    if (epochs_.truncate_end(std::max(end, log_end_))) pending_seal_.epochs_changed(log_end_);
     return {};
   }
   schedule_load({.truncate_to = end});
@@ -156,7 +156,7 @@ void Log::loaded(LoadJob& job) {
   pending_load_.done();
   dormant_ = {};
   sync_.set_end(log_end_);
-  unsealed_.loaded(output.epochs_unsaved_from, std::move(output.windows));
+  pending_seal_.loaded(output.epochs_unsaved_from, std::move(output.windows));
 
   if (plan.rewrite) {
     rewrite_unsynced(plan.rewrite_end);
@@ -243,7 +243,7 @@ std::optional<ProducerBatch> producer_of(const UnsyncedBatch& batch) {
 // them. Producers that wait for durable_end never notice.
 void Log::rewrite_unsynced(std::optional<Offset> end) {
   for (const UnsyncedBatch& batch : sync_.batches().take()) {
-    const PlacedBatch placed = PlacedBatch::of(BytesView(batch.header));
+    const StoredBatchHeader placed = StoredBatchHeader::of(BytesView(batch.header));
     if (batch.base_offset < log_end_) continue;  // it is in the log
     if (end.has_value() && placed.last_offset >= *end) break;
     const BytesView parts[] = {BytesView(batch.header), batch.body};
@@ -314,7 +314,7 @@ bool Log::unload(Instant now) {
   segments_ = decltype(segments_)();
   epochs_ = {};
   producers_ = ProducerState(settings_->producers_max);
-  unsealed_ = {};
+  pending_seal_ = {};
   sync_.batches() = {};
   state_ = LogState::dormant;
   host_.marks.hit(Mark::unloaded);

@@ -143,7 +143,7 @@ LogResult<JobId> Log::start_offset_for_time(Timestamp timestamp, Offset end) {
     // A segment may reach the timestamp only with records below the log start. Then the next segment has the record.
     if (segments.size() == OffsetForTime::kPartsMax) break;
   }
-  return start_search(segments, SearchFor::first, timestamp, end);
+  return start_search(segments, TimestampSearch::first, timestamp, end);
 }
 
 // For a segment that lies whole within the bounds, its latest timestamp is known, so the best one of those is enough.
@@ -172,10 +172,10 @@ LogResult<JobId> Log::start_latest_record(Offset end) {
     const SegmentIndexes* indexes = segments_[index]->content().indexes();
     if (indexes != nullptr) known = std::max(known, OffsetForTime::known_latest(*indexes, log_start_, end));
   }
-  return start_search(segments, SearchFor::latest, known, end);
+  return start_search(segments, TimestampSearch::latest, known, end);
 }
 
-LogResult<JobId> Log::start_search(std::span<const size_t> segments, SearchFor wanted, Timestamp timestamp,
+LogResult<JobId> Log::start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp,
                                    Offset end) {
   std::vector<OffsetForTime::Part> parts;
   for (const size_t index : segments) {

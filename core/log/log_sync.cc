@@ -8,21 +8,21 @@
 
 namespace ottla {
 
-bool Log::has_unsynced(SyncWhat what) const {
-  if (what == SyncWhat::all) return dirty();
-  if (what == SyncWhat::names) return sync_.names_dirty();
+bool Log::has_unsynced(SyncScope what) const {
+  if (what == SyncScope::all) return dirty();
+  if (what == SyncScope::names) return sync_.names_dirty();
   return std::any_of(segments_.begin(), segments_.end() - 1, [](const auto& segment) { return segment->dirty; });
 }
 
-SyncItem Log::sync_item(SyncWhat what) {
+SyncItem Log::sync_item(SyncScope what) {
   SyncItem item;
   item.log = number_;
   item.generation = generation_;
   item.end = synced_end();
-  if (what == SyncWhat::all) item.end = log_end_;
-  if (what == SyncWhat::closed) item.end = std::min(active().base(), log_end_);
+  if (what == SyncScope::all) item.end = log_end_;
+  if (what == SyncScope::closed) item.end = std::min(active().base(), log_end_);
   for (const auto& segment : segments_) {
-    const bool wanted = what == SyncWhat::all || (what == SyncWhat::closed && segment != segments_.back());
+    const bool wanted = what == SyncScope::all || (what == SyncScope::closed && segment != segments_.back());
     if (!wanted || !segment->dirty) continue;
     // It has been open since it was written: the system reports a failed write-back only to files that were open then.
     auto file = host_.files.use(segment->file, Access::read_write, [&] { return path_of(*segment); });
@@ -32,9 +32,9 @@ SyncItem Log::sync_item(SyncWhat what) {
     item.bases.push_back(segment->base());
     item.files.push_back(std::move(*file));
   }
-  if (what != SyncWhat::names) deletions_.take_unsynced(item.files);
+  if (what != SyncScope::names) deletions_.take_unsynced(item.files);
   if (sync_.names_dirty()) item.folder = folder();
-  sync_.begin(host_.files, what == SyncWhat::all, item);
+  sync_.begin(host_.files, what == SyncScope::all, item);
   return item;
 }
 
@@ -88,7 +88,7 @@ void Log::sync_failed() {
 
 PartitionCheckpoint Log::checkpoint() const {
   const Offset recovery_point =
-      pending_load_.bounded(std::min(synced_end(), unsealed_.epochs_from().value_or(synced_end())));
+      pending_load_.bounded(std::min(synced_end(), pending_seal_.epochs_from().value_or(synced_end())));
   const bool open = !segments_.empty();
   // Only a ready log may record its end, or a dormant one that knows it exactly. Recovery trusts that end after a clean
   // shutdown: it would truncate what lies above, and make no names and bytes below durable. But a log that nobody
@@ -127,7 +127,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
   // A log without a single append needs no files: the next startup is as quick without them.
   const bool blank = log_start_ == log_end_ && segments_.size() == 1 && active().empty() && producers_.empty();
   const bool closes_active = all && !blank;
-  if (closes_active) unsealed_.take_snapshot(producers_, log_end_);
+  if (closes_active) pending_seal_.take_snapshot(producers_, log_end_);
   if (all) release_preallocation();
   for (const auto& segment : segments_) {
     const bool active = segment == segments_.back();
@@ -152,7 +152,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
   }
   input.notes_to_unlink = notes_to_unlink(input.segments, input.to_unlink);
   if (input.indexes.empty() && input.to_unlink.empty() && input.notes_to_unlink.empty() &&
-      !unsealed_.snapshot_waits() && !unsealed_.side_file_changed() && !unsealed_.epochs_from().has_value()) {
+      !pending_seal_.snapshot_waits() && !pending_seal_.side_file_changed() && !pending_seal_.epochs_from().has_value()) {
     return nullptr;
   }
   BytesBuffer bytes;
@@ -167,28 +167,28 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
     // A crash may leave less of a segment that is not synced, so recovery has to read that one.
     if (sealed && (segment->end() <= synced_end() || all)) input.side.segments.push_back(segment->content().summary());
   }
-  if (const auto& snapshot = unsealed_.snapshot(); snapshot.has_value()) {
+  if (const auto& snapshot = pending_seal_.snapshot(); snapshot.has_value()) {
     if (!snapshot->written) input.snapshot.emplace(snapshot->offset, snapshot->bytes);
     input.side.windows_offset = snapshot->offset;
     input.side.windows = snapshot->windows;
   }
-  unsealed_.side_file_taken();
+  pending_seal_.side_file_taken();
   return std::make_unique<SealJob>(std::move(input));
 }
 
 // Compaction's replacement notes of segments that the side file will list. None while a pass runs, because it may write
 // one at any moment; and none of a segment whose originals are still there.
 std::vector<Offset> Log::notes_to_unlink(const std::vector<Offset>& sealing, const std::vector<Offset>& unlinking) {
-  unsealed_.listed(sealing);
+  pending_seal_.listed(sealing);
   if (compaction_cancelled_ != nullptr) return {};
   std::vector<Offset> notes;
   for (size_t index = 0; index < segments_.size(); ++index) {
     const Offset base = segments_[index]->base();
     const Offset end = index + 1 < segments_.size() ? segments_[index + 1]->base() : log_end_;
-    if (unsealed_.may_have_note(base) && !deletions_.any_between(base, end, unlinking)) notes.push_back(base);
+    if (pending_seal_.may_have_note(base) && !deletions_.any_between(base, end, unlinking)) notes.push_back(base);
   }
-  unsealed_.notes_unlinked(notes);
-  unsealed_.forget_notes_below(segments_.front()->base());
+  pending_seal_.notes_unlinked(notes);
+  pending_seal_.forget_notes_below(segments_.front()->base());
   return notes;
 }
 
@@ -196,27 +196,27 @@ void Log::sealed(SealJob& job) {
   const SealJob::Input& input = job.input();
   if (job.error().has_value()) {
     // The next tick tries again. Only the time that recovery takes depends on these files.
-    unsealed_.change_side_file();
+    pending_seal_.change_side_file();
     deletions_.unlinking_failed();
     host_.sink.warn("cannot write the index and checkpoint files of a log",
                     {{"error", describe(*job.error(), input.folder)}});
     return;
   }
   deletions_.unlinked(input.to_unlink);
-  if (input.generation != generation_) return unsealed_.change_side_file();
+  if (input.generation != generation_) return pending_seal_.change_side_file();
   for (const auto& segment : segments_) {
     if (std::find(input.segments.begin(), input.segments.end(), segment->base()) == input.segments.end()) continue;
     const auto listed = std::find_if(input.side.segments.begin(), input.side.segments.end(),
                                      [&](const SegmentSummary& summary) { return summary.base == segment->base(); });
     if (listed == input.side.segments.end()) {
-      unsealed_.change_side_file();
+      pending_seal_.change_side_file();
     } else if (listed->size == segment->size() && listed->chunks == segment->content().sums().all()) {
       // (Otherwise the active segment has grown since, or compaction replaced a closed one. It is written again.)
       segment->set_sealed(true);
     }
   }
-  if (input.snapshot.has_value()) unsealed_.snapshot_written(input.snapshot->first);
-  unsealed_.epochs_written(epochs_, *input.epochs, input.epochs_end);
+  if (input.snapshot.has_value()) pending_seal_.snapshot_written(input.snapshot->first);
+  pending_seal_.epochs_written(epochs_, *input.epochs, input.epochs_end);
 }
 
 }  // namespace ottla

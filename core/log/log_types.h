@@ -81,7 +81,7 @@ struct SyncItem {
 };
 
 // What startup knows of a log from the checkpoints, before it opens any of its files.
-struct LogOrigin {
+struct CheckpointedLogState {
   TopicPartition partition;
   TopicId topic_id;
   Offset log_start;

@@ -9,7 +9,7 @@ namespace ottla {
 // Applies a batch that is in the log, after an append or during a scan.
 inline void replay(const std::optional<ProducerBatch>& batch, ProducerState& producers, SegmentContent& content) {
   if (!batch.has_value()) return;
-  const std::optional<EndedTransaction> ended = producers.apply(*batch);
+  const std::optional<CompletedTransaction> ended = producers.apply(*batch);
   if (!ended.has_value() || !ended->aborted) return;
   content.append_aborted({.producer_id = ended->producer_id,
                           .first_offset = ended->first_offset,

@@ -77,18 +77,18 @@ const ProducerState::Batch* ProducerState::Window::with_sequences(Sequence first
 
 // A producer with a new epoch is a new producer with the same id: it starts at sequence 0, and older batches are not
 // its own.
-void ProducerState::Producer::enter_epoch(ProducerEpoch now) {
+void ProducerState::Producer::update_epoch(ProducerEpoch now) {
   if (epoch == now) return;
   epoch = now;
   window.count = 0;
 }
 
-LogResult<ProducerVerdict> ProducerState::check(const ProducerBatch& batch, BatchOrigin origin, VerificationGuard guard,
+LogResult<ProducerCheckResult> ProducerState::check(const ProducerBatch& batch, BatchOrigin origin, VerificationGuard guard,
                                                 bool verification_required) const {
-  if (origin == BatchOrigin::replication) return ProducerVerdict{};
+  if (origin == BatchOrigin::replication) return ProducerCheckResult{};
   if (batch.marker) {
     OTTLA_TRY_DONE(check_marker(batch));
-    return ProducerVerdict{};
+    return ProducerCheckResult{};
   }
   const Producer* producer = producers_.find(batch.producer_id);
   if (producer == nullptr) {
@@ -96,7 +96,7 @@ LogResult<ProducerVerdict> ProducerState::check(const ProducerBatch& batch, Batc
   } else {
     if (origin == BatchOrigin::client && batch.epoch == producer->epoch) {
       if (const Batch* sent = producer->window.with_sequences(batch.first_sequence, batch.last_sequence)) {
-        return ProducerVerdict{ProducerVerdict::Duplicate{sent->first_offset(), sent->last_offset, sent->timestamp}};
+        return ProducerCheckResult{ProducerCheckResult::Duplicate{sent->first_offset(), sent->last_offset, sent->timestamp}};
       }
     }
     if (batch.epoch < producer->epoch) return Failure(LogError::invalid_producer_epoch);
@@ -108,7 +108,7 @@ LogResult<ProducerVerdict> ProducerState::check(const ProducerBatch& batch, Batc
   if (producer != nullptr && producer->in_transaction() && !batch.transactional) {
     return Failure(LogError::invalid_transaction);
   }
-  return ProducerVerdict{};
+  return ProducerCheckResult{};
 }
 
 LogResult<> ProducerState::check_marker(const ProducerBatch& batch) const {
@@ -158,14 +158,14 @@ LogResult<> ProducerState::check_verified(ProducerId producer, ProducerEpoch epo
   return {};
 }
 
-std::optional<EndedTransaction> ProducerState::apply(const ProducerBatch& batch) {
+std::optional<CompletedTransaction> ProducerState::apply(const ProducerBatch& batch) {
   OTTLA_ASSERT(batch.producer_id.value() >= 0, batch.producer_id);
   OTTLA_ASSERT(batch.first_offset >= map_end_, batch.first_offset, map_end_);
   map_end_ = batch.last_offset + 1;
   if (batch.control && !batch.marker) return std::nullopt;
   if (batch.transactional || batch.marker) verifications_.erase(batch.producer_id);
   Producer& producer = *producers_.try_emplace(batch.producer_id).first;
-  producer.enter_epoch(batch.epoch);
+  producer.update_epoch(batch.epoch);
   producer.last_timestamp = batch.timestamp;
   if (batch.marker) return apply_marker(batch, producer);
   apply_data(batch, producer);
@@ -182,17 +182,17 @@ void ProducerState::apply_data(const ProducerBatch& batch, Producer& producer) {
   open_.push_back({batch.first_offset, batch.producer_id});
 }
 
-std::optional<EndedTransaction> ProducerState::apply_marker(const ProducerBatch& batch, Producer& producer) {
+std::optional<CompletedTransaction> ProducerState::apply_marker(const ProducerBatch& batch, Producer& producer) {
   producer.coordinator_epoch = batch.marker->coordinator_epoch;
   if (!producer.in_transaction()) return std::nullopt;
-  const EndedTransaction ended{batch.producer_id, producer.transaction_first_offset, batch.last_offset,
+  const CompletedTransaction ended{batch.producer_id, producer.transaction_first_offset, batch.last_offset,
                                !batch.marker->commit};
   producer.transaction_first_offset = Offset(-1);
   const size_t closed = std::erase_if(open_, [&](const OpenTransaction& open) {
     return open.first_offset == ended.first_offset && open.producer_id == batch.producer_id;
   });
   OTTLA_ASSERT(closed == 1, closed, batch.producer_id);
-  decided_.push_back(ended);
+  unreplicated_.push_back(ended);
   return ended;
 }
 
@@ -233,23 +233,23 @@ bool ProducerState::has_open_transaction(ProducerId producer, ProducerEpoch epoc
   return known != nullptr && known->in_transaction() && known->epoch == epoch;
 }
 
-std::optional<Offset> ProducerState::first_unstable(Offset high_watermark) const {
+std::optional<Offset> ProducerState::first_unstable_offset(Offset high_watermark) const {
   std::optional<Offset> first;
   if (!open_.empty()) first = open_.front().first_offset;
-  for (const EndedTransaction& ended : decided_) {
+  for (const CompletedTransaction& ended : unreplicated_) {
     if (ended.last_offset >= high_watermark && (!first || ended.first_offset < *first)) first = ended.first_offset;
   }
   return first;
 }
 
-void ProducerState::forget_decided(Offset high_watermark) {
-  const auto kept = std::partition_point(decided_.begin(), decided_.end(), [&](const EndedTransaction& ended) {
+void ProducerState::remove_replicated_transactions(Offset high_watermark) {
+  const auto kept = std::partition_point(unreplicated_.begin(), unreplicated_.end(), [&](const CompletedTransaction& ended) {
     return ended.last_offset < high_watermark;
   });
-  decided_.erase(decided_.begin(), kept);
+  unreplicated_.erase(unreplicated_.begin(), kept);
 }
 
-Offset ProducerState::last_stable_after(const EndedTransaction& ended) const {
+Offset ProducerState::last_stable_after(const CompletedTransaction& ended) const {
   return open_.empty() ? ended.last_offset + 1 : open_.front().first_offset;
 }
 
@@ -274,7 +274,7 @@ std::vector<ProducerView> ProducerState::late_transactions(Timestamp now, Durati
 }
 
 void ProducerState::truncate_start(Offset log_start) {
-  forget_decided(log_start);
+  remove_replicated_transactions(log_start);
   map_end_ = std::max(map_end_, log_start);
 }
 

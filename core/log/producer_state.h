@@ -2,7 +2,7 @@
 // transaction's records stay hidden until it ends. These are Kafka's rules (ProducerStateManager), without files: the
 // log checks a batch before it writes it, and applies it afterwards, in the order of offsets.
 //
-//   OTTLA_TRY(const ProducerVerdict verdict, producers.check(batch, origin));
+//   OTTLA_TRY(const ProducerCheckResult verdict, producers.check(batch, origin));
 //   if (verdict.duplicate) return the original offsets;
 //   ...write...
 //   const auto ended = producers.apply(batch);           // a marker ended a transaction
@@ -64,7 +64,7 @@ struct ProducerBatch {
 // response to the state at the time of the request: a marker or a newer epoch in between invalidates it. 0: none.
 using VerificationGuard = StrongId<struct VerificationGuardTag, uint64_t>;
 
-struct ProducerVerdict {
+struct ProducerCheckResult {
   struct Duplicate {
     Offset first_offset;
     Offset last_offset;
@@ -76,13 +76,13 @@ struct ProducerVerdict {
       duplicate;  // one of the last kProducerWindow batches was sent again: it is acknowledged, not appended
 };
 
-struct EndedTransaction {
+struct CompletedTransaction {
   ProducerId producer_id = kNoProducer;
   Offset first_offset;
   Offset last_offset;  // the marker's
   bool aborted = false;
 
-  friend bool operator==(const EndedTransaction&, const EndedTransaction&) = default;
+  friend bool operator==(const CompletedTransaction&, const CompletedTransaction&) = default;
 };
 
 // For DescribeProducers and compaction.
@@ -104,11 +104,11 @@ class ProducerState {
 
   // Whether this batch may be appended now. Changes nothing. A client's batch that opens a transaction needs a `guard`
   // when `verification_required`, as in Kafka.
-  [[nodiscard]] LogResult<ProducerVerdict> check(const ProducerBatch& batch, BatchOrigin origin,
+  [[nodiscard]] LogResult<ProducerCheckResult> check(const ProducerBatch& batch, BatchOrigin origin,
                                                  VerificationGuard guard = VerificationGuard(0),
                                                  bool verification_required = false) const;
   // To be called when the batch was written at its offsets. Allocates only for a new producer.
-  std::optional<EndedTransaction> apply(const ProducerBatch& batch);
+  std::optional<CompletedTransaction> apply(const ProducerBatch& batch);
 
   // Makes a guard for a producer that wants to open a transaction here; 0 when its transaction is open already, or its
   // epoch is an old one. Many producers may start a verification and never return. So when producers_max guards are
@@ -125,12 +125,12 @@ class ProducerState {
 
   // The first offset that readers of committed data must not see yet: the start of the earliest transaction that is
   // open, or whose marker is not below the high watermark. None when all are decided.
-  [[nodiscard]] std::optional<Offset> first_unstable(Offset high_watermark) const;
+  [[nodiscard]] std::optional<Offset> first_unstable_offset(Offset high_watermark) const;
   // The high watermark rose: decided transactions below it are forgotten.
-  void forget_decided(Offset high_watermark);
-  [[nodiscard]] size_t decided_count() const { return decided_.size(); }
+  void remove_replicated_transactions(Offset high_watermark);
+  [[nodiscard]] size_t unreplicated_transaction_count() const { return unreplicated_.size(); }
   // The last stable offset once `ended` is done. An aborted index stores it beside the abort.
-  [[nodiscard]] Offset last_stable_after(const EndedTransaction& ended) const;
+  [[nodiscard]] Offset last_stable_after(const CompletedTransaction& ended) const;
 
   // Forgets producers without an open transaction whose last batch is `expiration` old. Returns how many.
   size_t expire(Timestamp now, Duration expiration);
@@ -192,7 +192,7 @@ class ProducerState {
     Window window;
 
     [[nodiscard]] bool in_transaction() const { return transaction_first_offset >= Offset(0); }
-    void enter_epoch(ProducerEpoch now);
+    void update_epoch(ProducerEpoch now);
   };
   struct Verification {
     VerificationGuard guard{0};
@@ -207,14 +207,14 @@ class ProducerState {
   [[nodiscard]] LogResult<> check_sequence(const ProducerBatch& batch) const;
   [[nodiscard]] bool is_verified(ProducerId producer, ProducerEpoch epoch, VerificationGuard guard) const;
   void apply_data(const ProducerBatch& batch, Producer& producer);
-  std::optional<EndedTransaction> apply_marker(const ProducerBatch& batch, Producer& producer);
+  std::optional<CompletedTransaction> apply_marker(const ProducerBatch& batch, Producer& producer);
   static ProducerView view(ProducerId id, const Producer& producer);
 
   size_t producers_max_;
   HashMap<ProducerId, Producer> producers_;
   HashMap<ProducerId, Verification> verifications_;
   std::vector<OpenTransaction> open_;      // by first offset
-  std::vector<EndedTransaction> decided_;  // whose end is not below the high watermark yet; by last offset
+  std::vector<CompletedTransaction> unreplicated_;  // whose end is not below the high watermark yet; by last offset
   Offset map_end_{0};
   uint64_t next_guard_ = 1;
 };

@@ -119,7 +119,7 @@ class Replica {
   LogResult<> delete_records(Offset offset);
 
   // For the state machines that are built on internal topics. Lives as long as the replica. Its observer is called from
-  // ReplicaManager::take_notices().
+  // ReplicaManager::take_change_events().
   ReplicatedLog& replicated();
 
  private:

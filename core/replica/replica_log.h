@@ -1,5 +1,5 @@
 // A replica as the log that a state machine is built on (replicated_log.h). Its observer is notified of changes by
-// notify_observer(), which only ReplicaManager::take_notices() calls.
+// notify_observer(), which only ReplicaManager::take_change_events() calls.
 #pragma once
 
 #include <optional>

@@ -152,7 +152,7 @@ bool ReplicaManager::completed(JobId id, JobResult&& result) {
 // Replicas get the directories' notices at once, so that none of them lags behind its log.
 void ReplicaManager::collect(std::optional<JobId> job) {
   for (const Directory& directory : directories_) {
-    for (const LogNotice& notice : directory.logs->take_notices()) {
+    for (const LogChangeEvent& notice : directory.logs->take_change_events()) {
       Replica* replica = find(notice.log);
       if (replica == nullptr) {
         context_.changed.push_back(notice.log);
@@ -166,7 +166,7 @@ void ReplicaManager::collect(std::optional<JobId> job) {
   }
 }
 
-std::span<const ReplicaNotice> ReplicaManager::take_notices() {
+std::span<const ReplicaNotice> ReplicaManager::take_change_events() {
   collect(std::nullopt);
   notices_.clear();
   for (const LogNumber number : context_.changed) notices_.push_back({number});

@@ -4,7 +4,7 @@
 // in them, and everything else is left as it lies. From then on the partitions follow the image: one that appears gets
 // a log, one that goes is deleted, and a leader begins its epoch.
 //
-// Turn: tick() with the time; apply() when the image changed; take_notices() for what changed; sync() and
+// Turn: tick() with the time; apply() when the image changed; take_change_events() for what changed; sync() and
 // drain_messages() after the turn's appends. Jobs' results come to completed(), and other brokers' messages to
 // receive().
 //
@@ -96,7 +96,7 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   // The replicas that changed since the last call, each once, in the order in which they first did. There may be
   // numbers that find() does not know: of the metadata log, and of replicas that have gone. Notifies the observers of
   // replicated logs too. Valid until the next call.
-  std::span<const ReplicaNotice> take_notices();
+  std::span<const ReplicaNotice> take_change_events();
 
   // --- Replication
 

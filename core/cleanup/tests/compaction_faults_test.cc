@@ -69,7 +69,7 @@ void expect_the_same_log(const FakeLog::Content& before, const FakeLog::Content&
     ASSERT_EQ(found->second, record) << what;
   }
   EXPECT_LE(after.uncommitted.size(), before.uncommitted.size()) << what;
-  EXPECT_EQ(after.producers.first_unstable(after.end), std::nullopt) << what;
+  EXPECT_EQ(after.producers.first_unstable_offset(after.end), std::nullopt) << what;
   for (const ProducerView& producer : before.producers.producers()) {
     const auto view = after.producers.find(producer.producer_id);
     ASSERT_TRUE(view.has_value()) << what;

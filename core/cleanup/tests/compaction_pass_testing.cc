@@ -86,7 +86,7 @@ void FakeLog::end_transaction(ProducerId producer, bool commit) {
 void FakeLog::append(BytesView batch) {
   const BatchView parsed = BatchView::only(batch).value();
   bytes_.append(batch);
-  content_.append(PlacedBatch::of(batch), 4096);
+  content_.append(StoredBatchHeader::of(batch), 4096);
   if (parsed.has_producer()) {
     const auto ended = producers_.apply(ProducerBatch::of(parsed).value());
     if (ended.has_value() && ended->aborted) {
@@ -196,7 +196,7 @@ FakeLog::Content FakeLog::read(Disk& disk) {
   content.file_count = bases.size();
   std::vector<Bytes> files;
   std::vector<std::pair<Offset, BatchView>> batches;
-  std::vector<EndedTransaction> ended;
+  std::vector<CompletedTransaction> ended;
   Offset end(0);
   for (size_t i = 0; i < bases.size(); ++i) {
     auto bytes = read_whole_file(disk, path_of(bases[i], kLogSuffix), limits::kSegmentSizeMax);
@@ -222,7 +222,7 @@ FakeLog::Content FakeLog::read(Disk& disk) {
   for (const auto& [base, batch] : batches) {
     if (batch.attributes().control()) continue;
     bool is_aborted = false;
-    for (const EndedTransaction& one : ended) {
+    for (const CompletedTransaction& one : ended) {
       is_aborted |= batch.attributes().transactional() && one.aborted && one.producer_id == batch.producer_id() &&
                     base >= one.first_offset && base < one.last_offset;
     }

@@ -42,7 +42,7 @@ TEST(Compaction, removes_aborted_data_and_keeps_the_marker_until_its_horizon) {
   content = FakeLog::read(disk);
   EXPECT_EQ(content.batches.size(), 3U);
   EXPECT_EQ(offsets(content.records), (Offsets{0, 3}));
-  EXPECT_EQ(content.producers.first_unstable(content.end), std::nullopt) << "no transaction is left open";
+  EXPECT_EQ(content.producers.first_unstable_offset(content.end), std::nullopt) << "no transaction is left open";
 }
 
 TEST(Compaction, finds_the_marker_of_an_abort_in_a_later_segment) {

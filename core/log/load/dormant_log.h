@@ -18,7 +18,7 @@ struct DormantLog {
   };
 
   // As found at the startup of a data directory.
-  static DormantLog found(const LogOrigin& origin) {
+  static DormantLog found(const CheckpointedLogState& origin) {
     if (origin.exact.has_value()) return of(*origin.exact, Since::clean_shutdown, false);
     DormantLog log;
     if (!origin.synced.has_value()) return log;

@@ -45,7 +45,7 @@ std::vector<RecoveryTruncation> truncations_of(const PartitionFiles& files, cons
 }  // namespace
 
 FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles& files, Offset log_start, Marks& marks,
-                                     ReadLog& read) {
+                                     LoadState& read) {
   LoadedLog& log = read.log;
   FileOperations changes;
   std::vector<Offset> dropped = plan.dropped;
@@ -106,7 +106,7 @@ FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles
   return changes;
 }
 
-FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files, ReadLog& read) {
+FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files, LoadState& read) {
   FileOperations changes;
   for (const Offset base : bases) changes.push_back({.kind = Kind::unlink_segment, .at = base});
   changes.push_back({.kind = Kind::unlink_side_file});
@@ -126,7 +126,7 @@ FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const
   return changes;
 }
 
-void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, ReadLog& read, FileOperations& changes) {
+void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, LoadState& read, FileOperations& changes) {
   LoadedLog& log = read.log;
   for (const Offset at : files.snapshots) {
     if (at > newest_snapshot) changes.push_back({.kind = Kind::unlink_snapshot, .at = at});
@@ -154,12 +154,12 @@ void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, ReadL
   changes.push_back({.kind = Kind::write_side_file, .bytes = bytes.freeze()});
 }
 
-void sync_now(Offset base, ReadLog& read, FileOperations& changes) {
+void sync_now(Offset base, LoadState& read, FileOperations& changes) {
   changes.push_back({.kind = Kind::sync_file, .at = base});
   std::erase(read.unsynced, base);
 }
 
-void sync_what_was_read(const ReadLog& read, FileOperations& changes) {
+void sync_what_was_read(const LoadState& read, FileOperations& changes) {
   for (const Offset base : read.unsynced) changes.push_back({.kind = Kind::sync_file, .at = base});
 }
 

@@ -39,7 +39,7 @@ using FileOperations = std::vector<FileOperation>;
 
 // The state of a load after the batches are read. The functions below bring it up to date with the changes that they
 // list.
-struct ReadLog {
+struct LoadState {
   LoadedLog log;
   std::vector<Offset> unsynced;              // segments that were read, and may be in the page cache alone
   std::optional<SideFileContent> side_file;  // a plan points into it, and is over once this is changed
@@ -47,18 +47,18 @@ struct ReadLog {
 
 // Recovery: the log ends inside a file that continues, or before files that follow.
 FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles& files, Offset log_start, Marks& marks,
-                                     ReadLog& read);
+                                     LoadState& read);
 
 struct Truncation {
   int64_t served_end = 0;  // readers have slices of the last segment's file up to here
   bool rewrite = false;    // a sync failed, so that no file is trusted beyond what was synced before
 };
 FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFiles& files, const Truncation& truncation,
-                                       Marks& marks, ReadLog& read);
+                                       Marks& marks, LoadState& read);
 
 // Drops everything: the log restarts empty at `start`, empty. `bases` are the segments in the folder, in the order of
 // their deletion.
-FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files, ReadLog& read);
+FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files, LoadState& read);
 
 // Makes one change. `open` holds the files that were read.
 IoResult<> apply(const FileOperation& change, const PartitionDirectory& folder, const std::vector<OpenSegment>& open);
@@ -66,8 +66,8 @@ IoResult<> apply(const FileOperation& change, const PartitionDirectory& folder, 
 // --- Shared by recovery and truncation
 
 // Drops what snapshots, epochs and the side file say of offsets at or above the log end.
-void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, ReadLog& read, FileOperations& changes);
-void sync_now(Offset base, ReadLog& read, FileOperations& changes);
-void sync_what_was_read(const ReadLog& read, FileOperations& changes);
+void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, LoadState& read, FileOperations& changes);
+void sync_now(Offset base, LoadState& read, FileOperations& changes);
+void sync_what_was_read(const LoadState& read, FileOperations& changes);
 
 }  // namespace ottla

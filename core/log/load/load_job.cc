@@ -90,7 +90,7 @@ LoadJob::Next LoadJob::plan_recovery() {
     OTTLA_TRY(active_indexes, read_active_indexes(folder_, *input_.exact, *auxiliary.side_file));
   }
   auxiliary.active_indexes_are_valid = active_indexes != nullptr;
-  const KnownEnds known{.log_start = input_.log_start,
+  const CheckpointedOffsets known{.log_start = input_.log_start,
                         .trusted_end = input_.trusted_end,
                         .exact = input_.exact,
                         .is_reload = input_.is_reload,

@@ -105,7 +105,7 @@ class LoadJob final : public Job {
   LoadPlan plan_;
   std::optional<Offset> whole_snapshot_;  // the one that producer state started from
   std::unique_ptr<LogReplay> replay_;
-  ReadLog read_;
+  LoadState read_;
   std::vector<OpenSegment> open_;
   FileOperations changes_;  // still to be made, the next one last
   std::optional<LoadError> error_;

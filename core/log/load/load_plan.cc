@@ -40,7 +40,7 @@ namespace {
 class RecoveryPlanner {
  public:
   RecoveryPlanner(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
-                  const KnownEnds& known, Marks& marks)
+                  const CheckpointedOffsets& known, Marks& marks)
       : folder_(folder), files_(files), side_file_(auxiliary.side_file), known_(known), marks_(marks) {
     plan_.trusted_end = known.trusted_end;
     plan_.has_side_file = side_file_ != nullptr;
@@ -201,7 +201,7 @@ class RecoveryPlanner {
   const std::string& folder_;
   const PartitionFiles& files_;
   const SideFileContent* const side_file_;
-  const KnownEnds& known_;
+  const CheckpointedOffsets& known_;
   Marks& marks_;
   LoadPlan plan_;
 };
@@ -209,7 +209,7 @@ class RecoveryPlanner {
 }  // namespace
 
 LoadResult<LoadPlan> plan_recovery(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
-                                   const KnownEnds& known, Marks& marks) {
+                                   const CheckpointedOffsets& known, Marks& marks) {
   return RecoveryPlanner(folder, files, auxiliary, known, marks).plan(auxiliary);
 }
 

@@ -62,7 +62,7 @@ struct AuxiliaryFiles {
 };
 
 // The log's ends according to the data directory's last checkpoint.
-struct KnownEnds {
+struct CheckpointedOffsets {
   Offset log_start;
   Offset trusted_end;                        // the recovery point: everything below was synced
   std::optional<PartitionCheckpoint> exact;  // after a clean shutdown
@@ -112,7 +112,7 @@ struct LoadPlan {
 
 // The plan of a recovery. It points into the side file.
 LoadResult<LoadPlan> plan_recovery(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
-                                   const KnownEnds& known, Marks& marks);
+                                   const CheckpointedOffsets& known, Marks& marks);
 
 // The plan of a truncation: `segments` and `epochs` are the loaded log's. It points into `segments`.
 LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const LeaderEpochs& epochs, Offset truncate_to,

@@ -76,13 +76,13 @@ LoadResult<bool> LogReplay::end_scan() {
                          .stop = scan_->stop(),
                          .file_size = scan_->file_size(),
                          .trusted_size = trusted_size_};
-  OTTLA_TRY(const LogContinues continues,
+  OTTLA_TRY(const ContinueReplay continues,
             check_segment_end(folder_.name, plan_, log_.segments.size(), read, folder_.marks));
   last_epoch_ = scan_->last_epoch();
   log_.stop = read.stop;
   log_.add({.content = scan_->take_content(), .verified = true, .sealed = false}, false);
   scan_.reset();
-  ended_ = continues == LogContinues::no;
+  ended_ = continues == ContinueReplay::no;
   return true;
 }
 

@@ -108,9 +108,9 @@ struct SegmentRead {
   int64_t file_size = 0;
   int64_t trusted_size = -1;  // where the trusted end stands in the file; -1: not in this one
 };
-enum class LogContinues : bool { no, yes };  // with the next segment
+enum class ContinueReplay : bool { no, yes };  // with the next segment
 
-LoadResult<LogContinues> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index,
+LoadResult<ContinueReplay> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index,
                                            const SegmentRead& read, Marks& marks);
 
 }  // namespace ottla

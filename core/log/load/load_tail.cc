@@ -23,12 +23,12 @@ class TailChecker {
         whole_(read.stop == SegmentScan::Stop::end || read.stop == SegmentScan::Stop::bound) {}
 
   // This process wrote these batches, or read them before: they are there, or the disk has damaged them.
-  LoadResult<LogContinues> after_truncation() const {
-    if (whole_ || end_ >= next_base_) return LogContinues::yes;
+  LoadResult<ContinueReplay> after_truncation() const {
+    if (whole_ || end_ >= next_base_) return ContinueReplay::yes;
     return Failure(Damage{"batches damaged in " + position()});
   }
 
-  LoadResult<LogContinues> after_recovery(const std::string& folder) const {
+  LoadResult<ContinueReplay> after_recovery(const std::string& folder) const {
     if (contradicts_side_file() || (last_ && contradicts_checkpoint())) {
       return damage(Mark::damage_below_recovery_point, "batches in " + log_path_ + " are not those that were written");
     }
@@ -45,7 +45,7 @@ class TailChecker {
     const bool hole = !last_ && end_ < std::min(next_base_, plan_.trusted_end) && !may_end_before_next();
     if (end_ >= next_base_ || (!last_ && reaches_next && !hole)) {
       if (read_.file_size > read_.content.size()) marks_.hit(Mark::overlap_with_next_segment);
-      return LogContinues::yes;
+      return ContinueReplay::yes;
     }
     if (end_ < plan_.trusted_end) {
       if (!whole_) {
@@ -69,11 +69,11 @@ class TailChecker {
     if (!jumped && !last_ && next_base_ > plan_.trusted_end) return tail_lost_before_next();
     // The log had rolled, and the crash came before the first batch reached the disk. It continues from here.
     if (last_ && !first_ && read_.content.empty()) marks_.hit(Mark::empty_segment_at_end);
-    return LogContinues::yes;
+    return ContinueReplay::yes;
   }
 
  private:
-  LoadResult<LogContinues> damage(Mark mark, std::string what) const {
+  LoadResult<ContinueReplay> damage(Mark mark, std::string what) const {
     marks_.hit(mark);
     return Failure(Damage{std::move(what)});
   }
@@ -121,21 +121,21 @@ class TailChecker {
   // Batches were written and not synced when the crash came. Some of their pages reached the disk and some did not, and
   // the file's size may fit neither. The log ends at the first batch that is not whole. Later ones may be whole, but a
   // log has no holes, and they were never acknowledged as durable.
-  LoadResult<LogContinues> tail_torn() const {
+  LoadResult<ContinueReplay> tail_torn() const {
     switch (read_.stop) {
       case SegmentScan::Stop::zeros: marks_.hit(Mark::zero_tail); break;
       case SegmentScan::Stop::out_of_order: marks_.hit(Mark::epoch_going_back); break;
       default: marks_.hit(Mark::torn_tail); break;
     }
     if (!last_) marks_.hit(Mark::gap_above_recovery_point);
-    return LogContinues::no;
+    return ContinueReplay::no;
   }
 
   // The tail of a closed segment was lost, exactly at a batch's end, while the next segment is there: its size reached
   // the disk and this one's did not. A log has no holes, so the next segment is dropped.
-  LoadResult<LogContinues> tail_lost_before_next() const {
+  LoadResult<ContinueReplay> tail_lost_before_next() const {
     marks_.hit(Mark::gap_above_recovery_point);
-    return LogContinues::no;
+    return ContinueReplay::no;
   }
 
   const LoadPlan& plan_;
@@ -152,7 +152,7 @@ class TailChecker {
 
 }  // namespace
 
-LoadResult<LogContinues> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index,
+LoadResult<ContinueReplay> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index,
                                            const SegmentRead& read, Marks& marks) {
   const TailChecker checker(folder, plan, index, read, marks);
   return plan.truncate_to.has_value() ? checker.after_truncation() : checker.after_recovery(folder);

@@ -32,7 +32,7 @@ LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const Lead
 }
 
 FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFiles& files, const Truncation& truncation,
-                                       Marks& marks, ReadLog& read) {
+                                       Marks& marks, LoadState& read) {
   LoadedLog& log = read.log;
   FileOperations changes;
   std::vector<Offset> dropped = plan.dropped;

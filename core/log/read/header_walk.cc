@@ -8,7 +8,7 @@
 
 namespace ottla {
 
-IoResult<bool> HeaderWalk::next(Header& out) {
+IoResult<bool> BatchHeaderIterator::next(Header& out) {
   constexpr size_t kWanted = batch_format::kHeaderSize;
   if (position_ >= end_) return false;
   const auto left = static_cast<size_t>(std::min<int64_t>(end_ - position_, kWindow));

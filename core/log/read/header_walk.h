@@ -11,7 +11,7 @@
 
 namespace ottla {
 
-class HeaderWalk {
+class BatchHeaderIterator {
  public:
   struct Header {
     int64_t position = 0;
@@ -21,7 +21,7 @@ class HeaderWalk {
   };
 
   // Walks [position, end). It waits for the device only if `may_block`.
-  HeaderWalk(const File& file, int64_t position, int64_t end, bool may_block)
+  BatchHeaderIterator(const File& file, int64_t position, int64_t end, bool may_block)
       : file_(file), position_(position), end_(end), may_block_(may_block) {}
 
   // Puts the next batch's header into `out`; false at the end. Fails with would_block when the bytes are not in memory,

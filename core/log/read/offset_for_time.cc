@@ -13,7 +13,7 @@ Job::Step OffsetForTime::step() {
   if (part_ == parts_.size()) return Step::done;
   Part& part = parts_[part_];
   const Step step = sums_.has_value() ? search_chunk(part) : begin_part(part);
-  const bool found = found_.has_value() && wanted_ == SearchFor::first;
+  const bool found = found_.has_value() && wanted_ == TimestampSearch::first;
   if (step == Step::more || found || error_.has_value() || damage_.has_value()) return step;
   ++part_;
   sums_.reset();
@@ -41,7 +41,7 @@ Job::Step OffsetForTime::begin_part(Part& part) {
     }
     part.start = 0;
     if (*indexes != nullptr) {
-      if (wanted_ == SearchFor::latest) timestamp_ = std::max(timestamp_, known_latest(**indexes, start_, end_));
+      if (wanted_ == TimestampSearch::latest) timestamp_ = std::max(timestamp_, known_latest(**indexes, start_, end_));
       part.start = search_start(**indexes, timestamp_);
     }
   }
@@ -100,7 +100,7 @@ bool OffsetForTime::search_batch(BytesView rest, size_t& size) {
     if (!*more) return false;
     if (record.offset() < start_ || record.timestamp() < timestamp_) continue;
     if (record.offset() < end_) found_ = Found{record.offset(), record.timestamp(), batch->leader_epoch()};
-    if (wanted_ == SearchFor::first || record.offset() >= end_) return true;
+    if (wanted_ == TimestampSearch::first || record.offset() >= end_) return true;
     timestamp_ = record.timestamp() + Duration::from_ms(1);
   }
 }

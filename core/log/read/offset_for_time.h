@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-enum class SearchFor : uint8_t {
+enum class TimestampSearch : uint8_t {
   first,   // at or after the timestamp
   latest,  // the first with the largest timestamp; the search's own is one that some record has, or 0
 };
@@ -39,7 +39,7 @@ class OffsetForTime final : public Job {
   };
 
   // Within [start, end).
-  OffsetForTime(Disk& disk, Marks& marks, std::string folder, std::vector<Part> parts, SearchFor wanted,
+  OffsetForTime(Disk& disk, Marks& marks, std::string folder, std::vector<Part> parts, TimestampSearch wanted,
                 Timestamp timestamp, Offset start, Offset end, uint64_t generation)
       : disk_(disk),
         marks_(marks),
@@ -76,7 +76,7 @@ class OffsetForTime final : public Job {
   Marks& marks_;
   std::string folder_;
   std::vector<Part> parts_;
-  SearchFor wanted_;
+  TimestampSearch wanted_;
   Timestamp timestamp_;  // records below it are skipped; rises as later ones are found
   Offset start_;
   Offset end_;

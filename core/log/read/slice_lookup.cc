@@ -23,8 +23,8 @@ IoResult<Lookup> locate(const Segment& segment, const File& file, Offset offset,
   const auto known = segment.find_latest(offset);
   const int64_t start = known ? *known : segment.content().indexes()->offsets.floor(offset).position;
   const int64_t reach = readable_end(segment, start);
-  HeaderWalk walk(file, start, reach, may_block);
-  HeaderWalk::Header header;
+  BatchHeaderIterator walk(file, start, reach, may_block);
+  BatchHeaderIterator::Header header;
   while (true) {
     OTTLA_TRY(const bool more, walk.next(header));
     if (!more) break;
@@ -41,8 +41,8 @@ IoResult<Lookup> locate(const Segment& segment, const File& file, Offset offset,
 IoResult<int64_t> boundary_below(const Segment& segment, const File& file, int64_t from, int64_t limit,
                                  bool may_block) {
   const int64_t start = std::max(segment.content().indexes()->offsets.floor_position(limit).position, from);
-  HeaderWalk walk(file, start, readable_end(segment, start), may_block);
-  HeaderWalk::Header header;
+  BatchHeaderIterator walk(file, start, readable_end(segment, start), may_block);
+  BatchHeaderIterator::Header header;
   int64_t boundary = start;
   while (boundary < limit) {
     OTTLA_TRY(const bool more, walk.next(header));

@@ -52,7 +52,7 @@ class Segment {
   [[nodiscard]] bool empty() const { return content_.empty(); }
 
   // To be called when a batch was written at size().
-  void append(const PlacedBatch& batch, int64_t index_interval) {
+  void append(const StoredBatchHeader& batch, int64_t index_interval) {
     const int64_t start = content_.size();
     content_.append(batch, index_interval);
     latest_.add(base(), batch.base_offset, batch.last_offset, start);

@@ -7,7 +7,7 @@
 
 namespace ottla {
 
-PlacedBatch PlacedBatch::of(BytesView header) {
+StoredBatchHeader StoredBatchHeader::of(BytesView header) {
   OTTLA_ASSERT(header.size() >= batch_format::kHeaderSize, header.size());
   const uint8_t* from = header.data();
   const Offset base(load_be<int64_t>(from + batch_format::kBaseOffset));
@@ -35,7 +35,7 @@ SegmentContent::SegmentContent(const SegmentSummary& summary)
       time_index_sum_(summary.time_index),
       aborted_index_sum_(summary.aborted_index) {}
 
-void SegmentContent::append(const PlacedBatch& batch, int64_t index_interval) {
+void SegmentContent::append(const StoredBatchHeader& batch, int64_t index_interval) {
   OTTLA_ASSERT(batch.base_offset >= end_ && batch.last_offset >= batch.base_offset, batch.base_offset, end_);
   if (size_ == 0) first_timestamp_ = batch.largest;
   const bool of_records = largest_timestamp_offset_.value() >= 0;

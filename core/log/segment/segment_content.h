@@ -24,7 +24,7 @@ struct SegmentIndexes {
 };
 
 // The facts about a batch that its first bytes in the file give.
-struct PlacedBatch {
+struct StoredBatchHeader {
   // The size of the part that the batch's own checksum leaves out.
   static constexpr size_t kUncheckedSize = batch_format::kAttributes;
 
@@ -37,7 +37,7 @@ struct PlacedBatch {
   bool has_records = true;  // false where compaction took all of them
 
   // `header` has at least a header's bytes.
-  static PlacedBatch of(BytesView header);
+  static StoredBatchHeader of(BytesView header);
 };
 
 class SegmentContent {
@@ -48,7 +48,7 @@ class SegmentContent {
   explicit SegmentContent(const SegmentSummary& summary);
 
   // Adds the next batch, and an index entry if more than `index_interval` bytes came since the last one.
-  void append(const PlacedBatch& batch, int64_t index_interval);
+  void append(const StoredBatchHeader& batch, int64_t index_interval);
   void append_aborted(const AbortedTransaction& aborted) { indexes_->aborted.append(aborted); }
   // Ends the time index with the largest timestamp. Call it before the index files are written.
   void complete_time_index();

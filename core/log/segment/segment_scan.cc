@@ -89,7 +89,7 @@ std::optional<SegmentScan::Stop> SegmentScan::take_batch() {
     if (!visitor_->accept(batch)) return Stop::damaged;
     visitor_->visit(batch, content_);
   }
-  content_.append(PlacedBatch::of(batch.bytes()), bounds_.index_interval);
+  content_.append(StoredBatchHeader::of(batch.bytes()), bounds_.index_interval);
   epoch_ = batch.leader_epoch();
   window_at_ += batch.size();
   return std::nullopt;

@@ -4,11 +4,11 @@
 
 namespace ottla {
 
-void Unsealed::epochs_changed(Offset offset) {
+void PendingSeal::epochs_changed(Offset offset) {
   if (!epochs_from_.has_value() || offset < *epochs_from_) epochs_from_ = offset;
 }
 
-void Unsealed::epochs_written(const LeaderEpochs& current, BytesView written, Offset end) {
+void PendingSeal::epochs_written(const LeaderEpochs& current, BytesView written, Offset end) {
   if (!epochs_from_.has_value()) return;
   BytesBuffer bytes;
   current.encode(bytes);
@@ -19,7 +19,7 @@ void Unsealed::epochs_written(const LeaderEpochs& current, BytesView written, Of
   }
 }
 
-void Unsealed::take_snapshot(const ProducerState& producers, Offset end) {
+void PendingSeal::take_snapshot(const ProducerState& producers, Offset end) {
   unsnapped_size_ = 0;
   if (snapshot_.has_value() && snapshot_->offset == end) return;
   BytesBuffer bytes;
@@ -32,23 +32,23 @@ void Unsealed::take_snapshot(const ProducerState& producers, Offset end) {
 
 // A snapshot costs the loop 0.4 us for each producer. Where there are many, not every small segment gets one: a
 // recovery then reads from an earlier snapshot on, and no more than this.
-void Unsealed::segment_closed(int64_t size, const ProducerState& producers, Offset end) {
+void PendingSeal::segment_closed(int64_t size, const ProducerState& producers, Offset end) {
   unsnapped_size_ += size;
   const auto many = static_cast<int64_t>(producers.count());
   if (many < kManyProducers || unsnapped_size_ >= many * kSnapshotSpacing) take_snapshot(producers, end);
 }
 
-void Unsealed::snapshot_written(Offset offset) {
+void PendingSeal::snapshot_written(Offset offset) {
   if (!snapshot_.has_value() || snapshot_->offset != offset) return;
   snapshot_->written = true;
   snapshot_->bytes = Bytes();
 }
 
-void Unsealed::notes_unlinked(const std::vector<Offset>& bases) {
+void PendingSeal::notes_unlinked(const std::vector<Offset>& bases) {
   for (const Offset base : bases) noted_.erase(base);
 }
 
-void Unsealed::loaded(std::optional<Offset> epochs_from, std::optional<std::pair<Offset, Bytes>> windows) {
+void PendingSeal::loaded(std::optional<Offset> epochs_from, std::optional<std::pair<Offset, Bytes>> windows) {
   if (epochs_from.has_value()) epochs_changed(*epochs_from);
   snapshot_.reset();
   if (windows.has_value()) {

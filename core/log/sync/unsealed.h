@@ -18,7 +18,7 @@
 
 namespace ottla {
 
-class Unsealed {
+class PendingSeal {
  public:
   // --- Leader epochs
 

@@ -96,7 +96,7 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   EXPECT_EQ(world.jobs.count(), 2U) << "the round over persisted logs, with the new name";
   world.run_jobs();
   EXPECT_EQ(persisted.durable_end(), Offset(1));
-  EXPECT_FALSE(log.has_unsynced(Log::SyncWhat::names));
+  EXPECT_FALSE(log.has_unsynced(Log::SyncScope::names));
 
   // Some time later. A producer that always has a batch waiting keeps a round over persisted logs running, and the
   // closed segment still has its turn.

@@ -131,9 +131,9 @@ TEST(SyncProgress, takes_the_disk_for_broken_after_several_failures_in_a_row) {
   EXPECT_TRUE(sync.failed_too_often());
 }
 
-TEST(Unsealed, notes_epochs_that_came_while_the_file_was_written) {
+TEST(PendingSeal, notes_epochs_that_came_while_the_file_was_written) {
   LeaderEpochs epochs;
-  Unsealed unsealed;
+  PendingSeal unsealed;
   epochs.assign(LeaderEpoch(1), Offset(5));
   unsealed.epochs_changed(Offset(5));
   BytesBuffer written;
@@ -150,7 +150,7 @@ TEST(Unsealed, notes_epochs_that_came_while_the_file_was_written) {
 }
 
 TEST(DormantLog, knows_its_ends_after_a_clean_shutdown_only) {
-  LogOrigin origin;
+  CheckpointedLogState origin;
   EXPECT_FALSE(DormantLog::found(origin).synced().has_value());
   origin.synced = SyncedPosition{.base = Offset(7), .size = 20};
   const DormantLog killed = DormantLog::found(origin);

@@ -71,7 +71,7 @@ TEST(ProducerBatch, an_emptied_marker_changes_nothing) {
   EXPECT_TRUE(batch->control);
   EXPECT_FALSE(batch->marker.has_value());
   EXPECT_EQ(p.state.apply(*batch), std::nullopt);
-  EXPECT_EQ(p.state.first_unstable(Offset(0)), Offset(0));
+  EXPECT_EQ(p.state.first_unstable_offset(Offset(0)), Offset(0));
   EXPECT_EQ(p.state.map_end(), Offset(2));
 }
 

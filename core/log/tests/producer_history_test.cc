@@ -72,8 +72,8 @@ class GoldenReplay {
     const auto number = [](std::optional<Offset> offset) {
       return std::to_string(offset.value_or(Offset(-1)).value());
     };
-    return std::to_string(p_.state.count()) + " " + number(p_.state.first_unstable(Offset(INT64_MAX))) + " " +
-           number(p_.state.first_unstable(high_watermark_));
+    return std::to_string(p_.state.count()) + " " + number(p_.state.first_unstable_offset(Offset(INT64_MAX))) + " " +
+           number(p_.state.first_unstable_offset(high_watermark_));
   }
 
   std::string run(const std::string& operation, std::istringstream& words) {
@@ -83,7 +83,7 @@ class GoldenReplay {
     words >> number;
     if (operation == "committed") {
       high_watermark_ = Offset(number);
-      p_.state.forget_decided(high_watermark_);
+      p_.state.remove_replicated_transactions(high_watermark_);
     } else if (operation == "expire") {
       p_.state.expire(Timestamp::from_ms(number), Duration::from_ms(kGoldenExpirationMs));
     } else {
@@ -174,7 +174,7 @@ class Reference {
     return Partition::range(batch.first_offset, batch.last_offset);
   }
 
-  [[nodiscard]] std::optional<Offset> first_unstable(Offset high_watermark) const {
+  [[nodiscard]] std::optional<Offset> first_unstable_offset(Offset high_watermark) const {
     std::optional<Offset> first;
     std::map<ProducerId, Offset> open;
     const auto lower = [&](Offset offset) { first = first ? std::min(*first, offset) : offset; };
@@ -223,7 +223,7 @@ TEST(ProducerHistory, gets_the_same_results_as_from_the_whole_log) {
         open[who] = false;
       } else if (prng.chance(1, 12)) {
         high_watermark = Offset(prng.between(high_watermark.value(), p.end().value()));
-        p.state.forget_decided(high_watermark);
+        p.state.remove_replicated_transactions(high_watermark);
       } else if (prng.chance(1, 12)) {
         const std::string windows = log_testing::written_by([&](BytesBuffer& out) { p.state.encode_windows(out); });
         ProducerState again = ProducerState::decode_snapshot(p.end(), BytesView::of(encoded_snapshot(p.state))).value();
@@ -253,7 +253,7 @@ TEST(ProducerHistory, gets_the_same_results_as_from_the_whole_log) {
           open[who] = open[who] || transactional;
         }
       }
-      RC_ASSERT(p.state.first_unstable(high_watermark) == reference.first_unstable(high_watermark));
+      RC_ASSERT(p.state.first_unstable_offset(high_watermark) == reference.first_unstable_offset(high_watermark));
     }
   }));
   EXPECT_GT(duplicates, 100);

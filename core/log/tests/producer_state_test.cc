@@ -94,12 +94,12 @@ TEST(ProducerState, hides_ended_transactions_until_the_marker_is_replicated) {
   Partition p;
   p.send(1, 0, 0, 2, true);
   p.mark(1, 0, true);
-  EXPECT_EQ(p.state.first_unstable(Offset(2)), Offset(0)) << "a new leader may not have the marker";
-  EXPECT_EQ(p.state.first_unstable(Offset(3)), std::nullopt);
-  p.state.forget_decided(Offset(2));
-  EXPECT_EQ(p.state.first_unstable(Offset(2)), Offset(0));
-  p.state.forget_decided(Offset(3));
-  EXPECT_EQ(p.state.first_unstable(Offset(2)), std::nullopt);
+  EXPECT_EQ(p.state.first_unstable_offset(Offset(2)), Offset(0)) << "a new leader may not have the marker";
+  EXPECT_EQ(p.state.first_unstable_offset(Offset(3)), std::nullopt);
+  p.state.remove_replicated_transactions(Offset(2));
+  EXPECT_EQ(p.state.first_unstable_offset(Offset(2)), Offset(0));
+  p.state.remove_replicated_transactions(Offset(3));
+  EXPECT_EQ(p.state.first_unstable_offset(Offset(2)), std::nullopt);
 }
 
 TEST(ProducerState, rejects_other_batches_of_a_producer_with_an_open_transaction) {
@@ -250,7 +250,7 @@ TEST(ProducerState, keeps_producers_when_the_log_start_rises) {
   p.mark(1, 0, true);
   p.send(2, 0, 0, 2, true);
   p.state.truncate_start(Offset(3));
-  EXPECT_EQ(p.state.first_unstable(Offset(0)), Offset(3)) << "the ended one is gone, the open one stays";
+  EXPECT_EQ(p.state.first_unstable_offset(Offset(0)), Offset(3)) << "the ended one is gone, the open one stays";
   p.state.truncate_start(Offset(100));
   EXPECT_EQ(p.state.map_end(), Offset(100));
   EXPECT_EQ(p.state.count(), 2u);

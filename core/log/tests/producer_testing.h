@@ -21,7 +21,7 @@ struct Partition {
 
   [[nodiscard]] Offset end() const { return state.map_end(); }
   // The last stable offset if everything is replicated.
-  [[nodiscard]] Offset stable() const { return state.first_unstable(end()).value_or(end()); }
+  [[nodiscard]] Offset stable() const { return state.first_unstable_offset(end()).value_or(end()); }
 
   // A batch of `count` records at the end; sequence -1: none.
   [[nodiscard]] ProducerBatch data(int64_t id, int16_t epoch, int32_t sequence, int32_t count,

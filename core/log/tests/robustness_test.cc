@@ -118,13 +118,13 @@ TEST(LogRobustness, transactions_that_ended_below_the_high_watermark_are_forgott
     world.append(log, {"v"}, from(7, round, true));
     world.end_transaction(log, true, ProducerId(7), ProducerEpoch(0));
   }
-  EXPECT_EQ(log.producers().decided_count(), 100U);
+  EXPECT_EQ(log.producers().unreplicated_transaction_count(), 100U);
   EXPECT_EQ(log.stable_end(Offset(101)), Offset(100));
   log.advance_high_watermark(Offset(101));
-  EXPECT_EQ(log.producers().decided_count(), 50U);
+  EXPECT_EQ(log.producers().unreplicated_transaction_count(), 50U);
   EXPECT_EQ(log.stable_end(Offset(101)), Offset(100));
   log.advance_high_watermark(log.log_end());
-  EXPECT_EQ(log.producers().decided_count(), 0U);
+  EXPECT_EQ(log.producers().unreplicated_transaction_count(), 0U);
   EXPECT_EQ(log.stable_end(log.log_end()), log.log_end());
 }
 

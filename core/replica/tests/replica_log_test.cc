@@ -32,7 +32,7 @@ TEST(ReplicaLog, calls_its_observer_only_from_take_notices) {
   ReplicatedLog& log = world.find("t")->replicated();
   log.observe(&listener);
   EXPECT_TRUE(listener.calls.empty());
-  world.take_notices();
+  world.take_change_events();
   EXPECT_EQ(listener.calls, (std::vector<std::string>{"leads 0 from 0"}));
   listener.calls.clear();
   const auto appended = log.append(LeaderEpoch(0), replica_testing::batch_of({"a", "b"}, {}, world.wall));
@@ -45,7 +45,7 @@ TEST(ReplicaLog, calls_its_observer_only_from_take_notices) {
   EXPECT_EQ(listener.calls, (std::vector<std::string>{"committed 2"}));
   listener.calls.clear();
   world.next_epoch("t", 0);
-  world.take_notices();
+  world.take_change_events();
   EXPECT_EQ(listener.calls, (std::vector<std::string>{"lost 0", "leads 1 from 2"}));
   log.observe(nullptr);
 }
@@ -58,7 +58,7 @@ TEST(ReplicaLog, keeps_its_leadership_while_the_log_is_rewritten_after_a_failed_
   Replica& replica = world.ready("t");
   ReplicatedLog& log = replica.replicated();
   log.observe(&listener);
-  world.take_notices();
+  world.take_change_events();
   const auto append = [&] { return log.append(LeaderEpoch(0), replica_testing::batch_of({"a"}, {}, world.wall)); };
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   ASSERT_TRUE(append().ok());
@@ -82,7 +82,7 @@ TEST(ReplicaLog, repeats_a_read_that_came_while_the_log_was_rewritten) {
   Replica& replica = world.ready("t");
   ReplicatedLog& log = replica.replicated();
   log.observe(&listener);
-  world.take_notices();
+  world.take_change_events();
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
   while (replica.state() == ReplicaState::leading) ASSERT_TRUE(world.step());
@@ -107,7 +107,7 @@ TEST(ReplicaLog, reads_from_the_disk_by_a_cold_read) {
   Listener listener;
   ReplicatedLog& log = replica.replicated();
   log.observe(&listener);
-  world.take_notices();
+  world.take_change_events();
   const auto nothing = log.read(Offset(0), 1000);
   ASSERT_TRUE(nothing.ok());
   EXPECT_FALSE(nothing->has_value());

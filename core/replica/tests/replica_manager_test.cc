@@ -57,7 +57,7 @@ TEST(ReplicaManager, deletes_the_directories_of_a_deleted_topic) {
   const LogNumber number = world.find("t", 0)->number();
   world.noticed.clear();
   world.delete_topic("t");
-  world.take_notices();
+  world.take_change_events();
   EXPECT_EQ(std::count(world.noticed.begin(), world.noticed.end(), number), 1);
   EXPECT_EQ(world.replicas().find(number), nullptr);
   EXPECT_EQ(world.replicas().find(*topic, PartitionIndex(0)), nullptr);

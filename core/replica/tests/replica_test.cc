@@ -98,7 +98,7 @@ TEST(Replica, gives_one_notice_for_all_changes_of_a_turn) {
   ASSERT_TRUE(world.append("t", 1, {"a"}).ok());
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
   ASSERT_TRUE(world.append("t", 1, {"c"}).ok());
-  world.take_notices();
+  world.take_change_events();
   EXPECT_EQ(world.noticed, (std::vector<LogNumber>{second, first}));
   world.settle();
   EXPECT_EQ(std::count(world.noticed.begin(), world.noticed.end(), first), 2);  // the second notice is of the sync

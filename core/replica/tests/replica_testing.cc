@@ -100,9 +100,9 @@ void ReplicaWorld::complete(std::pair<JobId, JobResult> done) {
   EXPECT_TRUE(replicas_->completed(done.first, std::move(done.second)));
 }
 
-void ReplicaWorld::take_notices() {
+void ReplicaWorld::take_change_events() {
   while (true) {
-    const auto notices = replicas_->take_notices();
+    const auto notices = replicas_->take_change_events();
     if (notices.empty()) return;
     for (const ReplicaNotice& notice : notices) noticed.push_back(notice.number);
   }
@@ -111,10 +111,10 @@ void ReplicaWorld::take_notices() {
 bool ReplicaWorld::step() {
   if (!running()) return false;
   replicas_->sync();
-  take_notices();
+  take_change_events();
   if (jobs.count() == 0) return false;
   if (auto done = jobs.step(prng.below(jobs.count()))) complete(std::move(*done));
-  take_notices();
+  take_change_events();
   return true;
 }
 

@@ -65,7 +65,7 @@ class ReplicaWorld {
   [[nodiscard]] const std::string& refused() const { return refused_; }  // why the last start failed
 
   // --- Turns
-  void take_notices();
+  void take_change_events();
   bool step();  // a turn, and a step of a random job; false: there are no jobs
   void settle();
   void pass(Duration time);  // all of it in one tick

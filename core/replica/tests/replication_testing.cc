@@ -217,7 +217,7 @@ void ReplicationWorld::step_broker(size_t broker) {
   for (uint64_t steps = faults_off_ ? 100 : prng.below(6); steps > 0 && world.step(); --steps) {
   }
   world.replicas().sync();
-  world.take_notices();
+  world.take_change_events();
   send_messages(broker);
   if (world.image->find_topic(kTopic) != nullptr) check_leaders(broker);
 }

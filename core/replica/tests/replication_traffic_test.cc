@@ -15,7 +15,7 @@ class ReplicationTrafficTest : public testing::Test {
  protected:
   // The messages that this broker sends in a turn.
   std::vector<ReplicationMessage> turn() {
-    world.take_notices();
+    world.take_change_events();
     std::vector<ReplicationEnvelope> sent;
     world.replicas().drain_messages(sent);
     std::vector<ReplicationMessage> messages;
@@ -55,7 +55,7 @@ class ReplicationTrafficTest : public testing::Test {
     const ReplicationProgress::Partition progress{
         .stream = stream(partition, 1), .ends = ends, .leadership_check = leadership_check};
     world.replicas().receive(kOther, ReplicationProgress{.partitions = {progress}, .received = {}});
-    world.take_notices();
+    world.take_change_events();
   }
 
   ReplicaWorld world{1};

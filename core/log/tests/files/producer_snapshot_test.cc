@@ -61,12 +61,12 @@ TEST(ProducerSnapshot, is_read_and_written_as_kafka_does) {
 
 TEST(ProducerSnapshot, brings_back_last_batches_and_open_transactions) {
   Partition p = busy();
-  const Offset open = *p.state.first_unstable(p.end());
+  const Offset open = *p.state.first_unstable_offset(p.end());
   Partition after;
   after.state = read(snapshot_of(p.state), p.end()).value();
   EXPECT_EQ(after.state.producers(), p.state.producers());
   EXPECT_EQ(after.end(), p.end());
-  EXPECT_EQ(after.state.first_unstable(after.end()), open);
+  EXPECT_EQ(after.state.first_unstable_offset(after.end()), open);
   EXPECT_EQ(after.send(1, 0, 12, 2), "again 18-19");
   EXPECT_EQ(after.send(1, 0, 10, 2), "sequence out of order") << "Kafka's format has no room for more";
   EXPECT_EQ(p.send(1, 0, 10, 2), "again 15-16");

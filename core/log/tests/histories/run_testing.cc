@@ -158,7 +158,7 @@ void HistoryRun::advance(uint32_t draw) {
 // Checks what must hold for the log at any moment.
 void HistoryRun::observe() {
   if (directory_ == nullptr || !disk_.has_power() || recovering_ || over()) return;
-  (void)directory_->take_notices();
+  (void)directory_->take_change_events();
   Log* found = log();
   if (found == nullptr) return;
   Log& log = *found;

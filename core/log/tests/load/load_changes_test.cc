@@ -33,8 +33,8 @@ std::string listed(const FileOperations& changes) {
   return text;
 }
 
-ReadLog read_log(std::string_view segments) {
-  ReadLog read;
+LoadState read_log(std::string_view segments) {
+  LoadState read;
   read.log.topic_id = {.bytes = {1}};
   const std::vector<NotedSegment> all = noted(segments);
   for (const NotedSegment& one : all) read.log.add({.content = content_of(one)}, false);
@@ -87,7 +87,7 @@ TEST(LoadChanges, of_a_truncation) {
     SCOPED_TRACE(row.description);
     Marks marks;
     const LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(row.truncation), files.snapshots);
-    ReadLog read = read_log(row.left);
+    LoadState read = read_log(row.left);
     EXPECT_EQ(
         listed(changes_after_truncation(plan, files, {.served_end = row.served, .rewrite = row.rewrite}, marks, read)),
         row.changes);
@@ -106,7 +106,7 @@ TEST(LoadChanges, of_a_truncation_remove_originals_that_would_count_again) {
   const std::vector<SegmentSummary> current = summaries_of("0..40 40..55");
   const PartitionFiles files = folder_of("0..40 20..40 40..55");
   const LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(10), {});
-  ReadLog read = read_log("0..10");
+  LoadState read = read_log("0..10");
   Marks marks;
   EXPECT_EQ(listed(changes_after_truncation(plan, files, {}, marks, read)),
             "unlink 20, unlink note 0, truncate 0 to 10, sync 0, unlink 40, sync folder, sync directory");
@@ -144,11 +144,11 @@ TEST(LoadChanges, of_a_recovery) {
     const PartitionFiles files = folder_of(row.folder);
     AuxiliaryFiles auxiliary;
     auxiliary.epochs.emplace();
-    const KnownEnds known{
+    const CheckpointedOffsets known{
         .log_start = Offset(row.log_start), .trusted_end = Offset(20), .exact = std::nullopt, .synced = std::nullopt};
     const auto plan = plan_recovery("t-0", files, auxiliary, known, marks);
     ASSERT_TRUE(plan.ok());
-    ReadLog read = read_log(row.found);
+    LoadState read = read_log(row.found);
     EXPECT_EQ(listed(changes_after_recovery(*plan, files, known.log_start, marks, read)), row.changes)
         << row.description;
   }

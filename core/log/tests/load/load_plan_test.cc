@@ -10,14 +10,14 @@
 namespace ottla::log_testing {
 namespace {
 
-KnownEnds after_crash(int64_t recovery_point, int64_t log_start = 0) {
+CheckpointedOffsets after_crash(int64_t recovery_point, int64_t log_start = 0) {
   return {.log_start = Offset(log_start),
           .trusted_end = Offset(recovery_point),
           .exact = std::nullopt,
           .synced = std::nullopt};
 }
 
-KnownEnds after_clean_shutdown(std::string_view active_segment) {
+CheckpointedOffsets after_clean_shutdown(std::string_view active_segment) {
   const NotedSegment active = noted(active_segment).front();
   PartitionCheckpoint exact;
   exact.active_base = Offset(active.base);
@@ -26,8 +26,8 @@ KnownEnds after_clean_shutdown(std::string_view active_segment) {
   return {.log_start = Offset(0), .trusted_end = Offset(active.end), .exact = exact, .synced = std::nullopt};
 }
 
-KnownEnds after_unload(std::string_view active_segment) {
-  KnownEnds known = after_clean_shutdown(active_segment);
+CheckpointedOffsets after_unload(std::string_view active_segment) {
+  CheckpointedOffsets known = after_clean_shutdown(active_segment);
   known.is_reload = true;
   return known;
 }
@@ -36,7 +36,7 @@ struct PlanRow {
   std::string_view description;
   std::string_view folder;
   std::string_view side_file;  // the segments that it lists; "-": there is no side file
-  KnownEnds known;
+  CheckpointedOffsets known;
   std::string_view plan;
   std::vector<Offset> snapshots = {Offset(40), Offset(20)};
   std::vector<CompactedRange> compacted = {};

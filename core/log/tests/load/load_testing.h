@@ -63,7 +63,7 @@ inline PartitionFiles folder_of(std::string_view segments, std::vector<Offset> s
 
 // A segment's content with its indexes, as if it had been read.
 inline SegmentContent content_of(const NotedSegment& segment) {
-  static constexpr uint8_t kHead[PlacedBatch::kUncheckedSize] = {};
+  static constexpr uint8_t kHead[StoredBatchHeader::kUncheckedSize] = {};
   SegmentContent content{Offset(segment.base)};
   for (int64_t at = segment.base; at < segment.end; ++at) {
     content.append({.base_offset = Offset(at),
