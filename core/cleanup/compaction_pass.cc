@@ -91,10 +91,10 @@ IoResult<> CompactionPass::open_source(SegmentScan::Visitor& visitor) {
 
 bool CompactionPass::is_whole(const CompactionSource& source) {
   const SegmentContent& read = scan_->content();
-  const bool sums_differ = source.sums.covered_end() == source.info.size && read.sums().all() != source.sums.all();
-  if (!damage_.has_value() && (read.size() != source.info.size || sums_differ)) {
+  const bool checksums_differ = source.sums.covered_end() == source.info.size && read.sums().all() != source.sums.all();
+  if (!damage_.has_value() && (read.size() != source.info.size || checksums_differ)) {
     damage_ =
-        path_of(source.info.base) + " is damaged " + (sums_differ ? "below " : "at ") + std::to_string(read.size());
+        path_of(source.info.base) + " is damaged " + (checksums_differ ? "below " : "at ") + std::to_string(read.size());
   }
   return !damage_.has_value();
 }

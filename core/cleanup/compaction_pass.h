@@ -49,7 +49,7 @@ namespace ottla {
 // A closed segment to read.
 struct CompactionSource {
   SegmentInfo info;
-  ChunkSums sums;  // compared with what is read, as far as they cover it
+  ChunkChecksums sums;  // compared with what is read, as far as they cover it
 };
 
 struct CompactionInput {

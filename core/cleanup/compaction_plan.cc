@@ -18,9 +18,9 @@ std::vector<SegmentInfo> segment_infos(const Log& log) {
                     .first_timestamp = content.first_timestamp(),
                     .largest_timestamp = content.largest_timestamp(),
                     .index_size = indexes != nullptr ? static_cast<int64_t>(indexes->offsets.encoded_size())
-                                                     : int64_t{content.index_sum().size},
+                                                     : int64_t{content.index_checksum().size},
                     .time_index_size = indexes != nullptr ? static_cast<int64_t>(indexes->times.encoded_size())
-                                                          : int64_t{content.time_index_sum().size}});
+                                                          : int64_t{content.time_index_checksum().size}});
   }
   return info;
 }

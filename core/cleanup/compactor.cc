@@ -13,7 +13,7 @@ namespace {
 
 Bytes sum_of(BytesView checkpoint) {
   BytesBuffer out;
-  encode_cleaner_sum(checkpoint, out);
+  encode_cleaner_checksum(checkpoint, out);
   return out.freeze();
 }
 
@@ -48,7 +48,7 @@ class SaveCompactedEnds final : public Job {
  private:
   IoResult<> write() {
     OTTLA_TRY_DONE(replace_file(disk_, kCleanerFile, bytes_));
-    return replace_file(disk_, kCleanerSumFile, sum_of(bytes_));
+    return replace_file(disk_, kCleanerChecksumFile, sum_of(bytes_));
   }
 
   Disk& disk_;
@@ -73,7 +73,7 @@ void Compactor::read_checkpoint() {
     }
     return;
   }
-  const auto sum = read_whole_file(directory_.disk, kCleanerSumFile, limits::kCheckpointFileSizeMax);
+  const auto sum = read_whole_file(directory_.disk, kCleanerChecksumFile, limits::kCheckpointFileSizeMax);
   if (!sum.ok() || sum->view() != sum_of(*bytes).view()) {
     directory_.sink.warn("ignoring the compaction checkpoint", {{"reason", "its checksum is missing or differs"}});
     return;

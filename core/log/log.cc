@@ -284,7 +284,7 @@ void Log::trim_memory() {
   for (size_t index = 0; index + 1 < segments_.size(); ++index) {
     // Indexes stay where transactions were aborted: a compaction pass wants those of all segments at once.
     SegmentContent& content = segments_[index]->content();
-    if (segments_[index]->sealed() && content.aborted_index_sum().size == 0) content.drop_indexes();
+    if (segments_[index]->sealed() && content.aborted_index_checksum().size == 0) content.drop_indexes();
   }
 }
 

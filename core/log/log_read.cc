@@ -122,7 +122,7 @@ LogResult<AbortedRead> Log::aborted_in(Offset start, Offset end) {
     if (segment.empty()) continue;
     if (segment.content().indexes() == nullptr) {
       // The side file says that no transaction was aborted in this segment.
-      if (segment.content().aborted_index_sum().size == 0) continue;
+      if (segment.content().aborted_index_checksum().size == 0) continue;
       read.needs_cold_read = true;
       read.cold_offset = std::max(segment.base(), start);
       return read;

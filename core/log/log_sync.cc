@@ -138,7 +138,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
     OTTLA_ASSERT(content.indexes() != nullptr);
     content.complete_time_index();
     EncodedIndexes encoded = EncodedIndexes::of(*content.indexes());
-    content.set_file_sums(EncodedIndexes::sum(encoded.index), EncodedIndexes::sum(encoded.time_index),
+    content.set_file_checksums(EncodedIndexes::sum(encoded.index), EncodedIndexes::sum(encoded.time_index),
                           EncodedIndexes::sum(encoded.aborted_index));
     input.indexes.emplace_back(segment->base(), std::move(encoded));
     input.segments.push_back(segment->base());

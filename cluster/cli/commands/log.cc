@@ -89,7 +89,7 @@ bool dump_file(const std::string& path, DumpOptions options) {
   const std::string_view name = std::string_view(path).substr(slash == std::string::npos ? 0 : slash + 1);
   const auto offset_file = parse_offset_file_name(name);
   const NamedFile* named = find_named_file(name);
-  const bool cleaner_sum = name == kCleanerSumFile;
+  const bool cleaner_sum = name == kCleanerChecksumFile;
   if (!offset_file && named == nullptr && !cleaner_sum) {
     dump.problem(std::nullopt, "No file of a log has such a name.");
     return false;

@@ -108,7 +108,7 @@ void dump_side_file(BytesView bytes, FileDump& dump) {
     line.number("chunks", static_cast<int64_t>(segment.chunks.size()));
     dump.print(std::move(line));
     if (!dump.records()) continue;
-    for (const ChunkSum& chunk : segment.chunks) {
+    for (const ChunkChecksum& chunk : segment.chunks) {
       DumpLine part = dump.line("chunk");
       part.number("baseOffset", segment.base.value());
       part.number("end", chunk.end);
@@ -119,7 +119,7 @@ void dump_side_file(BytesView bytes, FileDump& dump) {
 }
 
 void dump_cleaner_sum(BytesView bytes, const Bytes* checkpoint, FileDump& dump) {
-  const auto sum = decode_cleaner_sum(bytes);
+  const auto sum = decode_cleaner_checksum(bytes);
   if (!sum.ok()) return dump.problem(sum.error());
   DumpLine line = dump.line("cleanerChecksum");
   line.number("crc", *sum);

@@ -205,7 +205,7 @@ TEST(Compactor, ignores_a_damaged_checkpoint) {
     ++cases;
     return one.compactor->compacted_end(partition);
   };
-  for (const std::string_view path : {kCleanerFile, kCleanerSumFile}) {
+  for (const std::string_view path : {kCleanerFile, kCleanerChecksumFile}) {
     const std::string intact(read_whole_file(one.world.disk, path, 1 << 20).value().view().text());
     EXPECT_EQ(trusted_after(path, intact), compacted);
     for (size_t at = 0; at < intact.size(); ++at) {

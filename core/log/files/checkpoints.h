@@ -24,7 +24,7 @@ inline constexpr std::string_view kLogStartFile = "log-start-offset-checkpoint";
 // Apache Kafka's brokers write this file whenever they run, and Ottla's start removes it.
 inline constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
 inline constexpr std::string_view kCleanerFile = "cleaner-offset-checkpoint";
-inline constexpr std::string_view kCleanerSumFile = "ottla.cleaned";
+inline constexpr std::string_view kCleanerChecksumFile = "ottla.cleaned";
 inline constexpr std::string_view kCleanShutdownFile = ".kafka_cleanshutdown";
 inline constexpr std::string_view kDirectoryCheckpointFile = "ottla.checkpoint";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
@@ -83,8 +83,8 @@ FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesVi
 // An offset there that became greater by damage is worse than none. Tombstones below it would be removed before the
 // values that they hide.
 
-void encode_cleaner_sum(BytesView cleaner_checkpoint, BytesBuffer& out);
-FormatResult<uint32_t> decode_cleaner_sum(BytesView bytes);
+void encode_cleaner_checksum(BytesView cleaner_checkpoint, BytesBuffer& out);
+FormatResult<uint32_t> decode_cleaner_checksum(BytesView bytes);
 
 // --- partition.metadata: "version: 0\ntopic_id: <id>"
 

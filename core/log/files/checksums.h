@@ -23,15 +23,15 @@ namespace ottla {
 
 inline constexpr int64_t kChunkSize = int64_t{256} * 1024;
 
-struct ChunkSum {
+struct ChunkChecksum {
   uint32_t end = 0;  // the position in the file; the chunk starts where the one before ends
   uint32_t crc = 0;
 
-  friend bool operator==(const ChunkSum&, const ChunkSum&) = default;
+  friend bool operator==(const ChunkChecksum&, const ChunkChecksum&) = default;
 };
 
 // The chunks of one segment, which grow with it.
-class ChunkSums {
+class ChunkChecksums {
  public:
   // Adds a batch of `size` bytes. `head` are its first bytes as they stand in the file, and `crc` is the batch's own
   // checksum, which covers the rest.
@@ -55,25 +55,25 @@ class ChunkSums {
   // lies between and appends it again.
   int64_t truncate(int64_t position);
 
-  [[nodiscard]] std::vector<ChunkSum> all() const;  // with the open chunk as the last
-  static ChunkSums of(std::vector<ChunkSum> sums);  // the last one stays open while it is below kChunkSize
+  [[nodiscard]] std::vector<ChunkChecksum> all() const;  // with the open chunk as the last
+  static ChunkChecksums of(std::vector<ChunkChecksum> sums);  // the last one stays open while it is below kChunkSize
 
-  friend bool operator==(const ChunkSums&, const ChunkSums&) = default;
+  friend bool operator==(const ChunkChecksums&, const ChunkChecksums&) = default;
 
  private:
   void extend(uint32_t crc, int64_t size);
   [[nodiscard]] int64_t closed_end() const { return closed_.empty() ? 0 : closed_.back().end; }
 
-  std::vector<ChunkSum> closed_;
-  ChunkSum open_;  // begins where the last closed one ends; empty when it ends there too
+  std::vector<ChunkChecksum> closed_;
+  ChunkChecksum open_;  // begins where the last closed one ends; empty when it ends there too
 };
 
 // The checksum of one of a segment's index files.
-struct FileSum {
+struct FileChecksum {
   uint32_t size = 0;
   uint32_t crc = 0;
 
-  friend bool operator==(const FileSum&, const FileSum&) = default;
+  friend bool operator==(const FileChecksum&, const FileChecksum&) = default;
 };
 
 struct SegmentSummary {
@@ -83,10 +83,10 @@ struct SegmentSummary {
   Timestamp first_timestamp = Timestamp::none();  // the largest of its first batch
   Timestamp largest_timestamp = Timestamp::none();
   Offset largest_timestamp_offset{-1};
-  FileSum index;
-  FileSum time_index;
-  FileSum aborted_index;
-  std::vector<ChunkSum> chunks;
+  FileChecksum index;
+  FileChecksum time_index;
+  FileChecksum aborted_index;
+  std::vector<ChunkChecksum> chunks;
 
   friend bool operator==(const SegmentSummary&, const SegmentSummary&) = default;
 };

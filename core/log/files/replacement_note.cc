@@ -12,9 +12,9 @@ constexpr size_t kNoteEntrySize = 8 + 8 + 4;
 
 }  // namespace
 
-ReplacementNote::File ReplacementNote::File::of(const ChunkSums& sums, int64_t size, Offset end) {
+ReplacementNote::File ReplacementNote::File::of(const ChunkChecksums& sums, int64_t size, Offset end) {
   BytesBuffer bytes;
-  for (const ChunkSum& chunk : sums.all()) {
+  for (const ChunkChecksum& chunk : sums.all()) {
     append_be(bytes, chunk.end);
     append_be(bytes, chunk.crc);
   }

@@ -17,7 +17,7 @@ std::string segment_file_path(const std::string& folder, Offset base, std::strin
 namespace {
 
 // Reads an index file. Nothing where it is missing, or does not have the checksum that the side file gives.
-IoResult<std::optional<Bytes>> read_summed(Disk& disk, Marks& marks, const std::string& path, const FileSum& sum,
+IoResult<std::optional<Bytes>> read_checksummed(Disk& disk, Marks& marks, const std::string& path, const FileChecksum& sum,
                                            Mark damaged, size_t size_max) {
   if (sum.size == 0 && damaged == Mark::aborted_index_damaged) return std::optional<Bytes>(Bytes());
   auto bytes = read_whole_file(disk, path, size_max);
@@ -44,7 +44,7 @@ IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& mark
                                                          const SegmentSummary& summary) {
   const Offset base = summary.base;
   OTTLA_TRY(const auto bytes,
-            read_summed(disk, marks, segment_file_path(folder, base, kAbortedIndexSuffix), summary.aborted_index,
+            read_checksummed(disk, marks, segment_file_path(folder, base, kAbortedIndexSuffix), summary.aborted_index,
                         Mark::aborted_index_damaged, limits::kAbortedIndexSizeMax));
   if (!bytes.has_value()) return std::optional<AbortedIndex>();
   auto index = AbortedIndex::decode(base, summary.end, *bytes);
@@ -56,10 +56,10 @@ IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& mark
 IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks, const std::string& folder,
                                                        const SegmentSummary& summary) {
   const Offset base = summary.base;
-  OTTLA_TRY(const auto index, read_summed(disk, marks, segment_file_path(folder, base, kIndexSuffix), summary.index,
+  OTTLA_TRY(const auto index, read_checksummed(disk, marks, segment_file_path(folder, base, kIndexSuffix), summary.index,
                                           Mark::index_damaged, limits::kIndexFileSizeMax));
   if (!index.has_value()) return std::unique_ptr<SegmentIndexes>();
-  OTTLA_TRY(const auto times, read_summed(disk, marks, segment_file_path(folder, base, kTimeIndexSuffix),
+  OTTLA_TRY(const auto times, read_checksummed(disk, marks, segment_file_path(folder, base, kTimeIndexSuffix),
                                           summary.time_index, Mark::time_index_damaged, limits::kIndexFileSizeMax));
   if (!times.has_value()) return std::unique_ptr<SegmentIndexes>();
   OTTLA_TRY(auto aborted, read_aborted_index(disk, marks, folder, summary));
@@ -92,7 +92,7 @@ EncodedIndexes EncodedIndexes::of(const SegmentIndexes& indexes) {
   return encoded;
 }
 
-FileSum EncodedIndexes::sum(const Bytes& bytes) {
+FileChecksum EncodedIndexes::sum(const Bytes& bytes) {
   return {.size = static_cast<uint32_t>(bytes.size()), .crc = crc32c(bytes)};
 }
 

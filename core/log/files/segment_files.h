@@ -32,7 +32,7 @@ struct EncodedIndexes {
   Bytes aborted_index;  // empty: no file
 
   static EncodedIndexes of(const SegmentIndexes& indexes);
-  [[nodiscard]] static FileSum sum(const Bytes& bytes);
+  [[nodiscard]] static FileChecksum sum(const Bytes& bytes);
 };
 // Replaces a segment's index files. They are synced only if `durable`: their checksums show whether they arrived whole,
 // and they can be rebuilt from the batches. The aborted index is always synced. Its transactions may have begun before

@@ -15,20 +15,20 @@ bool is_valid(const SegmentSummary& segment) {
   if (segment.size < 0 || segment.size > limits::kSegmentSizeMax) return false;
   if (segment.largest_timestamp_offset < Offset(-1) || segment.largest_timestamp_offset >= segment.end) return false;
   int64_t end = 0;
-  for (const ChunkSum& chunk : segment.chunks) {
+  for (const ChunkChecksum& chunk : segment.chunks) {
     if (chunk.end <= end) return false;
     end = chunk.end;
   }
   return end <= segment.size;
 }
 
-void append(BytesBuffer& out, const FileSum& sum) {
+void append(BytesBuffer& out, const FileChecksum& sum) {
   append_be(out, sum.size);
   append_be(out, sum.crc);
 }
 
-FileSum read_file_sum(ByteReader& body) {
-  FileSum sum;
+FileChecksum read_file_checksum(ByteReader& body) {
+  FileChecksum sum;
   sum.size = body.number<uint32_t>();
   sum.crc = body.number<uint32_t>();
   return sum;
@@ -45,7 +45,7 @@ void append(BytesBuffer& out, const SegmentSummary& segment) {
   append(out, segment.time_index);
   append(out, segment.aborted_index);
   append_be(out, static_cast<uint32_t>(segment.chunks.size()));
-  for (const ChunkSum& chunk : segment.chunks) {
+  for (const ChunkChecksum& chunk : segment.chunks) {
     append_be(out, chunk.end);
     append_be(out, chunk.crc);
   }
@@ -59,13 +59,13 @@ SegmentSummary read_segment(ByteReader& body) {
   segment.first_timestamp = Timestamp::from_ms(body.number<int64_t>());
   segment.largest_timestamp = Timestamp::from_ms(body.number<int64_t>());
   segment.largest_timestamp_offset = Offset(body.number<int64_t>());
-  segment.index = read_file_sum(body);
-  segment.time_index = read_file_sum(body);
-  segment.aborted_index = read_file_sum(body);
+  segment.index = read_file_checksum(body);
+  segment.time_index = read_file_checksum(body);
+  segment.aborted_index = read_file_checksum(body);
   const size_t count = body.count(kChunkEntrySize);
   segment.chunks.reserve(count);
   for (size_t i = 0; i < count; ++i) {
-    ChunkSum chunk;
+    ChunkChecksum chunk;
     chunk.end = body.number<uint32_t>();
     chunk.crc = body.number<uint32_t>();
     segment.chunks.push_back(chunk);

@@ -105,7 +105,7 @@ class TailChecker {
   [[nodiscard]] bool contradicts_side_file() const {
     const SegmentSummary* listed = segment_.listed;
     if (listed == nullptr || listed->end > plan_.trusted_end) return false;
-    const std::vector<ChunkSum> chunks = read_.content.sums().all();
+    const std::vector<ChunkChecksum> chunks = read_.content.sums().all();
     size_t comparable = listed->chunks.size();
     if (read_.content.size() < listed->size) {
       // Compaction's file reaches over originals that a crash has left: it counts up to the first of them.

@@ -31,7 +31,7 @@ Job::Step ColdRead::report_damage(std::string what) {
 }
 
 Job::Step ColdRead::load_indexes() {
-  sums_ = ChunkSums::of(input_.summary.chunks);
+  checksums_ = ChunkChecksums::of(input_.summary.chunks);
   const int64_t size = input_.summary.size;
   end_ = size;
   phase_ = Phase::chunks;
@@ -51,7 +51,7 @@ Job::Step ColdRead::load_indexes() {
 }
 
 Job::Step ColdRead::check_chunk() {
-  const auto chunk = sums_->chunk_at(position_);
+  const auto chunk = checksums_->chunk_at(position_);
   const std::string path = segment_file_path(input_.folder, input_.summary.base, kLogSuffix);
   if (!chunk.has_value()) return report_damage("no checksum for " + path + " at " + std::to_string(position_));
   buffer_.resize(static_cast<size_t>(chunk->end - chunk->start));

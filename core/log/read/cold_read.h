@@ -45,7 +45,7 @@ class ColdRead final : public Job {
 
   [[nodiscard]] Offset base() const { return input_.summary.base; }
   [[nodiscard]] int64_t size() const { return input_.summary.size; }
-  [[nodiscard]] const std::vector<ChunkSum>& chunks() const { return input_.summary.chunks; }
+  [[nodiscard]] const std::vector<ChunkChecksum>& chunks() const { return input_.summary.chunks; }
   [[nodiscard]] uint64_t generation() const { return input_.generation; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
@@ -69,7 +69,7 @@ class ColdRead final : public Job {
 
   Input input_;
   Phase phase_ = Phase::indexes;
-  std::optional<ChunkSums> sums_;
+  std::optional<ChunkChecksums> checksums_;
   ProducerState producers_;
   std::optional<ProducerReplay> replay_;
   std::optional<SegmentScan> scan_;

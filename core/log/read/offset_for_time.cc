@@ -12,11 +12,11 @@ namespace ottla {
 Job::Step OffsetForTime::step() {
   if (part_ == parts_.size()) return Step::done;
   Part& part = parts_[part_];
-  const Step step = sums_.has_value() ? search_chunk(part) : begin_part(part);
+  const Step step = checksums_.has_value() ? search_chunk(part) : begin_part(part);
   const bool found = found_.has_value() && wanted_ == TimestampSearch::first;
   if (step == Step::more || found || error_.has_value() || damage_.has_value()) return step;
   ++part_;
-  sums_.reset();
+  checksums_.reset();
   return part_ < parts_.size() ? Step::more : Step::done;
 }
 
@@ -31,7 +31,7 @@ int64_t OffsetForTime::search_start(const SegmentIndexes& indexes, Timestamp tim
 
 Job::Step OffsetForTime::begin_part(Part& part) {
   if (part.summary.largest_timestamp < timestamp_) return Step::done;
-  sums_ = ChunkSums::of(part.summary.chunks);
+  checksums_ = ChunkChecksums::of(part.summary.chunks);
   if (!part.start.has_value()) {
     // Without indexes the search begins at the front, which is slower and just as right.
     auto indexes = read_indexes(disk_, marks_, folder_, part.summary);
@@ -50,7 +50,7 @@ Job::Step OffsetForTime::begin_part(Part& part) {
 }
 
 Job::Step OffsetForTime::search_chunk(const Part& part) {
-  const auto chunk = sums_->chunk_at(position_);
+  const auto chunk = checksums_->chunk_at(position_);
   const std::string path = segment_file_path(folder_, part.summary.base, kLogSuffix);
   if (!chunk.has_value()) {
     damage_ = "no checksum for " + path + " at " + std::to_string(position_);

@@ -82,7 +82,7 @@ class OffsetForTime final : public Job {
   Offset end_;
   uint64_t generation_;
   size_t part_ = 0;
-  std::optional<ChunkSums> sums_;
+  std::optional<ChunkChecksums> checksums_;
   int64_t position_ = 0;
   BytesBuffer buffer_;
   DecompressionScratch scratch_;

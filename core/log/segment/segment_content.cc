@@ -30,10 +30,10 @@ SegmentContent::SegmentContent(const SegmentSummary& summary)
       first_timestamp_(summary.first_timestamp),
       largest_timestamp_(summary.largest_timestamp),
       largest_timestamp_offset_(summary.largest_timestamp_offset),
-      sums_(ChunkSums::of(summary.chunks)),
-      index_sum_(summary.index),
-      time_index_sum_(summary.time_index),
-      aborted_index_sum_(summary.aborted_index) {}
+      checksums_(ChunkChecksums::of(summary.chunks)),
+      index_checksum_(summary.index),
+      time_index_checksum_(summary.time_index),
+      aborted_index_checksum_(summary.aborted_index) {}
 
 void SegmentContent::append(const StoredBatchHeader& batch, int64_t index_interval) {
   OTTLA_ASSERT(batch.base_offset >= end_ && batch.last_offset >= batch.base_offset, batch.base_offset, end_);
@@ -50,7 +50,7 @@ void SegmentContent::append(const StoredBatchHeader& batch, int64_t index_interv
     complete_time_index();
     unindexed_size_ = 0;
   }
-  sums_.append_batch(batch.unchecked, batch.crc, batch.size);
+  checksums_.append_batch(batch.unchecked, batch.crc, batch.size);
   size_ += batch.size;
   unindexed_size_ += batch.size;
   end_ = batch.last_offset + 1;
@@ -62,10 +62,10 @@ void SegmentContent::complete_time_index() {
   }
 }
 
-void SegmentContent::set_file_sums(const FileSum& index, const FileSum& time_index, const FileSum& aborted_index) {
-  index_sum_ = index;
-  time_index_sum_ = time_index;
-  aborted_index_sum_ = aborted_index;
+void SegmentContent::set_file_checksums(const FileChecksum& index, const FileChecksum& time_index, const FileChecksum& aborted_index) {
+  index_checksum_ = index;
+  time_index_checksum_ = time_index;
+  aborted_index_checksum_ = aborted_index;
 }
 
 SegmentSummary SegmentContent::summary() const {
@@ -75,10 +75,10 @@ SegmentSummary SegmentContent::summary() const {
           .first_timestamp = first_timestamp_,
           .largest_timestamp = largest_timestamp_,
           .largest_timestamp_offset = largest_timestamp_offset_,
-          .index = index_sum_,
-          .time_index = time_index_sum_,
-          .aborted_index = aborted_index_sum_,
-          .chunks = sums_.all()};
+          .index = index_checksum_,
+          .time_index = time_index_checksum_,
+          .aborted_index = aborted_index_checksum_,
+          .chunks = checksums_.all()};
 }
 
 }  // namespace ottla

@@ -69,11 +69,11 @@ class SegmentContent {
   [[nodiscard]] std::unique_ptr<SegmentIndexes> take_indexes() { return std::move(indexes_); }
   void drop_indexes() { indexes_.reset(); }
 
-  [[nodiscard]] const ChunkSums& sums() const { return sums_; }
-  [[nodiscard]] const FileSum& index_sum() const { return index_sum_; }
-  [[nodiscard]] const FileSum& time_index_sum() const { return time_index_sum_; }
-  [[nodiscard]] const FileSum& aborted_index_sum() const { return aborted_index_sum_; }
-  void set_file_sums(const FileSum& index, const FileSum& time_index, const FileSum& aborted_index);
+  [[nodiscard]] const ChunkChecksums& sums() const { return checksums_; }
+  [[nodiscard]] const FileChecksum& index_checksum() const { return index_checksum_; }
+  [[nodiscard]] const FileChecksum& time_index_checksum() const { return time_index_checksum_; }
+  [[nodiscard]] const FileChecksum& aborted_index_checksum() const { return aborted_index_checksum_; }
+  void set_file_checksums(const FileChecksum& index, const FileChecksum& time_index, const FileChecksum& aborted_index);
 
   [[nodiscard]] SegmentSummary summary() const;
 
@@ -86,10 +86,10 @@ class SegmentContent {
   Timestamp largest_timestamp_ = Timestamp::none();
   Offset largest_timestamp_offset_{-1};
   std::unique_ptr<SegmentIndexes> indexes_;
-  ChunkSums sums_;
-  FileSum index_sum_;  // the checksums of the index files as they were written last
-  FileSum time_index_sum_;
-  FileSum aborted_index_sum_;
+  ChunkChecksums checksums_;
+  FileChecksum index_checksum_;  // the checksums of the index files as they were written last
+  FileChecksum time_index_checksum_;
+  FileChecksum aborted_index_checksum_;
 };
 
 }  // namespace ottla

@@ -108,7 +108,7 @@ void replacement_note(BytesView bytes) {
 }
 
 void cleaner_sum(BytesView bytes) {
-  if (decode_cleaner_sum(bytes).ok()) OTTLA_ASSERT(bytes.size() == 14, bytes.size());
+  if (decode_cleaner_checksum(bytes).ok()) OTTLA_ASSERT(bytes.size() == 14, bytes.size());
 }
 
 void side_file(BytesView bytes) {
@@ -116,7 +116,7 @@ void side_file(BytesView bytes) {
   if (!content.ok()) return;
   expect_written(bytes, [&](BytesBuffer& out) { encode_side_file(*content, out); });
   for (const SegmentSummary& segment : content->segments) {
-    ChunkSums sums = ChunkSums::of(segment.chunks);
+    ChunkChecksums sums = ChunkChecksums::of(segment.chunks);
     OTTLA_ASSERT(sums.all() == segment.chunks && sums.covered_end() <= segment.size);
     OTTLA_ASSERT(sums.truncate(segment.size / 2) <= segment.size / 2);
   }

@@ -17,11 +17,11 @@ using log_testing::flaw_of;
 constexpr size_t kHead = 21;  // the bytes that a batch's checksum omits
 
 // A segment's bytes, batch by batch, with the chunks as an append combines them and as recovery reads them.
-struct SummedSegment {
+struct ChecksummedSegment {
   std::string bytes;
   std::vector<int64_t> ends;  // where each batch ends
-  ChunkSums appended;
-  ChunkSums read;
+  ChunkChecksums appended;
+  ChunkChecksums read;
 
   void add(Prng& prng, size_t size) {
     std::string batch(size, '\0');
@@ -34,7 +34,7 @@ struct SummedSegment {
   }
 };
 
-void expect_sums_of(const ChunkSums& sums, const SummedSegment& segment) {
+void expect_checksums_of(const ChunkChecksums& sums, const ChecksummedSegment& segment) {
   int64_t at = 0;
   while (at < sums.covered_end()) {
     const auto chunk = sums.chunk_at(at);
@@ -51,22 +51,22 @@ void expect_sums_of(const ChunkSums& sums, const SummedSegment& segment) {
   EXPECT_FALSE(sums.chunk_at(at).has_value());
 }
 
-TEST(ChunkSums, cover_all_bytes_though_only_the_heads_were_read) {
+TEST(ChunkChecksums, cover_all_bytes_though_only_the_heads_were_read) {
   Prng prng(1);
-  SummedSegment segment;
+  ChecksummedSegment segment;
   EXPECT_FALSE(segment.appended.chunk_at(0).has_value());
   for (int i = 0; i < 300; ++i) segment.add(prng, 61 + prng.below(10'000));
   segment.add(prng, 3 * kChunkSize);
   segment.add(prng, 61);
   EXPECT_EQ(segment.appended, segment.read);
   EXPECT_EQ(segment.appended.covered_end(), static_cast<int64_t>(segment.bytes.size()));
-  expect_sums_of(segment.appended, segment);
+  expect_checksums_of(segment.appended, segment);
   EXPECT_GT(segment.appended.all().size(), 5u);
 }
 
-TEST(ChunkSums, close_a_chunk_when_it_is_large_enough) {
+TEST(ChunkChecksums, close_a_chunk_when_it_is_large_enough) {
   Prng prng(2);
-  SummedSegment segment;
+  ChecksummedSegment segment;
   segment.add(prng, kChunkSize - 1);
   EXPECT_EQ(segment.appended.all().size(), 1u);
   segment.add(prng, 61);
@@ -75,27 +75,27 @@ TEST(ChunkSums, close_a_chunk_when_it_is_large_enough) {
   EXPECT_EQ(segment.appended.chunk_at(kChunkSize + 60)->end, kChunkSize + 121);
 }
 
-TEST(ChunkSums, go_on_after_they_were_written_down) {
+TEST(ChunkChecksums, go_on_after_they_were_written_down) {
   for (const size_t last : {size_t{61}, static_cast<size_t>(kChunkSize)}) {
     Prng prng(3);
-    SummedSegment segment;
+    ChecksummedSegment segment;
     segment.add(prng, kChunkSize);
     segment.add(prng, last);
-    EXPECT_EQ(ChunkSums::of(segment.appended.all()), segment.appended);
-    ChunkSums again = ChunkSums::of(segment.appended.all());
+    EXPECT_EQ(ChunkChecksums::of(segment.appended.all()), segment.appended);
+    ChunkChecksums again = ChunkChecksums::of(segment.appended.all());
     segment.add(prng, 100);
     again.append_bytes(BytesView::of(segment.bytes).from(segment.bytes.size() - 100));
     EXPECT_EQ(again, segment.appended);
   }
-  EXPECT_EQ(ChunkSums::of({}), ChunkSums());
+  EXPECT_EQ(ChunkChecksums::of({}), ChunkChecksums());
 }
 
-TEST(ChunkSums, keep_whole_chunks_when_truncated_anywhere) {
+TEST(ChunkChecksums, keep_whole_chunks_when_truncated_anywhere) {
   EXPECT_TRUE(rc::check([] {
     Prng prng(*rc::gen::arbitrary<uint64_t>());
-    SummedSegment segment;
+    ChecksummedSegment segment;
     for (int i = 0; i < 12; ++i) segment.add(prng, 61 + prng.below(200'000));
-    ChunkSums sums = segment.appended;
+    ChunkChecksums sums = segment.appended;
     const auto position = prng.chance(1, 2) ? prng.pick(std::span(segment.ends))
                                             : static_cast<int64_t>(prng.below(segment.bytes.size() + 100));
     const int64_t kept = sums.truncate(position);

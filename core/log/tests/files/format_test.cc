@@ -87,7 +87,7 @@ TEST(Format, shows_the_bytes_that_we_write) {
   EXPECT_EQ(hex(page.hex[4]),
             hex(written_by([&](BytesBuffer& out) { encode_directory_checkpoint(*checkpoint, out); })));
   EXPECT_EQ(hex(page.hex[5]),
-            hex(written_by([&](BytesBuffer& out) { encode_cleaner_sum(BytesView::of(page.text[1]), out); })));
+            hex(written_by([&](BytesBuffer& out) { encode_cleaner_checksum(BytesView::of(page.text[1]), out); })));
   const auto side = decode_side_file(BytesView::of(page.hex[6]));
   ASSERT_TRUE(side.ok()) << log_testing::flaw_of(side);
   EXPECT_EQ(side->segments.at(0).chunks.at(1).end, 300'000u);

@@ -17,7 +17,7 @@ std::string written(const ReplacementNote& note) {
 
 using NotedFile = ReplacementNote::File;
 
-ChunkSums one_chunk() { return ChunkSums::of({{100, 0xdeadbeef}}); }
+ChunkChecksums one_chunk() { return ChunkChecksums::of({{100, 0xdeadbeef}}); }
 
 TEST(ReplacementNote, has_these_bytes) {
   const ReplacementNote one{.files = {NotedFile::of(one_chunk(), 100, Offset(42))}};
@@ -46,7 +46,7 @@ TEST(ReplacementNote, recognizes_its_file_by_size_and_checksums) {
   summary.chunks = one_chunk().all();
   const SegmentContent content(summary);
   EXPECT_TRUE(NotedFile::of(one_chunk(), 100, Offset(42)).is(content));
-  EXPECT_FALSE(NotedFile::of(ChunkSums::of({{100, 0xdeadbeee}}), 100, Offset(42)).is(content));
+  EXPECT_FALSE(NotedFile::of(ChunkChecksums::of({{100, 0xdeadbeee}}), 100, Offset(42)).is(content));
   EXPECT_FALSE(NotedFile::of(one_chunk(), 101, Offset(42)).is(content));
 }
 
