@@ -16,7 +16,7 @@ Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& bat
   const bool mapped = batch.last_offset() < rules_.mapped_end;
   const std::optional<Timestamp> old_horizon = batch.delete_horizon();
   bool discards = false;       // all records are removed
-  bool wants_horizon = false;  // a later pass will remove something in the batch
+  bool needs_delete_horizon = false;  // a later pass will remove something in the batch
   std::optional<AbortedTransaction> still_aborted;
   if (control) {
     OTTLA_TRY(const auto type, control_type(batch));
@@ -24,7 +24,7 @@ Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& bat
     still_aborted = marker.still_aborted;
     const bool due = !type.has_value() || (old_horizon.has_value() && rules_.now >= *old_horizon);
     discards = marker.discardable && due && batch.last_offset() < rules_.read_from;
-    wants_horizon = marker.discardable && !due;
+    needs_delete_horizon = marker.discardable && !due;
     if (discards) forget(batch.last_offset());
   } else {
     discards = transactions_.on_data_batch(batch);
@@ -39,15 +39,15 @@ Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& bat
     outcome.kept = drop_records(batch, out);
   } else {
     OTTLA_TRY(const Survey found, survey(batch));
-    wants_horizon = (wants_horizon || found.has_tombstone) && !old_horizon.has_value();
+    needs_delete_horizon = (needs_delete_horizon || found.has_tombstone) && !old_horizon.has_value();
     if (found.has_tombstone) marks_.hit(Mark::tombstone_kept);
     std::optional<Timestamp> horizon = old_horizon;
     int64_t difference = 0;
-    if (wants_horizon) {
+    if (needs_delete_horizon) {
       const Timestamp at = rules_.now + Duration::from_ms(rules_.delete_retention_ms);
       // The horizon takes the place of the base timestamp. If a record's timestamp is too far from it, there is none.
       if (__builtin_sub_overflow(found.earliest.ms(), at.ms(), &difference)) {
-        wants_horizon = false;
+        needs_delete_horizon = false;
       } else {
         horizon = at;
       }
@@ -58,7 +58,7 @@ Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& bat
     const bool fits = grown <= limits::kBatchSizeMax - limits::kBatchSizeMax / 16;
     if (found.kept == 0) {
       outcome.kept = drop_records(batch, out);
-    } else if ((all_stay && !wants_horizon) || !fits) {
+    } else if ((all_stay && !needs_delete_horizon) || !fits) {
       outcome = copy_unchanged(batch, out);
     } else {
       const size_t before = out.size();

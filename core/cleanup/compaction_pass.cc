@@ -55,9 +55,9 @@ void CompactionPass::run_phase() {
       phase_ = Phase::over;
       progress_ = Progress::finished;
       return;
-    case Phase::copying: return source_ == group().end ? note(close_copy()) : copy_step();
+    case Phase::copying: return source_ == group().end ? note(close_compacted_file()) : copy_step();
     case Phase::syncing: phase_ = Phase::marking; return note(compacted_file_->sync());
-    case Phase::marking: return note(mark_group());
+    case Phase::marking: return note(write_replacement_note());
     case Phase::over: break;
   }
   OTTLA_UNREACHABLE("a step after the last");
@@ -89,7 +89,7 @@ IoResult<> CompactionPass::open_source(SegmentScan::Visitor& visitor) {
   return {};
 }
 
-bool CompactionPass::is_whole(const CompactionSource& source) {
+bool CompactionPass::is_intact(const CompactionSource& source) {
   const SegmentContent& read = scan_->content();
   const bool checksums_differ = source.sums.covered_end() == source.info.size && read.sums().all() != source.sums.all();
   if (!damage_.has_value() && (read.size() != source.info.size || checksums_differ)) {
@@ -120,7 +120,7 @@ IoResult<> CompactionPass::map_step() {
   OTTLA_TRY(const bool more, scan_step());
   if (more && !map_full_ && !damage_.has_value()) return {};
   const CompactionSource& source = input_.sources[source_];
-  if (!map_full_ && is_whole(source)) mapped_end_ = std::max(mapped_end_, source.info.end);
+  if (!map_full_ && is_intact(source)) mapped_end_ = std::max(mapped_end_, source.info.end);
   scan_.reset();
   ++source_;
   return {};
@@ -215,7 +215,7 @@ void CompactionPass::copy_step() {
     return;
   }
   note(write_out(position));
-  if ((!*more || damage_.has_value()) && is_whole(input_.sources[source_])) {
+  if ((!*more || damage_.has_value()) && is_intact(input_.sources[source_])) {
     scan_.reset();
     ++source_;
   }
@@ -255,7 +255,7 @@ void CompactionPass::keep(BytesView batch) {
   content_->append(StoredBatchHeader::of(batch), input_.settings->index_interval);
 }
 
-IoResult<> CompactionPass::close_copy() {
+IoResult<> CompactionPass::close_compacted_file() {
   if (!dropped_header_.empty()) {
     const int64_t position = content_->size();
     keep(append_placeholder(dropped_header_.view(), out_));
@@ -275,7 +275,7 @@ IoResult<> CompactionPass::close_copy() {
   return {};
 }
 
-IoResult<> CompactionPass::mark_group() {
+IoResult<> CompactionPass::write_replacement_note() {
   const CompactionSource& first = input_.sources[group().first];
   const Offset end = input_.sources[group().end - 1].info.end;
   ReplacementNote note{.files = {ReplacementNote::File::of(content_->sums(), content_->size(), end),

@@ -115,15 +115,15 @@ class CompactionPass {
   IoResult<> open_group();
   void copy_step();
   IoResult<> write_out(int64_t position);
-  IoResult<> close_copy();
-  IoResult<> mark_group();
+  IoResult<> close_compacted_file();
+  IoResult<> write_replacement_note();
 
   void map_batch(const BatchView& batch);
   void copy_batch(const BatchView& batch);
   void keep(BytesView batch);
   IoResult<> open_source(SegmentScan::Visitor& visitor);
   // After the scan has stopped: whether it read the whole source and found it as it was written.
-  bool is_whole(const CompactionSource& source);
+  bool is_intact(const CompactionSource& source);
   Progress fail();
   [[nodiscard]] const SegmentGroup& group() const { return groups_[group_index_]; }
   [[nodiscard]] std::string path_of(Offset base, std::string_view suffix = kLogSuffix) const;

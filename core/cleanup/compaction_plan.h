@@ -39,7 +39,7 @@ struct CompactionRange {
     return total == 0 ? 0 : static_cast<double>(dirty_size) / static_cast<double>(total);
   }
   // Whether a pass is worth it now.
-  [[nodiscard]] bool wants_compaction(double min_dirty_ratio) const {
+  [[nodiscard]] bool needs_compaction(double min_dirty_ratio) const {
     return dirty_size > 0 && (overdue || dirty_ratio() > min_dirty_ratio);
   }
 };

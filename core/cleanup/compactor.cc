@@ -105,7 +105,7 @@ bool Compactor::wants(const Log& log, Offset high_watermark, Timestamp wall) {
   if (log.segment_count() < 2) return false;
   return compactable_range(segment_infos(log), log.log_start(), compactable_below(log, high_watermark),
                            state_of(log).compacted_end, log.settings(), wall)
-      .wants_compaction(log.settings().min_cleanable_dirty_ratio);
+      .needs_compaction(log.settings().min_cleanable_dirty_ratio);
 }
 
 // The active segment is never compacted.
@@ -142,7 +142,7 @@ void Compactor::tick(std::span<const Candidate> candidates, Timestamp wall, Inst
     const CompactionRange range =
         compactable_range(segment_infos(*log), log->log_start(), compactable_below(*log, candidate.high_watermark),
                           state.compacted_end, log->settings(), wall);
-    if (!range.wants_compaction(log->settings().min_cleanable_dirty_ratio)) continue;
+    if (!range.needs_compaction(log->settings().min_cleanable_dirty_ratio)) continue;
     const bool better =
         chosen == nullptr || (range.overdue != best.overdue ? range.overdue : range.dirty_ratio() > best.dirty_ratio());
     if (!better) continue;
@@ -201,8 +201,8 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
 
 void Compactor::continue_pass(std::unique_ptr<CompactionPass> pass, Instant at) {
   // It counts as a job of its log, so that the folder keeps its name until the job ends.
-  job_ = directory_.start(log_, std::make_unique<CompactionJob>(std::move(pass), throttler_.piece_size()));
-  job_began_ = at;
+  job_ = directory_.start(log_, std::make_unique<CompactionJob>(std::move(pass), throttler_.bytes_per_interval()));
+  job_started_at_ = at;
 }
 
 void Compactor::resume(double bytes_per_second, Instant at) {
@@ -243,7 +243,7 @@ bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
   // The same holds once a shutdown has begun, because the description of the log's files is not written again then.
   if (log.state() != LogState::ready || log.generation() != generation_ || directory_.stopping()) return false;
   std::unique_ptr<CompactionPass> pass = done.take_pass();
-  resume_at_ = throttler_.end_of_pause(job_began_, done.io_size());
+  resume_at_ = throttler_.resume_time(job_started_at_, done.io_size());
   if (done.progress() == CompactionPass::Progress::more) {
     paused_ = std::move(pass);
     return true;

@@ -92,7 +92,7 @@ class Compactor {
   std::map<TopicPartition, State> states_;
   std::optional<JobId> job_;
   IoThrottler throttler_;
-  Instant job_began_;
+  Instant job_started_at_;
   std::unique_ptr<CompactionPass> paused_;
   Instant resume_at_;
   TopicPartition partition_;  // the log of the running pass

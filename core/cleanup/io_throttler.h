@@ -15,13 +15,13 @@ class IoThrottler {
   void set_limit(double bytes_per_second) { limit_ = std::max(bytes_per_second, 1.0); }
 
   // Bytes to read and write before the next pause; without a limit there is none.
-  [[nodiscard]] int64_t piece_size() const {
+  [[nodiscard]] int64_t bytes_per_interval() const {
     constexpr double kUnlimited = 1e15;
-    constexpr double kPiecesPerSecond = 4;
-    return limit_ >= kUnlimited ? std::numeric_limits<int64_t>::max() : static_cast<int64_t>(limit_ / kPiecesPerSecond);
+    constexpr double kIntervalsPerSecond = 4;
+    return limit_ >= kUnlimited ? std::numeric_limits<int64_t>::max() : static_cast<int64_t>(limit_ / kIntervalsPerSecond);
   }
   // When work may continue after a piece of `size` bytes that began at `began`.
-  [[nodiscard]] Instant end_of_pause(Instant began, int64_t size) const {
+  [[nodiscard]] Instant resume_time(Instant began, int64_t size) const {
     constexpr double kLongest = 3600;
     const double seconds = std::min(static_cast<double>(size) / limit_, kLongest);
     return began + Duration::from_us(static_cast<int64_t>(seconds * 1e6));

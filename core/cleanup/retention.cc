@@ -32,7 +32,7 @@ RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_s
   return plan;
 }
 
-bool wants_retention(const Log& dormant, Timestamp now) {
+bool needs_retention(const Log& dormant, Timestamp now) {
   if (!dormant.ends_known()) return true;
   if (dormant.size() == 0) return false;
   const std::optional<OldestSegment> oldest = dormant.oldest_segment();

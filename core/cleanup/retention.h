@@ -40,7 +40,7 @@ RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_s
 
 // Whether a dormant log has a segment that retention would delete, and is worth loading. The oldest segment decides,
 // because it is deleted first. True if that segment is unknown.
-bool wants_retention(const Log& dormant, Timestamp now);
+bool needs_retention(const Log& dormant, Timestamp now);
 
 // Applies retention to a ready log. Returns how many segments left it.
 LogResult<size_t> apply_retention(Log& log, Offset high_watermark, Timestamp wall, Instant now, Marks& marks);

@@ -438,7 +438,7 @@ void ControllerRuntime::snapshot_needed(Offset start) {
 
 // Writes a snapshot, so that the log that each start reads does not grow for ever.
 void ControllerRuntime::save_snapshot() {
-  if (!log_.wants_snapshot() || published_->in_transaction()) return;
+  if (!log_.should_snapshot() || published_->in_transaction()) return;
   const auto saved = log_.save_snapshot(
       {published_->end(), published_->epoch(), wall_, snapshot_batches(*published_, builder_, wall_)});
   if (saved.ok()) return;

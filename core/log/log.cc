@@ -221,7 +221,7 @@ size_t Log::release_below_log_start(Instant now) {
     segments_.erase(segments_.begin());
     ++count;
   }
-  if (count > 0) pending_seal_.change_side_file();
+  if (count > 0) pending_seal_.mark_side_file_dirty();
   return count;
 }
 
@@ -273,7 +273,7 @@ LogResult<> Log::replace_segments(uint64_t generation, Offset first, Offset end,
   for (auto gone = std::next(from); gone != to; ++gone) schedule_deletion(**gone, now);
   *from = std::make_unique<Segment>(std::move(compacted));
   segments_.erase(std::next(from), to);
-  pending_seal_.change_side_file();
+  pending_seal_.mark_side_file_dirty();
   sync_.names_changed();
   become_dirty();
   return {};

@@ -193,9 +193,9 @@ class Log {
   // (`all`) also what belongs to the active segment, with a snapshot at the log end. No job when there is nothing to
   // do, or not now.
   std::optional<JobId> seal(Instant now, bool all);
-  // The same for a caller that starts the job itself, and reports it with seal_begun().
+  // The same for a caller that starts the job itself, and reports it with on_seal_started().
   std::unique_ptr<SealJob> make_seal(Instant now, bool all);
-  void seal_begun(JobId id) { seal_job_ = id; }
+  void on_seal_started(JobId id) { seal_job_ = id; }
 
   // --- For retention and compaction (log.cc)
 
@@ -232,7 +232,7 @@ class Log {
   // A job of this log ended. False when the log does not wait for it.
   bool completed(JobId id, Job& job);
   // A truncation that waits for the checkpoints does not count: that may take long, and nothing was truncated yet.
-  [[nodiscard]] bool waits_for_jobs() const { return pending_load_.is_running() || seal_job_.has_value() || syncing(); }
+  [[nodiscard]] bool has_running_jobs() const { return pending_load_.is_running() || seal_job_.has_value() || syncing(); }
   // Frees memory that only a busy partition needs.
   void trim_memory();
 
@@ -261,8 +261,8 @@ class Log {
   // log_append.cc: rolling
   LogResult<> begin_segment(Offset base);
   LogResult<> maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now);
-  LogResult<> roll_for_jump(Offset first_offset, Offset last_offset);
-  bool undo_jump();
+  LogResult<> roll_for_offset_gap(Offset first_offset, Offset last_offset);
+  bool undo_offset_gap_roll();
 
   // log_load.cc
   void schedule_load(PlannedLoad plan);

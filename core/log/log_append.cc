@@ -140,7 +140,7 @@ LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
   Segment& segment = active_segment();
   const auto file = host_.files.use(segment.file, Access::read_write, [&] { return path_of(segment); });
   if (!file.ok()) {
-    if (!undo_jump()) go_offline(describe(file.error(), path_of(segment)));
+    if (!undo_offset_gap_roll()) go_offline(describe(file.error(), path_of(segment)));
     return Failure(LogError(file.error()));
   }
   preallocate_ahead(**file, segment.size() + size);
@@ -157,7 +157,7 @@ LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
 // its own size. A full disk is noticed at the write.
 void Log::preallocate_ahead(File& file, int64_t end) {
   Segment& segment = active_segment();
-  if (end <= std::max(segment.reserved_end, settings_->reserve_from) || host_.short_of_space) return;
+  if (end <= std::max(segment.reserved_end, settings_->reserve_from) || host_.low_on_disk_space) return;
   segment.reserved_end = std::max(end, std::min(end + std::min(end, kReserveStepMax), settings_->segment_size_max));
   if (file.preallocate(segment.reserved_end).ok()) host_.marks.hit(Mark::reserved_ahead);
 }
@@ -181,9 +181,9 @@ LogResult<> Log::roll_back_write(File& file, IoError cause) {
   if (!std::exchange(append_failing_, true)) {
     host_.sink.warn("cannot append to a log", {{"error", describe(cause, file.path())}, {"offset", log_end_.value()}});
   }
-  if (cause == IoError::no_space) host_.ran_out_of_space();
+  if (cause == IoError::no_space) host_.on_disk_full();
   if (segment.base() > log_end_) {
-    if (undo_jump()) return Failure(LogError(cause));
+    if (undo_offset_gap_roll()) return Failure(LogError(cause));
     go_offline(describe(cause, file.path()));
     return Failure(LogError::offline);
   }
@@ -225,7 +225,7 @@ LogResult<> Log::roll() {
 
 LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now) {
   if (size > settings_->segment_size_max) return Failure(LogError::batch_too_large);
-  OTTLA_TRY_DONE(roll_for_jump(first_offset, last_offset));
+  OTTLA_TRY_DONE(roll_for_offset_gap(first_offset, last_offset));
   const SegmentContent& content = active().content();
   if (content.empty()) return {};
   const auto jitter = settings_->segment_jitter_max.ms();
@@ -259,7 +259,7 @@ LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offse
 // A follower's batch may lie so far above the segment's base that an index cannot express the distance. It gets a
 // segment of its own. An empty segment before it stays: by that, recovery knows that nothing is missing below the jump
 // (load_tail.cc).
-LogResult<> Log::roll_for_jump(Offset first_offset, Offset last_offset) {
+LogResult<> Log::roll_for_offset_gap(Offset first_offset, Offset last_offset) {
   if (last_offset - active().base() <= INT32_MAX) return {};
   host_.marks.hit(Mark::rolled_by_offset);
   if (!active().empty()) OTTLA_TRY_DONE(begin_segment(log_end_));
@@ -268,7 +268,7 @@ LogResult<> Log::roll_for_jump(Offset first_offset, Offset last_offset) {
 }
 
 // The active segment was begun above the log end, for a batch that could not be written. Nothing else may go into it.
-bool Log::undo_jump() {
+bool Log::undo_offset_gap_roll() {
   if (active().base() <= log_end_) return true;
   OTTLA_ASSERT(active().empty() && segments_.size() > 1);
   if (!host_.disk.unlink(path_of(active())).ok()) return false;

@@ -14,7 +14,7 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kUnlinkAgainAfter = Duration::from_s(10);
+constexpr Duration kUnlinkRetryDelay = Duration::from_s(10);
 
 }  // namespace
 
@@ -90,7 +90,7 @@ LogResult<> LogDirectory::detach(const TopicPartition& partition, const std::str
     if (*log_jobs_.find(id) == found->second->number()) orphaned_jobs_[partition].push_back(id);
   }
   if (found->second->checkpointed_recovery_point() > Offset(0)) {
-    gone_[partition] = {.topic_id = found->second->topic_id(), .checkpoint = last_checkpoint_};
+    removed_logs_[partition] = {.topic_id = found->second->topic_id(), .checkpoint = last_checkpoint_};
   }
   by_number_.erase(found->second->number());
   logs_.erase(found);
@@ -104,7 +104,7 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
     next_expiry_ = now + options_.expiry_interval;
     for (const auto& [partition, log] : logs_) log->expire_producers(wall);
   }
-  if (now >= next_unlink_) unlink_what_is_due();
+  if (now >= next_unlink_) delete_due_segments();
   if (now < next_checkpoint_) return;
   next_checkpoint_ = now + options_.checkpoint_interval;
   for (const auto& [partition, log] : logs_) {
@@ -116,7 +116,7 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
   lazy_due_ = true;
   sync_due();
   write_checkpoints();
-  short_of_space = false;
+  low_on_disk_space = false;
 }
 
 Instant LogDirectory::next_deadline() const {
@@ -126,7 +126,7 @@ Instant LogDirectory::next_deadline() const {
   return closed_.empty() || closed_due_ <= now_ ? next : std::min(next, closed_due_);
 }
 
-void LogDirectory::unlink_what_is_due() {
+void LogDirectory::delete_due_segments() {
   next_unlink_ = Instant::never();
   std::sort(deletions_.begin(), deletions_.end());
   deletions_.erase(std::unique(deletions_.begin(), deletions_.end()), deletions_.end());
@@ -136,7 +136,7 @@ void LogDirectory::unlink_what_is_due() {
     if (log->state() == LogState::quarantined || log->state() == LogState::offline) return true;
     if (log->unlink_due() <= now_) log->seal(now_, false);
     // The next check shows whether the seal could begin and has succeeded.
-    next_unlink_ = std::min(next_unlink_, std::max(log->unlink_due(), now_ + kUnlinkAgainAfter));
+    next_unlink_ = std::min(next_unlink_, std::max(log->unlink_due(), now_ + kUnlinkRetryDelay));
     return false;
   });
 }
@@ -181,7 +181,7 @@ std::vector<SyncItem> LogDirectory::take_items(std::initializer_list<Syncing> qu
   return items;
 }
 
-bool LogDirectory::wants_sync_all(const std::vector<SyncItem>& items) const {
+bool LogDirectory::should_sync_all(const std::vector<SyncItem>& items) const {
   size_t file_count = 0;
   for (const SyncItem& item : items) {
     if (item.all) return true;
@@ -193,8 +193,8 @@ bool LogDirectory::wants_sync_all(const std::vector<SyncItem>& items) const {
 void LogDirectory::start_persisted_round() {
   std::vector<SyncItem> items = take_items({{&dirty_, Log::SyncScope::all}, {&names_, Log::SyncScope::names}});
   if (items.empty()) return;
-  round_began_ = now_;
-  if (wants_sync_all(items)) {
+  round_started_at_ = now_;
+  if (should_sync_all(items)) {
     round_.push_back(jobs_.start(std::make_unique<SyncJob>(disk, std::move(items), true)));
     return;
   }
@@ -207,7 +207,7 @@ void LogDirectory::start_persisted_round() {
 void LogDirectory::start_lazy_round(std::vector<LogNumber>& logs, Log::SyncScope what) {
   std::vector<SyncItem> items = take_items({{&logs, what}});
   if (items.empty()) return;
-  const bool all = wants_sync_all(items);
+  const bool all = should_sync_all(items);
   lazy_round_ = jobs_.start(std::make_unique<SyncJob>(disk, std::move(items), all));
 }
 
@@ -222,7 +222,7 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
   bool ours = true;
   if (const auto part = std::find(round_.begin(), round_.end(), id); part != round_.end()) {
     round_.erase(part);
-    if (round_.empty()) round_time_ = now_ - round_began_;
+    if (round_.empty()) round_time_ = now_ - round_started_at_;
     sync_done(finished<SyncJob>(*result));
   } else if (lazy_round_ == id) {
     lazy_round_.reset();
@@ -236,7 +236,7 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
     checkpoint_job_.reset();
     const auto& job = finished<ReplaceFilesJob>(*result);
     if (job.error().has_value()) sink.warn("cannot write the checkpoints", {{"error", describe(*job.error(), "")}});
-    if (job.error().has_value() && *job.error() == IoError::no_space) ran_out_of_space();
+    if (job.error().has_value() && *job.error() == IoError::no_space) on_disk_full();
     checkpoints_done(!job.error().has_value());
   } else if (const LogNumber* owner = log_jobs_.find(id); owner != nullptr) {
     Log* log = find(*owner);
@@ -290,8 +290,8 @@ void LogDirectory::on_deletion_scheduled(Log& log, Instant due) {
   if (log.pending_deletion_count() == 1) deletions_.push_back(log.number());
 }
 
-void LogDirectory::ran_out_of_space() {
-  if (std::exchange(short_of_space, true)) return;
+void LogDirectory::on_disk_full() {
+  if (std::exchange(low_on_disk_space, true)) return;
   for (const auto& [partition, log] : logs_) {
     if (log->state() == LogState::ready) log->release_preallocation();
   }
@@ -333,7 +333,7 @@ IoResult<std::unique_ptr<LogDirectory>> LogDirectory::start(Disk& disk, Jobs& jo
   directory->next_checkpoint_ = now + directory->options_.checkpoint_interval;
   directory->next_expiry_ = now + directory->options_.expiry_interval;
   Origins origins;
-  OTTLA_TRY_DONE(directory->drop_own_files_after_kafka());
+  OTTLA_TRY_DONE(directory->remove_stale_files_after_kafka());
   OTTLA_TRY_DONE(directory->read_checkpoints(origins));
   OTTLA_TRY_DONE(directory->add_dormant(origins));
   OTTLA_TRY_DONE(directory->remove_clean_shutdown_file());
@@ -344,7 +344,7 @@ IoResult<std::unique_ptr<LogDirectory>> LogDirectory::start(Disk& disk, Jobs& jo
 // or mistake the gaps that its compaction leaves for the end of a log. So they are removed, and Kafka's checkpoints
 // count. Kafka's file is removed last: a crash in between repeats all this. Kafka does not need it, and works the high
 // watermarks out again.
-IoResult<> LogDirectory::drop_own_files_after_kafka() {
+IoResult<> LogDirectory::remove_stale_files_after_kafka() {
   if (!disk.status(kHighWatermarkFile).ok()) return {};
   OTTLA_TRY(const auto entries, disk.list(""));
   for (const DirectoryEntry& entry : entries) {
@@ -445,7 +445,7 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
   }
   for (const auto& [partition, origin] : origins) {
     sink.warn("a partition directory is missing", {{"partition", partition.text()}});
-    gone_[partition] = {.topic_id = origin.topic_id, .checkpoint = last_checkpoint_};
+    removed_logs_[partition] = {.topic_id = origin.topic_id, .checkpoint = last_checkpoint_};
   }
   return {};
 }
@@ -462,7 +462,7 @@ IoResult<> LogDirectory::remove_clean_shutdown_file() {
 
 void LogDirectory::lower_recovery_point(Log& log) {
   // A checkpoint job that runs now may have begun before the truncation was planned. The next one has not.
-  lowering_next_.push_back(log.number());
+  awaiting_next_checkpoint_.push_back(log.number());
   write_checkpoints();
 }
 
@@ -500,22 +500,22 @@ void LogDirectory::start_checkpoint_job(bool clean) {
     encode_clean_shutdown(-1, bytes);
     written.emplace_back(kCleanShutdownFile, bytes.freeze());
   }
-  std::swap(lowering_, lowering_next_);
+  std::swap(awaiting_checkpoint_, awaiting_next_checkpoint_);
   ++last_checkpoint_;
   checkpoint_job_ = jobs_.start(std::make_unique<ReplaceFilesJob>(disk, std::move(written)));
 }
 
 void LogDirectory::checkpoints_done(bool succeeded) {
-  const std::vector<LogNumber> lowered = std::exchange(lowering_, {});
+  const std::vector<LogNumber> lowered = std::exchange(awaiting_checkpoint_, {});
   if (!succeeded) {
     // Some of the files may be new. A truncation waits until all of them are.
-    for (const LogNumber number : lowered) lowering_next_.push_back(number);
-    if (!lowering_next_.empty()) next_checkpoint_ = std::min(next_checkpoint_, now_ + kRetryDelay);
+    for (const LogNumber number : lowered) awaiting_next_checkpoint_.push_back(number);
+    if (!awaiting_next_checkpoint_.empty()) next_checkpoint_ = std::min(next_checkpoint_, now_ + kRetryDelay);
     checkpointing_.clear();
     if (shutdown_phase_ == ShutdownPhase::checkpointing) shutdown_phase_ = ShutdownPhase::stopped;  // the next startup takes longer
     return;
   }
-  std::erase_if(gone_, [&](const auto& one) { return one.second.checkpoint < last_checkpoint_; });
+  std::erase_if(removed_logs_, [&](const auto& one) { return one.second.checkpoint < last_checkpoint_; });
   for (const auto& [number, recovery_point] : checkpointing_) {
     if (Log* log = find(number); log != nullptr) log->checkpointed(recovery_point);
   }
@@ -526,12 +526,12 @@ void LogDirectory::checkpoints_done(bool succeeded) {
     shutdown_phase_ = ShutdownPhase::stopped;
     return;
   }
-  if (std::exchange(checkpoint_again_, false) || !lowering_next_.empty()) start_checkpoint_job(false);
+  if (std::exchange(checkpoint_again_, false) || !awaiting_next_checkpoint_.empty()) start_checkpoint_job(false);
 }
 
 bool LogDirectory::is_in_checkpoint(const TopicPartition& partition, const TopicId& topic_id) const {
-  const auto found = gone_.find(partition);
-  return found != gone_.end() && found->second.topic_id == topic_id;
+  const auto found = removed_logs_.find(partition);
+  return found != removed_logs_.end() && found->second.topic_id == topic_id;
 }
 
 void LogDirectory::stop() {
@@ -547,19 +547,19 @@ void LogDirectory::seal_all() {
     if (auto job = log->make_seal(now_, true)) seals.push_back({log->number(), std::move(job)});
   }
   if (seals.size() * SealJob::kSyncCount < options_.sync_all_above) {
-    for (SealAllJob::Seal& seal : seals) find(seal.log)->seal_begun(start(seal.log, std::move(seal.job)));
+    for (SealAllJob::Seal& seal : seals) find(seal.log)->on_seal_started(start(seal.log, std::move(seal.job)));
     return;
   }
   std::vector<LogNumber> logs;
   for (const SealAllJob::Seal& seal : seals) logs.push_back(seal.log);
   seal_all_job_ = jobs_.start(std::make_unique<SealAllJob>(disk, std::move(seals)));
-  for (const LogNumber number : logs) find(number)->seal_begun(*seal_all_job_);
+  for (const LogNumber number : logs) find(number)->on_seal_started(*seal_all_job_);
 }
 
 // Each step waits for the one before: a log is synced before it is sealed, and sealed before it is checkpointed.
 void LogDirectory::advance_shutdown() {
   const auto any_waits = [&] {
-    return std::any_of(logs_.begin(), logs_.end(), [](const auto& one) { return one.second->waits_for_jobs(); });
+    return std::any_of(logs_.begin(), logs_.end(), [](const auto& one) { return one.second->has_running_jobs(); });
   };
   if (shutdown_phase_ == ShutdownPhase::waiting) {
     if (syncing() || checkpoint_job_.has_value() || any_waits()) return;

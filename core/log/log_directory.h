@@ -120,7 +120,7 @@ class LogDirectory final : public LogHost {
   void on_dirty(Log& log) override;
   void on_new_segment(Log& log) override;
   void on_deletion_scheduled(Log& log, Instant due) override;
-  void ran_out_of_space() override;
+  void on_disk_full() override;
   void lower_recovery_point(Log& log) override;
   void notify_changed(Log& log) override;
 
@@ -131,7 +131,7 @@ class LogDirectory final : public LogHost {
 
   // The contents of the checkpoints, by partition.
   using Origins = std::map<TopicPartition, CheckpointedLogState>;
-  IoResult<> drop_own_files_after_kafka();
+  IoResult<> remove_stale_files_after_kafka();
   IoResult<> read_checkpoints(Origins& origins);
   IoResult<> read_offsets(std::string_view file, Offset CheckpointedLogState::*field, Origins& origins);
   IoResult<> add_dormant(Origins& origins);
@@ -140,8 +140,8 @@ class LogDirectory final : public LogHost {
   std::vector<SyncItem> take_items(std::initializer_list<Syncing> queues);
   void start_persisted_round();
   void start_lazy_round(std::vector<LogNumber>& logs, Log::SyncScope what);
-  void unlink_what_is_due();
-  [[nodiscard]] bool wants_sync_all(const std::vector<SyncItem>& items) const;
+  void delete_due_segments();
+  [[nodiscard]] bool should_sync_all(const std::vector<SyncItem>& items) const;
   void sync_done(SyncJob& job);
   void checkpoints_done(bool succeeded);
   [[nodiscard]] bool is_in_checkpoint(const TopicPartition& partition, const TopicId& topic_id) const;
@@ -184,10 +184,10 @@ class LogDirectory final : public LogHost {
     TopicId topic_id;
     uint64_t checkpoint = 0;  // the last one that may name it
   };
-  std::map<TopicPartition, Gone> gone_;
+  std::map<TopicPartition, Gone> removed_logs_;
   uint64_t last_checkpoint_ = 0;          // counts those that have begun
-  std::vector<LogNumber> lowering_;       // logs that wait for the checkpoints being written
-  std::vector<LogNumber> lowering_next_;  // logs that wait for the ones after those
+  std::vector<LogNumber> awaiting_checkpoint_;       // logs that wait for the checkpoints being written
+  std::vector<LogNumber> awaiting_next_checkpoint_;  // logs that wait for the ones after those
 
   std::vector<LogNumber> changed_;
   Instant now_;
@@ -196,7 +196,7 @@ class LogDirectory final : public LogHost {
   bool started_clean_ = false;
   enum class ShutdownPhase : uint8_t { none, waiting, syncing, sealing, checkpointing, stopped };
   ShutdownPhase shutdown_phase_ = ShutdownPhase::none;
-  Instant round_began_;  // the last one over `persisted` logs
+  Instant round_started_at_;  // the last one over `persisted` logs
   std::optional<Duration> round_time_;
 };
 

@@ -35,7 +35,7 @@ class LogHost {
   // A shutdown has begun. Appends and truncations fail with not_ready, so that the ends in its checkpoint stay true.
   bool closing = false;
   // The disk was full a short time ago, so logs reserve no space.
-  bool short_of_space = false;
+  bool low_on_disk_space = false;
 
   // Starts a job of this log; its result comes to Log::completed.
   virtual JobId start(LogNumber log, std::unique_ptr<Job> job) = 0;
@@ -47,7 +47,7 @@ class LogHost {
   // Files left the log, and a seal should unlink them at `due`.
   virtual void on_deletion_scheduled(Log& log, Instant due) = 0;
   // The disk is full. Every log should free the space that it has reserved.
-  virtual void ran_out_of_space() = 0;
+  virtual void on_disk_full() = 0;
   // The log is about to be truncated below the recovery point that the checkpoints give. The host writes new ones, and
   // calls Log::recovery_point_lowered() when they are durable.
   virtual void lower_recovery_point(Log& log) = 0;

@@ -121,7 +121,7 @@ void Log::loaded(LoadJob& job) {
   const PlannedLoad plan = pending_load_.plan();
   install_segments(job);
   LoadJob::Output& output = job.output();
-  if (output.outgrew_checkpoint) {
+  if (output.exceeds_checkpoint) {
     host_.sink.warn(
         "a log extends beyond the checkpoint of the last clean shutdown, so its end was recovered",
         {{"partition", partition_.text()}, {"checkpoint", log_end_.value()}, {"log_end", output.log_end.value()}});
@@ -148,9 +148,9 @@ void Log::loaded(LoadJob& job) {
 
   // The job also removed the files of segments that had left the log (load_truncation.cc), and their names may be used
   // again.
-  if (pending_load_.recovery_point_max().has_value()) deletions_.forget_from(*pending_load_.recovery_point_max());
+  if (pending_load_.recovery_point_max().has_value()) deletions_.remove_from(*pending_load_.recovery_point_max());
   if (job.restarted()) {
-    deletions_.forget_from(Offset(0));
+    deletions_.remove_from(Offset(0));
     host_.sink.info("truncated a log fully", {{"partition", partition_.text()}, {"at", log_end_.value()}});
   }
   pending_load_.done();
@@ -247,7 +247,7 @@ void Log::rewrite_unsynced(std::optional<Offset> end) {
     if (batch.base_offset < log_end_) continue;  // it is in the log
     if (end.has_value() && placed.last_offset >= *end) break;
     const BytesView parts[] = {BytesView(batch.header), batch.body};
-    auto written = roll_for_jump(batch.base_offset, placed.last_offset);
+    auto written = roll_for_offset_gap(batch.base_offset, placed.last_offset);
     if (written.ok()) written = write(parts, static_cast<int64_t>(batch.header.size() + batch.body.size()));
     if (!written.ok()) {
       return go_offline("cannot write batches again after a failed sync: " + std::string(text(written.error().code())));
@@ -297,7 +297,7 @@ bool Log::completed(JobId id, Job& job) {
 //   generation how far it has compacted, need not begin again.
 
 bool Log::can_unload() const {
-  if (state_ != LogState::ready || dirty() || waits_for_jobs() || !read_jobs_.empty()) return false;
+  if (state_ != LogState::ready || dirty() || has_running_jobs() || !read_jobs_.empty()) return false;
   if (log_end_ != synced_end() || compaction_cancelled_ != nullptr) return false;
   // Recovery drops segments below the log start that it finds in a checkpoint. This log start may not be in one yet.
   if (segments_.size() > 1 && segments_[1]->base() <= log_start_) return false;

@@ -170,7 +170,7 @@ LogResult<JobId> Log::start_latest_record(Offset end) {
   }
   for (const size_t index : segments) {
     const SegmentIndexes* indexes = segments_[index]->content().indexes();
-    if (indexes != nullptr) known = std::max(known, OffsetForTime::known_latest(*indexes, log_start_, end));
+    if (indexes != nullptr) known = std::max(known, OffsetForTime::latest_indexed_timestamp(*indexes, log_start_, end));
   }
   return start_search(segments, TimestampSearch::latest, known, end);
 }

@@ -77,7 +77,7 @@ void Log::on_stale_sync(bool succeeded) {
 }
 
 void Log::sync_failed() {
-  if (!sync_.can_rewrite(settings_->persisted) || sync_.failed_too_often()) {
+  if (!sync_.can_rewrite(settings_->persisted) || sync_.record_failure()) {
     host_.marks.hit(Mark::failed_sync_offline);
     return go_offline("a sync failed");
   }
@@ -113,7 +113,7 @@ PartitionCheckpoint Log::checkpoint() const {
 std::optional<JobId> Log::seal(Instant now, bool all) {
   auto job = make_seal(now, all);
   if (job == nullptr) return std::nullopt;
-  seal_begun(host_.start(number_, std::move(job)));
+  on_seal_started(host_.start(number_, std::move(job)));
   return seal_job_;
 }
 
@@ -152,7 +152,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
   }
   input.notes_to_unlink = notes_to_unlink(input.segments, input.to_unlink);
   if (input.indexes.empty() && input.to_unlink.empty() && input.notes_to_unlink.empty() &&
-      !pending_seal_.snapshot_waits() && !pending_seal_.side_file_changed() && !pending_seal_.epochs_from().has_value()) {
+      !pending_seal_.has_unwritten_snapshot() && !pending_seal_.is_side_file_dirty() && !pending_seal_.epochs_from().has_value()) {
     return nullptr;
   }
   BytesBuffer bytes;
@@ -172,7 +172,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
     input.side.windows_offset = snapshot->offset;
     input.side.windows = snapshot->windows;
   }
-  pending_seal_.side_file_taken();
+  pending_seal_.clear_side_file_dirty();
   return std::make_unique<SealJob>(std::move(input));
 }
 
@@ -188,7 +188,7 @@ std::vector<Offset> Log::notes_to_unlink(const std::vector<Offset>& sealing, con
     if (pending_seal_.may_have_note(base) && !deletions_.any_between(base, end, unlinking)) notes.push_back(base);
   }
   pending_seal_.notes_unlinked(notes);
-  pending_seal_.forget_notes_below(segments_.front()->base());
+  pending_seal_.remove_notes_below(segments_.front()->base());
   return notes;
 }
 
@@ -196,20 +196,20 @@ void Log::sealed(SealJob& job) {
   const SealJob::Input& input = job.input();
   if (job.error().has_value()) {
     // The next tick tries again. Only the time that recovery takes depends on these files.
-    pending_seal_.change_side_file();
+    pending_seal_.mark_side_file_dirty();
     deletions_.unlinking_failed();
     host_.sink.warn("cannot write the index and checkpoint files of a log",
                     {{"error", describe(*job.error(), input.folder)}});
     return;
   }
   deletions_.unlinked(input.to_unlink);
-  if (input.generation != generation_) return pending_seal_.change_side_file();
+  if (input.generation != generation_) return pending_seal_.mark_side_file_dirty();
   for (const auto& segment : segments_) {
     if (std::find(input.segments.begin(), input.segments.end(), segment->base()) == input.segments.end()) continue;
     const auto listed = std::find_if(input.side.segments.begin(), input.side.segments.end(),
                                      [&](const SegmentSummary& summary) { return summary.base == segment->base(); });
     if (listed == input.side.segments.end()) {
-      pending_seal_.change_side_file();
+      pending_seal_.mark_side_file_dirty();
     } else if (listed->size == segment->size() && listed->chunks == segment->content().sums().all()) {
       // (Otherwise the active segment has grown since, or compaction replaced a closed one. It is written again.)
       segment->set_sealed(true);

@@ -95,7 +95,7 @@ class ReplicatedLog {
   // For logs that keep snapshots themselves (the metadata log): returns the snapshot, once, after snapshot_needed().
   virtual std::optional<Snapshot> take_snapshot() { return std::nullopt; }
   // True when enough was committed since the last snapshot, or that one is old enough, and none is being written.
-  [[nodiscard]] virtual bool wants_snapshot() const { return false; }
+  [[nodiscard]] virtual bool should_snapshot() const { return false; }
   // Writes a snapshot in the background, and then removes what it makes superfluous. Its `end` is at or below
   // committed_end. A later failure is logged, and a snapshot is wanted again.
   // NOLINTNEXTLINE(performance-unnecessary-value-param): who overrides this keeps the snapshot

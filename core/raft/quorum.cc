@@ -589,7 +589,7 @@ LogResult<std::optional<ReplicatedLog::Records>> Quorum::read(Offset offset, siz
   return records;
 }
 
-bool Quorum::wants_snapshot() const {
+bool Quorum::should_snapshot() const {
   return context_.phase == raft::Phase::running && context_.log.snapshots().is_due(context_.now);
 }
 

@@ -110,7 +110,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // Drops the log at most up to the end of the older one of the two snapshots.
   LogResult<> drop_prefix(Offset end) override;
   std::optional<Snapshot> take_snapshot() override { return context_.log.snapshots().take_found_snapshot(); }
-  [[nodiscard]] bool wants_snapshot() const override;
+  [[nodiscard]] bool should_snapshot() const override;
   LogResult<> save_snapshot(Snapshot snapshot) override;
   void observe(Observer* observer) override;
 

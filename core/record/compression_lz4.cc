@@ -13,12 +13,12 @@ constexpr size_t kFlagsAt = 4;
 constexpr size_t kBlockSizeAt = 5;
 constexpr size_t kFrameHeaderSizeMin = 7;
 // version (2 bits), independent blocks, block checksums, content size, content checksum, reserved, dictionary
-constexpr uint8_t kFlagsThatMatter = 0b1110'0011;
-constexpr uint8_t kFlagsWanted = 0b0110'0000;
+constexpr uint8_t kFlagsMask = 0b1110'0011;
+constexpr uint8_t kRequiredFlags = 0b0110'0000;
 
-bool is_frame_that_kafka_reads(BytesView frame) {
+bool is_kafka_compatible_frame(BytesView frame) {
   if (frame.size() < kFrameHeaderSizeMin || frame.first(sizeof kLz4Magic) != BytesView(kLz4Magic)) return false;
-  if ((frame[kFlagsAt] & kFlagsThatMatter) != kFlagsWanted) return false;
+  if ((frame[kFlagsAt] & kFlagsMask) != kRequiredFlags) return false;
   const uint8_t block_size = frame[kBlockSizeAt];
   return (block_size & 0x8f) == 0 && block_size >> 4 >= LZ4F_max64KB && block_size >> 4 <= LZ4F_max4MB;
 }
@@ -41,7 +41,7 @@ class Lz4Decompressor final : public Decompressor {
   }
 
   Result<size_t, CompressionError> read(std::span<uint8_t> out) override {
-    if (!started_ && !is_frame_that_kafka_reads(rest_)) return Failure(CompressionError::malformed);
+    if (!started_ && !is_kafka_compatible_frame(rest_)) return Failure(CompressionError::malformed);
     started_ = true;
     size_t done = 0;
     while (done < out.size() && !ended_) {

@@ -107,7 +107,7 @@ bool LogMaintenance::can_skip(const Log& log, Timestamp wall) const {
     case LogState::dormant: break;
   }
   if (log.ends_known() && log.size() == 0) return true;
-  return !wants_retention(log, wall) &&
+  return !needs_retention(log, wall) &&
          (!log.settings().compacts || compactors_[directory_of(log.number())]->is_compacted(log));
 }
 

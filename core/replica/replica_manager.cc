@@ -552,7 +552,7 @@ void ReplicaManager::unload_idle_logs(Timestamp wall) {
     if (!is_idle(*log, wall)) continue;
     if (log->unload(now_)) {
       forget(log->number());
-    } else if (log->waits_for_jobs()) {
+    } else if (log->has_running_jobs()) {
       ++begun;
     }
   }

@@ -48,14 +48,14 @@ TEST(CompactionPlan, compares_dirty_bytes_with_compacted_ones) {
   EXPECT_EQ(range.first_dirty, Offset(10));
   EXPECT_EQ(range.compacted_size, 100);
   EXPECT_EQ(range.dirty_size, 200);
-  EXPECT_TRUE(range.wants_compaction(0.5));
-  EXPECT_FALSE(range.wants_compaction(0.7));
+  EXPECT_TRUE(range.needs_compaction(0.5));
+  EXPECT_FALSE(range.needs_compaction(0.7));
   settings.max_compaction_lag_ms = 90;
   EXPECT_FALSE(compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at_ms(100)).overdue);
   EXPECT_TRUE(
-      compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at_ms(101)).wants_compaction(0.99));
+      compactable_range(segments, Offset(0), Offset(40), Offset(10), settings, at_ms(101)).needs_compaction(0.99));
   EXPECT_FALSE(
-      compactable_range(segments, Offset(0), Offset(40), Offset(30), settings, at_ms(500)).wants_compaction(0.0));
+      compactable_range(segments, Offset(0), Offset(40), Offset(30), settings, at_ms(500)).needs_compaction(0.0));
 }
 
 TEST(CompactionPlan, starts_over_when_the_checkpoint_cannot_be_right) {

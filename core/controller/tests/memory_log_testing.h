@@ -21,7 +21,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] std::optional<LeaderEpoch> leading() const override { return leading_; }
   LogResult<> drop_prefix(Offset end) override;
   std::optional<Snapshot> take_snapshot() override { return snapshot_; }
-  [[nodiscard]] bool wants_snapshot() const override { return wants_snapshot_; }
+  [[nodiscard]] bool should_snapshot() const override { return wants_snapshot_; }
   LogResult<> save_snapshot(Snapshot snapshot) override;
   void observe(Observer* observer) override { observer_ = observer; }
   uint64_t request_leadership_check() override { return ++check_; }

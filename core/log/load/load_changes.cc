@@ -63,7 +63,7 @@ FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles
   const SegmentContent& content = log.segments.back().content;
   log.log_end = content.end();
   log.truncations = truncations_of(files, log, last.read);
-  log.outgrew_checkpoint = plan.outgrew_checkpoint;
+  log.exceeds_checkpoint = plan.exceeds_checkpoint;
   if (last.read && last.file_size > content.size()) {
     changes.push_back({.kind = Kind::truncate_file, .at = last.base, .size = content.size()});
     // An earlier truncation may have left bytes in this file for a reader. Only the base of the next segment shows that
@@ -93,11 +93,11 @@ FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles
   for (const Offset at : files.snapshots) {
     if (at > newest) marks.hit(Mark::snapshot_ahead);
   }
-  forget_above_end(files, newest, read, changes);
+  truncate_auxiliary_state(files, newest, read, changes);
   // The segment may be one that compaction made. From now on the log appends to it, so its replacement note is no
   // longer true.
   changes.push_back({.kind = Kind::unlink_note, .at = last.base});
-  sync_what_was_read(read, changes);
+  sync_replayed_segments(read, changes);
   if (!plan.exact) {
     // A segment that a killed process created may have its name in the page cache alone, and so may the folder.
     changes.push_back({.kind = Kind::sync_folder});
@@ -126,7 +126,7 @@ FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const
   return changes;
 }
 
-void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, LoadState& read, FileOperations& changes) {
+void truncate_auxiliary_state(const PartitionFiles& files, Offset newest_snapshot, LoadState& read, FileOperations& changes) {
   LoadedLog& log = read.log;
   for (const Offset at : files.snapshots) {
     if (at > newest_snapshot) changes.push_back({.kind = Kind::unlink_snapshot, .at = at});
@@ -159,7 +159,7 @@ void sync_now(Offset base, LoadState& read, FileOperations& changes) {
   std::erase(read.unsynced, base);
 }
 
-void sync_what_was_read(const LoadState& read, FileOperations& changes) {
+void sync_replayed_segments(const LoadState& read, FileOperations& changes) {
   for (const Offset base : read.unsynced) changes.push_back({.kind = Kind::sync_file, .at = base});
 }
 

@@ -66,8 +66,8 @@ IoResult<> apply(const FileOperation& change, const PartitionDirectory& folder, 
 // --- Shared by recovery and truncation
 
 // Drops what snapshots, epochs and the side file say of offsets at or above the log end.
-void forget_above_end(const PartitionFiles& files, Offset newest_snapshot, LoadState& read, FileOperations& changes);
+void truncate_auxiliary_state(const PartitionFiles& files, Offset newest_snapshot, LoadState& read, FileOperations& changes);
 void sync_now(Offset base, LoadState& read, FileOperations& changes);
-void sync_what_was_read(const LoadState& read, FileOperations& changes);
+void sync_replayed_segments(const LoadState& read, FileOperations& changes);
 
 }  // namespace ottla

@@ -131,11 +131,11 @@ LoadJob::Next LoadJob::begin_replay(std::unique_ptr<SegmentIndexes> active_index
       continue;
     }
     producers = std::move(*snapshot);
-    whole_snapshot_ = at;
+    loaded_snapshot_ = at;
     break;
   }
-  const Offset from = whole_snapshot_.value_or(plan_.segments.front().base);
-  if (!whole_snapshot_.has_value() && from > Offset(0)) folder_.marks.hit(Mark::snapshot_missing);
+  const Offset from = loaded_snapshot_.value_or(plan_.segments.front().base);
+  if (!loaded_snapshot_.has_value() && from > Offset(0)) folder_.marks.hit(Mark::snapshot_missing);
   producers.set_map_end(from);
   restore_windows(producers);
   plan_.read_from(from);
@@ -191,12 +191,12 @@ void LoadJob::finish() {
   if (!read_.side_file.has_value() || read_.side_file->windows_offset < Offset(0)) return;
   // The next side file keeps these windows as long as their snapshot stands. Otherwise the snapshot is written again.
   const Offset at = read_.side_file->windows_offset;
-  bool is_whole = at == whole_snapshot_;
-  if (!is_whole) {
+  bool is_intact = at == loaded_snapshot_;
+  if (!is_intact) {
     const auto snapshot = read_snapshot(folder_, at, input_.settings->producers_max);
-    is_whole = snapshot.ok() && snapshot->has_value();
+    is_intact = snapshot.ok() && snapshot->has_value();
   }
-  if (is_whole) log.windows.emplace(at, std::move(read_.side_file->windows));
+  if (is_intact) log.windows.emplace(at, std::move(read_.side_file->windows));
 }
 
 // A snapshot has one batch of each producer. The side file has the earlier ones, but only of the snapshot that it was

@@ -103,7 +103,7 @@ class LoadJob final : public Job {
   Phase phase_;
   PartitionListing listing_;
   LoadPlan plan_;
-  std::optional<Offset> whole_snapshot_;  // the one that producer state started from
+  std::optional<Offset> loaded_snapshot_;  // the one that producer state started from
   std::unique_ptr<LogReplay> replay_;
   LoadState read_;
   std::vector<OpenSegment> open_;

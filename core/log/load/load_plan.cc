@@ -63,7 +63,7 @@ class RecoveryPlanner {
       return std::move(plan_);
     }
     for (size_t index = 0; index < plan_.segments.size(); ++index) {
-      OTTLA_TRY(plan_.segments[index].read, has_to_be_read(index));
+      OTTLA_TRY(plan_.segments[index].read, needs_replay(index));
     }
     // The active segment keeps growing, so it needs its indexes in memory.
     PlannedSegment& active = plan_.segments.back();
@@ -87,14 +87,14 @@ class RecoveryPlanner {
     if (!plan_.segments.empty()) {
       const auto found = std::pair(plan_.segments.back().base, plan_.segments.back().file_size);
       const auto written = std::pair(exact.active_base, exact.active_size);
-      plan_.outgrew_checkpoint = found > written && !known_.is_reload;
+      plan_.exceeds_checkpoint = found > written && !known_.is_reload;
       plan_.exact =
-          found.first == written.first && found >= written && !plan_.outgrew_checkpoint && side_file_ != nullptr;
+          found.first == written.first && found >= written && !plan_.exceeds_checkpoint && side_file_ != nullptr;
     }
     plan_.trusted_end = std::max(plan_.trusted_end, exact.log_end);
     marks_.hit(plan_.exact ? Mark::clean_shutdown : Mark::size_differs_from_checkpoint);
   }
-  [[nodiscard]] bool ends_at_checkpoint() const { return known_.exact.has_value() && !plan_.outgrew_checkpoint; }
+  [[nodiscard]] bool ends_at_checkpoint() const { return known_.exact.has_value() && !plan_.exceeds_checkpoint; }
 
   void adopt_epochs(const std::optional<LeaderEpochs>& written) {
     if (!written.has_value()) {
@@ -161,7 +161,7 @@ class RecoveryPlanner {
   }
 
   // A segment need not be read when the side file knows it and nothing contradicts it.
-  LoadResult<bool> has_to_be_read(size_t index) {
+  LoadResult<bool> needs_replay(size_t index) {
     const PlannedSegment& segment = plan_.segments[index];
     const SegmentSummary* summary = segment.listed;
     const Offset next_base = plan_.next_base(index);

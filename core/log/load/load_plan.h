@@ -87,7 +87,7 @@ struct LoadPlan {
   Offset trusted_end;                    // everything below was synced: something missing or wrong there is damage
   std::optional<Offset> truncate_to;     // only for a truncation: a batch that reaches it does not count
   bool exact = false;                    // the shutdown was clean, and the files are as it left them
-  bool outgrew_checkpoint = false;       // the checkpoint claims a clean shutdown, and the files extend beyond its end
+  bool exceeds_checkpoint = false;       // the checkpoint claims a clean shutdown, and the files extend beyond its end
   bool has_side_file = false;
   std::optional<SyncedPosition> synced;
 

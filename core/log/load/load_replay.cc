@@ -29,7 +29,7 @@ bool LogReplay::accept(const BatchView& batch) {
 }
 
 void LogReplay::visit(const BatchView& batch, SegmentContent& content) {
-  note_trusted_end(content);
+  record_trusted_size(content);
   producers_.visit(batch, content);
   const LeaderEpoch epoch = batch.leader_epoch();
   if (epoch <= log_.epochs.latest() || !log_.epochs.assign(epoch, batch.base_offset())) return;
@@ -71,7 +71,7 @@ LoadResult<bool> LogReplay::begin_scan(const PlannedSegment& segment) {
 }
 
 LoadResult<bool> LogReplay::end_scan() {
-  note_trusted_end(scan_->content());
+  record_trusted_size(scan_->content());
   const SegmentRead read{.content = scan_->content(),
                          .stop = scan_->stop(),
                          .file_size = scan_->file_size(),

@@ -47,7 +47,7 @@ struct LoadedLog {
   // For the log lines of a recovery.
   SegmentScan::Stop stop = SegmentScan::Stop::end;  // of the last segment that was read
   std::vector<RecoveryTruncation> truncations;
-  bool outgrew_checkpoint = false;
+  bool exceeds_checkpoint = false;
 
   void add(LoadedSegment segment, bool is_kept) {
     segments.push_back(std::move(segment));
@@ -82,7 +82,7 @@ class LogReplay final : private SegmentScan::Visitor {
 
   LoadResult<bool> begin_scan(const PlannedSegment& segment);
   LoadResult<bool> end_scan();
-  void note_trusted_end(const SegmentContent& content) {
+  void record_trusted_size(const SegmentContent& content) {
     if (content.end() == plan_.trusted_end) trusted_size_ = content.size();
   }
 

@@ -76,14 +76,14 @@ FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFil
   // The oldest segment is removed first, and each removal is durable before the next, so a crash leaves no gap.
   for (const Offset one : dropped) changes.push_back({.kind = Kind::unlink_segment, .at = one});
   log.epochs_unsaved_from = std::min(log.epochs_unsaved_from.value_or(end), end);
-  forget_above_end(files, end, read, changes);
+  truncate_auxiliary_state(files, end, read, changes);
   if (truncation.rewrite && !log.topic_id.is_zero()) {
     // The failed sync may have lost this file's bytes too, and its next sync would succeed without them.
     BytesBuffer bytes;
     encode_partition_metadata(log.topic_id, bytes);
     changes.push_back({.kind = Kind::write_metadata, .bytes = bytes.freeze()});
   }
-  sync_what_was_read(read, changes);
+  sync_replayed_segments(read, changes);
   changes.push_back({.kind = Kind::sync_folder});
   changes.push_back({.kind = Kind::sync_data_directory});
   return changes;

@@ -20,7 +20,7 @@ Job::Step OffsetForTime::step() {
   return part_ < parts_.size() ? Step::more : Step::done;
 }
 
-Timestamp OffsetForTime::known_latest(const SegmentIndexes& indexes, Offset start, Offset end) {
+Timestamp OffsetForTime::latest_indexed_timestamp(const SegmentIndexes& indexes, Offset start, Offset end) {
   // If the segment begins below `start`, the entry may be about a record that is also below.
   return indexes.times.base() < start ? Timestamp::none() : indexes.times.below(end).timestamp;
 }
@@ -41,7 +41,7 @@ Job::Step OffsetForTime::begin_part(Part& part) {
     }
     part.start = 0;
     if (*indexes != nullptr) {
-      if (wanted_ == TimestampSearch::latest) timestamp_ = std::max(timestamp_, known_latest(**indexes, start_, end_));
+      if (wanted_ == TimestampSearch::latest) timestamp_ = std::max(timestamp_, latest_indexed_timestamp(**indexes, start_, end_));
       part.start = search_start(**indexes, timestamp_);
     }
   }

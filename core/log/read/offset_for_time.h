@@ -53,7 +53,7 @@ class OffsetForTime final : public Job {
 
   // These two look at indexes only. The first returns a timestamp that some record in [start, end) has, so that earlier
   // ones can be skipped. The second returns where in the file a search for records from `timestamp` on begins.
-  static Timestamp known_latest(const SegmentIndexes& indexes, Offset start, Offset end);
+  static Timestamp latest_indexed_timestamp(const SegmentIndexes& indexes, Offset start, Offset end);
   static int64_t search_start(const SegmentIndexes& indexes, Timestamp timestamp);
 
   Step step() override;

@@ -50,7 +50,7 @@ void SegmentDeletionQueue::unlinking_failed() {
   }
 }
 
-void SegmentDeletionQueue::forget_from(Offset base) {
+void SegmentDeletionQueue::remove_from(Offset base) {
   std::erase_if(segments_, [&](const Entry& one) { return one.base >= base; });
 }
 

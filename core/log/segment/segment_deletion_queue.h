@@ -42,7 +42,7 @@ class SegmentDeletionQueue {
   void unlinking_failed();
 
   // A truncation removed the files from `base` on, and their names may be used again.
-  void forget_from(Offset base);
+  void remove_from(Offset base);
 
  private:
   struct Entry {

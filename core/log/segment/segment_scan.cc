@@ -32,7 +32,7 @@ IoResult<> SegmentScan::fill(size_t wanted) {
   return {};
 }
 
-bool SegmentScan::only_zeros(BytesView bytes) const {
+bool SegmentScan::is_zero_filled(BytesView bytes) const {
   return std::all_of(bytes.begin(), bytes.end(), [](uint8_t byte) { return byte == 0; });
 }
 
@@ -74,7 +74,7 @@ std::optional<SegmentScan::Stop> SegmentScan::take_batch() {
   const BytesView rest = window_.view().from(window_at_);
   const auto parsed = BatchView::first_of(rest);
   if (!parsed.ok()) {
-    if (only_zeros(rest)) return Stop::zeros;
+    if (is_zero_filled(rest)) return Stop::zeros;
     return parsed.error().flaw == BatchErrorKind::truncated ? Stop::incomplete_batch : Stop::damaged;
   }
   const BatchView& batch = *parsed;

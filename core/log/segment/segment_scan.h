@@ -61,7 +61,7 @@ class SegmentScan {
 
   IoResult<> fill(size_t wanted);
   std::optional<Stop> take_batch();
-  [[nodiscard]] bool only_zeros(BytesView bytes) const;
+  [[nodiscard]] bool is_zero_filled(BytesView bytes) const;
 
   std::shared_ptr<const File> file_;
   Bounds bounds_;

@@ -75,13 +75,13 @@ IoResult<> SealJob::write_all() {
   return write_replacement(disk, path_of(kSideFile), side_file());
 }
 
-IoResult<> SealJob::put_auxiliary_files_in_place() {
+IoResult<> SealJob::rename_auxiliary_files() {
   if (input_.snapshot.has_value()) OTTLA_TRY_DONE(commit_replacement(*input_.disk, snapshot_path()));
   if (input_.epochs.has_value()) OTTLA_TRY_DONE(commit_replacement(*input_.disk, path_of(kLeaderEpochFile)));
   return {};
 }
 
-IoResult<> SealJob::put_side_file_in_place() { return commit_replacement(*input_.disk, path_of(kSideFile)); }
+IoResult<> SealJob::rename_side_file() { return commit_replacement(*input_.disk, path_of(kSideFile)); }
 
 Job::Step SealAllJob::step() {
   if (at_ < seals_.size()) {
@@ -106,11 +106,11 @@ Job::Step SealAllJob::step_of(SealJob& seal) {
   IoResult<> done;
   switch (phase_) {
     case Phase::write: done = seal.write_all(); break;
-    case Phase::auxiliary: done = seal.put_auxiliary_files_in_place(); break;
-    case Phase::side_files: done = seal.put_side_file_in_place(); break;
+    case Phase::auxiliary: done = seal.rename_auxiliary_files(); break;
+    case Phase::side_files: done = seal.rename_side_file(); break;
     case Phase::rest:
       if (!seal.unlinks()) return Step::done;
-      seal.only_unlink();
+      seal.skip_to_unlinking();
       return seal.step();
     case Phase::one_by_one: return seal.step();
   }

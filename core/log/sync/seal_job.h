@@ -54,10 +54,10 @@ class SealJob final : public Job {
   // --- For SealAllJob: the same in parts, without syncs
   static constexpr size_t kSyncCount = 8;  // about, for a whole seal
   IoResult<> write_all();
-  IoResult<> put_auxiliary_files_in_place();
-  IoResult<> put_side_file_in_place();
+  IoResult<> rename_auxiliary_files();
+  IoResult<> rename_side_file();
   // Then step() only has to unlink files. Few logs have any.
-  void only_unlink() { phase_ = Phase::unlinking; }
+  void skip_to_unlinking() { phase_ = Phase::unlinking; }
   [[nodiscard]] bool unlinks() const { return !input_.to_unlink.empty() || !input_.notes_to_unlink.empty(); }
   void fail(IoError error) { error_ = error; }
 

@@ -13,7 +13,7 @@ void SyncProgress::set_end(Offset end) {
 void SyncProgress::on_directory_created(FilePool& files, const FilePtr& metadata) {
   folder_ = Folder::created;
   // When many partitions are created at once, some of their files are closed, and a sync of everything covers them.
-  metadata_closed_ = files.pinned_count() >= kMetadataHeldMax;
+  metadata_closed_ = files.pinned_count() >= kPinnedMetadataFilesMax;
   if (metadata_closed_) return;
   files.adopt(metadata_, metadata);
   files.pin(metadata_);

@@ -46,7 +46,7 @@ class SyncProgress {
   // Whether the unsynced batches can be written again after a failed sync. `persisted`: the log keeps them.
   [[nodiscard]] bool can_rewrite(bool persisted) const { return persisted && batches_.complete(); }
   // Counts a failure. True when there were so many in a row that the disk is taken for broken.
-  bool failed_too_often() { return ++failures_ > kFailuresMax; }
+  bool record_failure() { return ++failures_ > kFailuresMax; }
   // Closes the metadata file, because no round will come any more.
   void give_up();
 
@@ -54,7 +54,7 @@ class SyncProgress {
 
  private:
   static constexpr uint32_t kFailuresMax = 3;
-  static constexpr size_t kMetadataHeldMax = 128;
+  static constexpr size_t kPinnedMetadataFilesMax = 128;
 
   enum class Folder : uint8_t { created, syncing, durable };
 

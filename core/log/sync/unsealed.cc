@@ -20,7 +20,7 @@ void PendingSeal::epochs_written(const LeaderEpochs& current, BytesView written,
 }
 
 void PendingSeal::take_snapshot(const ProducerState& producers, Offset end) {
-  unsnapped_size_ = 0;
+  bytes_since_snapshot_ = 0;
   if (snapshot_.has_value() && snapshot_->offset == end) return;
   BytesBuffer bytes;
   producers.encode_snapshot(bytes);
@@ -33,9 +33,9 @@ void PendingSeal::take_snapshot(const ProducerState& producers, Offset end) {
 // A snapshot costs the loop 0.4 us for each producer. Where there are many, not every small segment gets one: a
 // recovery then reads from an earlier snapshot on, and no more than this.
 void PendingSeal::segment_closed(int64_t size, const ProducerState& producers, Offset end) {
-  unsnapped_size_ += size;
+  bytes_since_snapshot_ += size;
   const auto many = static_cast<int64_t>(producers.count());
-  if (many < kManyProducers || unsnapped_size_ >= many * kSnapshotSpacing) take_snapshot(producers, end);
+  if (many < kSnapshotThrottleProducerCount || bytes_since_snapshot_ >= many * kSnapshotSpacing) take_snapshot(producers, end);
 }
 
 void PendingSeal::snapshot_written(Offset offset) {
@@ -45,7 +45,7 @@ void PendingSeal::snapshot_written(Offset offset) {
 }
 
 void PendingSeal::notes_unlinked(const std::vector<Offset>& bases) {
-  for (const Offset base : bases) noted_.erase(base);
+  for (const Offset base : bases) segments_with_notes_.erase(base);
 }
 
 void PendingSeal::loaded(std::optional<Offset> epochs_from, std::optional<std::pair<Offset, Bytes>> windows) {
@@ -54,7 +54,7 @@ void PendingSeal::loaded(std::optional<Offset> epochs_from, std::optional<std::p
   if (windows.has_value()) {
     snapshot_ = Snapshot{.offset = windows->first, .bytes = {}, .windows = std::move(windows->second), .written = true};
   }
-  side_file_changed_ = true;
+  side_file_dirty_ = true;
 }
 
 }  // namespace ottla

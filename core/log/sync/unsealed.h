@@ -42,34 +42,34 @@ class PendingSeal {
   // A segment of this size was closed at `end`. Takes a snapshot, unless there are many producers and few new bytes.
   void segment_closed(int64_t size, const ProducerState& producers, Offset end);
   [[nodiscard]] const std::optional<Snapshot>& snapshot() const { return snapshot_; }
-  [[nodiscard]] bool snapshot_waits() const { return snapshot_.has_value() && !snapshot_->written; }
+  [[nodiscard]] bool has_unwritten_snapshot() const { return snapshot_.has_value() && !snapshot_->written; }
   void snapshot_written(Offset offset);
 
   // --- The side file
 
-  [[nodiscard]] bool side_file_changed() const { return side_file_changed_; }
-  void change_side_file() { side_file_changed_ = true; }
-  void side_file_taken() { side_file_changed_ = false; }
+  [[nodiscard]] bool is_side_file_dirty() const { return side_file_dirty_; }
+  void mark_side_file_dirty() { side_file_dirty_ = true; }
+  void clear_side_file_dirty() { side_file_dirty_ = false; }
 
   // --- Replacement notes, which compaction leaves beside a segment until the side file lists that segment
 
-  void listed(const std::vector<Offset>& bases) { noted_.insert(bases.begin(), bases.end()); }
-  [[nodiscard]] bool may_have_note(Offset base) const { return noted_.contains(base); }
+  void listed(const std::vector<Offset>& bases) { segments_with_notes_.insert(bases.begin(), bases.end()); }
+  [[nodiscard]] bool may_have_note(Offset base) const { return segments_with_notes_.contains(base); }
   void notes_unlinked(const std::vector<Offset>& bases);
-  void forget_notes_below(Offset base) { noted_.erase(noted_.begin(), noted_.lower_bound(base)); }
+  void remove_notes_below(Offset base) { segments_with_notes_.erase(segments_with_notes_.begin(), segments_with_notes_.lower_bound(base)); }
 
   // --- A load read the files, and wrote or removed what it had to. `windows`: of the newest snapshot that has a file.
   void loaded(std::optional<Offset> epochs_from, std::optional<std::pair<Offset, Bytes>> windows);
 
  private:
-  static constexpr int64_t kManyProducers = 1024;
+  static constexpr int64_t kSnapshotThrottleProducerCount = 1024;
   static constexpr int64_t kSnapshotSpacing = 1024;  // bytes of log for each producer
 
   std::optional<Offset> epochs_from_;
   std::optional<Snapshot> snapshot_;
-  int64_t unsnapped_size_ = 0;  // of the segments that were closed since
-  bool side_file_changed_ = false;
-  std::set<Offset> noted_;  // segments that the side file lists, and whose note may still be there
+  int64_t bytes_since_snapshot_ = 0;  // of the segments that were closed since
+  bool side_file_dirty_ = false;
+  std::set<Offset> segments_with_notes_;  // segments that the side file lists, and whose note may still be there
 };
 
 }  // namespace ottla

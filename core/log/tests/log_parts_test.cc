@@ -68,7 +68,7 @@ TEST(SegmentDeletionQueue, are_unlinked_in_the_order_in_which_they_left) {
   EXPECT_EQ(deletions.count(), 1U);
   EXPECT_TRUE(deletions.any_between(Offset(10), Offset(30), {}));
   EXPECT_FALSE(deletions.any_between(Offset(10), Offset(30), {Offset(20)}));
-  deletions.forget_from(Offset(20));
+  deletions.remove_from(Offset(20));
   EXPECT_EQ(deletions.count(), 0U);
 }
 
@@ -125,10 +125,10 @@ TEST(SyncProgress, syncs_a_new_folder_in_the_first_round) {
 
 TEST(SyncProgress, takes_the_disk_for_broken_after_several_failures_in_a_row) {
   SyncProgress sync(Offset(0));
-  for (int i = 0; i < 3; ++i) EXPECT_FALSE(sync.failed_too_often());
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(sync.record_failure());
   sync.succeeded(up_to(Offset(1)));
-  for (int i = 0; i < 3; ++i) EXPECT_FALSE(sync.failed_too_often());
-  EXPECT_TRUE(sync.failed_too_often());
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(sync.record_failure());
+  EXPECT_TRUE(sync.record_failure());
 }
 
 TEST(PendingSeal, notes_epochs_that_came_while_the_file_was_written) {

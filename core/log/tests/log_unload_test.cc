@@ -169,15 +169,15 @@ TEST(LogUnload, retention_decides_without_loading_a_log) {
   for (int i = 0; i < 20; ++i) world.append(log, {std::string(50, 'x')});
   unload_log(world, log);
   const auto expired = world.wall + Duration::from_ms(1'000'001);
-  EXPECT_FALSE(wants_retention(log, world.wall));
-  EXPECT_TRUE(wants_retention(log, expired));
+  EXPECT_FALSE(needs_retention(log, world.wall));
+  EXPECT_TRUE(needs_retention(log, expired));
   settings.retention_ms = -1;
   settings.retention_size = log.size() - 1;
   log.set_settings(std::make_shared<const LogSettings>(settings));
-  EXPECT_FALSE(wants_retention(log, expired)) << "the oldest segment is larger than the excess";
+  EXPECT_FALSE(needs_retention(log, expired)) << "the oldest segment is larger than the excess";
   settings.retention_size = 100;
   log.set_settings(std::make_shared<const LogSettings>(settings));
-  EXPECT_TRUE(wants_retention(log, world.wall));
+  EXPECT_TRUE(needs_retention(log, world.wall));
 }
 
 TEST(LogUnload, the_oldest_segment_is_known_after_a_clean_shutdown_only) {
@@ -191,9 +191,9 @@ TEST(LogUnload, the_oldest_segment_is_known_after_a_clean_shutdown_only) {
   Log& again = *world.directory().find({"t", PartitionIndex(0)});
   ASSERT_EQ(again.state(), LogState::dormant);
   EXPECT_EQ(again.oldest_segment(), oldest);
-  EXPECT_FALSE(wants_retention(again, world.wall));
+  EXPECT_FALSE(needs_retention(again, world.wall));
   world.kill();
-  EXPECT_TRUE(wants_retention(*world.directory().find({"t", PartitionIndex(0)}), world.wall));
+  EXPECT_TRUE(needs_retention(*world.directory().find({"t", PartitionIndex(0)}), world.wall));
 }
 
 TEST(LogUnload, a_shutdown_is_short_when_all_partitions_are_unloaded) {

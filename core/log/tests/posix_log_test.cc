@@ -142,7 +142,7 @@ TEST_F(PosixLog, reserves_space_ahead_of_a_growing_segment_and_frees_it_when_it_
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(again.append_as_leader(append_of(sent)).ok());
   const char* third = "00000000000000000007";
   EXPECT_GT(allocated(third), again.active().size() + 500'000);
-  logs_->ran_out_of_space();
+  logs_->on_disk_full();
   EXPECT_LT(allocated(third), again.active().size() + 100'000);
   ASSERT_TRUE(again.append_as_leader(append_of(sent)).ok());
   EXPECT_LT(allocated(third), again.active().size() + 100'000) << "nothing is reserved again so soon";

@@ -216,25 +216,25 @@ TEST(QuorumOfOne, wants_a_snapshot_after_some_bytes_or_some_time) {
   options.snapshot_interval = Duration::from_s(60);
   QuorumWorld world(12, options);
   world.settle();
-  for (int i = 0; !world.quorum().wants_snapshot(); ++i) {
+  for (int i = 0; !world.quorum().should_snapshot(); ++i) {
     ASSERT_LT(i, 100);
     ASSERT_TRUE(world.append("0123456789"));
     world.settle();
   }
   ASSERT_TRUE(world.save_snapshot());
-  EXPECT_FALSE(world.quorum().wants_snapshot());
+  EXPECT_FALSE(world.quorum().should_snapshot());
   world.settle();
   world.pass(Duration::from_s(120));
-  EXPECT_FALSE(world.quorum().wants_snapshot());  // no record was appended since
+  EXPECT_FALSE(world.quorum().should_snapshot());  // no record was appended since
   ASSERT_TRUE(world.append("more"));
   world.pass(Duration::from_s(1));
-  EXPECT_TRUE(world.quorum().wants_snapshot());
+  EXPECT_TRUE(world.quorum().should_snapshot());
   // After a start, records that are read count too.
   world.restart();
   world.settle();
-  EXPECT_FALSE(world.quorum().wants_snapshot());
+  EXPECT_FALSE(world.quorum().should_snapshot());
   world.pass(Duration::from_s(61));
-  EXPECT_TRUE(world.quorum().wants_snapshot());
+  EXPECT_TRUE(world.quorum().should_snapshot());
 }
 
 }  // namespace

@@ -174,7 +174,7 @@ void HistoryRun::maybe_unload(uint32_t draw) {
       ++outcome_.unloads;
       return;
     }
-    if (blocking) run_while([&] { return log->waits_for_jobs(); }, 100);
+    if (blocking) run_while([&] { return log->has_running_jobs(); }, 100);
   }
 }
 
