@@ -38,7 +38,7 @@ Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& bat
     if (batch.record_count() > 0) marks_.hit(control ? Mark::marker_dropped : Mark::aborted_data_removed);
     outcome.kept = drop_records(batch, out);
   } else {
-    OTTLA_TRY(const Survey found, survey(batch));
+    OTTLA_TRY(const RecordScan found, scan_records(batch));
     needs_delete_horizon = (needs_delete_horizon || found.has_tombstone) && !old_horizon.has_value();
     if (found.has_tombstone) marks_.hit(Mark::tombstone_kept);
     std::optional<Timestamp> horizon = old_horizon;
@@ -52,13 +52,13 @@ Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& bat
         horizon = at;
       }
     }
-    const bool all_stay = found.kept == batch.record_count();
+    const bool all_retained = found.kept == batch.record_count();
     // A base timestamp that is far away makes the difference in every record longer.
     const size_t grown = found.uncompressed_size + static_cast<size_t>(found.kept) * 16;
     const bool fits = grown <= limits::kBatchSizeMax - limits::kBatchSizeMax / 16;
     if (found.kept == 0) {
       outcome.kept = drop_records(batch, out);
-    } else if ((all_stay && !needs_delete_horizon) || !fits) {
+    } else if ((all_retained && !needs_delete_horizon) || !fits) {
       outcome = copy_unchanged(batch, out);
     } else {
       const size_t before = out.size();
@@ -90,8 +90,8 @@ Result<std::optional<ControlRecordType>, BatchErrorKind> BatchFilter::control_ty
   return std::optional<ControlRecordType>(type);
 }
 
-Result<BatchFilter::Survey, BatchError> BatchFilter::survey(const BatchView& batch) {
-  Survey found;
+Result<BatchFilter::RecordScan, BatchError> BatchFilter::scan_records(const BatchView& batch) {
+  RecordScan found;
   kept_.clear();
   RecordIterator records(batch, scratch_);
   RecordView record;
@@ -99,7 +99,7 @@ Result<BatchFilter::Survey, BatchError> BatchFilter::survey(const BatchView& bat
     OTTLA_TRY(const bool more, records.next(record));
     if (!more) break;
     ++counts_.records_read;
-    const bool stays = batch.attributes().control() || keeps(batch, record);
+    const bool stays = batch.attributes().control() || should_retain(batch, record);
     kept_.push_back(stays);
     if (!stays) continue;
     if (found.kept == 0 || record.create_timestamp() < found.earliest) found.earliest = record.create_timestamp();
@@ -114,7 +114,7 @@ Result<BatchFilter::Survey, BatchError> BatchFilter::survey(const BatchView& bat
 // The newest record of a key stays, unless it is a tombstone whose horizon has passed. So does a record whose key did
 // not fit into the map. A record without a key is older than the topic's compaction. No newer record can supersede it,
 // so it is removed, as in Kafka.
-bool BatchFilter::keeps(const BatchView& batch, const RecordView& record) {
+bool BatchFilter::should_retain(const BatchView& batch, const RecordView& record) {
   if (!record.has_key()) return false;
   const std::optional<Offset> newest = keys_.find(*record.key());
   if (newest.has_value() && record.offset() < *newest) return false;

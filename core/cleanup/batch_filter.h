@@ -78,7 +78,7 @@ class BatchFilter {
 
  private:
   // The result of a walk over a batch's records.
-  struct Survey {
+  struct RecordScan {
     int32_t kept = 0;
     bool has_tombstone = false;  // among those kept
     Timestamp earliest = Timestamp::none();
@@ -86,8 +86,8 @@ class BatchFilter {
   };
 
   Result<std::optional<ControlRecordType>, BatchErrorKind> control_type(const BatchView& batch);
-  Result<Survey, BatchError> survey(const BatchView& batch);
-  [[nodiscard]] bool keeps(const BatchView& batch, const RecordView& record);
+  Result<RecordScan, BatchError> scan_records(const BatchView& batch);
+  [[nodiscard]] bool should_retain(const BatchView& batch, const RecordView& record);
   void forget(Offset offset) { counts_.removed_tombstones_end = std::max(counts_.removed_tombstones_end, offset + 1); }
   [[nodiscard]] bool is_last_of_producer(const BatchView& batch) const;
   Result<BytesView, BatchError> rebuild(const BatchView& batch, std::optional<Timestamp> horizon, BytesBuffer& out);

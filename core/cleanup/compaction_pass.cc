@@ -77,7 +77,7 @@ CompactionPass::Progress CompactionPass::fail() {
 }
 
 std::string CompactionPass::path_of(Offset base, std::string_view suffix) const {
-  return input_.folder + "/" + offset_file_name(base, suffix);
+  return input_.directory + "/" + offset_file_name(base, suffix);
 }
 
 IoResult<> CompactionPass::open_source(SegmentScan::Visitor& visitor) {
@@ -91,7 +91,7 @@ IoResult<> CompactionPass::open_source(SegmentScan::Visitor& visitor) {
 
 bool CompactionPass::is_intact(const CompactionSource& source) {
   const SegmentContent& read = scan_->content();
-  const bool checksums_differ = source.sums.covered_end() == source.info.size && read.sums().all() != source.sums.all();
+  const bool checksums_differ = source.checksums.covered_end() == source.info.size && read.checksums().all() != source.checksums.all();
   if (!damage_.has_value() && (read.size() != source.info.size || checksums_differ)) {
     damage_ =
         path_of(source.info.base) + " is damaged " + (checksums_differ ? "below " : "at ") + std::to_string(read.size());
@@ -156,7 +156,7 @@ void CompactionPass::map_batch(const BatchView& batch) {
           map_full_ = true;
           return;
         }
-        keys_.widen();
+        keys_.raise_capacity();
       }
     }
   }
@@ -278,8 +278,8 @@ IoResult<> CompactionPass::close_compacted_file() {
 IoResult<> CompactionPass::write_replacement_note() {
   const CompactionSource& first = input_.sources[group().first];
   const Offset end = input_.sources[group().end - 1].info.end;
-  ReplacementNote note{.files = {ReplacementNote::File::of(content_->sums(), content_->size(), end),
-                                 ReplacementNote::File::of(first.sums, first.info.size, first.info.end)}};
+  ReplacementNote note{.files = {ReplacementNote::File::of(content_->checksums(), content_->size(), end),
+                                 ReplacementNote::File::of(first.checksums, first.info.size, first.info.end)}};
   // An earlier pass may have made the first segment, and some of its originals may be left. Until the new file is
   // renamed, recovery removes them by the old note's entry for that file, so the new note repeats it.
   const std::string path = path_of(content_->base(), kReplacementNoteSuffix);

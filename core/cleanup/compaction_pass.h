@@ -49,13 +49,13 @@ namespace ottla {
 // A closed segment to read.
 struct CompactionSource {
   SegmentInfo info;
-  ChunkChecksums sums;  // compared with what is read, as far as they cover it
+  ChunkChecksums checksums;  // compared with what is read, as far as they cover it
 };
 
 struct CompactionInput {
   Disk* disk = nullptr;
   Marks* marks = nullptr;
-  std::string folder;
+  std::string directory;
   std::vector<CompactionSource> sources;  // the segments below compactable_end, by base
   Offset first_dirty;
   Offset compactable_end;

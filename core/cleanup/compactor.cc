@@ -29,12 +29,12 @@ class SaveCompactedEnds final : public Job {
  public:
   static constexpr std::string_view kName = "save compacted ends";
 
-  SaveCompactedEnds(Disk& disk, std::vector<std::string> folders, Bytes bytes)
-      : disk_(disk), folders_(std::move(folders)), bytes_(std::move(bytes)) {}
+  SaveCompactedEnds(Disk& disk, std::vector<std::string> directories, Bytes bytes)
+      : disk_(disk), directories_(std::move(directories)), bytes_(std::move(bytes)) {}
 
   Step step() override {
-    if (next_ < folders_.size()) {
-      const auto synced = disk_.sync_directory(folders_[next_++]);
+    if (next_ < directories_.size()) {
+      const auto synced = disk_.sync_directory(directories_[next_++]);
       if (synced.ok() || synced.error() == IoError::not_found) return Step::more;
       error_ = synced.error();
     } else if (const auto written = write(); !written.ok()) {
@@ -52,7 +52,7 @@ class SaveCompactedEnds final : public Job {
   }
 
   Disk& disk_;
-  std::vector<std::string> folders_;
+  std::vector<std::string> directories_;
   Bytes bytes_;
   size_t next_ = 0;
   std::optional<IoError> error_;
@@ -166,10 +166,10 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
   if (input.cancelled == nullptr) return true;  // a later tick tries again
   input.disk = &directory_.disk;
   input.marks = &directory_.marks;
-  input.folder = log.folder();
+  input.directory = log.directory();
   const std::vector<SegmentInfo> info = segment_infos(log);
   for (size_t i = 0; i < info.size() && info[i].base < range.compactable_end; ++i) {
-    input.sources.push_back({.info = info[i], .sums = log.segment(i).content().sums()});
+    input.sources.push_back({.info = info[i], .checksums = log.segment(i).content().checksums()});
   }
   input.first_dirty = range.first_dirty;
   input.compactable_end = range.compactable_end;
@@ -304,11 +304,11 @@ void Compactor::checkpoint() {
     lines.push_back({state->first, state->second.compacted_end});
     ++state;
   }
-  std::vector<std::string> folders;
-  for (const TopicPartition& partition : std::exchange(unsynced_, {})) folders.push_back(partition.text());
+  std::vector<std::string> directories;
+  for (const TopicPartition& partition : std::exchange(unsynced_, {})) directories.push_back(partition.text());
   BytesBuffer bytes;
   encode_offset_checkpoint(lines, bytes);
-  save_job_ = jobs_.start(std::make_unique<SaveCompactedEnds>(directory_.disk, std::move(folders), bytes.freeze()));
+  save_job_ = jobs_.start(std::make_unique<SaveCompactedEnds>(directory_.disk, std::move(directories), bytes.freeze()));
 }
 
 }  // namespace ottla

@@ -22,8 +22,8 @@ class IoThrottler {
   }
   // When work may continue after a piece of `size` bytes that began at `began`.
   [[nodiscard]] Instant resume_time(Instant began, int64_t size) const {
-    constexpr double kLongest = 3600;
-    const double seconds = std::min(static_cast<double>(size) / limit_, kLongest);
+    constexpr double kPauseSecondsMax = 3600;
+    const double seconds = std::min(static_cast<double>(size) / limit_, kPauseSecondsMax);
     return began + Duration::from_us(static_cast<int64_t>(seconds * 1e6));
   }
 

@@ -72,7 +72,7 @@ void OffsetMap::set_bound(size_t slots_max) {
   count_max_ = std::min(keys_in(slots_max), slots_max - 1);  // a search ends at an empty slot
 }
 
-void OffsetMap::widen() { set_bound(slots_max_ * 2); }
+void OffsetMap::raise_capacity() { set_bound(slots_max_ * 2); }
 
 size_t OffsetMap::slot_of(const KeyHash& hash) const {
   size_t at = hash.low % slots_.size();

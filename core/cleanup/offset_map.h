@@ -42,7 +42,7 @@ class OffsetMap {
   [[nodiscard]] size_t count_max() const { return count_max_; }
   [[nodiscard]] size_t memory_size() const { return slots_.size() * sizeof(Slot); }
   // Doubles the bound, for a batch that a pass must take whole to make any progress.
-  void widen();
+  void raise_capacity();
 
  private:
   struct Slot {

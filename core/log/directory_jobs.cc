@@ -36,10 +36,10 @@ Job::Step SyncJob::step() {
     return Step::more;
   }
   if (item.all) {
-    const auto metadata = disk_.open(item.folder + "/" + std::string(kPartitionMetadataFile), Access::read);
+    const auto metadata = disk_.open(item.directory + "/" + std::string(kPartitionMetadataFile), Access::read);
     if (!metadata.ok() || !(*metadata)->sync().ok()) succeeded_[item_] = false;
   }
-  if (!item.folder.empty() && !disk_.sync_directory(item.folder).ok()) succeeded_[item_] = false;
+  if (!item.directory.empty() && !disk_.sync_directory(item.directory).ok()) succeeded_[item_] = false;
   file_ = 0;
   ++item_;
   return item_ == items_.size() ? Step::done : Step::more;
@@ -57,7 +57,7 @@ Job::Step ReplaceFilesJob::step() {
 
 Job::Step DeleteDirectoryJob::step() {
   if (!entries_.has_value()) {
-    auto entries = disk_.list(folder_);
+    auto entries = disk_.list(directory_);
     if (!entries.ok()) return fail(entries.error());
     entries_ = std::move(*entries);
     // The folder's new name must be durable first. Otherwise a crash could give the rest of the folder back to the
@@ -66,10 +66,10 @@ Job::Step DeleteDirectoryJob::step() {
     return Step::more;
   }
   if (unlinked_ < entries_->size()) {
-    const auto gone = disk_.unlink(folder_ + "/" + (*entries_)[unlinked_++].name);
+    const auto gone = disk_.unlink(directory_ + "/" + (*entries_)[unlinked_++].name);
     return gone.ok() ? Step::more : fail(gone.error());
   }
-  if (const auto gone = disk_.remove_directory(folder_); !gone.ok()) return fail(gone.error());
+  if (const auto gone = disk_.remove_directory(directory_); !gone.ok()) return fail(gone.error());
   if (const auto synced = disk_.sync_directory(""); !synced.ok()) return fail(synced.error());
   return Step::done;
 }

@@ -62,11 +62,11 @@ class DeleteDirectoryJob final : public Job {
  public:
   static constexpr std::string_view kName = "delete folder";
 
-  DeleteDirectoryJob(Disk& disk, std::string folder) : disk_(disk), folder_(std::move(folder)) {}
+  DeleteDirectoryJob(Disk& disk, std::string directory) : disk_(disk), directory_(std::move(directory)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
-  [[nodiscard]] const std::string& folder() const { return folder_; }
+  [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
 
  private:
@@ -76,7 +76,7 @@ class DeleteDirectoryJob final : public Job {
   }
 
   Disk& disk_;
-  std::string folder_;
+  std::string directory_;
   std::optional<std::vector<DirectoryEntry>> entries_;
   size_t unlinked_ = 0;
   std::optional<IoError> error_;

@@ -46,9 +46,9 @@ LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, Top
                    .recovery_point = start,
                    .exact = std::nullopt};
   auto log = std::make_unique<Log>(host, number, std::move(origin), std::move(settings));
-  const std::string folder = log->folder();
-  if (const auto made = host.disk.make_directory(folder); !made.ok()) return Failure(LogError(made.error()));
-  const std::string metadata = folder + "/" + std::string(kPartitionMetadataFile);
+  const std::string directory = log->directory();
+  if (const auto made = host.disk.make_directory(directory); !made.ok()) return Failure(LogError(made.error()));
+  const std::string metadata = directory + "/" + std::string(kPartitionMetadataFile);
   const auto make_files = [&]() -> LogResult<> {
     const auto file = host.files.create(metadata);
     if (!file.ok()) return Failure(LogError(file.error()));
@@ -66,7 +66,7 @@ LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, Top
     // If the files stayed, the next attempt would find the name taken. If they cannot be removed now, the next startup
     // finds them.
     (void)host.disk.unlink(metadata).ok();
-    (void)host.disk.remove_directory(folder).ok();
+    (void)host.disk.remove_directory(directory).ok();
     return Failure(made.error());
   }
   return log;

@@ -78,7 +78,7 @@ class Log {
   [[nodiscard]] const TopicId& topic_id() const { return topic_id_; }
   [[nodiscard]] const LogSettings& settings() const { return *settings_; }
   void set_settings(LogSettingsPtr settings);
-  [[nodiscard]] std::string folder() const { return partition_.text(); }
+  [[nodiscard]] std::string directory() const { return partition_.text(); }
   // The topic id that a dormant log must turn out to have, as read from its folder. Another one is damage when it
   // loads. If the directory's checkpoint described another topic, the log discards that entry.
   void expect_topic(const TopicId& topic_id);
@@ -244,7 +244,7 @@ class Log {
   void set_state(LogState state);
   void go_offline(std::string what);
   void give_up(LogState state, std::string why);
-  [[nodiscard]] std::string path_of(const Segment& segment) const { return folder() + "/" + segment.file_name(); }
+  [[nodiscard]] std::string path_of(const Segment& segment) const { return directory() + "/" + segment.file_name(); }
   [[nodiscard]] Segment& active_segment() { return *segments_.back(); }
   // The index of the segment that holds `offset`, or of the first after it; segment_count() when there is none.
   [[nodiscard]] size_t segment_at(Offset offset) const;

@@ -39,15 +39,15 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
     producer->last_offset = last;
     producer->timestamp = append.max_timestamp;
     if (producer->marker.has_value()) producer->marker->transaction_version = append.transaction_version;
-    const auto verdict = producers_.check(*producer, append.origin, append.guard, append.verification_required);
-    if (!verdict.ok()) {
-      if (verdict.error() == LogError::out_of_order_sequence) host_.marks.hit(Mark::sequence_gap_rejected);
-      if (verdict.error() == LogError::invalid_producer_epoch) host_.marks.hit(Mark::old_producer_fenced);
-      return Failure(verdict.error());
+    const auto check_result = producers_.check(*producer, append.origin, append.guard, append.verification_required);
+    if (!check_result.ok()) {
+      if (check_result.error() == LogError::out_of_order_sequence) host_.marks.hit(Mark::sequence_gap_rejected);
+      if (check_result.error() == LogError::invalid_producer_epoch) host_.marks.hit(Mark::old_producer_fenced);
+      return Failure(check_result.error());
     }
-    if (verdict->duplicate.has_value()) {
+    if (check_result->duplicate.has_value()) {
       host_.marks.hit(Mark::duplicate_detected);
-      const auto& original = *verdict->duplicate;
+      const auto& original = *check_result->duplicate;
       return AppendedBatch{.first_offset = original.first_offset,
                            .last_offset = original.last_offset,
                            .timestamp = original.timestamp,

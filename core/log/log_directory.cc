@@ -80,10 +80,10 @@ LogResult<std::string> LogDirectory::mark_stray(const TopicPartition& partition)
   return stray;
 }
 
-LogResult<> LogDirectory::detach(const TopicPartition& partition, const std::string& folder) {
+LogResult<> LogDirectory::detach(const TopicPartition& partition, const std::string& directory) {
   const auto found = logs_.find(partition);
   OTTLA_ASSERT(found != logs_.end());
-  if (const auto renamed = disk.rename(partition.text(), folder); !renamed.ok()) {
+  if (const auto renamed = disk.rename(partition.text(), directory); !renamed.ok()) {
     return Failure(LogError(renamed.error()));
   }
   for (const JobId id : log_jobs_.sorted_keys()) {
@@ -245,7 +245,7 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
   } else if (result->name() == DeleteDirectoryJob::kName) {
     const auto& job = finished<DeleteDirectoryJob>(*result);
     if (job.error().has_value())
-      sink.warn("cannot delete a partition directory", {{"error", describe(*job.error(), job.folder())}});
+      sink.warn("cannot delete a partition directory", {{"error", describe(*job.error(), job.directory())}});
   } else {
     ours = false;
   }

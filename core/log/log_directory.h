@@ -149,7 +149,7 @@ class LogDirectory final : public LogHost {
   void seal_all();
   void advance_shutdown();
   LogNumber next_number() { return LogNumber(next_number_++); }
-  LogResult<> detach(const TopicPartition& partition, const std::string& folder);
+  LogResult<> detach(const TopicPartition& partition, const std::string& directory);
 
   Jobs& jobs_;
   Entropy& entropy_;
@@ -180,11 +180,11 @@ class LogDirectory final : public LogHost {
   bool checkpoint_again_ = false;
   std::vector<std::pair<LogNumber, Offset>> checkpointing_;  // the recovery points that are being written
   // Logs that are gone, and that the checkpoints on the disk may name. They do until one that began later is written.
-  struct Gone {
+  struct RemovedLog {
     TopicId topic_id;
     uint64_t checkpoint = 0;  // the last one that may name it
   };
-  std::map<TopicPartition, Gone> removed_logs_;
+  std::map<TopicPartition, RemovedLog> removed_logs_;
   uint64_t last_checkpoint_ = 0;          // counts those that have begun
   std::vector<LogNumber> awaiting_checkpoint_;       // logs that wait for the checkpoints being written
   std::vector<LogNumber> awaiting_next_checkpoint_;  // logs that wait for the ones after those

@@ -81,13 +81,13 @@ void Log::maybe_start_load() {
   const PlannedLoad& plan = pending_load_.plan();
   LoadJob::Input input{.disk = &host_.disk,
                        .marks = &host_.marks,
-                       .folder = folder(),
+                       .directory = directory(),
                        .topic_id = topic_id_,
                        .settings = settings_,
                        .log_start = log_start_,
                        .trusted_end = synced_end(),
                        .exact = std::nullopt,
-                       .is_reload = dormant_.since == DormantLog::Since::unload,
+                       .is_reload = dormant_.cause == DormantLog::Cause::unload,
                        .synced = dormant_.synced(),
                        .known = std::nullopt,
                        .truncate_to = plan.truncate_to,
@@ -180,7 +180,7 @@ void Log::loaded(LoadJob& job) {
 }
 
 void Log::load_failed(IoError error) {
-  const std::string what = describe(error, folder());
+  const std::string what = describe(error, directory());
   // A load that lacked a descriptor or found a full disk succeeds later, and nothing is lost by trying again. But a
   // failed sync is final: the next one succeeds, and does not report what the cache dropped (file.h).
   const bool transient =

@@ -61,7 +61,7 @@ JobId Log::start_cold_read(const Segment& segment, FilePtr file, Offset offset, 
   const SegmentIndexes* indexes = segment.content().indexes();
   ColdRead::Input input{.disk = &host_.disk,
                         .marks = &host_.marks,
-                        .folder = folder(),
+                        .directory = directory(),
                         .file = std::move(file),
                         .generation = generation_,
                         .summary = segment.content().summary(),
@@ -83,7 +83,7 @@ void Log::cold_read_done(ColdRead& job) {
   const auto found = std::find_if(segments_.begin(), segments_.end(), [&](const auto& segment) {
     if (segment->base() != job.base()) return false;
     if (segment == segments_.back()) return segment->size() >= job.size();
-    return segment->size() == job.size() && segment->content().sums().all() == job.chunks();
+    return segment->size() == job.size() && segment->content().checksums().all() == job.chunks();
   });
   if (found == segments_.end()) return;
   if (job.error().has_value()) {
@@ -188,7 +188,7 @@ LogResult<JobId> Log::start_search(std::span<const size_t> segments, TimestampSe
     }
   }
   const JobId id = host_.start(
-      number_, std::make_unique<OffsetForTime>(host_.disk, host_.marks, folder(), std::move(parts), wanted, timestamp,
+      number_, std::make_unique<OffsetForTime>(host_.disk, host_.marks, directory(), std::move(parts), wanted, timestamp,
                                                log_start_, std::min(end, log_end_), generation_));
   read_jobs_.push_back(id);
   return id;

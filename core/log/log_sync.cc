@@ -33,7 +33,7 @@ SyncItem Log::sync_item(SyncScope what) {
     item.files.push_back(std::move(*file));
   }
   if (what != SyncScope::names) deletions_.take_unsynced(item.files);
-  if (sync_.names_dirty()) item.folder = folder();
+  if (sync_.names_dirty()) item.directory = directory();
   sync_.begin(host_.files, what == SyncScope::all, item);
   return item;
 }
@@ -41,11 +41,11 @@ SyncItem Log::sync_item(SyncScope what) {
 void Log::synced(const SyncItem& item, bool succeeded) {
   sync_.ended();
   if (item.generation != generation_) return on_stale_sync(succeeded);
-  const auto was_in_item = [&](const Segment& segment) {
+  const auto was_in_round = [&](const Segment& segment) {
     return std::find(item.bases.begin(), item.bases.end(), segment.base()) != item.bases.end();
   };
   for (const auto& segment : segments_) {
-    if (!was_in_item(*segment)) continue;
+    if (!was_in_round(*segment)) continue;
     segment->syncing = false;
     if (succeeded && !segment->dirty) host_.files.unpin(segment->file);
   }
@@ -121,7 +121,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
   if (state_ != LogState::ready || seal_job_.has_value()) return nullptr;
   SealJob::Input input;
   input.disk = &host_.disk;
-  input.folder = folder();
+  input.directory = directory();
   input.generation = generation_;
   input.durable = all;
   // A log without a single append needs no files: the next startup is as quick without them.
@@ -199,7 +199,7 @@ void Log::sealed(SealJob& job) {
     pending_seal_.mark_side_file_dirty();
     deletions_.unlinking_failed();
     host_.sink.warn("cannot write the index and checkpoint files of a log",
-                    {{"error", describe(*job.error(), input.folder)}});
+                    {{"error", describe(*job.error(), input.directory)}});
     return;
   }
   deletions_.unlinked(input.to_unlink);
@@ -210,7 +210,7 @@ void Log::sealed(SealJob& job) {
                                      [&](const SegmentSummary& summary) { return summary.base == segment->base(); });
     if (listed == input.side.segments.end()) {
       pending_seal_.mark_side_file_dirty();
-    } else if (listed->size == segment->size() && listed->chunks == segment->content().sums().all()) {
+    } else if (listed->size == segment->size() && listed->chunks == segment->content().checksums().all()) {
       // (Otherwise the active segment has grown since, or compaction replaced a closed one. It is written again.)
       segment->set_sealed(true);
     }

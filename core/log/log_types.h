@@ -75,7 +75,7 @@ struct SyncItem {
   Offset end;
   std::vector<Offset> bases;  // of the segments among the files
   std::vector<FilePtr> files;
-  std::string folder;          // to be synced, because names in it are not durable yet; empty: they are
+  std::string directory;          // to be synced, because names in it are not durable yet; empty: they are
   bool directory_is_new = false;  // the folder's own name must be synced too
   bool all = false;            // sync the whole disk: there were too many new partitions to keep a file of each open
 };

@@ -103,12 +103,12 @@ Result<ValidatedBatchInfo, BatchError> walk_in_place(const BatchView& batch, Rec
   for (int32_t i = 0; i < batch.record_count(); ++i) {
     int32_t length = 0;
     if (!read_length(at, length, flaw)) return Failure(BatchError(flaw, i));
-    if (length > body.end() - at.place()) return Failure(BatchError(BatchErrorKind::records_missing, i));
+    if (length > body.end() - at.position()) return Failure(BatchError(BatchErrorKind::records_missing, i));
     RecordFields record;
-    ContiguousCursor in(at.place(), at.place() + length);
+    ContiguousCursor in(at.position(), at.position() + length);
     if (!read_fields(in, record)) return Failure(BatchError(in.flaw(), i));
     if (!validator.take(record, flaw)) return Failure(BatchError(flaw, i));
-    at = ContiguousCursor(in.place(), body.end());
+    at = ContiguousCursor(in.position(), body.end());
   }
   if (!at.at_end()) return Failure(BatchErrorKind::bytes_after_records);
   return validator.facts(batch, body.size());
@@ -123,7 +123,7 @@ Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, Recor
     ContiguousCursor at(window.data(), window.data() + window.size());
     int32_t length = 0;
     if (!read_length(at, length, flaw)) return Failure(BatchError(flaw, i));
-    window.consume(static_cast<size_t>(at.place() - window.data()));
+    window.consume(static_cast<size_t>(at.position() - window.data()));
 
     RecordFields record;
     const auto size = static_cast<size_t>(length);

@@ -84,15 +84,15 @@ class Lz4Compressor final : public Compressor {
     const int32_t wanted = checked_level(level, kLz4Levels);
     how.compressionLevel = wanted == kLz4Levels.default_level ? 0 : wanted;
     how.autoFlush = 1;
-    LZ4F_compressOptions_t source_stays{};
-    source_stays.stableSrc = 1;
+    LZ4F_compressOptions_t stable_source{};
+    stable_source.stableSrc = 1;
 
     const size_t start = out.size();
     const size_t bound = LZ4F_HEADER_SIZE_MAX + LZ4F_compressBound(plain.size(), &how);
     uint8_t* to = out.extend(bound);
     size_t done = checked(LZ4F_compressBegin(context_, to, bound, &how));
-    done += checked(LZ4F_compressUpdate(context_, to + done, bound - done, plain.data(), plain.size(), &source_stays));
-    done += checked(LZ4F_compressEnd(context_, to + done, bound - done, &source_stays));
+    done += checked(LZ4F_compressUpdate(context_, to + done, bound - done, plain.data(), plain.size(), &stable_source));
+    done += checked(LZ4F_compressEnd(context_, to + done, bound - done, &stable_source));
     out.resize(start + done);
   }
 

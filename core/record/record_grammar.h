@@ -29,16 +29,16 @@ class ContiguousCursor {
  public:
   ContiguousCursor(const uint8_t* at, const uint8_t* end) : at_(at), end_(end) {}
 
-  [[nodiscard]] const uint8_t* place() const { return at_; }
+  [[nodiscard]] const uint8_t* position() const { return at_; }
   [[nodiscard]] bool at_end() const { return at_ == end_; }
-  [[nodiscard]] BatchErrorKind flaw() const { return flaw_; }
-  bool refuse(BatchErrorKind flaw) {
-    flaw_ = flaw;
+  [[nodiscard]] BatchErrorKind flaw() const { return error_; }
+  bool fail(BatchErrorKind flaw) {
+    error_ = flaw;
     return false;
   }
 
   bool byte(uint8_t& out) {
-    if (at_ == end_) return refuse(BatchErrorKind::record_cut_off);
+    if (at_ == end_) return fail(BatchErrorKind::record_cut_off);
     out = *at_++;
     return true;
   }
@@ -68,7 +68,7 @@ class ContiguousCursor {
     return take(long_varlong(at_, left()), kVarlongMax, out);
   }
   bool skip(int32_t size) {
-    if (end_ - at_ < size) return refuse(BatchErrorKind::record_cut_off);
+    if (end_ - at_ < size) return fail(BatchErrorKind::record_cut_off);
     at_ += size;
     return true;
   }
@@ -84,7 +84,7 @@ class ContiguousCursor {
   template <class T>
   bool take(Varint<T> read, size_t longest, T& out) {
     // The number was cut off, unless there was room for the longest number of its type.
-    if (read.used == 0) return refuse(left() < longest ? BatchErrorKind::record_cut_off : BatchErrorKind::varint_overflow);
+    if (read.used == 0) return fail(left() < longest ? BatchErrorKind::record_cut_off : BatchErrorKind::varint_overflow);
     out = read.value;
     at_ += read.used;
     return true;
@@ -94,7 +94,7 @@ class ContiguousCursor {
 
   const uint8_t* at_;
   const uint8_t* end_;
-  BatchErrorKind flaw_ = BatchErrorKind::record_cut_off;
+  BatchErrorKind error_ = BatchErrorKind::record_cut_off;
 };
 
 template <class Cursor>
@@ -102,9 +102,9 @@ template <class Cursor>
   for (int32_t i = 0; i < count; ++i) {
     int32_t size = 0;
     if (!in.varint(size)) return false;
-    if (size < 0) return in.refuse(BatchErrorKind::negative_size);  // the key of a header is never null
+    if (size < 0) return in.fail(BatchErrorKind::negative_size);  // the key of a header is never null
     if (!in.skip(size) || !in.varint(size)) return false;
-    if (size < -1) return in.refuse(BatchErrorKind::negative_size);
+    if (size < -1) return in.fail(BatchErrorKind::negative_size);
     if (!in.skip(std::max(size, 0))) return false;
   }
   return true;
@@ -115,27 +115,27 @@ template <class Cursor>
 [[gnu::always_inline]] inline bool read_fields(Cursor& in, RecordFields& out) {
   uint8_t attributes = 0;
   if (!in.byte(attributes)) return false;
-  if (attributes != 0) return in.refuse(BatchErrorKind::record_attributes);
+  if (attributes != 0) return in.fail(BatchErrorKind::record_attributes);
   if (!in.varlong(out.timestamp_delta) || !in.varint(out.offset_delta)) return false;
 
   if (!in.varint(out.key_size)) return false;
-  if (out.key_size < -1) return in.refuse(BatchErrorKind::negative_size);
-  out.key = in.place();
+  if (out.key_size < -1) return in.fail(BatchErrorKind::negative_size);
+  out.key = in.position();
   if (!in.skip(std::max(out.key_size, 0)) || !in.varint(out.value_size)) return false;
-  if (out.value_size < -1) return in.refuse(BatchErrorKind::negative_size);
-  out.value = in.place();
+  if (out.value_size < -1) return in.fail(BatchErrorKind::negative_size);
+  out.value = in.position();
   if (!in.skip(std::max(out.value_size, 0))) return false;
 
   if (!in.varint(out.header_count)) return false;
-  if (out.header_count < 0) return in.refuse(BatchErrorKind::negative_size);
-  out.headers = in.place();
+  if (out.header_count < 0) return in.fail(BatchErrorKind::negative_size);
+  out.headers = in.position();
   if (out.header_count > 0) {
     Cursor ahead = in;
     const bool good = skip_headers(ahead, out.header_count);
     in = ahead;
     if (!good) return false;
   }
-  return in.at_end() || in.refuse(BatchErrorKind::record_length_mismatch);
+  return in.at_end() || in.fail(BatchErrorKind::record_length_mismatch);
 }
 
 }  // namespace ottla::record_parser

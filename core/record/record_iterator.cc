@@ -13,13 +13,13 @@ void HeadersView::Iterator::decode() {
   int32_t key_size = 0;
   int32_t value_size = 0;
   bool good = in.varint(key_size);
-  header_.key = BytesView(in.place(), static_cast<size_t>(key_size));
+  header_.key = BytesView(in.position(), static_cast<size_t>(key_size));
   good = good && in.skip(key_size) && in.varint(value_size);
   header_.value.reset();
-  if (value_size >= 0) header_.value = BytesView(in.place(), static_cast<size_t>(value_size));
+  if (value_size >= 0) header_.value = BytesView(in.position(), static_cast<size_t>(value_size));
   good = good && in.skip(std::max(value_size, 0));
   OTTLA_ASSERT(good, left_);
-  rest_ = rest_.from(static_cast<size_t>(in.place() - rest_.begin()));
+  rest_ = rest_.from(static_cast<size_t>(in.position() - rest_.begin()));
 }
 
 RecordIterator::RecordIterator(const BatchView& batch, DecompressionScratch& scratch, size_t uncompressed_size_max)
@@ -68,7 +68,7 @@ Result<BytesView, BatchError> RecordIterator::next_body(size_t& length_size) {
   }
   if (length < 0) return Failure(BatchError(BatchErrorKind::negative_size, index_));
   const auto size = static_cast<size_t>(length);
-  length_size = static_cast<size_t>(at.place() - rest_.begin());
+  length_size = static_cast<size_t>(at.position() - rest_.begin());
   if (window_.has_value()) {
     if (!window_->fill_growing(length_size + size)) return Failure(BatchError(window_->flaw(), index_));
     rest_ = BytesView(window_->data(), window_->size());

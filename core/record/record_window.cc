@@ -55,11 +55,11 @@ bool RecordWindow::read_more() {
   const Result<size_t, CompressionError> read = stream_.read(out);
   if (!read.ok()) {
     const bool large = read.error() == CompressionError::too_large;
-    flaw_ = large ? BatchErrorKind::uncompressed_too_large : BatchErrorKind::compressed_malformed;
+    error_ = large ? BatchErrorKind::uncompressed_too_large : BatchErrorKind::compressed_malformed;
     return false;
   }
   if (*read > 0 && allowed == 0) {
-    flaw_ = BatchErrorKind::uncompressed_too_large;
+    error_ = BatchErrorKind::uncompressed_too_large;
     return false;
   }
   total_ += *read;

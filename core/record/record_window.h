@@ -32,7 +32,7 @@ class RecordWindow {
   bool fill(size_t wanted) { return size() >= wanted || fill_slow_path(wanted); }
   // Like fill(), for more than kSize bytes. The window grows as bytes arrive, to at most twice their number.
   bool fill_growing(size_t wanted);
-  [[nodiscard]] BatchErrorKind flaw() const { return flaw_; }
+  [[nodiscard]] BatchErrorKind flaw() const { return error_; }
 
  private:
   bool fill_slow_path(size_t wanted);
@@ -46,7 +46,7 @@ class RecordWindow {
   size_t total_ = 0;
   size_t total_max_;
   bool ended_ = false;
-  BatchErrorKind flaw_ = BatchErrorKind::compressed_malformed;
+  BatchErrorKind error_ = BatchErrorKind::compressed_malformed;
 };
 
 namespace record_parser {
@@ -56,11 +56,11 @@ class WindowCursor {
  public:
   WindowCursor(RecordWindow& window, size_t size) : window_(&window), left_(size) {}
 
-  [[nodiscard]] static const uint8_t* place() { return nullptr; }
+  [[nodiscard]] static const uint8_t* position() { return nullptr; }
   [[nodiscard]] bool at_end() const { return left_ == 0; }
-  [[nodiscard]] BatchErrorKind flaw() const { return flaw_; }
-  bool refuse(BatchErrorKind flaw) {
-    flaw_ = flaw;
+  [[nodiscard]] BatchErrorKind flaw() const { return error_; }
+  bool fail(BatchErrorKind flaw) {
+    error_ = flaw;
     return false;
   }
 
@@ -75,11 +75,11 @@ class WindowCursor {
   }
   bool skip(int32_t size) {
     auto rest = static_cast<size_t>(size);
-    if (rest > left_) return refuse(BatchErrorKind::record_cut_off);
+    if (rest > left_) return fail(BatchErrorKind::record_cut_off);
     left_ -= rest;
     while (rest > 0) {
-      if (!window_->fill(1)) return refuse(window_->flaw());
-      if (window_->size() == 0) return refuse(BatchErrorKind::records_missing);
+      if (!window_->fill(1)) return fail(window_->flaw());
+      if (window_->size() == 0) return fail(BatchErrorKind::records_missing);
       const size_t part = std::min(rest, window_->size());
       window_->consume(part);
       rest -= part;
@@ -92,11 +92,11 @@ class WindowCursor {
   template <class Read>
   bool read(size_t longest, Read field) {
     const size_t wanted = std::min(longest, left_);
-    if (!window_->fill(wanted)) return refuse(window_->flaw());
-    if (window_->size() < wanted) return refuse(BatchErrorKind::records_missing);
+    if (!window_->fill(wanted)) return fail(window_->flaw());
+    if (window_->size() < wanted) return fail(BatchErrorKind::records_missing);
     ContiguousCursor in(window_->data(), window_->data() + wanted);
-    if (!field(in)) return refuse(in.flaw());
-    const auto used = static_cast<size_t>(in.place() - window_->data());
+    if (!field(in)) return fail(in.flaw());
+    const auto used = static_cast<size_t>(in.position() - window_->data());
     window_->consume(used);
     left_ -= used;
     return true;
@@ -104,7 +104,7 @@ class WindowCursor {
 
   RecordWindow* window_;
   size_t left_;
-  BatchErrorKind flaw_ = BatchErrorKind::record_cut_off;
+  BatchErrorKind error_ = BatchErrorKind::record_cut_off;
 };
 
 }  // namespace record_parser

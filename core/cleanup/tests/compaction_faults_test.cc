@@ -102,12 +102,12 @@ TEST(Compaction, changes_no_value_that_a_consumer_of_committed_records_sees) {
 
 // Removes what recovery removes after a broken pass, as far as it concerns batches (core/log/load/load_folder.cc).
 void remove_leftovers(SimDisk& disk) {
-  const auto entries = disk.list(FakeLog::kFolder);
+  const auto entries = disk.list(FakeLog::kPartitionDirectory);
   ASSERT_TRUE(entries.ok());
   for (const DirectoryEntry& entry : *entries) {
     const auto name = parse_offset_file_name(entry.name);
     if (name.has_value() && name->state == kCleanedSuffix) {
-      ASSERT_TRUE(disk.unlink(std::string(FakeLog::kFolder) + "/" + entry.name).ok());
+      ASSERT_TRUE(disk.unlink(std::string(FakeLog::kPartitionDirectory) + "/" + entry.name).ok());
     }
   }
 }

@@ -22,7 +22,7 @@ std::optional<std::string> text(const std::optional<BytesView>& bytes) {
 }
 
 std::string path_of(Offset base, std::string_view suffix) {
-  return std::string(FakeLog::kFolder) + "/" + offset_file_name(base, suffix);
+  return std::string(FakeLog::kPartitionDirectory) + "/" + offset_file_name(base, suffix);
 }
 
 }  // namespace
@@ -47,7 +47,7 @@ std::vector<int64_t> offsets(const std::vector<CompactedRecord>& records) {
 }
 
 FakeLog::FakeLog(Disk& disk) : disk_(disk) {
-  EXPECT_TRUE(disk.make_directory(kFolder).ok());
+  EXPECT_TRUE(disk.make_directory(kPartitionDirectory).ok());
   EXPECT_TRUE(disk.sync_directory("").ok());
 }
 
@@ -102,7 +102,7 @@ void FakeLog::append(BytesView batch) {
 void FakeLog::roll() {
   const auto file = disk_.create(path_of(content_.base(), kLogSuffix));
   ASSERT_TRUE(file.ok());
-  ASSERT_TRUE((*file)->write(0, bytes_.view()).ok() && (*file)->sync().ok() && disk_.sync_directory(kFolder).ok());
+  ASSERT_TRUE((*file)->write(0, bytes_.view()).ok() && (*file)->sync().ok() && disk_.sync_directory(kPartitionDirectory).ok());
   sources_.push_back({.info = {.base = content_.base(),
                                .end = end_,
                                .size = content_.size(),
@@ -110,7 +110,7 @@ void FakeLog::roll() {
                                .largest_timestamp = content_.largest_timestamp(),
                                .index_size = static_cast<int64_t>(content_.indexes()->offsets.encoded_size()),
                                .time_index_size = static_cast<int64_t>(content_.indexes()->times.encoded_size())},
-                      .sums = content_.sums()});
+                      .checksums = content_.checksums()});
   bytes_.clear();
   content_ = SegmentContent(end_);
 }
@@ -125,7 +125,7 @@ CompactionInput FakeLog::input(Timestamp now, const LogSettings& settings) {
   CompactionInput input;
   input.disk = &disk_;
   input.marks = &marks;
-  input.folder = std::string(kFolder);
+  input.directory = std::string(kPartitionDirectory);
   input.sources = sources_;
   input.first_dirty = compacted_end_;
   input.compactable_end = sources_.empty() ? Offset(0) : sources_.back().info.end;
@@ -173,13 +173,13 @@ IoResult<> FakeLog::replace(CompactedGroup group) {
   }
   first->info.size = content.size();
   first->info.end = group.end;
-  first->sums = content.sums();
+  first->checksums = content.checksums();
   sources_.erase(std::next(first), end);
-  OTTLA_TRY_DONE(disk_.sync_directory(kFolder));
+  OTTLA_TRY_DONE(disk_.sync_directory(kPartitionDirectory));
   OTTLA_TRY_DONE(disk_.unlink(path_of(group.first, kReplacementNoteSuffix)));
   for (const Offset base : gone) {
     OTTLA_TRY_DONE(disk_.unlink(path_of(base, kLogSuffix)));
-    OTTLA_TRY_DONE(disk_.sync_directory(kFolder));
+    OTTLA_TRY_DONE(disk_.sync_directory(kPartitionDirectory));
   }
   return {};
 }
@@ -187,7 +187,7 @@ IoResult<> FakeLog::replace(CompactedGroup group) {
 FakeLog::Content FakeLog::read(Disk& disk) {
   Content content;
   std::vector<Offset> bases;
-  const auto entries = disk.list(kFolder);
+  const auto entries = disk.list(kPartitionDirectory);
   EXPECT_TRUE(entries.ok());
   for (const DirectoryEntry& entry : *entries) {
     const auto name = parse_offset_file_name(entry.name);

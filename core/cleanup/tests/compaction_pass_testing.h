@@ -43,7 +43,7 @@ struct WrittenBatch {
 
 class FakeLog {
  public:
-  static constexpr std::string_view kFolder = "t-0";
+  static constexpr std::string_view kPartitionDirectory = "t-0";
 
   explicit FakeLog(Disk& disk);
 

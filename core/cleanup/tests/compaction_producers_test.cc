@@ -87,10 +87,10 @@ TEST(Compaction, keeps_the_last_batch_of_a_producer) {
   again.last_sequence = Sequence(7);
   again.first_offset = Offset(10);
   again.last_offset = Offset(11);
-  const auto verdict = content.producers.check(again, BatchOrigin::client);
-  ASSERT_TRUE(verdict.ok());
-  ASSERT_TRUE(verdict->duplicate.has_value());
-  EXPECT_EQ(verdict->duplicate->first_offset, Offset(6));
+  const auto check_result = content.producers.check(again, BatchOrigin::client);
+  ASSERT_TRUE(check_result.ok());
+  ASSERT_TRUE(check_result->duplicate.has_value());
+  EXPECT_EQ(check_result->duplicate->first_offset, Offset(6));
   again.first_sequence = Sequence(8);
   again.last_sequence = Sequence(9);
   EXPECT_TRUE(content.producers.check(again, BatchOrigin::client).ok()) << "and so is the next one";

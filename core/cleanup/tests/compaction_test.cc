@@ -73,7 +73,7 @@ TEST(Compaction, writes_nothing_where_nothing_would_change) {
   log.put("b", "1");
   log.roll();
   ASSERT_TRUE(log.compact(at_ms(10'000)));
-  const auto names = disk.list(FakeLog::kFolder);
+  const auto names = disk.list(FakeLog::kPartitionDirectory);
   ASSERT_EQ(names->size(), 1U) << "no .cleaned is left";
   log.set_compacted_end(Offset(0));
   ASSERT_TRUE(log.compact(at_ms(10'000)));
@@ -230,7 +230,7 @@ TEST(Compaction, reports_damage_instead_of_copying_it) {
     while (progress == CompactionPass::Progress::more) progress = pass.step();
     EXPECT_EQ(progress, CompactionPass::Progress::failed) << position;
     EXPECT_TRUE(pass.damage().has_value()) << position;
-    EXPECT_EQ(disk.list(FakeLog::kFolder)->size(), 1U);
+    EXPECT_EQ(disk.list(FakeLog::kPartitionDirectory)->size(), 1U);
   }
 }
 

@@ -41,14 +41,14 @@ int64_t ChunkChecksums::truncate(int64_t position) {
 }
 
 std::vector<ChunkChecksum> ChunkChecksums::all() const {
-  std::vector<ChunkChecksum> sums = closed_;
-  if (open_.end > closed_end()) sums.push_back(open_);
-  return sums;
+  std::vector<ChunkChecksum> checksums = closed_;
+  if (open_.end > closed_end()) checksums.push_back(open_);
+  return checksums;
 }
 
-ChunkChecksums ChunkChecksums::of(std::vector<ChunkChecksum> sums) {
+ChunkChecksums ChunkChecksums::of(std::vector<ChunkChecksum> checksums) {
   ChunkChecksums result;
-  result.closed_ = std::move(sums);
+  result.closed_ = std::move(checksums);
   if (result.closed_.empty()) return result;
   const ChunkChecksum last = result.closed_.back();
   result.closed_.pop_back();

@@ -12,9 +12,9 @@ constexpr size_t kNoteEntrySize = 8 + 8 + 4;
 
 }  // namespace
 
-ReplacementNote::File ReplacementNote::File::of(const ChunkChecksums& sums, int64_t size, Offset end) {
+ReplacementNote::File ReplacementNote::File::of(const ChunkChecksums& checksums, int64_t size, Offset end) {
   BytesBuffer bytes;
-  for (const ChunkChecksum& chunk : sums.all()) {
+  for (const ChunkChecksum& chunk : checksums.all()) {
     append_be(bytes, chunk.end);
     append_be(bytes, chunk.crc);
   }
@@ -22,7 +22,7 @@ ReplacementNote::File ReplacementNote::File::of(const ChunkChecksums& sums, int6
 }
 
 bool ReplacementNote::File::is(const SegmentContent& content) const {
-  return content.size() == size && of(content.sums(), size, end) == *this;
+  return content.size() == size && of(content.checksums(), size, end) == *this;
 }
 
 void encode_replacement_note(const ReplacementNote& note, BytesBuffer& out) {

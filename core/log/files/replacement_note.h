@@ -25,7 +25,7 @@ struct ReplacementNote {
     int64_t size = 0;
     uint32_t chunks_crc = 0;  // over the ends and checksums of all its chunks
 
-    static File of(const ChunkChecksums& sums, int64_t size, Offset end);
+    static File of(const ChunkChecksums& checksums, int64_t size, Offset end);
     // Whether the content that was read is this file's.
     [[nodiscard]] bool is(const SegmentContent& content) const;
 

@@ -10,8 +10,8 @@
 
 namespace ottla {
 
-std::string segment_file_path(const std::string& folder, Offset base, std::string_view suffix) {
-  return folder + "/" + offset_file_name(base, suffix);
+std::string segment_file_path(const std::string& directory, Offset base, std::string_view suffix) {
+  return directory + "/" + offset_file_name(base, suffix);
 }
 
 namespace {
@@ -40,11 +40,11 @@ IoResult<std::optional<Bytes>> read_checksummed(Disk& disk, Marks& marks, const 
 
 }  // namespace
 
-IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& marks, const std::string& folder,
+IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& marks, const std::string& directory,
                                                          const SegmentSummary& summary) {
   const Offset base = summary.base;
   OTTLA_TRY(const auto bytes,
-            read_checksummed(disk, marks, segment_file_path(folder, base, kAbortedIndexSuffix), summary.aborted_index,
+            read_checksummed(disk, marks, segment_file_path(directory, base, kAbortedIndexSuffix), summary.aborted_index,
                         Mark::aborted_index_damaged, limits::kAbortedIndexSizeMax));
   if (!bytes.has_value()) return std::optional<AbortedIndex>();
   auto index = AbortedIndex::decode(base, summary.end, *bytes);
@@ -53,16 +53,16 @@ IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& mark
   return std::optional<AbortedIndex>();
 }
 
-IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks, const std::string& folder,
+IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks, const std::string& directory,
                                                        const SegmentSummary& summary) {
   const Offset base = summary.base;
-  OTTLA_TRY(const auto index, read_checksummed(disk, marks, segment_file_path(folder, base, kIndexSuffix), summary.index,
+  OTTLA_TRY(const auto index, read_checksummed(disk, marks, segment_file_path(directory, base, kIndexSuffix), summary.index,
                                           Mark::index_damaged, limits::kIndexFileSizeMax));
   if (!index.has_value()) return std::unique_ptr<SegmentIndexes>();
-  OTTLA_TRY(const auto times, read_checksummed(disk, marks, segment_file_path(folder, base, kTimeIndexSuffix),
+  OTTLA_TRY(const auto times, read_checksummed(disk, marks, segment_file_path(directory, base, kTimeIndexSuffix),
                                           summary.time_index, Mark::time_index_damaged, limits::kIndexFileSizeMax));
   if (!times.has_value()) return std::unique_ptr<SegmentIndexes>();
-  OTTLA_TRY(auto aborted, read_aborted_index(disk, marks, folder, summary));
+  OTTLA_TRY(auto aborted, read_aborted_index(disk, marks, directory, summary));
   if (!aborted.has_value()) return std::unique_ptr<SegmentIndexes>();
 
   auto offsets = OffsetIndex::decode(base, summary.size, *index);
@@ -102,9 +102,9 @@ IoResult<> unlink_if_exists(Disk& disk, const std::string& path) {
   return {};
 }
 
-IoResult<> write_indexes(Disk& disk, const std::string& folder, Offset base, const EncodedIndexes& indexes,
+IoResult<> write_indexes(Disk& disk, const std::string& directory, Offset base, const EncodedIndexes& indexes,
                          bool durable) {
-  const std::string aborted_path = segment_file_path(folder, base, kAbortedIndexSuffix);
+  const std::string aborted_path = segment_file_path(directory, base, kAbortedIndexSuffix);
   if (indexes.aborted_index.empty()) {
     OTTLA_TRY_DONE(unlink_if_exists(disk, aborted_path));
   } else {
@@ -113,7 +113,7 @@ IoResult<> write_indexes(Disk& disk, const std::string& folder, Offset base, con
   const std::array<std::pair<std::string_view, const Bytes*>, 2> files{
       {{kIndexSuffix, &indexes.index}, {kTimeIndexSuffix, &indexes.time_index}}};
   for (const auto& [suffix, bytes] : files) {
-    const std::string path = segment_file_path(folder, base, suffix);
+    const std::string path = segment_file_path(directory, base, suffix);
     OTTLA_TRY_DONE(unlink_if_exists(disk, path));
     OTTLA_TRY(const FilePtr file, disk.create(path));
     OTTLA_TRY_DONE(file->write(0, *bytes));
@@ -122,17 +122,17 @@ IoResult<> write_indexes(Disk& disk, const std::string& folder, Offset base, con
   return {};
 }
 
-IoResult<> unlink_segment(Disk& disk, const std::string& folder, Offset base) {
+IoResult<> unlink_segment(Disk& disk, const std::string& directory, Offset base) {
   // The .log file is deleted last, so that a crash half way leaves evidence of the segment.
   for (const std::string_view suffix :
        {kIndexSuffix, kTimeIndexSuffix, kAbortedIndexSuffix, kSnapshotSuffix, kLogSuffix}) {
-    OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(folder, base, suffix)));
+    OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(directory, base, suffix)));
   }
   // The replacement note outlives the batches. If recovery found compaction's batches beside their originals, and no
   // note, it would mistake them for damage.
-  const std::string note = segment_file_path(folder, base, kReplacementNoteSuffix);
+  const std::string note = segment_file_path(directory, base, kReplacementNoteSuffix);
   if (!disk.status(note).ok()) return {};
-  OTTLA_TRY_DONE(disk.sync_directory(folder));
+  OTTLA_TRY_DONE(disk.sync_directory(directory));
   return unlink_if_exists(disk, note);
 }
 

@@ -12,15 +12,15 @@
 namespace ottla {
 
 // "folder/00000000000000000042.index"
-std::string segment_file_path(const std::string& folder, Offset base, std::string_view suffix);
+std::string segment_file_path(const std::string& directory, Offset base, std::string_view suffix);
 
 // Reads the index files of a segment. Null where one is missing, does not have the checksum that the side file gives,
 // or cannot be decoded: the caller then rebuilds them from the batches. Only a failing disk is an error.
-IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks, const std::string& folder,
+IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks, const std::string& directory,
                                                        const SegmentSummary& summary);
 
 // Reads the aborted index alone. Nothing where it is missing or wrong.
-IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& marks, const std::string& folder,
+IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& marks, const std::string& directory,
                                                          const SegmentSummary& summary);
 
 // Whether the error means that a file's content is gone. It is then treated like a missing file.
@@ -37,12 +37,12 @@ struct EncodedIndexes {
 // Replaces a segment's index files. They are synced only if `durable`: their checksums show whether they arrived whole,
 // and they can be rebuilt from the batches. The aborted index is always synced. Its transactions may have begun before
 // the segment, so the segment's batches alone do not give it back.
-IoResult<> write_indexes(Disk& disk, const std::string& folder, Offset base, const EncodedIndexes& indexes,
+IoResult<> write_indexes(Disk& disk, const std::string& directory, Offset base, const EncodedIndexes& indexes,
                          bool durable);
 
 // Unlinks a file, if it is there.
 IoResult<> unlink_if_exists(Disk& disk, const std::string& path);
 // Unlinks a segment's .log, the files beside it, and the snapshot at its base.
-IoResult<> unlink_segment(Disk& disk, const std::string& folder, Offset base);
+IoResult<> unlink_segment(Disk& disk, const std::string& directory, Offset base);
 
 }  // namespace ottla

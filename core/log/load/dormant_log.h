@@ -11,7 +11,7 @@
 namespace ottla {
 
 struct DormantLog {
-  enum class Since : uint8_t {
+  enum class Cause : uint8_t {
     unclean_shutdown,  // the log may extend beyond what is known here
     clean_shutdown,    // everything here is exact
     unload,            // the same, and this process has been running all the time
@@ -19,7 +19,7 @@ struct DormantLog {
 
   // As found at the startup of a data directory.
   static DormantLog found(const CheckpointedLogState& origin) {
-    if (origin.exact.has_value()) return of(*origin.exact, Since::clean_shutdown, false);
+    if (origin.exact.has_value()) return of(*origin.exact, Cause::clean_shutdown, false);
     DormantLog log;
     if (!origin.synced.has_value()) return log;
     // The load compares the active segment's file with this: see synced().
@@ -28,16 +28,16 @@ struct DormantLog {
     return log;
   }
   // `served`: readers may still hold slices of its files.
-  static DormantLog unloaded(const PartitionCheckpoint& at, bool served) { return of(at, Since::unload, served); }
+  static DormantLog unloaded(const PartitionCheckpoint& at, bool served) { return of(at, Cause::unload, served); }
 
-  [[nodiscard]] bool is_exact() const { return since != Since::unclean_shutdown; }
+  [[nodiscard]] bool is_exact() const { return cause != Cause::unclean_shutdown; }
   // After an unclean shutdown: how much of the active segment the last checkpoint knew to be synced.
   [[nodiscard]] std::optional<SyncedPosition> synced() const {
     if (is_exact() || active_size == 0) return std::nullopt;
     return SyncedPosition{.base = active_base, .size = active_size};
   }
 
-  Since since = Since::unclean_shutdown;
+  Cause cause = Cause::unclean_shutdown;
   Offset active_base;
   int64_t active_size = 0;
   int64_t total_size = 0;  // of all segments; after an unclean shutdown at least this
@@ -45,9 +45,9 @@ struct DormantLog {
   bool served = false;
 
  private:
-  static DormantLog of(const PartitionCheckpoint& at, Since since, bool served) {
+  static DormantLog of(const PartitionCheckpoint& at, Cause cause, bool served) {
     DormantLog log;
-    log.since = since;
+    log.cause = cause;
     log.active_base = at.active_base;
     log.active_size = at.active_size;
     log.total_size = at.total_size;

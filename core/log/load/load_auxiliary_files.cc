@@ -10,9 +10,9 @@
 
 namespace ottla {
 
-LoadResult<TopicId> identify_topic(const PartitionDirectory& folder, const TopicId& wanted, bool stopped_clean) {
-  const std::string path = folder.path(kPartitionMetadataFile);
-  const auto bytes = read_whole_file(folder.disk, path, limits::kPartitionMetadataSizeMax);
+LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool stopped_clean) {
+  const std::string path = directory.path(kPartitionMetadataFile);
+  const auto bytes = read_whole_file(directory.disk, path, limits::kPartitionMetadataSizeMax);
   if (!bytes.ok() && bytes.error() != IoError::not_found && !is_unreadable(bytes.error())) {
     return Failure(bytes.error());
   }
@@ -21,51 +21,51 @@ LoadResult<TopicId> identify_topic(const PartitionDirectory& folder, const Topic
     // Missing: the folder was made and the crash came before the file in it was durable, or somebody deleted it.
     // Damaged: the file's name survived the crash and its bytes did not, or they were corrupted.
     const bool missing = !bytes.ok() && bytes.error() == IoError::not_found;
-    folder.marks.hit(missing ? Mark::metadata_missing : Mark::metadata_damaged);
+    directory.marks.hit(missing ? Mark::metadata_missing : Mark::metadata_damaged);
     if (wanted.is_zero()) return wanted;
     BytesBuffer encoded;
     encode_partition_metadata(wanted, encoded);
-    OTTLA_TRY_DONE(replace_file(folder.disk, path, encoded.view()));
+    OTTLA_TRY_DONE(replace_file(directory.disk, path, encoded.view()));
     return wanted;
   }
   if (!wanted.is_zero() && *id != wanted) {
-    folder.marks.hit(Mark::foreign_partition_metadata);
+    directory.marks.hit(Mark::foreign_partition_metadata);
     return Failure(Damage{path + " belongs to topic " + id->text()});
   }
   if (!stopped_clean) {
     // A killed process may have left the file in the page cache alone. If a power loss took it and not the batches, a
     // later startup could assume that the log belongs to another topic.
-    OTTLA_TRY(const FilePtr file, folder.disk.open(path, Access::read));
+    OTTLA_TRY(const FilePtr file, directory.disk.open(path, Access::read));
     OTTLA_TRY_DONE(file->sync());
   }
   return *id;
 }
 
-LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& folder, TopicId& topic_id) {
+LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& directory, TopicId& topic_id) {
   using Content = std::optional<SideFileContent>;
-  const auto bytes = read_whole_file(folder.disk, folder.path(kSideFile), limits::kSideFileSizeMax);
+  const auto bytes = read_whole_file(directory.disk, directory.path(kSideFile), limits::kSideFileSizeMax);
   if (!bytes.ok() && bytes.error() == IoError::not_found) {
-    folder.marks.hit(Mark::side_file_missing);
+    directory.marks.hit(Mark::side_file_missing);
     return Content();
   }
   if (!bytes.ok() && !is_unreadable(bytes.error())) return Failure(bytes.error());
   auto content = decode_side_file(bytes.ok() ? BytesView(*bytes) : BytesView());
   if (!content.ok()) {
-    folder.marks.hit(Mark::side_file_damaged);
+    directory.marks.hit(Mark::side_file_damaged);
     return Content();
   }
   if (topic_id.is_zero()) topic_id = content->topic_id;
   if (!content->topic_id.is_zero() && content->topic_id != topic_id) {
-    folder.marks.hit(Mark::foreign_partition_metadata);
-    return Failure(Damage{folder.path(kSideFile) + " belongs to topic " + content->topic_id.text()});
+    directory.marks.hit(Mark::foreign_partition_metadata);
+    return Failure(Damage{directory.path(kSideFile) + " belongs to topic " + content->topic_id.text()});
   }
   return Content(std::move(*content));
 }
 
 // Epoch entries below the trusted end were durable before the recovery point passed them. Their file has no checksum,
 // so the side file has it. If the checksum differs, the lines are rebuilt from the batches' own epochs.
-IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& folder, const SideFileContent* side_file) {
-  const auto bytes = read_whole_file(folder.disk, folder.path(kLeaderEpochFile), limits::kLeaderEpochFileSizeMax);
+IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& directory, const SideFileContent* side_file) {
+  const auto bytes = read_whole_file(directory.disk, directory.path(kLeaderEpochFile), limits::kLeaderEpochFileSizeMax);
   if (!bytes.ok() && bytes.error() != IoError::not_found && !is_unreadable(bytes.error())) {
     return Failure(bytes.error());
   }
@@ -75,25 +75,25 @@ IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& fold
     if (auto lines = LeaderEpochs::decode(*bytes); lines.ok()) return std::optional(std::move(*lines));
   }
   if (side_file != nullptr) {
-    folder.marks.hit(bytes.ok() ? Mark::epoch_checkpoint_damaged : Mark::epoch_checkpoint_missing);
+    directory.marks.hit(bytes.ok() ? Mark::epoch_checkpoint_damaged : Mark::epoch_checkpoint_missing);
   }
   return std::optional<LeaderEpochs>();
 }
 
-IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionDirectory& folder,
+IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionDirectory& directory,
                                                               const PartitionCheckpoint& stop,
                                                               const SideFileContent& side_file) {
   const auto summary = std::find_if(
       side_file.segments.begin(), side_file.segments.end(),
       [&](const SegmentSummary& one) { return one.base == stop.active_base && one.size == stop.active_size; });
   if (summary == side_file.segments.end()) return std::unique_ptr<SegmentIndexes>();
-  return read_indexes(folder.disk, folder.marks, folder.name, *summary);
+  return read_indexes(directory.disk, directory.marks, directory.name, *summary);
 }
 
-IoResult<std::optional<ProducerState>> read_snapshot(const PartitionDirectory& folder, Offset offset,
+IoResult<std::optional<ProducerState>> read_snapshot(const PartitionDirectory& directory, Offset offset,
                                                      size_t producers_max) {
   const auto bytes =
-      read_whole_file(folder.disk, folder.path(offset, kSnapshotSuffix), limits::kProducerSnapshotSizeMax);
+      read_whole_file(directory.disk, directory.path(offset, kSnapshotSuffix), limits::kProducerSnapshotSizeMax);
   if (!bytes.ok() && !is_unreadable(bytes.error())) return Failure(bytes.error());
   auto state = ProducerState::decode_snapshot(offset, bytes.ok() ? BytesView(*bytes) : BytesView(), producers_max);
   return state.ok() ? std::optional(std::move(*state)) : std::nullopt;

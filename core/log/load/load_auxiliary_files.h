@@ -14,22 +14,22 @@ namespace ottla {
 
 // Reads partition.metadata and returns the topic's id. `wanted` is the expected one; zero: any. A file that is
 // missing or damaged is written again where the topic is known, and one of an unclean shutdown is synced.
-LoadResult<TopicId> identify_topic(const PartitionDirectory& folder, const TopicId& wanted, bool stopped_clean);
+LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool stopped_clean);
 
 // Reads the side file. Sets `topic_id` to its topic if that is zero.
-LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& folder, TopicId& topic_id);
+LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& directory, TopicId& topic_id);
 
 // Returns nothing if the file is missing or damaged, or does not have the checksum in the side file.
-IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& folder, const SideFileContent* side_file);
+IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& directory, const SideFileContent* side_file);
 
 // Reads the indexes of the segment that was active at a clean shutdown. Null if they are missing or damaged, or if the
 // side file does not know the segment.
-IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionDirectory& folder,
+IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionDirectory& directory,
                                                               const PartitionCheckpoint& stop,
                                                               const SideFileContent& side_file);
 
 // Returns nothing if the snapshot is damaged.
-IoResult<std::optional<ProducerState>> read_snapshot(const PartitionDirectory& folder, Offset offset,
+IoResult<std::optional<ProducerState>> read_snapshot(const PartitionDirectory& directory, Offset offset,
                                                      size_t producers_max);
 
 }  // namespace ottla

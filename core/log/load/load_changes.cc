@@ -100,7 +100,7 @@ FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles
   sync_replayed_segments(read, changes);
   if (!plan.exact) {
     // A segment that a killed process created may have its name in the page cache alone, and so may the folder.
-    changes.push_back({.kind = Kind::sync_folder});
+    changes.push_back({.kind = Kind::sync_partition_directory});
     changes.push_back({.kind = Kind::sync_data_directory});
   }
   return changes;
@@ -112,7 +112,7 @@ FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const
   changes.push_back({.kind = Kind::unlink_side_file});
   for (const Offset at : files.snapshots) changes.push_back({.kind = Kind::unlink_snapshot, .at = at});
   changes.push_back({.kind = Kind::begin_file, .at = start});
-  changes.push_back({.kind = Kind::sync_folder});
+  changes.push_back({.kind = Kind::sync_partition_directory});
   changes.push_back({.kind = Kind::sync_data_directory});
   read.side_file.reset();
   read.unsynced.clear();
@@ -165,19 +165,19 @@ void sync_replayed_segments(const LoadState& read, FileOperations& changes) {
 
 namespace {
 
-IoResult<> begin_file(const PartitionDirectory& folder, Offset base) {
-  const std::string path = folder.path(base, kLogSuffix);
+IoResult<> begin_file(const PartitionDirectory& directory, Offset base) {
+  const std::string path = directory.path(base, kLogSuffix);
   const std::string made = path + std::string(kReplacementSuffix);
-  OTTLA_TRY_DONE(unlink_if_exists(folder.disk, made));
-  OTTLA_TRY_DONE(folder.disk.create(made));
+  OTTLA_TRY_DONE(unlink_if_exists(directory.disk, made));
+  OTTLA_TRY_DONE(directory.disk.create(made));
   // If the replaced segment's note stayed, recovery would mistake the new segment for damaged.
-  OTTLA_TRY_DONE(unlink_if_exists(folder.disk, folder.path(base, kReplacementNoteSuffix)));
-  return folder.disk.rename(made, path);
+  OTTLA_TRY_DONE(unlink_if_exists(directory.disk, directory.path(base, kReplacementNoteSuffix)));
+  return directory.disk.rename(made, path);
 }
 
 }  // namespace
 
-IoResult<> apply(const FileOperation& change, const PartitionDirectory& folder, const std::vector<OpenSegment>& open) {
+IoResult<> apply(const FileOperation& change, const PartitionDirectory& directory, const std::vector<OpenSegment>& open) {
   const auto file = [&]() -> File& {
     const auto found =
         std::find_if(open.begin(), open.end(), [&](const OpenSegment& one) { return one.base == change.at; });
@@ -187,22 +187,22 @@ IoResult<> apply(const FileOperation& change, const PartitionDirectory& folder, 
   switch (change.kind) {
     case Kind::truncate_file: return file().truncate(change.size);
     case Kind::sync_file: return file().sync();
-    case Kind::begin_file: return begin_file(folder, change.at);
+    case Kind::begin_file: return begin_file(directory, change.at);
     case Kind::unlink_segment:
-      OTTLA_TRY_DONE(unlink_segment(folder.disk, folder.name, change.at));
-      return folder.sync();
+      OTTLA_TRY_DONE(unlink_segment(directory.disk, directory.name, change.at));
+      return directory.sync();
     case Kind::unlink_note: {
-      const std::string note = folder.path(change.at, kReplacementNoteSuffix);
-      if (!folder.disk.status(note).ok()) return {};
-      OTTLA_TRY_DONE(folder.disk.unlink(note));
-      return folder.sync();
+      const std::string note = directory.path(change.at, kReplacementNoteSuffix);
+      if (!directory.disk.status(note).ok()) return {};
+      OTTLA_TRY_DONE(directory.disk.unlink(note));
+      return directory.sync();
     }
-    case Kind::unlink_snapshot: return unlink_if_exists(folder.disk, folder.path(change.at, kSnapshotSuffix));
-    case Kind::unlink_side_file: return unlink_if_exists(folder.disk, folder.path(kSideFile));
-    case Kind::write_side_file: return replace_file(folder.disk, folder.path(kSideFile), change.bytes);
-    case Kind::write_metadata: return replace_file(folder.disk, folder.path(kPartitionMetadataFile), change.bytes);
-    case Kind::sync_folder: return folder.sync();
-    case Kind::sync_data_directory: return folder.disk.sync_directory("");
+    case Kind::unlink_snapshot: return unlink_if_exists(directory.disk, directory.path(change.at, kSnapshotSuffix));
+    case Kind::unlink_side_file: return unlink_if_exists(directory.disk, directory.path(kSideFile));
+    case Kind::write_side_file: return replace_file(directory.disk, directory.path(kSideFile), change.bytes);
+    case Kind::write_metadata: return replace_file(directory.disk, directory.path(kPartitionMetadataFile), change.bytes);
+    case Kind::sync_partition_directory: return directory.sync();
+    case Kind::sync_data_directory: return directory.disk.sync_directory("");
   }
   OTTLA_UNREACHABLE("a change of no kind");
 }

@@ -27,10 +27,10 @@ struct FileOperation {
     unlink_side_file,     // removes the side file
     write_side_file,      // replaces the side file by `bytes`
     write_metadata,       // replaces partition.metadata by `bytes`
-    sync_folder,          // makes the names in the partition directory durable
+    sync_partition_directory,          // makes the names in the partition directory durable
     sync_data_directory,  // makes the names of the folder and of the checkpoints durable
   };
-  Kind kind = Kind::sync_folder;
+  Kind kind = Kind::sync_partition_directory;
   Offset at{0};  // the segment's base, or the snapshot's offset
   int64_t size = 0;
   Bytes bytes = {};
@@ -61,7 +61,7 @@ FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFil
 FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files, LoadState& read);
 
 // Makes one change. `open` holds the files that were read.
-IoResult<> apply(const FileOperation& change, const PartitionDirectory& folder, const std::vector<OpenSegment>& open);
+IoResult<> apply(const FileOperation& change, const PartitionDirectory& directory, const std::vector<OpenSegment>& open);
 
 // --- Shared by recovery and truncation
 

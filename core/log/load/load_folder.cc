@@ -30,30 +30,30 @@ IoResult<SegmentScan> scan_whole(const FilePtr& file, Offset base, const Segment
 // ".swap" name. Then the crash came before it replaced the originals. The new file is complete, so the replacement is
 // finished here. If it were dropped instead, originals that are unlinked already would be missing. A file that is not
 // whole was never durable, and replaces nothing.
-LoadResult<> finish_swap(Offset base, const PartitionDirectory& folder, PartitionFiles& files) {
-  const std::string log = folder.path(base, kLogSuffix);
+LoadResult<> finish_swap(Offset base, const PartitionDirectory& directory, PartitionFiles& files) {
+  const std::string log = directory.path(base, kLogSuffix);
   const std::string swap = log + std::string(kSwapSuffix);
-  OTTLA_TRY(FilePtr file, folder.disk.open(swap, Access::read));
+  OTTLA_TRY(FilePtr file, directory.disk.open(swap, Access::read));
   OTTLA_TRY(const SegmentScan scan, scan_whole(file, base, {}));
   OTTLA_TRY_DONE(file->sync());  // a process that was killed may have left it, and its name, in the cache alone
   file.reset();
   if (scan.stop() != SegmentScan::Stop::end) {
-    folder.marks.hit(Mark::cleaned_left_behind);
-    OTTLA_TRY_DONE(folder.disk.unlink(swap));
+    directory.marks.hit(Mark::cleaned_left_behind);
+    OTTLA_TRY_DONE(directory.disk.unlink(swap));
     return {};
   }
-  folder.marks.hit(Mark::swap_to_finish);
-  OTTLA_TRY_DONE(folder.sync());
+  directory.marks.hit(Mark::swap_to_finish);
+  OTTLA_TRY_DONE(directory.sync());
   const Offset end = scan.content().end();
   for (const SegmentFile& segment : files.segments) {
     if (segment.base <= base || segment.base >= end) continue;
-    OTTLA_TRY_DONE(unlink_segment(folder.disk, folder.name, segment.base));
+    OTTLA_TRY_DONE(unlink_segment(directory.disk, directory.name, segment.base));
   }
   // The other originals are removed first, all of them durably. Otherwise a crash could leave one of them beside the
   // new file. The new segment would then end where that original begins, and lose the records of the originals that are
   // gone.
-  OTTLA_TRY_DONE(folder.sync());
-  OTTLA_TRY_DONE(folder.disk.rename(swap, log));
+  OTTLA_TRY_DONE(directory.sync());
+  OTTLA_TRY_DONE(directory.disk.rename(swap, log));
   std::erase_if(files.segments, [&](const SegmentFile& one) {
     return one.base == base || (one.base > base && one.base < end);  // an empty file ends at its base
   });
@@ -69,26 +69,26 @@ LoadResult<> finish_swap(Offset base, const PartitionDirectory& folder, Partitio
 //
 // If the file is the new one, originals that it replaces may be left, and are removed. They still have the records that
 // compaction dropped. If they counted again, a value could return whose tombstone is already gone from a later segment.
-LoadResult<> resolve_replacement_note(Offset base, const PartitionDirectory& folder, PartitionFiles& files) {
-  folder.marks.hit(Mark::replaced_by_compaction);
-  const std::string log = folder.path(base, kLogSuffix);
-  const std::string note_path = folder.path(base, kReplacementNoteSuffix);
+LoadResult<> resolve_replacement_note(Offset base, const PartitionDirectory& directory, PartitionFiles& files) {
+  directory.marks.hit(Mark::replaced_by_compaction);
+  const std::string log = directory.path(base, kLogSuffix);
+  const std::string note_path = directory.path(base, kReplacementNoteSuffix);
   const auto segment = std::find_if(files.segments.begin(), files.segments.end(),
                                     [&](const SegmentFile& one) { return one.base == base; });
   if (segment == files.segments.end()) {
     // The segment is gone and its note was left. It must go too, because another segment may have this base one day.
-    OTTLA_TRY_DONE(unlink_if_exists(folder.disk, note_path));
+    OTTLA_TRY_DONE(unlink_if_exists(directory.disk, note_path));
     return {};
   }
   segment->replaced = true;
-  const auto bytes = read_whole_file(folder.disk, note_path, limits::kReplacementNoteSizeMax);
+  const auto bytes = read_whole_file(directory.disk, note_path, limits::kReplacementNoteSizeMax);
   if (!bytes.ok()) {
     if (bytes.error() == IoError::not_found || is_unreadable(bytes.error())) return {};
     return Failure(bytes.error());
   }
   const auto note = decode_replacement_note(*bytes);
   if (!note.ok()) return {};
-  OTTLA_TRY(const FilePtr file, folder.disk.open(log, Access::read));
+  OTTLA_TRY(const FilePtr file, directory.disk.open(log, Access::read));
   auto found = note->files.begin();
   for (; found != note->files.end(); ++found) {
     // A truncation may have left the old file longer than its segment, with bytes that a reader had.
@@ -97,17 +97,17 @@ LoadResult<> resolve_replacement_note(Offset base, const PartitionDirectory& fol
   }
   if (found == note->files.end()) {
     // Both files were synced before the note was written.
-    folder.marks.hit(Mark::damage_below_recovery_point);
+    directory.marks.hit(Mark::damage_below_recovery_point);
     return Failure(Damage{log + " matches neither the compacted segment nor the original"});
   }
   const auto is_original = [&](const SegmentFile& one) { return one.base > base && one.base < found->end; };
   // A process that was killed may have left the new file's name in the cache alone. If a power loss took that name when
   // the originals are gone, their records would be lost.
-  if (std::any_of(files.segments.begin(), files.segments.end(), is_original)) OTTLA_TRY_DONE(folder.sync());
+  if (std::any_of(files.segments.begin(), files.segments.end(), is_original)) OTTLA_TRY_DONE(directory.sync());
   for (const SegmentFile& one : files.segments) {
     if (!is_original(one)) continue;
-    folder.marks.hit(Mark::original_left_behind);
-    OTTLA_TRY_DONE(unlink_segment(folder.disk, folder.name, one.base));
+    directory.marks.hit(Mark::original_left_behind);
+    OTTLA_TRY_DONE(unlink_segment(directory.disk, directory.name, one.base));
   }
   std::erase_if(files.segments, is_original);
   files.compacted.push_back({.base = base, .end = found->end});
@@ -116,8 +116,8 @@ LoadResult<> resolve_replacement_note(Offset base, const PartitionDirectory& fol
 
 }  // namespace
 
-IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& folder) {
-  OTTLA_TRY(const std::vector<DirectoryEntry> entries, folder.disk.list(folder.name));
+IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& directory) {
+  OTTLA_TRY(const std::vector<DirectoryEntry> entries, directory.disk.list(directory.name));
   PartitionListing listing;
   for (const DirectoryEntry& entry : entries) {
     if (entry.is_directory) continue;
@@ -140,19 +140,19 @@ IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& fo
 
 // Swaps and replacement notes have their own functions. All other leftovers are unlinked: a new file counts only under
 // its final name, and a file that is to be deleted left the log before it got its name.
-LoadResult<> settle(const Leftover& leftover, const PartitionDirectory& folder, PartitionFiles& files) {
+LoadResult<> settle(const Leftover& leftover, const PartitionDirectory& directory, PartitionFiles& files) {
   const OffsetFileName& name = leftover.name;
-  if (is_finished_swap(leftover)) return finish_swap(name.base, folder, files);
+  if (is_finished_swap(leftover)) return finish_swap(name.base, directory, files);
   if (name.state == kSwapSuffix && name.suffix == kIndexSuffix)
-    return resolve_replacement_note(name.base, folder, files);
+    return resolve_replacement_note(name.base, directory, files);
   if (name.state == kCleanedSuffix) {
-    folder.marks.hit(Mark::cleaned_left_behind);
+    directory.marks.hit(Mark::cleaned_left_behind);
   } else if (name.state == kDeletedSuffix) {
-    folder.marks.hit(Mark::deleted_to_remove);
+    directory.marks.hit(Mark::deleted_to_remove);
   } else {
-    folder.marks.hit(Mark::temporary_to_remove);
+    directory.marks.hit(Mark::temporary_to_remove);
   }
-  OTTLA_TRY_DONE(unlink_if_exists(folder.disk, folder.path(leftover.file)));
+  OTTLA_TRY_DONE(unlink_if_exists(directory.disk, directory.path(leftover.file)));
   return {};
 }
 

@@ -36,8 +36,8 @@ struct PartitionListing {
   std::vector<Leftover> leftovers;
 };
 
-IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& folder);
+IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& directory);
 // Removes a leftover or finishes what it was for, and corrects `files` to match. Names are not synced afterwards.
-LoadResult<> settle(const Leftover& leftover, const PartitionDirectory& folder, PartitionFiles& files);
+LoadResult<> settle(const Leftover& leftover, const PartitionDirectory& directory, PartitionFiles& files);
 
 }  // namespace ottla

@@ -9,7 +9,7 @@ namespace ottla {
 
 LoadJob::LoadJob(Input input)
     : input_(std::move(input)),
-      folder_{.disk = *input_.disk, .marks = *input_.marks, .name = input_.folder},
+      directory_{.disk = *input_.disk, .marks = *input_.marks, .name = input_.directory},
       phase_(Phase::prepare) {
   read_.log.topic_id = input_.topic_id;
 }
@@ -48,23 +48,23 @@ Job::Step LoadJob::step() {
 // yet.
 LoadJob::Next LoadJob::prepare() {
   if (!input_.known.has_value()) {
-    OTTLA_TRY(read_.log.topic_id, identify_topic(folder_, input_.topic_id, input_.exact.has_value()));
+    OTTLA_TRY(read_.log.topic_id, identify_topic(directory_, input_.topic_id, input_.exact.has_value()));
   } else if (auto& files = input_.known->unsynced; !files.empty()) {
     OTTLA_TRY_DONE(files.back()->sync());
     files.pop_back();
     return Phase::prepare;
   }
-  OTTLA_TRY(listing_, list_partition_directory(folder_));
+  OTTLA_TRY(listing_, list_partition_directory(directory_));
   // While the log is loaded, leftovers are compaction's, which cleans up after itself.
   return input_.known.has_value() || listing_.leftovers.empty() ? Phase::plan : Phase::settle;
 }
 
 LoadJob::Next LoadJob::settle() {
   if (listing_.leftovers.empty()) {
-    OTTLA_TRY_DONE(folder_.sync());
+    OTTLA_TRY_DONE(directory_.sync());
     return Phase::plan;
   }
-  OTTLA_TRY_DONE(ottla::settle(listing_.leftovers.front(), folder_, listing_.files));
+  OTTLA_TRY_DONE(ottla::settle(listing_.leftovers.front(), directory_, listing_.files));
   listing_.leftovers.erase(listing_.leftovers.begin());
   return Phase::settle;
 }
@@ -73,21 +73,21 @@ LoadJob::Next LoadJob::plan() {
   std::sort(listing_.files.segments.begin(), listing_.files.segments.end(),
             [](const SegmentFile& a, const SegmentFile& b) { return a.base < b.base; });
   if (input_.restart_at.has_value()) return start_empty_at(*input_.restart_at);
-  OTTLA_TRY(read_.side_file, read_side_file(folder_, read_.log.topic_id));
+  OTTLA_TRY(read_.side_file, read_side_file(directory_, read_.log.topic_id));
   return input_.known.has_value() ? plan_truncation() : plan_recovery();
 }
 
 LoadJob::Next LoadJob::plan_recovery() {
   for (SegmentFile& segment : listing_.files.segments) {
-    OTTLA_TRY(const FileStatus status, folder_.disk.status(folder_.path(segment.base, kLogSuffix)));
+    OTTLA_TRY(const FileStatus status, directory_.disk.status(directory_.path(segment.base, kLogSuffix)));
     segment.size = status.size;
   }
   AuxiliaryFiles auxiliary;
   auxiliary.side_file = read_.side_file.has_value() ? &*read_.side_file : nullptr;
-  OTTLA_TRY(auxiliary.epochs, read_epochs(folder_, auxiliary.side_file));
+  OTTLA_TRY(auxiliary.epochs, read_epochs(directory_, auxiliary.side_file));
   std::unique_ptr<SegmentIndexes> active_indexes;
   if (input_.exact.has_value() && auxiliary.side_file != nullptr) {
-    OTTLA_TRY(active_indexes, read_active_indexes(folder_, *input_.exact, *auxiliary.side_file));
+    OTTLA_TRY(active_indexes, read_active_indexes(directory_, *input_.exact, *auxiliary.side_file));
   }
   auxiliary.active_indexes_are_valid = active_indexes != nullptr;
   const CheckpointedOffsets known{.log_start = input_.log_start,
@@ -95,7 +95,7 @@ LoadJob::Next LoadJob::plan_recovery() {
                         .exact = input_.exact,
                         .is_reload = input_.is_reload,
                         .synced = input_.synced};
-  OTTLA_TRY(plan_, ottla::plan_recovery(folder_.name, listing_.files, auxiliary, known, folder_.marks));
+  OTTLA_TRY(plan_, ottla::plan_recovery(directory_.name, listing_.files, auxiliary, known, directory_.marks));
   if (plan_.segments.empty()) return start_empty_at(input_.log_start);
   return begin_replay(std::move(active_indexes));
 }
@@ -125,9 +125,9 @@ LoadJob::Next LoadJob::begin_replay(std::unique_ptr<SegmentIndexes> active_index
   const size_t producers_max = input_.settings->producers_max;
   ProducerState producers(producers_max);
   for (const Offset at : plan_.snapshots) {
-    OTTLA_TRY(auto snapshot, read_snapshot(folder_, at, producers_max));
+    OTTLA_TRY(auto snapshot, read_snapshot(directory_, at, producers_max));
     if (!snapshot.has_value()) {
-      folder_.marks.hit(Mark::snapshot_damaged);
+      directory_.marks.hit(Mark::snapshot_damaged);
       continue;
     }
     producers = std::move(*snapshot);
@@ -135,12 +135,12 @@ LoadJob::Next LoadJob::begin_replay(std::unique_ptr<SegmentIndexes> active_index
     break;
   }
   const Offset from = loaded_snapshot_.value_or(plan_.segments.front().base);
-  if (!loaded_snapshot_.has_value() && from > Offset(0)) folder_.marks.hit(Mark::snapshot_missing);
+  if (!loaded_snapshot_.has_value() && from > Offset(0)) directory_.marks.hit(Mark::snapshot_missing);
   producers.set_map_end(from);
   restore_windows(producers);
   plan_.read_from(from);
   replay_ =
-      std::make_unique<LogReplay>(folder_, plan_, input_.settings, std::move(producers), std::move(active_indexes));
+      std::make_unique<LogReplay>(directory_, plan_, input_.settings, std::move(producers), std::move(active_indexes));
   return Phase::replay;
 }
 
@@ -155,11 +155,11 @@ LoadJob::Next LoadJob::replay() {
   read_.log.log_start = input_.log_start;
   replay_.reset();
   if (!input_.known.has_value()) {
-    return begin_changes(changes_after_recovery(plan_, listing_.files, input_.log_start, folder_.marks, read_));
+    return begin_changes(changes_after_recovery(plan_, listing_.files, input_.log_start, directory_.marks, read_));
   }
   const Truncation truncation{.served_end = input_.known->served_ends[plan_.segments.size() - 1],
                               .rewrite = input_.rewrite};
-  return begin_changes(changes_after_truncation(plan_, listing_.files, truncation, folder_.marks, read_));
+  return begin_changes(changes_after_truncation(plan_, listing_.files, truncation, directory_.marks, read_));
 }
 
 LoadJob::Next LoadJob::begin_changes(FileOperations changes) {
@@ -170,7 +170,7 @@ LoadJob::Next LoadJob::begin_changes(FileOperations changes) {
 
 LoadJob::Next LoadJob::change() {
   if (!changes_.empty()) {
-    OTTLA_TRY_DONE(apply(changes_.back(), folder_, open_));
+    OTTLA_TRY_DONE(apply(changes_.back(), directory_, open_));
     changes_.pop_back();
     return Phase::change;
   }
@@ -193,7 +193,7 @@ void LoadJob::finish() {
   const Offset at = read_.side_file->windows_offset;
   bool is_intact = at == loaded_snapshot_;
   if (!is_intact) {
-    const auto snapshot = read_snapshot(folder_, at, input_.settings->producers_max);
+    const auto snapshot = read_snapshot(directory_, at, input_.settings->producers_max);
     is_intact = snapshot.ok() && snapshot->has_value();
   }
   if (is_intact) log.windows.emplace(at, std::move(read_.side_file->windows));

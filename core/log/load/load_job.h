@@ -53,7 +53,7 @@ class LoadJob final : public Job {
   struct Input {
     Disk* disk = nullptr;
     Marks* marks = nullptr;
-    std::string folder;
+    std::string directory;
     TopicId topic_id;  // zero: any, and the folder says which
     LogSettingsPtr settings;
     Offset log_start;
@@ -99,7 +99,7 @@ class LoadJob final : public Job {
   void restore_windows(ProducerState& producers) const;
 
   Input input_;
-  PartitionDirectory folder_;
+  PartitionDirectory directory_;
   Phase phase_;
   PartitionListing listing_;
   LoadPlan plan_;

@@ -39,9 +39,9 @@ namespace {
 
 class RecoveryPlanner {
  public:
-  RecoveryPlanner(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
+  RecoveryPlanner(const std::string& directory, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
                   const CheckpointedOffsets& known, Marks& marks)
-      : folder_(folder), files_(files), side_file_(auxiliary.side_file), known_(known), marks_(marks) {
+      : directory_(directory), files_(files), side_file_(auxiliary.side_file), known_(known), marks_(marks) {
     plan_.trusted_end = known.trusted_end;
     plan_.has_side_file = side_file_ != nullptr;
     plan_.synced = known.synced;
@@ -146,7 +146,7 @@ class RecoveryPlanner {
         continue;
       }
       marks_.hit(Mark::gap_below_recovery_point);
-      return Failure(Damage{segment_file_path(folder_, summary.base, kLogSuffix) + " is missing"});
+      return Failure(Damage{segment_file_path(directory_, summary.base, kLogSuffix) + " is missing"});
     }
     return {};
   }
@@ -157,7 +157,7 @@ class RecoveryPlanner {
     if (plan_.trusted_end <= known_.log_start) return {};
     marks_.hit(Mark::missing_segment_at_recovery_point);
     return Failure(
-        Damage{folder_ + " has no segments, and had batches up to " + std::to_string(plan_.trusted_end.value())});
+        Damage{directory_ + " has no segments, and had batches up to " + std::to_string(plan_.trusted_end.value())});
   }
 
   // A segment need not be read when the side file knows it and nothing contradicts it.
@@ -168,7 +168,7 @@ class RecoveryPlanner {
     if (summary == nullptr || summary->end > std::min(next_base, plan_.trusted_end)) return true;
     if (segment.file_size < summary->size) {
       marks_.hit(Mark::damage_below_recovery_point);
-      return Failure(Damage{segment_file_path(folder_, segment.base, kLogSuffix) + " is shorter than it was"});
+      return Failure(Damage{segment_file_path(directory_, segment.base, kLogSuffix) + " is shorter than it was"});
     }
     const bool last = index + 1 == plan_.segments.size();
     if (last && plan_.exact) {
@@ -198,7 +198,7 @@ class RecoveryPlanner {
     return found == all.end() ? nullptr : &*found;
   }
 
-  const std::string& folder_;
+  const std::string& directory_;
   const PartitionFiles& files_;
   const SideFileContent* const side_file_;
   const CheckpointedOffsets& known_;
@@ -208,9 +208,9 @@ class RecoveryPlanner {
 
 }  // namespace
 
-LoadResult<LoadPlan> plan_recovery(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
+LoadResult<LoadPlan> plan_recovery(const std::string& directory, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
                                    const CheckpointedOffsets& known, Marks& marks) {
-  return RecoveryPlanner(folder, files, auxiliary, known, marks).plan(auxiliary);
+  return RecoveryPlanner(directory, files, auxiliary, known, marks).plan(auxiliary);
 }
 
 }  // namespace ottla

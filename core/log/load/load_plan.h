@@ -111,7 +111,7 @@ struct LoadPlan {
 };
 
 // The plan of a recovery. It points into the side file.
-LoadResult<LoadPlan> plan_recovery(const std::string& folder, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
+LoadResult<LoadPlan> plan_recovery(const std::string& directory, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
                                    const CheckpointedOffsets& known, Marks& marks);
 
 // The plan of a truncation: `segments` and `epochs` are the loaded log's. It points into `segments`.

@@ -4,9 +4,9 @@
 
 namespace ottla {
 
-LogReplay::LogReplay(const PartitionDirectory& folder, const LoadPlan& plan, LogSettingsPtr settings,
+LogReplay::LogReplay(const PartitionDirectory& directory, const LoadPlan& plan, LogSettingsPtr settings,
                      ProducerState producers, std::unique_ptr<SegmentIndexes> active_indexes)
-    : folder_(folder),
+    : directory_(directory),
       plan_(plan),
       settings_(std::move(settings)),
       producers_(log_.producers),
@@ -58,7 +58,7 @@ LoadResult<bool> LogReplay::begin_scan(const PlannedSegment& segment) {
     open_.erase(open_.begin());
     return true;
   }
-  OTTLA_TRY(FilePtr file, folder_.disk.open(folder_.path(segment.base, kLogSuffix), Access::read_write));
+  OTTLA_TRY(FilePtr file, directory_.disk.open(directory_.path(segment.base, kLogSuffix), Access::read_write));
   const Offset next_base = plan_.next_base(log_.segments.size());
   trusted_size_ = -1;
   const SegmentScan::Bounds bounds{.offset_max = std::min(next_base, plan_.truncate_to.value_or(next_base)),
@@ -77,7 +77,7 @@ LoadResult<bool> LogReplay::end_scan() {
                          .file_size = scan_->file_size(),
                          .trusted_size = trusted_size_};
   OTTLA_TRY(const ContinueReplay continues,
-            check_segment_end(folder_.name, plan_, log_.segments.size(), read, folder_.marks));
+            check_segment_end(directory_.name, plan_, log_.segments.size(), read, directory_.marks));
   last_epoch_ = scan_->last_epoch();
   log_.stop = read.stop;
   log_.add({.content = scan_->take_content(), .verified = true, .sealed = false}, false);

@@ -67,7 +67,7 @@ class LogReplay final : private SegmentScan::Visitor {
   static constexpr size_t kOpenMax = 4;  // files that were read and wait for their sync
 
   // `plan` outlives the replay. `producers` are as they were at their map_end, where the plan has the reading begin.
-  LogReplay(const PartitionDirectory& folder, const LoadPlan& plan, LogSettingsPtr settings, ProducerState producers,
+  LogReplay(const PartitionDirectory& directory, const LoadPlan& plan, LogSettingsPtr settings, ProducerState producers,
             std::unique_ptr<SegmentIndexes> active_indexes);
 
   // The next MiB or so. False when the log has ended.
@@ -86,7 +86,7 @@ class LogReplay final : private SegmentScan::Visitor {
     if (content.end() == plan_.trusted_end) trusted_size_ = content.size();
   }
 
-  const PartitionDirectory& folder_;
+  const PartitionDirectory& directory_;
   const LoadPlan& plan_;
   const LogSettingsPtr settings_;
   LoadedLog log_;
@@ -110,7 +110,7 @@ struct SegmentRead {
 };
 enum class ContinueReplay : bool { no, yes };  // with the next segment
 
-LoadResult<ContinueReplay> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index,
+LoadResult<ContinueReplay> check_segment_end(const std::string& directory, const LoadPlan& plan, size_t index,
                                            const SegmentRead& read, Marks& marks);
 
 }  // namespace ottla

@@ -10,12 +10,12 @@ namespace {
 
 class TailChecker {
  public:
-  TailChecker(const std::string& folder, const LoadPlan& plan, size_t index, const SegmentRead& read, Marks& marks)
+  TailChecker(const std::string& directory, const LoadPlan& plan, size_t index, const SegmentRead& read, Marks& marks)
       : plan_(plan),
         segment_(plan.segments[index]),
         read_(read),
         marks_(marks),
-        log_path_(segment_file_path(folder, segment_.base, kLogSuffix)),
+        log_path_(segment_file_path(directory, segment_.base, kLogSuffix)),
         end_(read.content.end()),
         next_base_(plan.next_base(index)),
         last_(index + 1 == plan.segments.size()),
@@ -28,7 +28,7 @@ class TailChecker {
     return Failure(Damage{"batches damaged in " + position()});
   }
 
-  LoadResult<ContinueReplay> after_recovery(const std::string& folder) const {
+  LoadResult<ContinueReplay> after_recovery(const std::string& directory) const {
     if (contradicts_side_file() || (last_ && contradicts_checkpoint())) {
       return damage(Mark::damage_below_recovery_point, "batches in " + log_path_ + " are not those that were written");
     }
@@ -38,7 +38,7 @@ class TailChecker {
     // so it is unknown which batches are valid.
     if (reaches_next && end_ < next_base_ && (segment_.listed == nullptr || segment_.listed->end <= next_base_)) {
       return damage(Mark::damage_below_recovery_point,
-                    position() + " overlaps " + segment_file_path(folder, next_base_, kLogSuffix));
+                    position() + " overlaps " + segment_file_path(directory, next_base_, kLogSuffix));
     }
     // The next segment begins where this one's last batch ended, and what is left in the file does not count: a
     // truncation leaves bytes that a reader was given, and an append that failed half way leaves some too.
@@ -53,7 +53,7 @@ class TailChecker {
       }
       if (hole) {
         return damage(Mark::gap_below_recovery_point,
-                      position() + " is followed by " + segment_file_path(folder, next_base_, kLogSuffix) +
+                      position() + " is followed by " + segment_file_path(directory, next_base_, kLogSuffix) +
                           ", and batches from " + std::to_string(end_.value()) + " on were synced");
       }
       if (last_) {
@@ -105,7 +105,7 @@ class TailChecker {
   [[nodiscard]] bool contradicts_side_file() const {
     const SegmentSummary* listed = segment_.listed;
     if (listed == nullptr || listed->end > plan_.trusted_end) return false;
-    const std::vector<ChunkChecksum> chunks = read_.content.sums().all();
+    const std::vector<ChunkChecksum> chunks = read_.content.checksums().all();
     size_t comparable = listed->chunks.size();
     if (read_.content.size() < listed->size) {
       // Compaction's file reaches over originals that a crash has left: it counts up to the first of them.
@@ -152,10 +152,10 @@ class TailChecker {
 
 }  // namespace
 
-LoadResult<ContinueReplay> check_segment_end(const std::string& folder, const LoadPlan& plan, size_t index,
+LoadResult<ContinueReplay> check_segment_end(const std::string& directory, const LoadPlan& plan, size_t index,
                                            const SegmentRead& read, Marks& marks) {
-  const TailChecker checker(folder, plan, index, read, marks);
-  return plan.truncate_to.has_value() ? checker.after_truncation() : checker.after_recovery(folder);
+  const TailChecker checker(directory, plan, index, read, marks);
+  return plan.truncate_to.has_value() ? checker.after_truncation() : checker.after_recovery(directory);
 }
 
 }  // namespace ottla

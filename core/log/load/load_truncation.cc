@@ -61,7 +61,7 @@ FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFil
     marks.hit(Mark::truncated_to_new_file);
     // The new file begins where the old one ends, so recovery knows that what follows in the old one does not count.
     changes.push_back({.kind = Kind::begin_file, .at = end});
-    if (!dropped.empty()) changes.push_back({.kind = Kind::sync_folder});
+    if (!dropped.empty()) changes.push_back({.kind = Kind::sync_partition_directory});
     std::erase(dropped, end);  // that one was replaced
     log.segments.back().content.complete_time_index();
     if (end == base) {
@@ -84,7 +84,7 @@ FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFil
     changes.push_back({.kind = Kind::write_metadata, .bytes = bytes.freeze()});
   }
   sync_replayed_segments(read, changes);
-  changes.push_back({.kind = Kind::sync_folder});
+  changes.push_back({.kind = Kind::sync_partition_directory});
   changes.push_back({.kind = Kind::sync_data_directory});
   return changes;
 }

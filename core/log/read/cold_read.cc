@@ -36,7 +36,7 @@ Job::Step ColdRead::load_indexes() {
   end_ = size;
   phase_ = Phase::chunks;
   if (!input_.has_indexes) {
-    auto read = read_indexes(*input_.disk, *input_.marks, input_.folder, input_.summary);
+    auto read = read_indexes(*input_.disk, *input_.marks, input_.directory, input_.summary);
     if (!read.ok()) return fail(read.error());
     indexes_ = std::move(*read);
     rebuilt_ = indexes_ == nullptr;
@@ -52,7 +52,7 @@ Job::Step ColdRead::load_indexes() {
 
 Job::Step ColdRead::check_chunk() {
   const auto chunk = checksums_->chunk_at(position_);
-  const std::string path = segment_file_path(input_.folder, input_.summary.base, kLogSuffix);
+  const std::string path = segment_file_path(input_.directory, input_.summary.base, kLogSuffix);
   if (!chunk.has_value()) return report_damage("no checksum for " + path + " at " + std::to_string(position_));
   buffer_.resize(static_cast<size_t>(chunk->end - chunk->start));
   const auto count = input_.file->read(chunk->start, {buffer_.data(), buffer_.size()});
@@ -92,11 +92,11 @@ std::optional<ColdRead::Loaded> ColdRead::load_producers() {
   replay_.emplace(producers_);
   producers_.set_map_end(base);
   if (input_.summary.aborted_index.size == 0 || base == Offset(0)) return Loaded{};
-  auto aborted = read_aborted_index(*input_.disk, *input_.marks, input_.folder, input_.summary);
+  auto aborted = read_aborted_index(*input_.disk, *input_.marks, input_.directory, input_.summary);
   if (!aborted.ok()) return Loaded{aborted.error()};
   aborted_ = std::move(*aborted);
   if (aborted_.has_value()) return Loaded{};
-  const auto bytes = read_whole_file(*input_.disk, segment_file_path(input_.folder, base, kSnapshotSuffix),
+  const auto bytes = read_whole_file(*input_.disk, segment_file_path(input_.directory, base, kSnapshotSuffix),
                                      limits::kProducerSnapshotSizeMax);
   if (!bytes.ok()) {
     const bool gone = bytes.error() == IoError::not_found || bytes.error() == IoError::too_large ||
@@ -115,7 +115,7 @@ Job::Step ColdRead::rebuild() {
   if (!more.ok()) return fail(more.error());
   if (*more) return Step::more;
   SegmentContent content = scan_->take_content();
-  const std::string path = segment_file_path(input_.folder, input_.summary.base, kLogSuffix);
+  const std::string path = segment_file_path(input_.directory, input_.summary.base, kLogSuffix);
   if (content.size() != input_.summary.size) return report_damage("batches damaged in " + path);
   content.complete_time_index();
   indexes_ = content.take_indexes();

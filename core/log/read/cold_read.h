@@ -27,7 +27,7 @@ class ColdRead final : public Job {
   struct Input {
     Disk* disk = nullptr;
     Marks* marks = nullptr;
-    std::string folder;
+    std::string directory;
     FilePtr file;
     uint64_t generation = 0;
     SegmentSummary summary;

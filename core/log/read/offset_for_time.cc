@@ -34,7 +34,7 @@ Job::Step OffsetForTime::begin_part(Part& part) {
   checksums_ = ChunkChecksums::of(part.summary.chunks);
   if (!part.start.has_value()) {
     // Without indexes the search begins at the front, which is slower and just as right.
-    auto indexes = read_indexes(disk_, marks_, folder_, part.summary);
+    auto indexes = read_indexes(disk_, marks_, directory_, part.summary);
     if (!indexes.ok()) {
       error_ = indexes.error();
       return Step::done;
@@ -51,7 +51,7 @@ Job::Step OffsetForTime::begin_part(Part& part) {
 
 Job::Step OffsetForTime::search_chunk(const Part& part) {
   const auto chunk = checksums_->chunk_at(position_);
-  const std::string path = segment_file_path(folder_, part.summary.base, kLogSuffix);
+  const std::string path = segment_file_path(directory_, part.summary.base, kLogSuffix);
   if (!chunk.has_value()) {
     damage_ = "no checksum for " + path + " at " + std::to_string(position_);
     return Step::done;
@@ -80,7 +80,7 @@ Job::Step OffsetForTime::search_chunk(const Part& part) {
 bool OffsetForTime::search_batch(BytesView rest, size_t& size) {
   const auto batch = BatchView::first_of(rest);
   if (!batch.ok()) {
-    damage_ = "batch malformed in " + folder_;
+    damage_ = "batch malformed in " + directory_;
     return true;
   }
   size = batch->size();
@@ -94,7 +94,7 @@ bool OffsetForTime::search_batch(BytesView rest, size_t& size) {
   while (true) {
     const auto more = records.next(record);
     if (!more.ok()) {
-      damage_ = "record malformed in " + folder_;
+      damage_ = "record malformed in " + directory_;
       return true;
     }
     if (!*more) return false;

@@ -39,11 +39,11 @@ class OffsetForTime final : public Job {
   };
 
   // Within [start, end).
-  OffsetForTime(Disk& disk, Marks& marks, std::string folder, std::vector<Part> parts, TimestampSearch wanted,
+  OffsetForTime(Disk& disk, Marks& marks, std::string directory, std::vector<Part> parts, TimestampSearch wanted,
                 Timestamp timestamp, Offset start, Offset end, uint64_t generation)
       : disk_(disk),
         marks_(marks),
-        folder_(std::move(folder)),
+        directory_(std::move(directory)),
         parts_(std::move(parts)),
         wanted_(wanted),
         timestamp_(timestamp),
@@ -74,7 +74,7 @@ class OffsetForTime final : public Job {
 
   Disk& disk_;
   Marks& marks_;
-  std::string folder_;
+  std::string directory_;
   std::vector<Part> parts_;
   TimestampSearch wanted_;
   Timestamp timestamp_;  // records below it are skipped; rises as later ones are found

@@ -15,15 +15,15 @@ struct Located {
 };
 
 // How far the bytes from `position` on are known to be good.
-int64_t readable_end(const Segment& segment, int64_t position) { return segment.verified().reach(position); }
+int64_t readable_end(const Segment& segment, int64_t position) { return segment.verified().covered_until(position); }
 
 // The batch that holds `offset`, or the first after it.
 IoResult<Lookup> locate(const Segment& segment, const File& file, Offset offset, bool may_block, Located& out) {
   // The header is read even if the place is known: after a failed sync the file may have lost it.
   const auto known = segment.find_latest(offset);
   const int64_t start = known ? *known : segment.content().indexes()->offsets.floor(offset).position;
-  const int64_t reach = readable_end(segment, start);
-  BatchHeaderIterator walk(file, start, reach, may_block);
+  const int64_t covered_until = readable_end(segment, start);
+  BatchHeaderIterator walk(file, start, covered_until, may_block);
   BatchHeaderIterator::Header header;
   while (true) {
     OTTLA_TRY(const bool more, walk.next(header));
@@ -32,7 +32,7 @@ IoResult<Lookup> locate(const Segment& segment, const File& file, Offset offset,
     out = {.position = header.position, .size = header.size, .base = header.base};
     return Lookup::found;
   }
-  if (reach < segment.size()) return Lookup::cold;
+  if (covered_until < segment.size()) return Lookup::cold;
   out = {.position = segment.size(), .size = 0, .base = segment.end()};
   return Lookup::found;
 }

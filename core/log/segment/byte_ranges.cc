@@ -32,7 +32,7 @@ void ByteRanges::truncate(int64_t end) {
   if (!ranges_.empty()) ranges_.back().end = std::min(ranges_.back().end, end);
 }
 
-int64_t ByteRanges::reach(int64_t position) const {
+int64_t ByteRanges::covered_until(int64_t position) const {
   const auto after = std::upper_bound(ranges_.begin(), ranges_.end(), position,
                                       [](int64_t at, const Range& range) { return at < range.start; });
   if (after == ranges_.begin()) return position;

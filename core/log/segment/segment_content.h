@@ -69,7 +69,7 @@ class SegmentContent {
   [[nodiscard]] std::unique_ptr<SegmentIndexes> take_indexes() { return std::move(indexes_); }
   void drop_indexes() { indexes_.reset(); }
 
-  [[nodiscard]] const ChunkChecksums& sums() const { return checksums_; }
+  [[nodiscard]] const ChunkChecksums& checksums() const { return checksums_; }
   [[nodiscard]] const FileChecksum& index_checksum() const { return index_checksum_; }
   [[nodiscard]] const FileChecksum& time_index_checksum() const { return time_index_checksum_; }
   [[nodiscard]] const FileChecksum& aborted_index_checksum() const { return aborted_index_checksum_; }

@@ -30,7 +30,7 @@ IoResult<bool> SealJob::next() {
     case Phase::indexes:
       if (indexes_done_ < input_.indexes.size()) {
         const auto& [base, indexes] = input_.indexes[indexes_done_++];
-        OTTLA_TRY_DONE(write_indexes(disk, input_.folder, base, indexes, input_.durable));
+        OTTLA_TRY_DONE(write_indexes(disk, input_.directory, base, indexes, input_.durable));
         return true;
       }
       phase_ = Phase::snapshot;
@@ -49,13 +49,13 @@ IoResult<bool> SealJob::next() {
       return true;
     case Phase::unlinking:
       if (unlinked_ < input_.to_unlink.size()) {
-        OTTLA_TRY_DONE(unlink_segment(disk, input_.folder, input_.to_unlink[unlinked_++]));
-        OTTLA_TRY_DONE(disk.sync_directory(input_.folder));
+        OTTLA_TRY_DONE(unlink_segment(disk, input_.directory, input_.to_unlink[unlinked_++]));
+        OTTLA_TRY_DONE(disk.sync_directory(input_.directory));
         return true;
       }
       // The side file now says what these replacement notes say, and no originals are left.
       for (const Offset base : input_.notes_to_unlink) {
-        OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(input_.folder, base, kReplacementNoteSuffix)));
+        OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(input_.directory, base, kReplacementNoteSuffix)));
       }
       input_.to_close.clear();
       return false;
@@ -68,7 +68,7 @@ IoResult<bool> SealJob::next() {
 IoResult<> SealJob::write_all() {
   Disk& disk = *input_.disk;
   for (const auto& [base, indexes] : input_.indexes) {
-    OTTLA_TRY_DONE(write_indexes(disk, input_.folder, base, indexes, false));
+    OTTLA_TRY_DONE(write_indexes(disk, input_.directory, base, indexes, false));
   }
   if (input_.snapshot.has_value()) OTTLA_TRY_DONE(write_replacement(disk, snapshot_path(), input_.snapshot->second));
   if (input_.epochs.has_value()) OTTLA_TRY_DONE(write_replacement(disk, path_of(kLeaderEpochFile), *input_.epochs));
@@ -96,7 +96,7 @@ Job::Step SealAllJob::step() {
     case Phase::auxiliary: phase_ = Phase::side_files; break;
     case Phase::side_files: phase_ = Phase::rest; break;
     case Phase::rest:
-    case Phase::one_by_one: return Step::done;
+    case Phase::individually: return Step::done;
   }
   sync();
   return Step::more;
@@ -112,7 +112,7 @@ Job::Step SealAllJob::step_of(SealJob& seal) {
       if (!seal.unlinks()) return Step::done;
       seal.skip_to_unlinking();
       return seal.step();
-    case Phase::one_by_one: return seal.step();
+    case Phase::individually: return seal.step();
   }
   if (!done.ok()) seal.fail(done.error());
   return Step::done;
@@ -122,7 +122,7 @@ Job::Step SealAllJob::step_of(SealJob& seal) {
 // sync of its own: only that reveals whether it is durable. sync_all() also fails for errors that were reported to
 // others before.
 void SealAllJob::sync() {
-  if (!disk_.sync_all().ok()) phase_ = Phase::one_by_one;
+  if (!disk_.sync_all().ok()) phase_ = Phase::individually;
 }
 
 }  // namespace ottla

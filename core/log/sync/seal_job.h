@@ -30,7 +30,7 @@ class SealJob final : public Job {
 
   struct Input {
     Disk* disk = nullptr;
-    std::string folder;
+    std::string directory;
     uint64_t generation = 0;
     std::vector<std::pair<Offset, EncodedIndexes>> indexes;  // of the segments in `segments`
     std::optional<std::pair<Offset, Bytes>> snapshot;
@@ -63,7 +63,7 @@ class SealJob final : public Job {
 
  private:
   IoResult<bool> next();
-  [[nodiscard]] std::string path_of(std::string_view name) const { return input_.folder + "/" + std::string(name); }
+  [[nodiscard]] std::string path_of(std::string_view name) const { return input_.directory + "/" + std::string(name); }
   [[nodiscard]] std::string snapshot_path() const;
   [[nodiscard]] Bytes side_file() const;
 
@@ -90,7 +90,7 @@ class SealAllJob final : public Job {
   [[nodiscard]] const std::vector<Seal>& seals() const { return seals_; }
 
  private:
-  enum class Phase : uint8_t { write, auxiliary, side_files, rest, one_by_one };
+  enum class Phase : uint8_t { write, auxiliary, side_files, rest, individually };
 
   void sync();
   Step step_of(SealJob& seal);

@@ -7,11 +7,11 @@ namespace ottla {
 void SyncProgress::set_end(Offset end) {
   end_ = end;
   bytes_dirty_ = names_dirty_ = false;
-  folder_ = Folder::durable;
+  directory_ = DirectoryState::durable;
 }
 
 void SyncProgress::on_directory_created(FilePool& files, const FilePtr& metadata) {
-  folder_ = Folder::created;
+  directory_ = DirectoryState::created;
   // When many partitions are created at once, some of their files are closed, and a sync of everything covers them.
   metadata_closed_ = files.pinned_count() >= kPinnedMetadataFilesMax;
   if (metadata_closed_) return;
@@ -29,15 +29,15 @@ void SyncProgress::begin(FilePool& files, bool all, SyncItem& item) {
     item.files.push_back(std::move(*file));
     metadata_.close();
   }
-  item.directory_is_new = folder_ == Folder::created;
-  if (item.directory_is_new) folder_ = Folder::syncing;
+  item.directory_is_new = directory_ == DirectoryState::created;
+  if (item.directory_is_new) directory_ = DirectoryState::syncing;
   names_dirty_ = false;
   if (all) bytes_dirty_ = false;
 }
 
 bool SyncProgress::succeeded(const SyncItem& item) {
   failures_ = 0;
-  if (!item.folder.empty()) folder_ = Folder::durable;
+  if (!item.directory.empty()) directory_ = DirectoryState::durable;
   if (item.end <= end_) return false;
   end_ = item.end;
   batches_.release(end_);

@@ -34,7 +34,7 @@ class SyncProgress {
   void bytes_changed() { bytes_dirty_ = true; }
   void names_changed() { names_dirty_ = true; }
   void on_directory_created(FilePool& files, const FilePtr& metadata);
-  [[nodiscard]] bool directory_is_durable() const { return folder_ == Folder::durable; }
+  [[nodiscard]] bool directory_is_durable() const { return directory_ == DirectoryState::durable; }
 
   // --- Rounds
   [[nodiscard]] bool is_running() const { return running_; }
@@ -56,13 +56,13 @@ class SyncProgress {
   static constexpr uint32_t kFailuresMax = 3;
   static constexpr size_t kPinnedMetadataFilesMax = 128;
 
-  enum class Folder : uint8_t { created, syncing, durable };
+  enum class DirectoryState : uint8_t { created, syncing, durable };
 
   Offset end_;
   bool bytes_dirty_ = false;
   bool names_dirty_ = false;
   bool running_ = false;
-  Folder folder_ = Folder::durable;
+  DirectoryState directory_ = DirectoryState::durable;
   PooledFile metadata_;           // pinned while it is unsynced
   bool metadata_closed_ = false;  // unsynced, and not held open either: there were too many
   uint32_t failures_ = 0;         // in a row

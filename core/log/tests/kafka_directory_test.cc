@@ -92,11 +92,11 @@ void write_and_compact(LogWorld& world, Log& log) {
   ASSERT_LT(log.size(), size);
 }
 
-void copy(Disk& from, Disk& to, const std::string& folder) {
-  const auto entries = from.list(folder);
+void copy(Disk& from, Disk& to, const std::string& directory) {
+  const auto entries = from.list(directory);
   ASSERT_TRUE(entries.ok());
   for (const DirectoryEntry& entry : *entries) {
-    const std::string path = folder.empty() ? entry.name : folder + "/" + entry.name;
+    const std::string path = directory.empty() ? entry.name : directory + "/" + entry.name;
     if (entry.is_directory) {
       ASSERT_TRUE(to.make_directory(path).ok());
       copy(from, to, path);
@@ -110,9 +110,9 @@ void copy(Disk& from, Disk& to, const std::string& folder) {
   }
 }
 
-size_t count_files(const std::filesystem::path& folder, std::string_view suffix) {
+size_t count_files(const std::filesystem::path& directory, std::string_view suffix) {
   size_t count = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(folder)) {
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
     if (entry.path().string().ends_with(suffix) && entry.file_size() > 0) ++count;
   }
   return count;
@@ -158,15 +158,15 @@ TEST(KafkaDirectory, holds_batches_of_every_kind) {
   ASSERT_TRUE(disk.ok()) << describe(disk.error(), path);
   copy(world.disk, **disk, "");
 
-  const std::filesystem::path folder = path + "/written-0";
-  EXPECT_GT(count_files(folder, ".log"), 3U);
-  EXPECT_GT(count_files(folder, ".index"), 3U);
-  EXPECT_GT(count_files(folder, ".timeindex"), 3U);
-  EXPECT_GT(count_files(folder, ".txnindex"), 1U);
-  EXPECT_GT(count_files(folder, ".snapshot"), 0U);
-  EXPECT_EQ(count_files(folder, "leader-epoch-checkpoint"), 1U);
-  EXPECT_EQ(count_files(folder, "partition.metadata"), 1U);
-  EXPECT_EQ(count_files(folder, "ottla.sums"), 1U);
+  const std::filesystem::path directory = path + "/written-0";
+  EXPECT_GT(count_files(directory, ".log"), 3U);
+  EXPECT_GT(count_files(directory, ".index"), 3U);
+  EXPECT_GT(count_files(directory, ".timeindex"), 3U);
+  EXPECT_GT(count_files(directory, ".txnindex"), 1U);
+  EXPECT_GT(count_files(directory, ".snapshot"), 0U);
+  EXPECT_EQ(count_files(directory, "leader-epoch-checkpoint"), 1U);
+  EXPECT_EQ(count_files(directory, "partition.metadata"), 1U);
+  EXPECT_EQ(count_files(directory, "ottla.sums"), 1U);
   EXPECT_EQ(count_files(path, "ottla.checkpoint"), 1U);
   EXPECT_GT(count_files(path + "/compacted-0", ".log"), 1U);
 }

@@ -113,7 +113,7 @@ void recovery_bench() {
       OTTLA_ASSERT(
           log.append_as_leader({.batch = batch, .epoch = LeaderEpoch(0), .max_timestamp = Timestamp::from_ms(1)}).ok());
     }
-    path = log.folder() + "/" + log.active().file_name();
+    path = log.directory() + "/" + log.active().file_name();
     host.logs->sync();
     host.run_jobs();
   }

@@ -170,10 +170,10 @@ TEST(LogDirectory, a_deleted_partition_can_be_created_again) {
   Log& again = world.create();
   EXPECT_EQ(again.log_end(), Offset(0));
   world.settle();
-  size_t folders = 0;
+  size_t directories = 0;
   const auto entries = world.disk.list("");
-  for (const DirectoryEntry& entry : *entries) folders += entry.is_directory ? 1 : 0;
-  EXPECT_EQ(folders, 1U);
+  for (const DirectoryEntry& entry : *entries) directories += entry.is_directory ? 1 : 0;
+  EXPECT_EQ(directories, 1U);
 }
 
 // A replica is reassigned away and back. If the checkpoint still held the first replica's end offset, recovery

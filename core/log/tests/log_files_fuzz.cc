@@ -116,9 +116,9 @@ void side_file(BytesView bytes) {
   if (!content.ok()) return;
   expect_written(bytes, [&](BytesBuffer& out) { encode_side_file(*content, out); });
   for (const SegmentSummary& segment : content->segments) {
-    ChunkChecksums sums = ChunkChecksums::of(segment.chunks);
-    OTTLA_ASSERT(sums.all() == segment.chunks && sums.covered_end() <= segment.size);
-    OTTLA_ASSERT(sums.truncate(segment.size / 2) <= segment.size / 2);
+    ChunkChecksums checksums = ChunkChecksums::of(segment.chunks);
+    OTTLA_ASSERT(checksums.all() == segment.chunks && checksums.covered_end() <= segment.size);
+    OTTLA_ASSERT(checksums.truncate(segment.size / 2) <= segment.size / 2);
   }
 }
 
@@ -157,9 +157,9 @@ void names(BytesView bytes) {
   if (const auto file = parse_offset_file_name(name)) {
     OTTLA_ASSERT(offset_file_name(file->base, file->suffix) + std::string(file->state) == name, name);
   }
-  const auto folder = parse_partition_directory(name);
-  if (folder) OTTLA_ASSERT(folder->text() == name, name);
-  OTTLA_ASSERT(!folder || !is_deleted_directory(name), name);
+  const auto directory = parse_partition_directory(name);
+  if (directory) OTTLA_ASSERT(directory->text() == name, name);
+  OTTLA_ASSERT(!directory || !is_deleted_directory(name), name);
 }
 
 // A batch's header may say anything. It is rejected, or producer state takes it and can be written and read.

@@ -106,7 +106,7 @@ TEST(SyncProgress, syncs_a_new_folder_in_the_first_round) {
   sync.names_changed();
   EXPECT_FALSE(sync.directory_is_durable());
   SyncItem item = up_to(Offset(3));
-  item.folder = "t-0";
+  item.directory = "t-0";
   sync.begin(files, true, item);
   EXPECT_TRUE(item.directory_is_new);
   EXPECT_EQ(item.files.size(), 1U);

@@ -38,11 +38,11 @@ class GoldenReplay {
     p_.state.set_map_end(Offset(offset));
     p_.now = timestamp;
     const ProducerBatch batch = p_.data(id, static_cast<int16_t>(epoch), sequence, count, transactional);
-    const auto verdict = p_.state.check(batch, origin_of(origin));
-    if (!verdict.ok()) return kafka_name(verdict.error());
-    if (verdict->duplicate) {
-      return "DUPLICATE " + std::to_string(verdict->duplicate->first_offset.value()) + " " +
-             std::to_string(verdict->duplicate->last_offset.value());
+    const auto check_result = p_.state.check(batch, origin_of(origin));
+    if (!check_result.ok()) return kafka_name(check_result.error());
+    if (check_result->duplicate) {
+      return "DUPLICATE " + std::to_string(check_result->duplicate->first_offset.value()) + " " +
+             std::to_string(check_result->duplicate->last_offset.value());
     }
     p_.state.apply(batch);
     return "NONE";
@@ -59,8 +59,8 @@ class GoldenReplay {
     const ProducerBatch batch =
         p_.marker(id, static_cast<int16_t>(epoch), commit,
                   {coordinator_epoch, static_cast<int16_t>(transaction_version), origin_of(origin)});
-    const auto verdict = p_.state.check(batch, origin_of(origin));
-    if (!verdict.ok()) return kafka_name(verdict.error());
+    const auto check_result = p_.state.check(batch, origin_of(origin));
+    if (!check_result.ok()) return kafka_name(check_result.error());
     const auto ended = p_.state.apply(batch);
     if (!ended) return "NONE";
     return (ended->aborted ? "ABORTED " : "COMMITTED ") + std::to_string(ended->first_offset.value()) + " " +

@@ -38,8 +38,8 @@ TEST(ProducerState, a_duplicate_has_its_original_timestamp) {
   p.now = 1234;
   p.send(1, 0, 0, 1);
   p.now = 5678;
-  const auto verdict = p.state.check(p.data(1, 0, 0, 1), BatchOrigin::client);
-  EXPECT_EQ(verdict->duplicate->timestamp, Timestamp::from_ms(1234));
+  const auto check_result = p.state.check(p.data(1, 0, 0, 1), BatchOrigin::client);
+  EXPECT_EQ(check_result->duplicate->timestamp, Timestamp::from_ms(1234));
 }
 
 TEST(ProducerState, sequences_wrap_around_to_zero) {

@@ -50,10 +50,10 @@ struct Partition {
     return send(data(id, epoch, sequence, count, transactional), origin);
   }
   std::string send(const ProducerBatch& batch, BatchOrigin origin) {
-    const auto verdict = state.check(batch, origin);
-    if (!verdict.ok()) return std::string(text(verdict.error().code()));
-    if (verdict->duplicate) {
-      return "again " + range(verdict->duplicate->first_offset, verdict->duplicate->last_offset);
+    const auto check_result = state.check(batch, origin);
+    if (!check_result.ok()) return std::string(text(check_result.error().code()));
+    if (check_result->duplicate) {
+      return "again " + range(check_result->duplicate->first_offset, check_result->duplicate->last_offset);
     }
     state.apply(batch);
     return range(batch.first_offset, batch.last_offset);
@@ -61,8 +61,8 @@ struct Partition {
   // "aborted 5-9, stable 7": the transaction from its first offset to the marker, and the last stable offset then.
   std::string mark(int64_t id, int16_t epoch, bool commit, MarkerOptions options = {}) {
     const ProducerBatch batch = marker(id, epoch, commit, options);
-    const auto verdict = state.check(batch, options.origin);
-    if (!verdict.ok()) return std::string(text(verdict.error().code()));
+    const auto check_result = state.check(batch, options.origin);
+    if (!check_result.ok()) return std::string(text(check_result.error().code()));
     const auto ended = state.apply(batch);
     if (!ended) return "nothing ended";
     return (ended->aborted ? "aborted " : "committed ") + range(ended->first_offset, ended->last_offset) + ", stable " +

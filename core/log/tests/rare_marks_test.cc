@@ -41,7 +41,7 @@ class RareCase {
   static constexpr ProducerId kProducer{1};
 
   Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
-  std::string path(size_t index) { return log().folder() + "/" + log().segment(index).file_name(); }
+  std::string path(size_t index) { return log().directory() + "/" + log().segment(index).file_name(); }
   std::vector<std::string> files(std::string_view suffix) {
     std::vector<std::string> found;
     const auto entries = world.disk.list("t-0");

@@ -161,10 +161,10 @@ class Trace {
     ASSERT_LT(append, writes_.size()) << "acknowledged before it was written";
     const auto& [path, at] = writes_[append];
     EXPECT_GT(syncs_[path], at) << "append " << append << " to " << path << " is acknowledged, but not synced";
-    const std::string folder = path.substr(0, path.rfind('/'));
-    EXPECT_GT(syncs_[folder], created_[path]) << "append " << append << ": the name of " << path << " is not durable";
-    const std::string parent = folder.substr(0, folder.rfind('/'));
-    EXPECT_GT(syncs_[parent], 0U) << "the name of " << folder << " is not durable";
+    const std::string directory = path.substr(0, path.rfind('/'));
+    EXPECT_GT(syncs_[directory], created_[path]) << "append " << append << ": the name of " << path << " is not durable";
+    const std::string parent = directory.substr(0, directory.rfind('/'));
+    EXPECT_GT(syncs_[parent], 0U) << "the name of " << directory << " is not durable";
   }
 
   size_t now_ = 0;  // counts system calls; there is one thread, so each returns before the next begins
@@ -201,11 +201,11 @@ TEST(SyncOrder, the_trace_check_notices_every_wrong_order) {
       "fsync(6</d/t-0>) = 0",
       R"(write(3</dev/null>, "acknowledged 0", 14) = 14)"};
   const auto errors_of = [](const std::vector<std::string>& lines) {
-    ::testing::TestPartResultArray flaws;
-    const ::testing::ScopedFakeTestPartResultReporter reporter(&flaws);
+    ::testing::TestPartResultArray failures;
+    const ::testing::ScopedFakeTestPartResultReporter reporter(&failures);
     Trace trace;
     for (const std::string& line : lines) trace.read(line);
-    return flaws.size();
+    return failures.size();
   };
   EXPECT_EQ(errors_of(intact), 0);
   for (const size_t sync : {2U, 3U, 4U}) {

@@ -203,34 +203,34 @@ TEST(BatchCheck, refuses_wrong_records_that_do_not_fit_the_window) {
     SCOPED_TRACE(compression_name(type));
     RawRecord large;
     large.value = std::string(300'000, 'v');
-    const auto flaw_of = [&](const RawRecord& record) {
+    const auto error_of = [&](const RawRecord& record) {
       const RawBatch batch = with_body(record.encode());
       const auto facts = append((type == CompressionType::none ? batch : batch.compressed(type)).encode());
       return facts.ok() ? "none" : batch_error_name(facts.error().flaw);
     };
-    EXPECT_EQ(flaw_of(large), "none");
+    EXPECT_EQ(error_of(large), "none");
     RawRecord bad = large;
     bad.attributes = 1;
-    EXPECT_EQ(flaw_of(bad), "record_attributes");
+    EXPECT_EQ(error_of(bad), "record_attributes");
     bad = large;
     bad.value_size = 300'001;
-    EXPECT_EQ(flaw_of(bad), "record_cut_off");
+    EXPECT_EQ(error_of(bad), "record_cut_off");
     bad = large;
     bad.value_size = 299'990;
-    EXPECT_NE(flaw_of(bad), "none");
+    EXPECT_NE(error_of(bad), "none");
     bad = large;
     bad.key_size = -2;
-    EXPECT_EQ(flaw_of(bad), "negative_size");
+    EXPECT_EQ(error_of(bad), "negative_size");
     bad = large;
     bad.header_count = 1;
-    EXPECT_EQ(flaw_of(bad), "record_cut_off");
+    EXPECT_EQ(error_of(bad), "record_cut_off");
     bad = large;
     bad.header_count = 2;
     bad.headers = encode_varint(1) + "k" + encode_varint(-1) + encode_varint(200'000) + std::string(200'000, 'k') +
                   encode_varint(1) + "v";
-    EXPECT_EQ(flaw_of(bad), "none");
+    EXPECT_EQ(error_of(bad), "none");
     bad.headers += "x";
-    EXPECT_EQ(flaw_of(bad), "record_length_mismatch");
+    EXPECT_EQ(error_of(bad), "record_length_mismatch");
   }
 }
 

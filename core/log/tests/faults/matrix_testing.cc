@@ -12,11 +12,11 @@ namespace ottla::log_testing {
 
 namespace {
 
-void add_files(Disk& disk, const std::string& folder, DiskImage& image) {
-  const auto entries = disk.list(folder);
+void add_files(Disk& disk, const std::string& directory, DiskImage& image) {
+  const auto entries = disk.list(directory);
   ASSERT_TRUE(entries.ok());
   for (const DirectoryEntry& entry : *entries) {
-    const std::string path = folder.empty() ? entry.name : folder + "/" + entry.name;
+    const std::string path = directory.empty() ? entry.name : directory + "/" + entry.name;
     if (entry.is_directory) {
       add_files(disk, path, image);
       continue;
@@ -68,9 +68,9 @@ DiskImage DiskImage::of(Disk& disk) {
 
 void DiskImage::put_on(Disk& disk) const {
   for (const auto& [path, bytes] : files) {
-    const std::string folder(parent_path(path));
-    if (!folder.empty() && !disk.status(folder).ok()) {
-      ASSERT_TRUE(disk.make_directory(folder).ok());
+    const std::string directory(parent_path(path));
+    if (!directory.empty() && !disk.status(directory).ok()) {
+      ASSERT_TRUE(disk.make_directory(directory).ok());
     }
     const auto file = disk.create(path);
     ASSERT_TRUE(file.ok()) << path;
@@ -205,7 +205,7 @@ void RecordedLog::reset_baseline() {
   note(static_cast<size_t>(log().active().size()));
   past_.files.clear();
   for (auto& [path, bytes] : image().files) {
-    if (path.starts_with(kFolder) && path.ends_with(kLogSuffix)) past_.files.emplace(path, std::move(bytes));
+    if (path.starts_with(kPartitionDirectory) && path.ends_with(kLogSuffix)) past_.files.emplace(path, std::move(bytes));
   }
 }
 
@@ -215,7 +215,7 @@ std::vector<Timestamp> RecordedLog::some_times() const {
 }
 
 void RecordedLog::note(size_t start) {
-  Moment moment{.path = std::string(kFolder) + log().active().file_name(),
+  Moment moment{.path = std::string(kPartitionDirectory) + log().active().file_name(),
                 .start = start,
                 .bytes = {},
                 .times = some_times(),

@@ -60,7 +60,7 @@ struct Found {
 // The recorded history of the partition t-0. A second one, "sound-0", is never damaged.
 class RecordedLog {
  public:
-  static constexpr std::string_view kFolder = "t-0/";
+  static constexpr std::string_view kPartitionDirectory = "t-0/";
 
   explicit RecordedLog(const LogSettings& settings, uint64_t seed = 7);
 

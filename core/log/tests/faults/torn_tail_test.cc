@@ -32,7 +32,7 @@ void tear(DiskImage& image, const std::string& path, size_t at, Rest rest) {
   if (rest == Rest::nothing || rest == Rest::nothing_of_later_files) bytes.resize(at);
   if (rest != Rest::nothing_of_later_files) return;
   std::erase_if(image.files, [&](const auto& file) {
-    return file.first.starts_with(RecordedLog::kFolder) && file.first.ends_with(kLogSuffix) && file.first > path;
+    return file.first.starts_with(RecordedLog::kPartitionDirectory) && file.first.ends_with(kLogSuffix) && file.first > path;
   });
 }
 
@@ -47,7 +47,7 @@ class TornTail : public ::testing::Test {
   // Truncates the last three batches at every byte, beginning in the segment at `last_path`, and starts on each result.
   void tear_everywhere(RecordedLog& scenario, const DiskImage& image, const std::string& last_path) {
     Counts counts;
-    auto paths = image.paths(RecordedLog::kFolder, kLogSuffix);
+    auto paths = image.paths(RecordedLog::kPartitionDirectory, kLogSuffix);
     while (paths.back() != last_path) paths.pop_back();
     size_t batches = 3;
     for (; batches > 0 && !paths.empty(); paths.pop_back()) {
@@ -90,7 +90,7 @@ class TornTail : public ::testing::Test {
     ++(*intact < scenario.log_end() ? counts.truncated : counts.whole);
   }
   static std::string active_path(RecordedLog& scenario) {
-    return std::string(RecordedLog::kFolder) + scenario.log().active().file_name();
+    return std::string(RecordedLog::kPartitionDirectory) + scenario.log().active().file_name();
   }
   // Writes several segments, which are synced and checkpointed.
   static void write_history(RecordedLog& scenario) {
@@ -230,7 +230,7 @@ class TornTailOfCompacted : public TornTail {
   }
   std::string compacted_path() {
     const Segment& last_closed = scenario.log().segment(scenario.log().segment_count() - 2);
-    return std::string(RecordedLog::kFolder) + last_closed.file_name();
+    return std::string(RecordedLog::kPartitionDirectory) + last_closed.file_name();
   }
 
   RecordedLog scenario;

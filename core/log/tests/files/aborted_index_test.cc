@@ -11,7 +11,7 @@ namespace ottla {
 namespace {
 
 using log_testing::encoded;
-using log_testing::flaw_of;
+using log_testing::error_of;
 using log_testing::golden_file;
 
 constexpr Offset kAbortedBase{1000};
@@ -63,7 +63,7 @@ TEST(AbortedIndex, forgets_markers_that_are_truncated) {
 TEST(AbortedIndex, reads_and_writes_kafkas_bytes) {
   const auto golden = golden_file("aborted-index");
   const auto index = AbortedIndex::decode(Offset(100), Offset(131), BytesView::of(golden.bytes));
-  ASSERT_TRUE(index.ok()) << flaw_of(index);
+  ASSERT_TRUE(index.ok()) << error_of(index);
   std::vector<AbortedTransaction> expected;
   for (const auto& entry : golden.expected["entries"]) {
     expected.push_back(
@@ -82,7 +82,7 @@ TEST(AbortedIndex, rejects_impossible_entries) {
       one.append(entry);
       bytes += encoded(one);
     }
-    return flaw_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes)));
+    return error_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes)));
   };
   const AbortedTransaction good = aborted(1, 990, 1010, 995);
   EXPECT_EQ(decode({good}), "accepted");
@@ -106,9 +106,9 @@ TEST(AbortedIndex, rejects_impossible_entries) {
       << "it ends before it begins";
   bytes = encoded(index);
   bytes[1] = 1;
-  EXPECT_EQ(flaw_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes))),
+  EXPECT_EQ(error_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes))),
             text(FormatError::bad_version));
-  EXPECT_EQ(flaw_of(AbortedIndex::decode(kAbortedBase, Offset(2000),
+  EXPECT_EQ(error_of(AbortedIndex::decode(kAbortedBase, Offset(2000),
                                          BytesView::of(std::string(limits::kAbortedIndexSizeMax + 1, '\0')))),
             text(FormatError::too_large));
 }

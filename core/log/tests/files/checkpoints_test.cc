@@ -13,7 +13,7 @@ namespace ottla {
 namespace {
 
 using log_testing::expect_truncations_rejected;
-using log_testing::flaw_of;
+using log_testing::error_of;
 using log_testing::golden_file;
 using log_testing::written_by;
 
@@ -31,7 +31,7 @@ TEST(OffsetCheckpoint, reads_and_writes_kafkas_text) {
   for (const char* name : {"offset-checkpoint", "offset-checkpoint-empty"}) {
     const auto golden = golden_file(name);
     const auto lines = read_offsets(golden.bytes);
-    ASSERT_TRUE(lines.ok()) << flaw_of(lines);
+    ASSERT_TRUE(lines.ok()) << error_of(lines);
     Lines expected;
     for (const auto& entry : golden.expected["entries"]) {
       expected.push_back(checkpoint_line(entry["topic"], entry["partition"], entry["offset"]));
@@ -47,21 +47,21 @@ TEST(OffsetCheckpoint, may_have_any_order) {
 }
 
 TEST(OffsetCheckpoint, is_rejected_when_the_text_is_impossible) {
-  EXPECT_EQ(flaw_of(read_offsets("0\n1\nt 0 5\n")), "accepted");
-  EXPECT_EQ(flaw_of(read_offsets("")), text(FormatError::too_short));
-  EXPECT_EQ(flaw_of(read_offsets("0\n")), text(FormatError::too_short));
-  EXPECT_EQ(flaw_of(read_offsets("2\n1\nt 0 5\n")), text(FormatError::bad_version));
-  EXPECT_EQ(flaw_of(read_offsets("0\n2\nt 0 5\n")), text(FormatError::size_mismatch));
-  EXPECT_EQ(flaw_of(read_offsets("0\n0\nt 0 5\n")), text(FormatError::size_mismatch));
-  EXPECT_EQ(flaw_of(read_offsets("0\n1\nt 0 5")), text(FormatError::size_mismatch));
-  EXPECT_EQ(flaw_of(read_offsets("0\n1000001\n")), text(FormatError::too_large));
-  EXPECT_EQ(flaw_of(read_offsets("0\n2\nt 0 5\nt 0 6\n")), text(FormatError::bad_identity));
+  EXPECT_EQ(error_of(read_offsets("0\n1\nt 0 5\n")), "accepted");
+  EXPECT_EQ(error_of(read_offsets("")), text(FormatError::too_short));
+  EXPECT_EQ(error_of(read_offsets("0\n")), text(FormatError::too_short));
+  EXPECT_EQ(error_of(read_offsets("2\n1\nt 0 5\n")), text(FormatError::bad_version));
+  EXPECT_EQ(error_of(read_offsets("0\n2\nt 0 5\n")), text(FormatError::size_mismatch));
+  EXPECT_EQ(error_of(read_offsets("0\n0\nt 0 5\n")), text(FormatError::size_mismatch));
+  EXPECT_EQ(error_of(read_offsets("0\n1\nt 0 5")), text(FormatError::size_mismatch));
+  EXPECT_EQ(error_of(read_offsets("0\n1000001\n")), text(FormatError::too_large));
+  EXPECT_EQ(error_of(read_offsets("0\n2\nt 0 5\nt 0 6\n")), text(FormatError::bad_identity));
   for (const char* bad : {"", "t", "t 0", " 0 5", ".. 0 5", "t/u 0 5"}) {
-    EXPECT_EQ(flaw_of(read_offsets("0\n1\n" + std::string(bad) + "\n")), text(FormatError::bad_text)) << bad;
+    EXPECT_EQ(error_of(read_offsets("0\n1\n" + std::string(bad) + "\n")), text(FormatError::bad_text)) << bad;
   }
   for (const char* bad : {"t  0 5", "t -1 5", "t 0 -5", "t 01 5", "t 0 05", "t 2147483648 5", "t 0 9223372036854775808",
                           "t 0 5 ", "t x 5", "t 0 "}) {
-    EXPECT_EQ(flaw_of(read_offsets("0\n1\n" + std::string(bad) + "\n")), text(FormatError::bad_number)) << bad;
+    EXPECT_EQ(error_of(read_offsets("0\n1\n" + std::string(bad) + "\n")), text(FormatError::bad_number)) << bad;
   }
 }
 
@@ -76,13 +76,13 @@ TEST(PartitionMetadata, reads_and_writes_kafkas_text) {
   const auto golden = golden_file("partition-metadata");
   EXPECT_EQ(golden.expected["file"], kPartitionMetadataFile);
   const auto id = decode_partition_metadata(BytesView::of(golden.bytes));
-  ASSERT_TRUE(id.ok()) << flaw_of(id);
+  ASSERT_TRUE(id.ok()) << error_of(id);
   EXPECT_EQ(id->text(), golden.expected["topicId"]);
   EXPECT_EQ(written_by([&](BytesBuffer& out) { encode_partition_metadata(*id, out); }), golden.bytes);
 }
 
 TEST(PartitionMetadata, is_rejected_when_it_is_impossible) {
-  const auto read = [](std::string_view text) { return flaw_of(decode_partition_metadata(BytesView::of(text))); };
+  const auto read = [](std::string_view text) { return error_of(decode_partition_metadata(BytesView::of(text))); };
   const std::string id = "ASNFZ4mrze_-3LqYdlQyEA";
   EXPECT_EQ(read("version: 0\ntopic_id: " + id), "accepted");
   EXPECT_EQ(read("version: 0\ntopic_id: " + id + "\n"), "accepted") << "editors add a line end";
@@ -204,7 +204,7 @@ std::string resealed(std::string bytes) {
 TEST(DirectoryCheckpoint, is_rejected_when_it_is_impossible_though_its_checksum_is_right) {
   const std::string good = written({false, {partition("orders", 0), partition("orders", 1)}});
   const auto read = [](const std::string& bytes) {
-    return flaw_of(decode_directory_checkpoint(BytesView::of(resealed(bytes))));
+    return error_of(decode_directory_checkpoint(BytesView::of(resealed(bytes))));
   };
   const auto with = [&](size_t at, char value) {
     std::string bytes = good;

@@ -12,7 +12,7 @@
 namespace ottla {
 namespace {
 
-using log_testing::flaw_of;
+using log_testing::error_of;
 
 constexpr size_t kHead = 21;  // the bytes that a batch's checksum omits
 
@@ -34,13 +34,13 @@ struct ChecksummedSegment {
   }
 };
 
-void expect_checksums_of(const ChunkChecksums& sums, const ChecksummedSegment& segment) {
+void expect_checksums_of(const ChunkChecksums& checksums, const ChecksummedSegment& segment) {
   int64_t at = 0;
-  while (at < sums.covered_end()) {
-    const auto chunk = sums.chunk_at(at);
+  while (at < checksums.covered_end()) {
+    const auto chunk = checksums.chunk_at(at);
     ASSERT_TRUE(chunk.has_value());
     ASSERT_EQ(chunk->start, at) << "a chunk begins where the one before ends";
-    ASSERT_EQ(sums.chunk_at(chunk->end - 1), chunk);
+    ASSERT_EQ(checksums.chunk_at(chunk->end - 1), chunk);
     EXPECT_EQ(
         chunk->crc,
         crc32c(BytesView::of(segment.bytes).slice(static_cast<size_t>(at), static_cast<size_t>(chunk->end - at))));
@@ -48,7 +48,7 @@ void expect_checksums_of(const ChunkChecksums& sums, const ChecksummedSegment& s
         << "a chunk ends with a batch";
     at = chunk->end;
   }
-  EXPECT_FALSE(sums.chunk_at(at).has_value());
+  EXPECT_FALSE(checksums.chunk_at(at).has_value());
 }
 
 TEST(ChunkChecksums, cover_all_bytes_though_only_the_heads_were_read) {
@@ -95,20 +95,20 @@ TEST(ChunkChecksums, keep_whole_chunks_when_truncated_anywhere) {
     Prng prng(*rc::gen::arbitrary<uint64_t>());
     ChecksummedSegment segment;
     for (int i = 0; i < 12; ++i) segment.add(prng, 61 + prng.below(200'000));
-    ChunkChecksums sums = segment.appended;
+    ChunkChecksums checksums = segment.appended;
     const auto position = prng.chance(1, 2) ? prng.pick(std::span(segment.ends))
                                             : static_cast<int64_t>(prng.below(segment.bytes.size() + 100));
-    const int64_t kept = sums.truncate(position);
+    const int64_t kept = checksums.truncate(position);
     RC_ASSERT(kept <= position);
-    RC_ASSERT(kept == sums.covered_end());
+    RC_ASSERT(kept == checksums.covered_end());
     RC_ASSERT(kept == static_cast<int64_t>(segment.bytes.size()) || segment.appended.chunk_at(kept)->end > position);
     for (size_t i = 0; i < segment.ends.size(); ++i) {
       const int64_t start = i == 0 ? 0 : segment.ends[i - 1];
       if (start < kept) continue;
-      sums.append_bytes(
+      checksums.append_bytes(
           BytesView::of(segment.bytes).slice(static_cast<size_t>(start), static_cast<size_t>(segment.ends[i] - start)));
     }
-    RC_ASSERT(sums == segment.appended);
+    RC_ASSERT(checksums == segment.appended);
   }));
 }
 
@@ -216,7 +216,7 @@ TEST(SideFile, is_rejected_when_it_is_impossible_though_its_checksum_is_right) {
     bytes.append(BytesView::of(good));
     bytes.data()[at] = static_cast<uint8_t>(value);
     store_be(bytes.data() + 4, crc32c(bytes.view().from(8)));
-    return flaw_of(decode_side_file(bytes.view()));
+    return error_of(decode_side_file(bytes.view()));
   };
   EXPECT_EQ(with(9, 1), "accepted");
   EXPECT_EQ(with(9, 2), text(FormatError::bad_version));

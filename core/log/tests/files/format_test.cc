@@ -82,14 +82,14 @@ TEST(Format, shows_the_bytes_that_we_write) {
   const Page page = read_page();
   ASSERT_EQ(page.hex.size(), 8u);
   const auto checkpoint = decode_directory_checkpoint(BytesView::of(page.hex[4]));
-  ASSERT_TRUE(checkpoint.ok()) << log_testing::flaw_of(checkpoint);
+  ASSERT_TRUE(checkpoint.ok()) << log_testing::error_of(checkpoint);
   EXPECT_EQ(checkpoint->partitions.at(0).total_size, 1'000'000);
   EXPECT_EQ(hex(page.hex[4]),
             hex(written_by([&](BytesBuffer& out) { encode_directory_checkpoint(*checkpoint, out); })));
   EXPECT_EQ(hex(page.hex[5]),
             hex(written_by([&](BytesBuffer& out) { encode_cleaner_checksum(BytesView::of(page.text[1]), out); })));
   const auto side = decode_side_file(BytesView::of(page.hex[6]));
-  ASSERT_TRUE(side.ok()) << log_testing::flaw_of(side);
+  ASSERT_TRUE(side.ok()) << log_testing::error_of(side);
   EXPECT_EQ(side->segments.at(0).chunks.at(1).end, 300'000u);
   EXPECT_EQ(hex(page.hex[6]), hex(written_by([&](BytesBuffer& out) { encode_side_file(*side, out); })));
 

@@ -13,7 +13,7 @@ namespace ottla {
 namespace {
 
 using log_testing::encoded;
-using log_testing::flaw_of;
+using log_testing::error_of;
 using log_testing::golden_file;
 
 constexpr Offset kBase{1000};
@@ -73,7 +73,7 @@ TEST(OffsetIndex, reads_and_writes_kafkas_bytes) {
     const auto golden = golden_file(name);
     const Offset base(golden.expected["baseOffset"]);
     const auto index = OffsetIndex::decode(base, int64_t{1} << 31, BytesView::of(golden.bytes));
-    ASSERT_TRUE(index.ok()) << flaw_of(index);
+    ASSERT_TRUE(index.ok()) << error_of(index);
     std::vector<IndexEntry> expected;
     for (const auto& entry : golden.expected["entries"])
       expected.push_back({Offset(entry["offset"]), entry["position"]});
@@ -91,7 +91,7 @@ TEST(OffsetIndex, of_zeros_is_empty) {
 
 TEST(OffsetIndex, rejects_impossible_entries) {
   const auto decode = [](const std::string& bytes, int64_t log_size = 10'000) {
-    return flaw_of(OffsetIndex::decode(kBase, log_size, BytesView::of(bytes)));
+    return error_of(OffsetIndex::decode(kBase, log_size, BytesView::of(bytes)));
   };
   const std::string good = encoded(offset_index({{1009, 4100}, {1025, 9000}}));
   EXPECT_EQ(decode(good), "accepted");
@@ -102,7 +102,7 @@ TEST(OffsetIndex, rejects_impossible_entries) {
   EXPECT_EQ(decode(std::string(8, '\0') + good), "accepted") << "the first entry may be all zeros";
   EXPECT_EQ(decode(good + std::string(8, '\0') + good), text(FormatError::not_ascending)) << "zeros in the middle";
   EXPECT_EQ(decode("\x80" + good.substr(1)), text(FormatError::bad_number));
-  EXPECT_EQ(flaw_of(OffsetIndex::decode(Offset(INT64_MAX), 10'000, BytesView::of(good))), text(FormatError::bad_number));
+  EXPECT_EQ(error_of(OffsetIndex::decode(Offset(INT64_MAX), 10'000, BytesView::of(good))), text(FormatError::bad_number));
   EXPECT_EQ(decode(std::string(limits::kIndexFileSizeMax + 8, '\0')), text(FormatError::too_large));
 }
 
@@ -175,7 +175,7 @@ TEST(TimeIndex, reads_and_writes_kafkas_bytes) {
     const auto golden = golden_file(name);
     const Offset base(golden.expected["baseOffset"]);
     const auto index = TimeIndex::decode(base, base + (int64_t{1} << 31), BytesView::of(golden.bytes));
-    ASSERT_TRUE(index.ok()) << flaw_of(index);
+    ASSERT_TRUE(index.ok()) << error_of(index);
     std::vector<TimeEntry> expected;
     for (const auto& entry : golden.expected["entries"]) expected.push_back(time(entry["timestamp"], entry["offset"]));
     EXPECT_EQ(entries_of(*index), expected);
@@ -186,7 +186,7 @@ TEST(TimeIndex, reads_and_writes_kafkas_bytes) {
 
 TEST(TimeIndex, rejects_impossible_entries) {
   const auto decode = [](const std::string& bytes, Offset end = Offset(2000)) {
-    return flaw_of(TimeIndex::decode(kBase, end, BytesView::of(bytes)));
+    return error_of(TimeIndex::decode(kBase, end, BytesView::of(bytes)));
   };
   const std::string good = encoded(time_index({time(50, 1003), time(70, 1010)}));
   EXPECT_EQ(decode(good), "accepted");

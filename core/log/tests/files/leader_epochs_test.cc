@@ -11,7 +11,7 @@ namespace ottla {
 namespace {
 
 using log_testing::encoded;
-using log_testing::flaw_of;
+using log_testing::error_of;
 using log_testing::golden_file;
 
 EpochStart epoch_start(int32_t epoch, int64_t start) { return {LeaderEpoch(epoch), Offset(start)}; }
@@ -128,32 +128,32 @@ TEST(LeaderEpochs, read_and_write_kafkas_text) {
   for (const char* name : {"leader-epochs", "leader-epochs-empty"}) {
     const auto golden = golden_file(name);
     const auto log = decode_epochs(golden.bytes);
-    ASSERT_TRUE(log.ok()) << flaw_of(log);
+    ASSERT_TRUE(log.ok()) << error_of(log);
     std::vector<EpochStart> expected;
     for (const auto& entry : golden.expected["entries"])
       expected.push_back(epoch_start(entry["epoch"], entry["startOffset"]));
     EXPECT_EQ(log->lines(), expected);
     EXPECT_EQ(encoded(*log), golden.bytes);
   }
-  EXPECT_EQ(flaw_of(decode_epochs(golden_file("leader-epochs-none").bytes)), text(FormatError::too_short))
+  EXPECT_EQ(error_of(decode_epochs(golden_file("leader-epochs-none").bytes)), text(FormatError::too_short))
       << "Kafka creates the file before it has anything to write; the log is empty too, so nothing is lost";
 }
 
 TEST(LeaderEpochs, are_rejected_if_the_text_cannot_be_right) {
-  EXPECT_EQ(flaw_of(decode_epochs("0\n1\n3 17\n")), "accepted");
-  EXPECT_EQ(flaw_of(decode_epochs("1\n1\n3 17\n")), text(FormatError::bad_version));
-  EXPECT_EQ(flaw_of(decode_epochs("x\n1\n3 17\n")), text(FormatError::bad_text));
-  EXPECT_EQ(flaw_of(decode_epochs("0\n-1\n")), text(FormatError::bad_number));
-  EXPECT_EQ(flaw_of(decode_epochs("0\n2\n3 17\n")), text(FormatError::size_mismatch));
-  EXPECT_EQ(flaw_of(decode_epochs("0\n99999999\n3 17\n")), text(FormatError::too_large));
-  EXPECT_EQ(flaw_of(decode_epochs("0\n1\n3\n")), text(FormatError::bad_text));
+  EXPECT_EQ(error_of(decode_epochs("0\n1\n3 17\n")), "accepted");
+  EXPECT_EQ(error_of(decode_epochs("1\n1\n3 17\n")), text(FormatError::bad_version));
+  EXPECT_EQ(error_of(decode_epochs("x\n1\n3 17\n")), text(FormatError::bad_text));
+  EXPECT_EQ(error_of(decode_epochs("0\n-1\n")), text(FormatError::bad_number));
+  EXPECT_EQ(error_of(decode_epochs("0\n2\n3 17\n")), text(FormatError::size_mismatch));
+  EXPECT_EQ(error_of(decode_epochs("0\n99999999\n3 17\n")), text(FormatError::too_large));
+  EXPECT_EQ(error_of(decode_epochs("0\n1\n3\n")), text(FormatError::bad_text));
   for (const char* bad : {"3  17", "3 17 ", " 3 17", "3 017", "+3 17", "-1 17", "3 -1", "2147483648 17",
                           "3 9223372036854775808", "3 17\r", "3 17 18", "3.0 17"}) {
-    EXPECT_EQ(flaw_of(decode_epochs("0\n1\n" + std::string(bad) + "\n")), text(FormatError::bad_number)) << bad;
+    EXPECT_EQ(error_of(decode_epochs("0\n1\n" + std::string(bad) + "\n")), text(FormatError::bad_number)) << bad;
   }
-  EXPECT_EQ(flaw_of(decode_epochs("0\n2\n3 17\n3 18\n")), text(FormatError::not_ascending));
-  EXPECT_EQ(flaw_of(decode_epochs("0\n2\n3 17\n4 17\n")), text(FormatError::not_ascending));
-  EXPECT_EQ(flaw_of(decode_epochs(std::string(limits::kLeaderEpochFileSizeMax + 1, '0'))), text(FormatError::too_large));
+  EXPECT_EQ(error_of(decode_epochs("0\n2\n3 17\n3 18\n")), text(FormatError::not_ascending));
+  EXPECT_EQ(error_of(decode_epochs("0\n2\n3 17\n4 17\n")), text(FormatError::not_ascending));
+  EXPECT_EQ(error_of(decode_epochs(std::string(limits::kLeaderEpochFileSizeMax + 1, '0'))), text(FormatError::too_large));
 }
 
 TEST(LeaderEpochs, are_rejected_if_the_text_is_truncated_or_a_flipped_bit_makes_it_invalid) {

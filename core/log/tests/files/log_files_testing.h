@@ -59,7 +59,7 @@ std::string encoded(const T& value) {
   return written_by([&](BytesBuffer& out) { value.encode(out); });
 }
 
-inline auto flaw_of(const auto& result) {
+inline auto error_of(const auto& result) {
   return result.ok() ? std::string("accepted") : std::string(text(result.error()));
 }
 

@@ -9,7 +9,7 @@
 namespace ottla {
 namespace {
 
-using log_testing::flaw_of;
+using log_testing::error_of;
 using producer_testing::Partition;
 
 std::string snapshot_of(const ProducerState& state) {
@@ -40,7 +40,7 @@ TEST(ProducerSnapshot, is_read_and_written_as_kafka_does) {
   for (const char* name : {"producer-snapshot", "producer-snapshot-empty"}) {
     const auto golden = log_testing::golden_file(name);
     const auto state = read(golden.bytes, Offset(200));
-    ASSERT_TRUE(state.ok()) << flaw_of(state);
+    ASSERT_TRUE(state.ok()) << error_of(state);
     std::vector<ProducerView> expected;
     for (const auto& entry : golden.expected["entries"]) {
       ProducerView view;
@@ -146,7 +146,7 @@ TEST(ProducerSnapshot, with_impossible_content_is_rejected_despite_a_right_check
     out.append(BytesView::of(good));
     std::copy(bytes.begin(), bytes.end(), out.data() + at);
     store_be(out.data() + 2, crc32c(out.view().from(6)));
-    return flaw_of(ProducerState::decode_snapshot(p.end(), out.view()));
+    return error_of(ProducerState::decode_snapshot(p.end(), out.view()));
   };
   using std::string_view_literals::operator""sv;
   EXPECT_EQ(with(0, "\0\1"sv), "accepted");
@@ -163,7 +163,7 @@ TEST(ProducerSnapshot, with_impossible_content_is_rejected_despite_a_right_check
   EXPECT_EQ(with(kSecond + 7, "\1"sv), text(FormatError::bad_identity)) << "the same producer twice";
   EXPECT_EQ(with(kSecond + 45, "\x08"sv), text(FormatError::bad_identity))
       << "two transactions begin at the same offset";
-  EXPECT_EQ(flaw_of(read(std::string(limits::kProducerSnapshotSizeMax + 1, '\0'))), text(FormatError::too_large));
+  EXPECT_EQ(error_of(read(std::string(limits::kProducerSnapshotSizeMax + 1, '\0'))), text(FormatError::too_large));
 }
 
 }  // namespace

@@ -86,7 +86,7 @@ void HistoryRun::apply(const Operation& operation) {
     case OperationKind::find_time: find_time(log, operation); break;
     case OperationKind::scrub: (void)log.start_scrub(a % log.segment_count()); break;
     case OperationKind::fail_write_back:
-      disk_.fail_write_back(log.folder() + "/" + log.active().file_name());
+      disk_.fail_write_back(log.directory() + "/" + log.active().file_name());
       sync_failed_ = true;
       break;
     case OperationKind::truncate: truncate(log, operation); break;

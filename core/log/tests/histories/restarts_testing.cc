@@ -210,8 +210,8 @@ void HistoryRun::find_every_batch() {
 void HistoryRun::damage_files(const Damage& damage) {
   disk_.cut_power_after(uint64_t{1} << 60);  // not during this
   std::vector<std::string> paths;
-  const std::string folder = partition_.text();
-  for (const std::string& in : {std::string(), folder}) {
+  const std::string directory = partition_.text();
+  for (const std::string& in : {std::string(), directory}) {
     const auto entries = disk_.list(in);
     if (!entries.ok()) continue;
     for (const DirectoryEntry& entry : *entries) {

@@ -26,7 +26,7 @@ std::string listed(const FileOperations& changes) {
       case Kind::unlink_side_file: text += "unlink side file"; break;
       case Kind::write_side_file: text += "write side file"; break;
       case Kind::write_metadata: text += "write metadata"; break;
-      case Kind::sync_folder: text += "sync folder"; break;
+      case Kind::sync_partition_directory: text += "sync folder"; break;
       case Kind::sync_data_directory: text += "sync directory"; break;
     }
   }
@@ -82,7 +82,7 @@ TEST(LoadChanges, of_a_truncation) {
        "0..20 20..40 40..45 45..45"},
   };
   const std::vector<SegmentSummary> current = summaries_of("0..20 20..40 40..55");
-  const PartitionFiles files = folder_of("0..20 20..40 40..55", {Offset(55), Offset(40)});
+  const PartitionFiles files = directory_of("0..20 20..40 40..55", {Offset(55), Offset(40)});
   for (const Row& row : rows) {
     SCOPED_TRACE(row.description);
     Marks marks;
@@ -104,7 +104,7 @@ TEST(LoadChanges, of_a_truncation) {
 // Compaction had put 0..40 in the place of two segments, and the second one's file waits to be unlinked.
 TEST(LoadChanges, of_a_truncation_remove_originals_that_would_count_again) {
   const std::vector<SegmentSummary> current = summaries_of("0..40 40..55");
-  const PartitionFiles files = folder_of("0..40 20..40 40..55");
+  const PartitionFiles files = directory_of("0..40 20..40 40..55");
   const LoadPlan plan = plan_truncation(current, LeaderEpochs(), Offset(10), {});
   LoadState read = read_log("0..10");
   Marks marks;
@@ -115,7 +115,7 @@ TEST(LoadChanges, of_a_truncation_remove_originals_that_would_count_again) {
 TEST(LoadChanges, of_a_recovery) {
   struct Row {
     std::string_view description;
-    std::string_view folder;
+    std::string_view directory;
     std::string_view found;  // what the reading found
     int64_t log_start;
     std::string_view changes;
@@ -141,7 +141,7 @@ TEST(LoadChanges, of_a_recovery) {
   };
   for (const Row& row : rows) {
     Marks marks;
-    const PartitionFiles files = folder_of(row.folder);
+    const PartitionFiles files = directory_of(row.directory);
     AuxiliaryFiles auxiliary;
     auxiliary.epochs.emplace();
     const CheckpointedOffsets known{

@@ -34,7 +34,7 @@ CheckpointedOffsets after_unload(std::string_view active_segment) {
 
 struct PlanRow {
   std::string_view description;
-  std::string_view folder;
+  std::string_view directory;
   std::string_view side_file;  // the segments that it lists; "-": there is no side file
   CheckpointedOffsets known;
   std::string_view plan;
@@ -45,7 +45,7 @@ struct PlanRow {
 };
 
 std::string planned(const PlanRow& row, Marks& marks) {
-  PartitionFiles files = folder_of(row.folder, row.snapshots);
+  PartitionFiles files = directory_of(row.directory, row.snapshots);
   files.compacted = row.compacted;
   SideFileContent side_file;
   if (row.side_file != "-") side_file.segments = summaries_of(row.side_file);
@@ -185,7 +185,7 @@ TEST(LoadPlan, trusts_epoch_entries_below_the_recovery_point_only) {
   auxiliary.epochs->assign(LeaderEpoch(1), Offset(0));
   auxiliary.epochs->assign(LeaderEpoch(3), Offset(10));
   Marks marks;
-  const auto plan = plan_recovery("t-0", folder_of("0..20"), auxiliary, after_crash(8), marks);
+  const auto plan = plan_recovery("t-0", directory_of("0..20"), auxiliary, after_crash(8), marks);
   ASSERT_TRUE(plan.ok());
   EXPECT_EQ(plan->epochs.latest(), LeaderEpoch(1));
   EXPECT_EQ(plan->epochs_unsaved_from, Offset(8));

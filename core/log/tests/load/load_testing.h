@@ -51,7 +51,7 @@ inline std::vector<NotedSegment> noted(std::string_view text) {
   return segments;
 }
 
-inline PartitionFiles folder_of(std::string_view segments, std::vector<Offset> snapshots = {}) {
+inline PartitionFiles directory_of(std::string_view segments, std::vector<Offset> snapshots = {}) {
   PartitionFiles files;
   files.snapshots = std::move(snapshots);
   for (const NotedSegment& one : noted(segments)) {

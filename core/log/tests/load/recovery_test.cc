@@ -101,7 +101,7 @@ TEST_F(Recovery, a_killed_process_loses_nothing_that_was_written) {
 TEST_F(Recovery, a_torn_tail_is_truncated) {
   fill();
   world.append(log(), {"lost"});
-  const std::string path = log().folder() + "/" + log().active().file_name();
+  const std::string path = log().directory() + "/" + log().active().file_name();
   const int64_t size = log().active().size();
   world.kill();
   {
@@ -115,7 +115,7 @@ TEST_F(Recovery, a_torn_tail_is_truncated) {
 
 TEST_F(Recovery, a_tail_of_zeros_is_truncated) {
   fill();
-  const std::string path = log().folder() + "/" + log().active().file_name();
+  const std::string path = log().directory() + "/" + log().active().file_name();
   const int64_t size = log().active().size();
   world.kill();
   {
