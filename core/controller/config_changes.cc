@@ -32,7 +32,7 @@ ConfigSource origin_of(const ConfigResource& resource) {
 }
 
 // A member must have time for a heartbeat before its session ends.
-Refusal check_group(const SettingValues& values, const ConfigChanges& changes) {
+ApiError check_group(const SettingValues& values, const ConfigChanges& changes) {
   struct Protocol {
     settings::IntegerSetting session;
     settings::IntegerSetting heartbeat;
@@ -53,7 +53,7 @@ Refusal check_group(const SettingValues& values, const ConfigChanges& changes) {
 }
 
 // Finds settings that contradict each other.
-Refusal check_consistency(const ConfigResource& resource, const SettingValues& values, const ConfigChanges& changes) {
+ApiError check_consistency(const ConfigResource& resource, const SettingValues& values, const ConfigChanges& changes) {
   if (resource.type == ConfigResource::Type::group) return check_group(values, changes);
   if (resource.type != ConfigResource::Type::topic) return {};
   const int64_t least = values.get(settings::kMinCompactionLagMs);
@@ -63,7 +63,7 @@ Refusal check_consistency(const ConfigResource& resource, const SettingValues& v
                                          ") is more than max.compaction.lag.ms (" + std::to_string(best) + ")."};
 }
 
-Refusal check_shared(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
+ApiError check_shared(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
   if (resource.type != ConfigResource::Type::broker) return {};
   for (const auto& [name, value] : changes) {
     if (!is_shared_setting(name)) continue;
@@ -152,7 +152,7 @@ SettingScope scope_of(ConfigResource::Type type) {
   OTTLA_UNREACHABLE("a resource type of another kind");
 }
 
-Refusal authorize_alter_configs(Operation& operation, int8_t type, std::string_view name) {
+ApiError authorize_alter_configs(Operation& operation, int8_t type, std::string_view name) {
   constexpr AclOperation kChange = AclOperation::alter_configs;
   const std::string why = "This needs permission to ALTER_CONFIGS.";
   switch (static_cast<ConfigResource::Type>(type)) {
@@ -168,8 +168,8 @@ Refusal authorize_alter_configs(Operation& operation, int8_t type, std::string_v
   }
 }
 
-Refusal check_resource(const MetadataImage& image, int8_t type, std::string_view name) {
-  const auto invalid = [](std::string message) { return Refusal{ErrorCode::invalid_request, std::move(message)}; };
+ApiError check_resource(const MetadataImage& image, int8_t type, std::string_view name) {
+  const auto invalid = [](std::string message) { return ApiError{ErrorCode::invalid_request, std::move(message)}; };
   switch (static_cast<ConfigResource::Type>(type)) {
     case ConfigResource::Type::topic:
       if (name.empty()) return invalid("The topic has no name. Defaults for all topics are settings of brokers.");
@@ -192,22 +192,22 @@ Refusal check_resource(const MetadataImage& image, int8_t type, std::string_view
       return {};
     }
     case ConfigResource::Type::client_metrics:
-      return name.empty() ? invalid("A subscription to client metrics needs a name.") : Refusal{};
-    case ConfigResource::Type::group: return name.empty() ? invalid("A group needs a name.") : Refusal{};
+      return name.empty() ? invalid("A subscription to client metrics needs a name.") : ApiError{};
+    case ConfigResource::Type::group: return name.empty() ? invalid("A group needs a name.") : ApiError{};
   }
   constexpr int8_t kBrokerLogger = 8;
   if (type == kBrokerLogger) return invalid("Log levels cannot be changed while a broker runs.");
   return invalid("Unknown resource type " + std::to_string(type) + ".");
 }
 
-Refusal check_changes(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
+ApiError check_changes(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
   // Kafka's error code for brokers' settings differs from that of all other resources.
   const ErrorCode code =
       resource.type == ConfigResource::Type::broker ? ErrorCode::invalid_request : ErrorCode::invalid_config;
   const SettingScope scope = scope_of(resource.type);
   SettingValues values(scope, operation.node.profile(),
                        resource.type == ConfigResource::Type::broker ? nullptr : &operation.node);
-  if (Refusal refusal = check_shared(operation, resource, changes)) return refusal;
+  if (ApiError refusal = check_shared(operation, resource, changes)) return refusal;
   const ConfigSource origin = origin_of(resource);
   if (const ConfigMap* there = operation.image.configs(resource)) {
     for (const auto& [name, value] : *there) {

@@ -14,12 +14,12 @@ namespace ottla {
 using ConfigChanges = std::map<std::string, std::optional<std::string>, std::less<>>;
 
 // Checks that the client is authorized to change settings of the resource.
-Refusal authorize_alter_configs(Operation& operation, int8_t type, std::string_view name);
+ApiError authorize_alter_configs(Operation& operation, int8_t type, std::string_view name);
 // Checks that the resource exists and can have settings.
-Refusal check_resource(const MetadataImage& image, int8_t type, std::string_view name);
+ApiError check_resource(const MetadataImage& image, int8_t type, std::string_view name);
 
 // Checks the resource's settings as they would be after `changes`.
-Refusal check_changes(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);
+ApiError check_changes(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);
 
 // Adds a record for each setting that really changes.
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);

@@ -75,13 +75,13 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
     replies_.push_back({id, refusal(ErrorCode::request_timed_out, "The controller has too much to do.")});
     return id;
   }
-  Decision decision = decide(request);
+  Decision decision = execute(request);
   if (decision.until == Offset(0) || (!complete_ && decision.response.error == ErrorCode::unsupported_version)) {
     // Nothing was decided, or a broker lacks a feature. This node's broker would never learn that if it had to wait for
     // the first image, which has its registration.
     replies_.push_back({id, std::move(decision.response)});
   } else {
-    const BrokerId broker = note_contact(request, decision);
+    const BrokerId broker = renew_session(request, decision);
     decision.response.applied_end = decision.until;
     const bool needs_check = !decision.wrote && options_.check != nullptr;
     const uint64_t leadership_check = needs_check ? options_.check->request_leadership_check() : 0;
@@ -96,7 +96,7 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
 }
 
 // Renews the session of the broker that sent the request, and returns which one.
-BrokerId ControllerRuntime::note_contact(const ControllerRequest& request, const Decision& decision) {
+BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, const Decision& decision) {
   if (const auto* registered = std::get_if<BrokerRegistered>(&decision.response.what)) {
     const BrokerId id = std::get<RegisterBroker>(request.what).id;
     sessions_.on_request(id, registered->epoch, Offset(0));
@@ -115,10 +115,10 @@ OperationContext ControllerRuntime::context() const {
   return {*latest(), *options_.node, sessions_, *options_.entropy, log_.log_end(), options_.check};
 }
 
-const Authorizer* ControllerRuntime::rules() {
+const Authorizer* ControllerRuntime::authorizer() {
   if (!Authorizer::is_enabled(*latest(), *options_.node)) return nullptr;
-  if (!rules_) rules_.emplace(*latest(), *options_.node);
-  return &*rules_;
+  if (!authorizer_) authorizer_.emplace(*latest(), *options_.node);
+  return &*authorizer_;
 }
 
 void ControllerRuntime::broker_exited(BrokerId broker, const Incarnation& incarnation) {
@@ -141,7 +141,7 @@ void ControllerRuntime::fence_expired_brokers() {
       sessions_.forget(*expired);
       continue;
     }
-    const Outcome outcome = fence(context(), *expired);
+    const ControllerResult outcome = fence(context(), *expired);
     if (!outcome.records.empty()) {
       if (!append(outcome.records).ok()) {
         sessions_.postpone(*expired);
@@ -164,7 +164,7 @@ void ControllerRuntime::reconcile() {
   if (rebalance) {
     balance_at_ = now_ + Duration::from_s(options_.node->get(settings::kLeaderImbalanceCheckIntervalSeconds));
   }
-  const Outcome outcome =
+  const ControllerResult outcome =
       reconcile_partitions(context(), rebalance && options_.node->get(settings::kAutoLeaderRebalanceEnable));
   if (!outcome.records.empty()) {
     (void)append(outcome.records);  // if the log takes nothing now, the next round finds the same
@@ -193,14 +193,14 @@ void ControllerRuntime::log_leaderless_partitions() {
   }
 }
 
-ControllerRuntime::Decision ControllerRuntime::decide(const ControllerRequest& request) {
+ControllerRuntime::Decision ControllerRuntime::execute(const ControllerRequest& request) {
   if (!is_active_ || failed_) return {refusal(ErrorCode::not_controller, "This node is not the active controller.")};
   OperationContext its_context = context();
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
-  if (forwarded != nullptr) its_context.rules = rules();
-  Outcome outcome = perform(its_context, request);
+  if (forwarded != nullptr) its_context.authorizer = authorizer();
+  ControllerResult outcome = perform(its_context, request);
   if (forwarded != nullptr && outcome.missing) {
-    refusals_.log(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *outcome.missing);
+    denial_log_.log(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *outcome.missing);
   }
   if (outcome.records.empty()) return {std::move(outcome.response), latest()->end()};
   auto end = append(outcome.records);
@@ -232,7 +232,7 @@ Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& r
   OTTLA_ASSERT(appended->first_offset == first && appended->last_offset + 1 == delta->end(),
                appended->first_offset.value(), first.value());
   log_unclean_elections(*delta);
-  if (delta->acls_changed()) rules_.reset();
+  if (delta->acls_changed()) authorizer_.reset();
   if (delta->acls_changed() || delta->credentials_changed()) security_change_end_ = delta->end();
   appended_.push_back(std::move(delta));
   return appended->last_offset + 1;
@@ -411,7 +411,7 @@ void ControllerRuntime::notice_lost_leadership() {
 void ControllerRuntime::stop_leading() {
   leading_ = std::nullopt;
   is_active_ = false;
-  rules_.reset();
+  authorizer_.reset();
   sessions_.end();
   appended_.clear();
   const auto lose = [&](const Waiting& lost) { refuse(lost); };

@@ -132,13 +132,13 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void log_leaderless_partitions();
   [[nodiscard]] OperationContext context() const;
   // Of the latest image; null if authorization is off.
-  const Authorizer* rules();
+  const Authorizer* authorizer();
   // Whether this node led when the request was decided. What the request wrote is committed only then.
   [[nodiscard]] bool is_leadership_confirmed(const Waiting& waiting) const {
     return waiting.leadership_check == 0 || waiting.leadership_check <= options_.check->confirmed_leadership_check();
   }
-  Decision decide(const ControllerRequest& request);
-  BrokerId note_contact(const ControllerRequest& request, const Decision& decision);
+  Decision execute(const ControllerRequest& request);
+  BrokerId renew_session(const ControllerRequest& request, const Decision& decision);
   void respond(const Waiting& waiting, ErrorCode code, std::string_view why);
   void refuse(const Waiting& lost);
   void end_session(BrokerId broker, const Incarnation& incarnation);
@@ -156,8 +156,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   ImagePtr read_;       // with all records that were read, or committed here
   ImagePtr published_;  // with all deltas that the owner has taken
   std::deque<Appended> appended_;
-  std::optional<Authorizer> rules_;  // none: the latest image may have others than when they were read
-  DenialLog refusals_;
+  std::optional<Authorizer> authorizer_;  // none: the latest image may have others than when they were read
+  DenialLog denial_log_;
   std::deque<std::unique_ptr<MetadataDelta>> to_publish_;
   std::unique_ptr<MetadataDelta> taken_;  // the delta that the owner has at the moment
   Offset committed_end_{0};               // 0: the log has not reported yet what is committed

@@ -83,7 +83,7 @@ Operation begin(const OperationContext& context, wire::Arena& arena) {
           .version = 0,
           .next_offset = context.next_offset,
           .policies = DurabilityPolicies(context.image, context.node),
-          .rules = nullptr,
+          .authorizer = nullptr,
           .client = nullptr,
           .quorum = context.quorum,
           .records = {}};
@@ -91,14 +91,14 @@ Operation begin(const OperationContext& context, wire::Arena& arena) {
 
 }  // namespace
 
-Outcome perform(const OperationContext& context, const ControllerRequest& request) {
+ControllerResult perform(const OperationContext& context, const ControllerRequest& request) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
-  Outcome outcome;
+  ControllerResult outcome;
   if (const auto* forwarded = std::get_if<ForwardedRequest>(&request.what)) {
     operation.version = forwarded->api_version;
     operation.client = forwarded;
-    if (!forwarded->is_internal) operation.rules = context.rules;
+    if (!forwarded->is_internal) operation.authorizer = context.authorizer;
     run_forwarded(operation, *forwarded, outcome.response);
   } else if (const auto* registration = std::get_if<RegisterBroker>(&request.what)) {
     operations::register_broker(operation, *registration, outcome.response);
@@ -120,21 +120,21 @@ Outcome perform(const OperationContext& context, const ControllerRequest& reques
   return outcome;
 }
 
-Outcome fence(const OperationContext& context, BrokerId broker) {
+ControllerResult fence(const OperationContext& context, BrokerId broker) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
   operations::fence_broker(operation, broker);
   return {std::move(operation.records), {}};
 }
 
-Outcome reconcile_partitions(const OperationContext& context, bool rebalance) {
+ControllerResult reconcile_partitions(const OperationContext& context, bool rebalance) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
   operations::reconcile_partitions(operation, rebalance);
   return {std::move(operation.records), {}};
 }
 
-Outcome bootstrap(const OperationContext& context) {
+ControllerResult bootstrap(const OperationContext& context) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
   operations::bootstrap(operation);
@@ -142,7 +142,7 @@ Outcome bootstrap(const OperationContext& context) {
   return {std::move(operation.records), {}};
 }
 
-Outcome upgrade(const OperationContext& context) {
+ControllerResult upgrade(const OperationContext& context) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
   if (context.image.brokers().size() > 1) write_shared_settings(operation);

@@ -37,25 +37,25 @@ struct Operation {
   DurabilityPolicies policies;  // by the image
 
   // The client, and its authorizer; null if the request needs no authorization.
-  const Authorizer* rules = nullptr;
+  const Authorizer* authorizer = nullptr;
   const ForwardedRequest* client = nullptr;
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
 
   RecordList records;
   std::optional<DeniedAction> missing{};  // the first permission that may() has denied, for the log
 
-  // Whether the client has the permission. Use may() where the request is refused without it, and can() elsewhere.
+  // Whether the client has the permission. Use may() where the request is refused without it, and is_authorized() elsewhere.
   [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) {
-    const Authorizer::Decision verdict = judge(operation, type, name);
+    const Authorizer::Decision verdict = authorization_of(operation, type, name);
     if (!verdict.allowed && !missing) missing.emplace(operation, type, name, verdict);
     return verdict.allowed;
   }
-  [[nodiscard]] bool can(AclOperation operation, ResourceType type, std::string_view name) const {
-    return judge(operation, type, name).allowed;
+  [[nodiscard]] bool is_authorized(AclOperation operation, ResourceType type, std::string_view name) const {
+    return authorization_of(operation, type, name).allowed;
   }
-  [[nodiscard]] Authorizer::Decision judge(AclOperation operation, ResourceType type, std::string_view name) const {
-    if (rules == nullptr) return {.allowed = true};
-    return rules->authorize({client->principal, client->client_host}, operation, type, name);
+  [[nodiscard]] Authorizer::Decision authorization_of(AclOperation operation, ResourceType type, std::string_view name) const {
+    if (authorizer == nullptr) return {.allowed = true};
+    return authorizer->authorize({client->principal, client->client_host}, operation, type, name);
   }
   [[nodiscard]] DurabilityPolicy policy_of(const TopicImage& topic) const {
     return policies.of(image.configs(ConfigResource::Type::topic, topic.name));
@@ -65,7 +65,7 @@ struct Operation {
 };
 
 // Why a part of a request is refused; with the code `none`, it is not.
-struct Refusal {
+struct ApiError {
   ErrorCode code = ErrorCode::none;
   std::string message;
   explicit operator bool() const { return code != ErrorCode::none; }
@@ -80,7 +80,7 @@ struct Refusal {
 };
 
 // The result of an operation.
-struct Outcome {
+struct ControllerResult {
   RecordList records;
   ControllerResponse response;
   std::optional<DeniedAction> missing{};
@@ -93,19 +93,19 @@ struct OperationContext {
   Entropy& entropy;
   Offset next_offset;
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
-  const Authorizer* rules = nullptr;        // of the image; null: clients may do everything
+  const Authorizer* authorizer = nullptr;        // of the image; null: clients may do everything
   const AdminCredentials* admin = nullptr;  // if the cluster is to be secure
 };
 // Runs the operation for the request.
-Outcome perform(const OperationContext& context, const ControllerRequest& request);
+ControllerResult perform(const OperationContext& context, const ControllerRequest& request);
 // Fences a broker whose session has expired. Makes no records if that is done already.
-Outcome fence(const OperationContext& context, BrokerId broker);
+ControllerResult fence(const OperationContext& context, BrokerId broker);
 // The periodic work on partitions: completes reassignments, adds replicas on new brokers and, with `rebalance`, elects
 // preferred leaders.
-Outcome reconcile_partitions(const OperationContext& context, bool rebalance);
+ControllerResult reconcile_partitions(const OperationContext& context, bool rebalance);
 // Makes the first records of an empty metadata log.
-Outcome bootstrap(const OperationContext& context);
+ControllerResult bootstrap(const OperationContext& context);
 // Makes the records that a running cluster lacks: if an earlier version has written its log, or if it is to be secure.
-Outcome upgrade(const OperationContext& context);
+ControllerResult upgrade(const OperationContext& context);
 
 }  // namespace ottla

@@ -41,7 +41,7 @@ ReplicaPlacer::ReplicaPlacer(const Operation& operation) : image_(operation.imag
   for (Rack& rack : racks_) shuffle(rack.brokers, prng);
 }
 
-Refusal ReplicaPlacer::allow(size_t partition_count) {
+ApiError ReplicaPlacer::allow(size_t partition_count) {
   partition_count_ += std::min(partition_count, limits::kPartitionsPerRequestMax + 1);
   if (partition_count_ > limits::kPartitionsPerRequestMax) {
     return {ErrorCode::policy_violation,
@@ -77,7 +77,7 @@ const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& 
   return nullptr;
 }
 
-Refusal ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas) {
+ApiError ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas) {
   replicas.clear();
   if (replica_count <= 0) return {ErrorCode::invalid_replication_factor, "The replication factor must be positive."};
   if (unfenced_count_ == 0) {
@@ -124,9 +124,9 @@ BrokerId ReplicaPlacer::place_another(const std::vector<BrokerId>& replicas) {
   return kNoBroker;
 }
 
-Refusal check_assignment(const Operation& operation, std::span<const BrokerId> replicas, size_t replica_count) {
+ApiError check_assignment(const Operation& operation, std::span<const BrokerId> replicas, size_t replica_count) {
   const auto refuse = [](std::string message) {
-    return Refusal{ErrorCode::invalid_replica_assignment, std::move(message)};
+    return ApiError{ErrorCode::invalid_replica_assignment, std::move(message)};
   };
   if (replicas.empty()) return refuse("The assignment has a partition without replicas.");
   std::vector<BrokerId> sorted(replicas.begin(), replicas.end());

@@ -19,13 +19,13 @@ class ReplicaPlacer {
 
   // Checks the cluster's limit before partitions are placed, so that requests for too many cost nothing. Partitions of
   // a topic that is refused later count as well.
-  Refusal allow(size_t partition_count);
+  ApiError allow(size_t partition_count);
 
   // How many replicas a partition gets if the request names no factor: default.replication.factor. Where that is not
   // set, a cluster with fewer brokers makes do with those.
   [[nodiscard]] int default_factor(const SettingValues& node) const;
   // Chooses the replicas of the next partition. The first is the preferred leader and is never fenced; others may be.
-  Refusal place(int replica_count, std::vector<BrokerId>& replicas);
+  ApiError place(int replica_count, std::vector<BrokerId>& replicas);
 
   // One more broker for a partition with these replicas, in another rack if there is one. kNoBroker: none is left.
   BrokerId place_another(const std::vector<BrokerId>& replicas);
@@ -55,7 +55,7 @@ class ReplicaPlacer {
 };
 
 // Checks a list of replicas that a client chose. `replica_count` is that of the topic's other partitions, or 0.
-Refusal check_assignment(const Operation& operation, std::span<const BrokerId> replicas, size_t replica_count);
+ApiError check_assignment(const Operation& operation, std::span<const BrokerId> replicas, size_t replica_count);
 
 // Whether the broker can lead partitions and be in sync: it is registered, and neither fenced nor shutting down.
 bool is_active(const MetadataImage& image, BrokerId broker);

@@ -10,9 +10,9 @@
 namespace ottla::operations {
 namespace {
 
-Refusal invalid(std::string message) { return {ErrorCode::invalid_request, std::move(message)}; }
+ApiError invalid(std::string message) { return {ErrorCode::invalid_request, std::move(message)}; }
 
-Refusal read(const wire::CreateAclsRequest::Creation& requested, StandardAcl& rule) {
+ApiError read(const wire::CreateAclsRequest::Creation& requested, StandardAcl& rule) {
   rule.resource = {static_cast<ResourceType>(requested.resource_type),
                    static_cast<PatternType>(requested.resource_pattern_type),
                    std::string(requested.resource_name.view())};
@@ -67,7 +67,7 @@ wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAcl
   const auto results = operation.arena.array<wire::CreateAclsResponse::CreationResult>(request.creations.size());
   for (size_t i = 0; i < results.size(); ++i) {
     StandardAcl rule;
-    Refusal refusal = read(request.creations[i], rule);
+    ApiError refusal = read(request.creations[i], rule);
     const bool exists = std::ranges::any_of(there, [&](const StandardAcl& other) { return other.is_equivalent(rule); });
     if (!refusal && !exists && there.size() >= limits::kAclsMax)
       refusal = {ErrorCode::policy_violation, "There are " + std::to_string(there.size()) + " ACLs already."};

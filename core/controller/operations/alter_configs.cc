@@ -12,7 +12,7 @@ namespace {
 using AlterResource = wire::AlterConfigsRequest::Resource;
 using AlterResourceResult = wire::AlterConfigsResponse::Resource;
 
-Refusal replace_configs(Operation& operation, const AlterResource& requested) {
+ApiError replace_configs(Operation& operation, const AlterResource& requested) {
   ConfigChanges changes;
   std::string nulls;
   for (const auto& config : requested.configs) {
@@ -23,9 +23,9 @@ Refusal replace_configs(Operation& operation, const AlterResource& requested) {
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (Refusal refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
+  if (ApiError refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
     return refusal;
-  if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name))
+  if (ApiError refusal = check_resource(operation.image, requested.resource_type, requested.resource_name))
     return refusal;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
@@ -34,7 +34,7 @@ Refusal replace_configs(Operation& operation, const AlterResource& requested) {
       if (!must_stay_set(operation, resource, name)) changes.emplace(name, std::nullopt);
     }
   }
-  if (Refusal refusal = check_changes(operation, resource, changes)) return refusal;
+  if (ApiError refusal = check_changes(operation, resource, changes)) return refusal;
   add_changes(operation, resource, changes);
   return {};
 }
@@ -49,8 +49,8 @@ wire::AlterConfigsResponse alter_configs(Operation& operation, const wire::Alter
     const AlterResource& requested = request.resources[index];
     results[index].resource_type = requested.resource_type;
     results[index].resource_name = requested.resource_name;
-    const Refusal refusal = times[{requested.resource_type, requested.resource_name}] > 1
-                                ? Refusal{ErrorCode::invalid_request, "The request names the resource more than once."}
+    const ApiError refusal = times[{requested.resource_type, requested.resource_name}] > 1
+                                ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
                                 : replace_configs(operation, requested);
     refusal.write_to(results[index], operation);
   }

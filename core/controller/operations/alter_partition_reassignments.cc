@@ -12,7 +12,7 @@ using ReassignablePartition = wire::AlterPartitionReassignmentsRequest::Partitio
 using ReassignedPartition = wire::AlterPartitionReassignmentsResponse::Partition;
 using ReassignedTopic = wire::AlterPartitionReassignmentsResponse::Topic;
 
-Refusal reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic,
+ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic,
                  const ReassignablePartition& requested, bool may_change_factor) {
   const PartitionIndex index(requested.partition_index);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
@@ -28,7 +28,7 @@ Refusal reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage* 
   std::vector<BrokerId> wanted;
   if (requested.replicas) {
     for (const int32_t id : *requested.replicas) wanted.emplace_back(id);
-    if (Refusal refusal = check_assignment(operation, wanted, 0)) return refusal;
+    if (ApiError refusal = check_assignment(operation, wanted, 0)) return refusal;
     const size_t factor = replicas_without(partition->removing()).size();
     if (!may_change_factor && wanted.size() != factor) {
       return {ErrorCode::invalid_replication_factor, "The partition has " + std::to_string(factor) +

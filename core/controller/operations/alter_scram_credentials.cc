@@ -14,7 +14,7 @@ namespace {
 using ScramRequest = wire::AlterUserScramCredentialsRequest;
 using ScramResponse = wire::AlterUserScramCredentialsResponse;
 
-Refusal check_name(std::string_view user, int8_t mechanism) {
+ApiError check_name(std::string_view user, int8_t mechanism) {
   if (user.empty() || user.size() > kUserNameSizeMax) {
     return {ErrorCode::unacceptable_credential,
             "A user needs a name of at most " + std::to_string(kUserNameSizeMax) + " bytes."};
@@ -25,8 +25,8 @@ Refusal check_name(std::string_view user, int8_t mechanism) {
   return {ErrorCode::unsupported_sasl_mechanism, "SCRAM mechanisms are 1 (SCRAM-SHA-256) and 2 (SCRAM-SHA-512)."};
 }
 
-Refusal check(const ScramRequest::Upsertion& requested) {
-  if (Refusal refusal = check_name(requested.name, requested.mechanism)) return refusal;
+ApiError check(const ScramRequest::Upsertion& requested) {
+  if (ApiError refusal = check_name(requested.name, requested.mechanism)) return refusal;
   if (requested.iterations < kScramIterationsMin || requested.iterations > kScramIterationsMax) {
     return {ErrorCode::unacceptable_credential, "iterations: expects " + std::to_string(kScramIterationsMin) + " to " +
                                                     std::to_string(kScramIterationsMax) + ", not " +
@@ -78,7 +78,7 @@ ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& 
   size_t count = 0;
   const auto result = [&](wire::String user, const auto& check_it, const auto& change) {
     if (!handled.insert(user.view()).second) return;
-    Refusal refusal;
+    ApiError refusal;
     if (changes[user.view()] > 1) {
       refusal = {ErrorCode::duplicate_resource, "A user may have only one change in a request."};
     } else {
@@ -89,8 +89,8 @@ ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& 
     refusal.write_to(users[count++], operation);
   };
   for (const ScramRequest::Deletion& one : request.deletions) {
-    const auto check_it = [&]() -> Refusal {
-      if (Refusal refusal = check_name(one.name, one.mechanism)) return refusal;
+    const auto check_it = [&]() -> ApiError {
+      if (ApiError refusal = check_name(one.name, one.mechanism)) return refusal;
       if (find_credential(operation.image, static_cast<ScramMechanism>(one.mechanism), one.name)) return {};
       return {ErrorCode::resource_not_found, "The user has no such credential."};
     };

@@ -13,13 +13,13 @@ namespace {
 using NewPartitions = wire::CreatePartitionsRequest::Topic;
 using NewPartitionsResult = wire::CreatePartitionsResponse::Topic;
 
-Refusal refuse(ErrorCode code, std::string message) { return {code, std::move(message)}; }
+ApiError refuse(ErrorCode code, std::string message) { return {code, std::move(message)}; }
 
 class PartitionCreator {
  public:
   explicit PartitionCreator(Operation& operation) : operation_(operation), placer_(operation) {}
 
-  Refusal add_partitions(const NewPartitions& requested) {
+  ApiError add_partitions(const NewPartitions& requested) {
     if (!operation_.may(AclOperation::alter, ResourceType::topic, requested.name))
       return refuse(ErrorCode::topic_authorization_failed, "This needs permission to ALTER the topic.");
     const TopicImage* topic = operation_.image.find_topic(requested.name.view());
@@ -38,15 +38,15 @@ class PartitionCreator {
                     "The topic is to get " + std::to_string(more) + " more partition(s), and " +
                         std::to_string(requested.assignments->size()) + " assignment(s) are given.");
     }
-    if (Refusal refusal = placer_.allow(more)) return refusal;
+    if (ApiError refusal = placer_.allow(more)) return refusal;
     if (there == 0) return refuse(ErrorCode::invalid_partitions, "The topic has no partitions.");
     const size_t replica_count = topic->partitions.front().replicas().size();
     for (size_t index = 0; index < more; ++index) {
       std::vector<BrokerId> replicas;
       if (requested.assignments) {
         for (const int32_t id : (*requested.assignments)[index].broker_ids) replicas.emplace_back(id);
-        if (Refusal refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
-      } else if (Refusal refusal = placer_.place(static_cast<int>(replica_count), replicas)) {
+        if (ApiError refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
+      } else if (ApiError refusal = placer_.place(static_cast<int>(replica_count), replicas)) {
         return refusal;
       }
       auto partition = placer_.new_partition(replicas);
@@ -77,8 +77,8 @@ wire::CreatePartitionsResponse create_partitions(Operation& operation, const wir
     const NewPartitions& requested = request.topics[index];
     results[index].name = requested.name;
     const size_t before = operation.records.size();
-    const Refusal refusal = names[requested.name] > 1
-                                ? Refusal{ErrorCode::invalid_request, "The request names the topic more than once."}
+    const ApiError refusal = names[requested.name] > 1
+                                ? ApiError{ErrorCode::invalid_request, "The request names the topic more than once."}
                                 : creator.add_partitions(requested);
     if (refusal) operation.records.truncate(before);
     refusal.write_to(results[index], operation);

@@ -81,7 +81,7 @@ class Creation {
       result.name = requested.name;
       result.error_message = wire::null;
       const size_t before = operation_.records.size();
-      const Refusal refusal = create(requested, result);
+      const ApiError refusal = create(requested, result);
       if (!refusal) continue;
       operation_.records.truncate(before);
       result = NewTopicResult();
@@ -95,14 +95,14 @@ class Creation {
   }
 
  private:
-  Refusal create(const NewTopic& requested, NewTopicResult& result) {
-    if (Refusal refusal = check_name(requested.name)) return refusal;
+  ApiError create(const NewTopic& requested, NewTopicResult& result) {
+    if (ApiError refusal = check_name(requested.name)) return refusal;
     ConfigChanges changes;
-    if (Refusal refusal = read_configs(requested, changes)) return refusal;
+    if (ApiError refusal = read_configs(requested, changes)) return refusal;
 
     TopicImage topic;
     topic.name = requested.name.view();
-    if (Refusal refusal = place(requested, topic)) return refusal;
+    if (ApiError refusal = place(requested, topic)) return refusal;
     topic.id = Uuid::random(operation_.entropy);
     ConfigMap configs;
     for (const auto& [name, value] : changes) configs.emplace(name, *value);
@@ -113,7 +113,7 @@ class Creation {
       return {ErrorCode::policy_violation, "The request asks for more than fits one batch of the metadata log."};
     }
     names_.insert(unified(topic.name));
-    if (operation_.can(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
+    if (operation_.is_authorized(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
       fill_result(topic, changes, result);
     } else {
       result.topic_id = topic.id;
@@ -122,9 +122,9 @@ class Creation {
     return {};
   }
 
-  [[nodiscard]] Refusal check_name(std::string_view name) const {
+  [[nodiscard]] ApiError check_name(std::string_view name) const {
     if (twice_.contains(name)) return {ErrorCode::invalid_request, "The request names the topic more than once."};
-    if (!operation_.can(AclOperation::create, ResourceType::cluster, kClusterResourceName) &&
+    if (!operation_.is_authorized(AclOperation::create, ResourceType::cluster, kClusterResourceName) &&
         !operation_.may(AclOperation::create, ResourceType::topic, name)) {
       return {ErrorCode::topic_authorization_failed, "This needs permission to CREATE the topic."};
     }
@@ -149,7 +149,7 @@ class Creation {
     return {};
   }
 
-  [[nodiscard]] Refusal read_configs(const NewTopic& requested, ConfigChanges& changes) const {
+  [[nodiscard]] ApiError read_configs(const NewTopic& requested, ConfigChanges& changes) const {
     std::string nulls;
     for (const auto& config : requested.configs) {
       if (!config.value) {
@@ -163,11 +163,11 @@ class Creation {
     return check_changes(operation_, {ConfigResource::Type::topic, std::string(requested.name.view())}, changes);
   }
 
-  Refusal place(const NewTopic& requested, TopicImage& topic) {
+  ApiError place(const NewTopic& requested, TopicImage& topic) {
     return requested.assignments.empty() ? place_by_count(requested, topic) : place_as_assigned(requested, topic);
   }
 
-  Refusal place_as_assigned(const NewTopic& requested, TopicImage& topic) {
+  ApiError place_as_assigned(const NewTopic& requested, TopicImage& topic) {
     if (requested.replication_factor != -1) {
       return {ErrorCode::invalid_request, "With an assignment of replicas the replication factor must be -1."};
     }
@@ -175,9 +175,9 @@ class Creation {
       return {ErrorCode::invalid_request, "With an assignment of replicas the number of partitions must be -1."};
     }
     const auto refuse = [](std::string message) {
-      return Refusal{ErrorCode::invalid_replica_assignment, std::move(message)};
+      return ApiError{ErrorCode::invalid_replica_assignment, std::move(message)};
     };
-    if (Refusal refusal = placer_.allow(requested.assignments.size())) return refusal;
+    if (ApiError refusal = placer_.allow(requested.assignments.size())) return refusal;
     std::map<int32_t, PartitionImage> placed;
     size_t replica_count = 0;
     for (const auto& assignment : requested.assignments) {
@@ -185,7 +185,7 @@ class Creation {
       if (placed.contains(assignment.partition_index)) return refuse("Partition " + number + " is assigned twice.");
       std::vector<BrokerId> replicas;
       for (const int32_t id : assignment.broker_ids) replicas.emplace_back(id);
-      if (Refusal refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
+      if (ApiError refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
       replica_count = replicas.size();
       auto partition = placer_.new_partition(replicas);
       if (!partition) {
@@ -202,7 +202,7 @@ class Creation {
     return {};
   }
 
-  Refusal place_by_count(const NewTopic& requested, TopicImage& topic) {
+  ApiError place_by_count(const NewTopic& requested, TopicImage& topic) {
     if (requested.replication_factor < -1 || requested.replication_factor == 0) {
       return {ErrorCode::invalid_replication_factor, "The replication factor must be positive, or -1 for the default."};
     }
@@ -214,10 +214,10 @@ class Creation {
     const int factor =
         requested.replication_factor == -1 ? placer_.default_factor(operation_.node) : requested.replication_factor;
     topic.default_replication_factor = requested.replication_factor == -1;
-    if (Refusal refusal = placer_.allow(static_cast<size_t>(count))) return refusal;
+    if (ApiError refusal = placer_.allow(static_cast<size_t>(count))) return refusal;
     std::vector<BrokerId> replicas;
     for (int64_t index = 0; index < count; ++index) {
-      if (Refusal refusal = placer_.place(factor, replicas)) return refusal;
+      if (ApiError refusal = placer_.place(factor, replicas)) return refusal;
       auto partition = placer_.new_partition(replicas);
       OTTLA_ASSERT(partition.has_value());  // the first replica of a placement is unfenced
       topic.partitions.push_back(std::move(*partition));

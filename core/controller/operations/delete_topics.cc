@@ -41,10 +41,10 @@ class Deletion {
     }
   }
 
-  Refusal remove(const Named& named, DeletionResult& result) {
+  ApiError remove(const Named& named, DeletionResult& result) {
     result.name = named.name;
     result.topic_id = named.id;
-    const auto invalid = [](std::string message) { return Refusal{ErrorCode::invalid_request, std::move(message)}; };
+    const auto invalid = [](std::string message) { return ApiError{ErrorCode::invalid_request, std::move(message)}; };
     if (!named.name && named.id.is_zero()) return invalid("Neither a name nor an id is given.");
     if (named.name && !named.id.is_zero()) return invalid("A topic is named by its name or by its id, not by both.");
     const TopicImage* topic = nullptr;
@@ -72,14 +72,14 @@ class Deletion {
 
  private:
   [[nodiscard]] bool may_describe(std::string_view topic) const {
-    return operation_.can(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
+    return operation_.is_authorized(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
            operation_.may(AclOperation::describe, ResourceType::topic, topic);
   }
   [[nodiscard]] bool may_delete(std::string_view topic) const {
-    return operation_.can(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
+    return operation_.is_authorized(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
            operation_.may(AclOperation::remove, ResourceType::topic, topic);
   }
-  static Refusal forbidden() {
+  static ApiError forbidden() {
     return {ErrorCode::topic_authorization_failed, "This needs permission to DELETE the topic."};
   }
 
@@ -106,7 +106,7 @@ wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::Delet
     result.topic_id = all[index].id;
     const ErrorCode code =
         operation.version < kKnowsDisabled ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
-    Refusal{code, "Topics cannot be deleted: delete.topic.enable is false."}.write_to(result, operation);
+    ApiError{code, "Topics cannot be deleted: delete.topic.enable is false."}.write_to(result, operation);
   }
   wire::DeleteTopicsResponse response;
   response.responses = results;

@@ -15,7 +15,7 @@ using PartitionResult = wire::ElectLeadersResponse::PartitionResult;
 using ElectionResult = wire::ElectLeadersResponse::ReplicaElectionResult;
 constexpr int8_t kPreferred = 0;
 
-Refusal elect(Operation& operation, const LiveBrokers& live, const TopicImage* topic, int32_t index, int8_t type) {
+ApiError elect(Operation& operation, const LiveBrokers& live, const TopicImage* topic, int32_t index, int8_t type) {
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(PartitionIndex(index));
   if (partition == nullptr) return {ErrorCode::unknown_topic_or_partition, "There is no such partition."};
   const BrokerId preferred = partition->replicas().empty() ? kNoBroker : partition->replicas().front();
@@ -42,7 +42,7 @@ class Election {
   Election(Operation& operation, int8_t type) : operation_(operation), live_(live_brokers(operation)), type_(type) {}
 
   void one(std::string_view name, int32_t index, bool report_not_needed) {
-    const Refusal refusal = elect(operation_, live_, operation_.image.find_topic(name), index, type_);
+    const ApiError refusal = elect(operation_, live_, operation_.image.find_topic(name), index, type_);
     if (refusal.code == ErrorCode::election_not_needed && !report_not_needed) return;
     PartitionResult result;
     result.partition_id = index;

@@ -35,7 +35,7 @@ std::string with_or_without(std::string_view list, std::string_view entries, boo
   return joined;
 }
 
-Refusal read_change(const Operation& operation, const ConfigResource& resource,
+ApiError read_change(const Operation& operation, const ConfigResource& resource,
                     const wire::IncrementalAlterConfigsRequest::Config& config, std::optional<std::string>& value) {
   const std::string_view name = config.name;
   switch (config.config_operation) {
@@ -55,7 +55,7 @@ Refusal read_change(const Operation& operation, const ConfigResource& resource,
   }
 }
 
-Refusal alter_incrementally(Operation& operation, const IncrementalResource& requested) {
+ApiError alter_incrementally(Operation& operation, const IncrementalResource& requested) {
   std::string nulls;
   std::map<std::string_view, int> names;
   for (const auto& config : requested.configs) {
@@ -67,19 +67,19 @@ Refusal alter_incrementally(Operation& operation, const IncrementalResource& req
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (Refusal refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
+  if (ApiError refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
     return refusal;
-  if (Refusal refusal = check_resource(operation.image, requested.resource_type, requested.resource_name))
+  if (ApiError refusal = check_resource(operation.image, requested.resource_type, requested.resource_name))
     return refusal;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
   ConfigChanges changes;
   for (const auto& config : requested.configs) {
     std::optional<std::string> value;
-    if (Refusal refusal = read_change(operation, resource, config, value)) return refusal;
+    if (ApiError refusal = read_change(operation, resource, config, value)) return refusal;
     changes.emplace(std::string(config.name.view()), std::move(value));
   }
-  if (Refusal refusal = check_changes(operation, resource, changes)) return refusal;
+  if (ApiError refusal = check_changes(operation, resource, changes)) return refusal;
   add_changes(operation, resource, changes);
   return {};
 }
@@ -97,8 +97,8 @@ wire::IncrementalAlterConfigsResponse incremental_alter_configs(Operation& opera
     const IncrementalResource& requested = request.resources[index];
     results[index].resource_type = requested.resource_type;
     results[index].resource_name = requested.resource_name;
-    const Refusal refusal = times[{requested.resource_type, requested.resource_name}] > 1
-                                ? Refusal{ErrorCode::invalid_request, "The request names the resource more than once."}
+    const ApiError refusal = times[{requested.resource_type, requested.resource_name}] > 1
+                                ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
                                 : alter_incrementally(operation, requested);
     refusal.write_to(results[index], operation);
   }

@@ -17,8 +17,8 @@ namespace ottla::operations {
 
 namespace {
 
-Refusal check_directories(const MetadataImage& image, const RegisterBroker& request, std::vector<Uuid>& sorted) {
-  const auto refuse = [](std::string message) { return Refusal{ErrorCode::invalid_registration, std::move(message)}; };
+ApiError check_directories(const MetadataImage& image, const RegisterBroker& request, std::vector<Uuid>& sorted) {
+  const auto refuse = [](std::string message) { return ApiError{ErrorCode::invalid_registration, std::move(message)}; };
   sorted = request.directories;
   std::sort(sorted.begin(), sorted.end());
   if (std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end()) {
@@ -38,7 +38,7 @@ Refusal check_directories(const MetadataImage& image, const RegisterBroker& requ
 }
 
 // The broker must support the finalized levels of all features.
-Refusal check_features(const MetadataImage& image, const std::vector<FeatureRange>& features) {
+ApiError check_features(const MetadataImage& image, const std::vector<FeatureRange>& features) {
   for (const auto& [name, level] : image.features()) {
     const auto range = std::find_if(features.begin(), features.end(),
                                     [&, &wanted = name](const FeatureRange& each) { return each.name == wanted; });
@@ -50,8 +50,8 @@ Refusal check_features(const MetadataImage& image, const std::vector<FeatureRang
   return {};
 }
 
-Refusal check(const Operation& operation, const RegisterBroker& request, BrokerImage& broker) {
-  const auto refuse = [](std::string message) { return Refusal{ErrorCode::invalid_registration, std::move(message)}; };
+ApiError check(const Operation& operation, const RegisterBroker& request, BrokerImage& broker) {
+  const auto refuse = [](std::string message) { return ApiError{ErrorCode::invalid_registration, std::move(message)}; };
   if (request.id.value() < 0) return refuse("The number of a broker cannot be negative.");
   if (request.incarnation.is_zero()) return refuse("The incarnation of a broker cannot be zero.");
   if (request.listeners.empty()) return refuse("A broker needs at least one listener.");
@@ -62,7 +62,7 @@ Refusal check(const Operation& operation, const RegisterBroker& request, BrokerI
       }
     }
   }
-  if (Refusal refusal = check_directories(operation.image, request, broker.directories)) return refusal;
+  if (ApiError refusal = check_directories(operation.image, request, broker.directories)) return refusal;
   broker.features = request.features;
   if (broker.features.empty()) {
     for (const SupportedFeature& feature : kSupportedFeatures) {
@@ -74,7 +74,7 @@ Refusal check(const Operation& operation, const RegisterBroker& request, BrokerI
 }
 
 // A stopping broker may be back before its session has expired.
-Refusal check_id(const Operation& operation, const BrokerImage* before, const BrokerImage& broker) {
+ApiError check_id(const Operation& operation, const BrokerImage* before, const BrokerImage& broker) {
   if (before == nullptr || before->incarnation == broker.incarnation || before->shutting_down) return {};
   if (!operation.sessions.has_session(before->id, before->epoch)) return {};
   return {ErrorCode::duplicate_broker_registration,
@@ -86,7 +86,7 @@ Refusal check_id(const Operation& operation, const BrokerImage* before, const Br
 
 void register_broker(Operation& operation, const RegisterBroker& request, ControllerResponse& response) {
   BrokerImage broker;
-  if (Refusal refusal = check(operation, request, broker)) {
+  if (ApiError refusal = check(operation, request, broker)) {
     response.error = refusal.code;
     response.message = std::move(refusal.message);
     return;
@@ -96,7 +96,7 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
   broker.rack = request.rack;
   broker.listeners = request.listeners;
   const BrokerImage* before = operation.image.find_broker(request.id);
-  if (Refusal refusal = check_id(operation, before, broker)) {
+  if (ApiError refusal = check_id(operation, before, broker)) {
     response.error = refusal.code;
     response.message = std::move(refusal.message);
     return;

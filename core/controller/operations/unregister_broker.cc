@@ -10,7 +10,7 @@ namespace ottla::operations {
 wire::UnregisterBrokerResponse unregister_broker(Operation& operation, const wire::UnregisterBrokerRequest& request) {
   wire::UnregisterBrokerResponse response;
   const BrokerImage* broker = operation.image.find_broker(BrokerId(request.broker_id));
-  Refusal refusal;
+  ApiError refusal;
   if (broker == nullptr) {
     refusal = {ErrorCode::broker_id_not_registered,
                "No broker with the id " + std::to_string(request.broker_id) + " is registered."};

@@ -13,14 +13,14 @@ namespace {
 using FeatureUpdate = wire::UpdateFeaturesRequest::FeatureUpdate;
 enum : int8_t { kUpgrade = 1, kSafeDowngrade = 2, kUnsafeDowngrade = 3 };
 
-Refusal refuse(const FeatureUpdate& requested, const std::string& why) {
+ApiError refuse(const FeatureUpdate& requested, const std::string& why) {
   return {ErrorCode::invalid_update_version, "Feature " + std::string(requested.feature.view()) +
                                                  " cannot be set to level " +
                                                  std::to_string(requested.max_version_level) + ": " + why};
 }
 
 // Checks that the controller and all brokers support the level. Level 0 removes a feature.
-Refusal check_support(const MetadataImage& image, const FeatureUpdate& requested) {
+ApiError check_support(const MetadataImage& image, const FeatureUpdate& requested) {
   const auto range_text = [](int16_t first, int16_t last) {
     return "levels " + std::to_string(first) + " to " + std::to_string(last) + ".";
   };
@@ -45,13 +45,13 @@ Refusal check_support(const MetadataImage& image, const FeatureUpdate& requested
   return {};
 }
 
-Refusal update(Operation& operation, const FeatureUpdate& requested) {
+ApiError update(Operation& operation, const FeatureUpdate& requested) {
   constexpr wire::Version has_types = 1;
   int8_t type = requested.upgrade_type;
   if (operation.version < has_types) type = requested.allow_downgrade ? kSafeDowngrade : kUpgrade;
   if (type < kUpgrade || type > kUnsafeDowngrade) return refuse(requested, "the upgrade type is unknown.");
   if (requested.max_version_level < 0) return refuse(requested, "levels cannot be negative.");
-  if (Refusal refusal = check_support(operation.image, requested)) return refusal;
+  if (ApiError refusal = check_support(operation.image, requested)) return refusal;
   const int16_t there = operation.image.feature(requested.feature.view());
   if (requested.max_version_level < there && type == kUpgrade) {
     return refuse(requested, "that is lower than the present level, and the request is an upgrade.");
@@ -67,7 +67,7 @@ Refusal update(Operation& operation, const FeatureUpdate& requested) {
   return {};
 }
 
-Refusal update_all(Operation& operation, const wire::UpdateFeaturesRequest& request) {
+ApiError update_all(Operation& operation, const wire::UpdateFeaturesRequest& request) {
   if (request.feature_updates.empty()) return {ErrorCode::invalid_request, "The request names no feature."};
   std::set<std::string_view> names;
   for (const FeatureUpdate& requested : request.feature_updates) {
@@ -75,7 +75,7 @@ Refusal update_all(Operation& operation, const wire::UpdateFeaturesRequest& requ
     if (!names.insert(requested.feature).second) {
       return {ErrorCode::invalid_request, "The request names " + std::string(requested.feature.view()) + " twice."};
     }
-    if (Refusal refusal = update(operation, requested)) return refusal;
+    if (ApiError refusal = update(operation, requested)) return refusal;
   }
   return {};
 }
@@ -84,7 +84,7 @@ Refusal update_all(Operation& operation, const wire::UpdateFeaturesRequest& requ
 
 wire::UpdateFeaturesResponse update_features(Operation& operation, const wire::UpdateFeaturesRequest& request) {
   wire::UpdateFeaturesResponse response;
-  const Refusal refusal = update_all(operation, request);
+  const ApiError refusal = update_all(operation, request);
   refusal.write_to(response, operation);
   if (refusal || request.validate_only) operation.records.truncate(0);
   constexpr wire::Version kOneErrorForAll = 2;
