@@ -47,10 +47,10 @@ ScramCredential make_credential(ScramMechanism mechanism, std::string_view salte
 
 class ScramServer final : public SaslServer {
  public:
-  // Finds a user's credential. A user without one gets an invented salt, and is refused at the end like everybody whose
+  // Finds a user's credential. A user without one gets a fake salt, and is refused at the end like everybody whose
   // password is wrong.
   using Find = std::function<std::optional<ScramCredential>(std::string_view user)>;
-  // `secret` decides the invented salts: repeated attempts get the same one, as for a user that exists.
+  // `secret` seeds the fake salts: repeated attempts get the same one, as for a user that exists.
   ScramServer(ScramMechanism mechanism, Find find, std::string_view secret, Entropy& entropy);
 
   SaslStep evaluate(std::string_view message) override;

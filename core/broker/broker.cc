@@ -24,7 +24,7 @@
 namespace ottla {
 namespace {
 
-// A turn goes round until nothing moves any more, but no more often than this. The next turn does the rest.
+// A turn repeats until no component makes progress, but at most this often. The next turn does the rest.
 constexpr int kRoundsMax = 64;
 
 // The controller waits until all brokers have a change of ACLs or credentials, or know that another one stops.
@@ -79,7 +79,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
 }
 
 // Whatever holds a request is destroyed first, because requests return to the pool of the connections. The coordinators
-// reject what still waits after the parking lot is gone, so their callbacks must not park or wake a request then.
+// reject what still waits after the purgatory is gone, so their callbacks must not park or wake a request then.
 Broker::Parts::~Parts() {
   connections.close_all("the broker is destroyed");
   parking.reset();
@@ -150,12 +150,13 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                               .check = quorum.get(),
                                                                               .admin = options.admin},
                                                    now, wall);
-  quorum_requests = std::make_unique<QuorumRequestHandler>(QuorumRequestHandler::Options{.self = self,
-                                                                             .cluster_id = &directories->cluster_id,
-                                                                             .controller = controller.get(),
-                                                                             .quorum = quorum.get(),
-                                                                             .listeners = &options.listeners},
-                                                     now);
+  quorum_requests =
+      std::make_unique<QuorumRequestHandler>(QuorumRequestHandler::Options{.self = self,
+                                                                           .cluster_id = &directories->cluster_id,
+                                                                           .controller = controller.get(),
+                                                                           .quorum = quorum.get(),
+                                                                           .listeners = &options.listeners},
+                                             now);
   route = std::make_unique<ControllerRouter>(
       ControllerRouter::Options{
           .self = self, .single_node = !options.voters.has_value(), .controller = quorum_requests.get()},
@@ -217,11 +218,13 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
 }
 
 // After a clean stop everything is on the disk, and after a kill the system has it, as long as the machine runs. A loss
-// is noted until the controller knows of it, because the node may stop before it has registered, even cleanly.
+// stays recorded until the controller knows of it, because the node may stop before it has registered, even cleanly.
 ShutdownKind Broker::Parts::last_shutdown() const {
   Disk& disk = *options.disks.front();
   const auto boot_file = read_whole_file(disk, kBootFile, limits::kMetaPropertiesSizeMax);
-  const auto file_contains = [&](std::string_view text) { return boot_file.ok() && boot_file->view() == BytesView::of(text); };
+  const auto file_contains = [&](std::string_view text) {
+    return boot_file.ok() && boot_file->view() == BytesView::of(text);
+  };
   if (file_contains(kPowerLossMarker)) return ShutdownKind::power_lost;
   const auto is_clean = [](const OpenDirectory& directory) { return directory.logs->started_clean(); };
   if (std::ranges::all_of(directories->directories, is_clean)) return ShutdownKind::killed;
@@ -399,7 +402,7 @@ void Broker::take_effects(Effects& effects) {
       p.stage = Parts::Stage::ready;
       p.connections.set_running(true);
     }
-    // Whoever is the last to stop begins nothing new: it could not create a topic any more, and nobody else will.
+    // The last broker to stop begins no new requests: it could not create a topic any more, and nobody else will.
     if (p.stage == Parts::Stage::controlled_shutdown && p.is_last()) p.connections.set_running(false);
     moved |= p.connections.run();
     moved |= p.transactions->turn();
@@ -465,8 +468,8 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   parking->on_log_advanced(kMetadataChangeKey);
 }
 
-// The first image has this broker's registration. If the note were written earlier, a node that loses power, starts,
-// and is killed before it has registered would say that nothing was lost. A lost note costs only its membership in the
+// The first image has this broker's registration. If the boot id were written earlier, a node that loses power, starts,
+// and is killed before it has registered would say that nothing was lost. A lost write costs only its membership in the
 // ELR, so nobody waits for the disk.
 void Broker::Parts::write_boot_id() {
   Disk& disk = *options.disks.front();
@@ -535,7 +538,8 @@ void Broker::Parts::continue_shutdown() {
 bool Broker::Parts::has_resigned() {
   constexpr Duration kResignMax = Duration::from_ms(300);
   if (!resigned_end.has_value()) {
-    const bool has_successor_voters = cluster_keeps_running && quorum->voters().count() > 1 && !quorum->has_lost_majority();
+    const bool has_successor_voters =
+        cluster_keeps_running && quorum->voters().count() > 1 && !quorum->has_lost_majority();
     const bool leads = has_successor_voters && quorum->leader() == self;
     resigned_end = leads ? quorum->log_end() : Offset(-1);
     drain_until = leads ? now + kResignMax : now;

@@ -37,8 +37,8 @@ struct BrokerListener {
   std::string name;
   std::string advertised_host;  // clients get this address in metadata
   uint16_t advertised_port = 0;
-  bool is_controller_listener = false;                 // Kafka's tools reach the controller here (--bootstrap-controller)
-  std::vector<std::string> mechanisms{};       // the enabled SASL mechanisms; none: no authentication
+  bool is_controller_listener = false;             // Kafka's tools reach the controller here (--bootstrap-controller)
+  std::vector<std::string> mechanisms{};           // the enabled SASL mechanisms; none: no authentication
   std::shared_ptr<const TokenValidator> tokens{};  // for OAUTHBEARER
 };
 
@@ -67,11 +67,11 @@ struct BrokerOptions {
   std::optional<std::string> cluster_id;   // of new directories, if the nodes have agreed on one
   bool joined = false;                     // for new directories
   std::optional<Incarnation> incarnation;  // by which other nodes know this process already
-  // Names the time since the machine last started, during which the system keeps what a killed process wrote. Empty:
+  // Identifies the machine's current boot. The page cache keeps what a killed process wrote until the next one. Empty:
   // not known, and a process that was killed counts as a power loss.
   std::string boot_id;
   std::optional<AdminCredentials> admin;  // makes the cluster secure
-  // Decides the salts that are invented for unknown users. If nodes had different ones, an attacker who tries two could
+  // Seeds the fake salts for unknown users. If nodes had different ones, an attacker who tries two could
   // tell that a user is unknown. Empty: a random one.
   std::string sasl_secret;
   bool has_secure_links = false;  // the host authenticates peers as nodes of this cluster

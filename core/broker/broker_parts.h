@@ -25,7 +25,7 @@
 
 namespace ottla {
 
-// Has the boot_id of the machine at the broker's last registration, or the note that records may have been lost since.
+// Has the boot_id of the machine at the broker's last registration, or a marker that records may have been lost since.
 inline constexpr std::string_view kBootFile = "ottla.boot";
 inline constexpr std::string_view kPowerLossMarker = "lost power";
 
@@ -73,7 +73,7 @@ struct Broker::Parts final : RequestSink, Services {
   std::unique_ptr<Registration> registration;
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
-  bool cluster_keeps_running = false;    // the other nodes go on
+  bool cluster_keeps_running = false;  // the other nodes go on
   std::optional<Offset> resigned_end;  // of the metadata log, when this node gave up being the controller
   Duration drain;                      // how long a stop may wait: for the controller, and then for clients
   Instant drain_until = Instant::never();

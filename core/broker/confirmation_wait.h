@@ -39,7 +39,7 @@ class DelayedLeadershipCheck final : public Parked {
   bool wake(Wake why, LogNumber) override {
     while (outcomes_.size() < probes_.size()) {
       const LeadershipStatus one = outcome_of(probes_[outcomes_.size()]);
-      if (one == LeadershipStatus::unknown && why == Wake::on_log_advanced) return false;
+      if (one == LeadershipStatus::unknown && why == Wake::advanced) return false;
       outcomes_.push_back(one);
     }
     respond_(outcomes_);
@@ -64,8 +64,8 @@ class DelayedLeadershipCheck final : public Parked {
 
 // Responds at once if there are no probes. `is_read_only`: as Parked::is_read_only().
 template <class Respond>
-void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> probes, Duration at_most, bool is_read_only,
-                            Respond respond) {
+void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> probes, Duration at_most,
+                            bool is_read_only, Respond respond) {
   if (probes.empty()) return respond({});
   std::vector<LogNumber> logs;
   for (const LeadershipProbe& one : probes) logs.push_back(one.log);

@@ -33,8 +33,8 @@ inline constexpr LogNumber kMetadataChangeKey{UINT64_MAX};
 class ParkedMemoryPool {
  public:
   static constexpr size_t kStep = 64;
-  static constexpr size_t kSizeMax = 1024;  // larger objects are allocated from the heap
-  static constexpr size_t kPooledMax = 256;   // of each size
+  static constexpr size_t kSizeMax = 1024;   // larger objects are allocated from the heap
+  static constexpr size_t kPooledMax = 256;  // of each size
 
   ParkedMemoryPool() = default;
   ParkedMemoryPool(const ParkedMemoryPool&) = delete;
@@ -57,7 +57,7 @@ class Parked {
   static void operator delete(void* parked);
   static void operator delete(void* parked, ParkedMemoryPool&) { operator delete(parked); }
 
-  enum class Wake : uint8_t { on_log_advanced, deadline, completed, stopping };
+  enum class Wake : uint8_t { advanced, deadline, completed, stopping };
   virtual ~Parked() = default;
   // `log` is the one that advanced. True: the request is answered, or parked again, and this object goes. On `deadline`
   // and `stopping` it must return true.

@@ -131,7 +131,7 @@ void Purgatory::wake_with(ParkedId id, Wake&& wake) {
 void Purgatory::wake(ParkedId id, Parked::Wake why, LogNumber log) {
   wake_with(id, [&](Parked& parked) {
     const bool done = parked.wake(why, log);
-    OTTLA_ASSERT(done || why == Parked::Wake::on_log_advanced || why == Parked::Wake::completed, why);
+    OTTLA_ASSERT(done || why == Parked::Wake::advanced || why == Parked::Wake::completed, why);
     return done;
   });
 }
@@ -184,7 +184,7 @@ void Purgatory::on_log_advanced(LogNumber log) {
     // A request that watches the log twice has both entries in a row.
     if (waking.empty() || waking.back() != id) waking.push_back(id);
   }
-  for (const ParkedId id : waking) wake(id, Parked::Wake::on_log_advanced, log);
+  for (const ParkedId id : waking) wake(id, Parked::Wake::advanced, log);
   waking_ = std::move(waking);
 }
 

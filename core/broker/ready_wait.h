@@ -25,11 +25,11 @@ class DelayedUntilLoaded final : public Parked {
  public:
   // Waits until all of `logs` are ready. They lie in the request's arena.
   DelayedUntilLoaded(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again,
-                  std::span<const LogNumber> logs = {})
+                     std::span<const LogNumber> logs = {})
       : services_(services), context_(std::move(context)), request_(request), retry_(again), logs_(logs) {}
 
   bool wake(Wake why, LogNumber) override {
-    if (why == Wake::on_log_advanced) {
+    if (why == Wake::advanced) {
       while (!logs_.empty() && !is_loading(logs_.front())) logs_ = logs_.subspan(1);
       if (!logs_.empty()) return false;
     }

@@ -62,15 +62,16 @@ class ProduceOperation {
   // Whether the request has to be parked again: because a job must start, or because a check was sent to the
   // coordinator and its response has no parked request to wake yet. Never while a job runs.
   [[nodiscard]] bool needs_repark() const {
-    return !has(Stage::validating) && (has(Stage::needs_validation_job) || (check_ != nullptr && !check_->waiting.has_value()));
+    return !has(Stage::validating) &&
+           (has(Stage::needs_validation_job) || (check_ != nullptr && !check_->waiting.has_value()));
   }
 
  private:
   enum class Stage : uint8_t {
-    needs_append,  // its log may still be loading
-    needs_verification,   // the transaction's coordinator has to agree first
-    verifying,   // the check was sent to the coordinator
-    needs_validation_job,    // the batch is too large to be checked on the loop
+    needs_append,          // its log may still be loading
+    needs_verification,    // the transaction's coordinator has to agree first
+    verifying,             // the check was sent to the coordinator
+    needs_validation_job,  // the batch is too large to be validated on the event loop
     validating,
     awaiting_acks,  // appended, and not yet as safe as `acks` requires
     done,
@@ -104,7 +105,8 @@ class ProduceOperation {
     std::optional<ParkedId> waiting;
   };
 
-  [[nodiscard]] TopicLookup find_topic(const RequestAuthorizer& auth, Permission permission, const PartitionStatus& part) const;
+  [[nodiscard]] TopicLookup find_topic(const RequestAuthorizer& auth, Permission permission,
+                                       const PartitionStatus& part) const;
   [[nodiscard]] TopicLookup refresh_topic(const PartitionStatus& part) const;
   [[nodiscard]] ErrorCode lookup_error(const TopicLookup& topic, ErrorCode error) const;
   [[nodiscard]] size_t count(Stage stage) const { return counts_[static_cast<size_t>(stage)]; }
@@ -142,10 +144,10 @@ class ProduceOperation {
   std::span<wire::ProduceResponse::Topic> topics_;
   std::span<PartitionStatus> parts_;
   std::array<size_t, kStageCount> counts_{};  // of parts, by stage
-  std::span<WatchedLog> watched_;                // while parked: which part waits for which log, ordered by log
+  std::span<WatchedLog> watched_;             // while parked: which part waits for which log, ordered by log
   wire::ProduceResponse response_;
   std::shared_ptr<PendingVerification> check_;  // while the check is in flight
-  size_t record_errors_ = 0;      // listed so far, of all partitions
+  size_t record_errors_ = 0;                    // listed so far, of all partitions
   bool failed_ = false;
 };
 
@@ -173,10 +175,11 @@ ProduceOperation::ProduceOperation(Services& services, RequestContextPtr context
   response_.responses = topics_;
 }
 
-TopicLookup ProduceOperation::find_topic(const RequestAuthorizer& auth, Permission permission, const PartitionStatus& part) const {
+TopicLookup ProduceOperation::find_topic(const RequestAuthorizer& auth, Permission permission,
+                                         const PartitionStatus& part) const {
   const auto& topic = request_->topic_data[part.topic];
   return context_->version() >= kTopicIdsMinVersion ? auth.find_topic(permission, topic.topic_id)
-                                               : auth.find_topic(permission, topic.name.view());
+                                                    : auth.find_topic(permission, topic.name.view());
 }
 
 // The topic may have been deleted since the first lookup, or the permission revoked.
@@ -434,7 +437,7 @@ class DelayedProduce final : public Parked {
 
   bool wake(Wake why, LogNumber log) override {
     switch (why) {
-      case Wake::on_log_advanced: return operation_.advance(log) || repark_if_needed();
+      case Wake::advanced: return operation_.advance(log) || repark_if_needed();
       case Wake::completed: return operation_.advance() || repark_if_needed();
       case Wake::deadline: operation_.fail_remaining(ErrorCode::request_timed_out); return true;
       case Wake::stopping: operation_.fail_remaining(ErrorCode::not_leader_or_follower); return true;

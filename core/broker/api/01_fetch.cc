@@ -47,7 +47,7 @@ class FetchOperation {
   FetchOperation(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
       : services_(&services), context_(std::move(context)), request_(&request) {}
 
-  // Reads the partitions to fetch, and the session. False: the request was answered with an error.
+  // Reads the requested partitions and the session. False: the request was answered with an error.
   bool read_request();
   // Reads the partitions, and responds if they have enough or if it may not wait. True: it has responded.
   bool attempt(WaitPolicy wait_policy);
@@ -66,7 +66,8 @@ class FetchOperation {
  private:
   // A partition's part of the response. Lives in the request's arena; the slice with its records lies in the scratch.
   struct PartitionResult {
-    FetchPartition* item = nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
+    FetchPartition* item =
+        nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
     wire::FetchResponse::Partition response;
     int64_t size = 0;  // of the records
   };
@@ -104,7 +105,7 @@ class FetchOperation {
   RequestContextPtr context_;
   const wire::FetchRequest* request_;
   std::span<FetchPartition> items_;  // what the request names: everything, unless it goes on with a session
-  int32_t session_id_ = 0;      // of the session it goes on with; 0: none
+  int32_t session_id_ = 0;           // of the session it goes on with; 0: none
   bool begins_session_ = false;
 
   // The attempt's parts of the response.
@@ -139,7 +140,8 @@ bool FetchOperation::read_request() {
 std::span<FetchPartition> FetchOperation::read_items() {
   size_t count = 0;
   for (const auto& topic : request_->topics) count += topic.partitions.size();
-  const std::span<FetchPartition> items(static_cast<FetchPartition*>(context_->arena().take(count * sizeof(FetchPartition))), count);
+  const std::span<FetchPartition> items(
+      static_cast<FetchPartition*>(context_->arena().take(count * sizeof(FetchPartition))), count);
   size_t at = 0;
   for (const auto& topic : request_->topics) {
     for (const auto& partition : topic.partitions) {
@@ -223,9 +225,10 @@ FetchLimits FetchOperation::request_limits() const {
                                  static_cast<int64_t>(limits::kFetchSizeMax)})};
 }
 
-// Decides by the sums, so nothing has to be read again.
+// Uses the accumulated totals, so nothing has to be read again.
 bool FetchOperation::can_complete(WaitPolicy wait_policy) const {
-  const bool enough = accumulated_bytes_ >= std::max(request_->min_bytes, 0) || accumulated_bytes_ >= request_limits().size_left;
+  const bool enough =
+      accumulated_bytes_ >= std::max(request_->min_bytes, 0) || accumulated_bytes_ >= request_limits().size_left;
   const bool only_cold = cold_count_ > 0 && accumulated_bytes_ == 0;
   // In a session any partition may get records, also those that this fetch has not looked at.
   const bool readable = session_id_ != 0 || readable_count_ > 0;
@@ -336,7 +339,8 @@ class DelayedFetch final : public Parked {
  public:
   using WaitPolicy = FetchOperation::WaitPolicy;
 
-  DelayedFetch(FetchOperation&& operation, bool past_max_wait) : operation_(std::move(operation)), past_max_wait_(past_max_wait) {}
+  DelayedFetch(FetchOperation&& operation, bool past_max_wait)
+      : operation_(std::move(operation)), past_max_wait_(past_max_wait) {}
   ~DelayedFetch() override { leave_session(); }
 
   void set_parked_id(ParkedId id) {
@@ -347,7 +351,7 @@ class DelayedFetch final : public Parked {
   bool wake(Wake why, LogNumber log) override {
     leave_session();
     switch (why) {
-      case Wake::on_log_advanced: {
+      case Wake::advanced: {
         if (operation_.abandoned()) return true;
         const WaitPolicy wait_policy = operation_.is_past_deadline() ? WaitPolicy::for_disk : WaitPolicy::for_records;
         const bool awaited_confirmation = operation_.awaits_confirmation();

@@ -223,7 +223,8 @@ class DelayedMetadata final : public Parked {
       : services_(services), context_(std::move(context)), request_(request) {}
 
   bool wake(Wake why, LogNumber) override {
-    if (why == Wake::on_log_advanced && services_.node_liveness->awaits_new_leaders(*services_.image, services_.now)) return false;
+    if (why == Wake::advanced && services_.node_liveness->awaits_new_leaders(*services_.image, services_.now))
+      return false;
     ResponseBuilder(services_, *context_, request_, nullptr).send();
     return true;
   }
@@ -243,7 +244,8 @@ class DelayedMetadata final : public Parked {
 };
 
 // The request to the controller for the missing topics that may be created. Nothing if there are none.
-std::optional<Bytes> make_auto_create_request(const Services& services, RequestContext& context, const Request& request) {
+std::optional<Bytes> make_auto_create_request(const Services& services, RequestContext& context,
+                                              const Request& request) {
   wire::Arena& arena = context.arena();
   const RequestedTopics wanted(request, arena);
   if (!wanted.ids.empty()) return std::nullopt;

@@ -116,7 +116,7 @@ void Connections::collect(Effects& effects) {
       if (metrics_ != nullptr) metrics_->connection_closed();
       continue;
     }
-    connection.receive_.rest();
+    connection.receive_.release_if_empty();
     connection.count_receive_buffer();
     connection.update_reading();
     connection.report_reading(effects);
@@ -157,7 +157,8 @@ Instant Connections::next_idle_deadline() const {
 
 Instant Connections::next_deadline() const {
   const Instant delay_end = failed_authentications_.empty() ? Instant::never() : failed_authentications_.front().first;
-  return std::min({next_idle_deadline(), delay_end, pending_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
+  return std::min(
+      {next_idle_deadline(), delay_end, pending_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
 }
 
 void Connections::mark_active(Connection& connection) {

@@ -45,7 +45,7 @@ void ReceiveBuffer::move_to(size_t capacity, BlockPool& pool) {
   end_ = kept;
 }
 
-void ReceiveBuffer::rest() {
+void ReceiveBuffer::release_if_empty() {
   if (begin_ == end_) clear();
 }
 

@@ -44,7 +44,7 @@ class Markers::DelayedWrite final : public Parked {
 
   bool wake(Wake why, LogNumber) override {
     switch (why) {
-      case Wake::on_log_advanced:
+      case Wake::advanced:
       case Wake::completed: return advance();
       case Wake::deadline: return finish(ErrorCode::request_timed_out);
       case Wake::stopping: return finish(ErrorCode::not_leader_or_follower);

@@ -14,7 +14,7 @@ class ProducerIdManager::BlockRequest final : public Parked {
     const auto* block = std::get_if<ProducerIdBlock>(&response.what);
     const bool given = response.error == ErrorCode::none && block != nullptr && block->count > 0;
     if (given) ids_.blocks_.push_back(*block);
-    ids_.end_request(services_, given ? Wake::on_log_advanced : Wake::deadline);
+    ids_.end_request(services_, given ? Wake::advanced : Wake::deadline);
     return true;
   }
 

@@ -191,7 +191,7 @@ void FetchSessions::on_log_advanced(LogNumber log) {
     session.advanced.push_back(watcher.item);
     waking.push_back(session.parked);
   }
-  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::on_log_advanced);
+  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::advanced);
   waking_ = std::move(waking);
 }
 
@@ -208,7 +208,7 @@ void FetchSessions::image_changed() {
     }
     if (session->advanced.size() > advanced) waking.push_back(session->parked);
   }
-  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::on_log_advanced);
+  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::advanced);
 }
 
 }  // namespace ottla

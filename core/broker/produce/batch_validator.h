@@ -1,8 +1,8 @@
 // Validates a producer's batch against the format and the topic's configuration before it is appended, and recompresses
 // it if compression.type requires that. That takes one pass over the bytes for the checksum and one over the records.
 //
-// The loop does this only for small batches. One that decompresses to more than limits::kInlineUncompressedMax, or has
-// more than kInlineConvertedMax to be recompressed, goes to a job, which has a validator of its own.
+// The event loop does this only for small batches. One that decompresses to more than limits::kInlineUncompressedMax,
+// or has more than kInlineConvertedMax to be recompressed, goes to a job, which has a validator of its own.
 #pragma once
 
 #include <optional>
@@ -31,7 +31,7 @@ struct BatchToValidate {
 struct BatchValidationError {
   ErrorCode code = ErrorCode::none;
   std::string_view message;
-  std::vector<BatchError> records;    // the records at fault; empty where the batch as a whole is
+  std::vector<BatchError> records;        // the records at fault; empty where the batch as a whole is
   bool too_large_for_event_loop = false;  // not refused: a job has to validate the batch
 };
 
@@ -43,7 +43,8 @@ class BatchValidator {
   Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where);
 
  private:
-  BatchValidationError find_error(const BatchView& batch, const AppendConstraints& rules, BatchError refusal, Where where);
+  BatchValidationError find_error(const BatchView& batch, const AppendConstraints& rules, BatchError refusal,
+                                  Where where);
   Result<Bytes, BatchValidationError> convert(const BatchView& batch, const TopicLogConfig& rules);
 
   DecompressionScratch scratch_;
