@@ -140,7 +140,7 @@ IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& di
 
 // Swaps and replacement notes have their own functions. All other leftovers are unlinked: a new file counts only under
 // its final name, and a file that is to be deleted left the log before it got its name.
-LoadResult<> settle(const Leftover& leftover, const PartitionDirectory& directory, PartitionFiles& files) {
+LoadResult<> resolve_leftover(const Leftover& leftover, const PartitionDirectory& directory, PartitionFiles& files) {
   const OffsetFileName& name = leftover.name;
   if (is_finished_swap(leftover)) return finish_swap(name.base, directory, files);
   if (name.state == kSwapSuffix && name.suffix == kIndexSuffix)

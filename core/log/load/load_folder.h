@@ -38,6 +38,6 @@ struct PartitionListing {
 
 IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& directory);
 // Removes a leftover or finishes what it was for, and corrects `files` to match. Names are not synced afterwards.
-LoadResult<> settle(const Leftover& leftover, const PartitionDirectory& directory, PartitionFiles& files);
+LoadResult<> resolve_leftover(const Leftover& leftover, const PartitionDirectory& directory, PartitionFiles& files);
 
 }  // namespace ottla

@@ -28,7 +28,7 @@ Job::Step LoadJob::step() {
   const Next next = [&] {
     switch (phase_) {
       case Phase::prepare: return prepare();
-      case Phase::settle: return settle();
+      case Phase::resolve_leftover: return resolve_leftover();
       case Phase::plan: return plan();
       case Phase::replay: return replay();
       case Phase::change: return change();
@@ -56,17 +56,17 @@ LoadJob::Next LoadJob::prepare() {
   }
   OTTLA_TRY(listing_, list_partition_directory(directory_));
   // While the log is loaded, leftovers are compaction's, which cleans up after itself.
-  return input_.known.has_value() || listing_.leftovers.empty() ? Phase::plan : Phase::settle;
+  return input_.known.has_value() || listing_.leftovers.empty() ? Phase::plan : Phase::resolve_leftover;
 }
 
-LoadJob::Next LoadJob::settle() {
+LoadJob::Next LoadJob::resolve_leftover() {
   if (listing_.leftovers.empty()) {
     OTTLA_TRY_DONE(directory_.sync());
     return Phase::plan;
   }
-  OTTLA_TRY_DONE(ottla::settle(listing_.leftovers.front(), directory_, listing_.files));
+  OTTLA_TRY_DONE(ottla::resolve_leftover(listing_.leftovers.front(), directory_, listing_.files));
   listing_.leftovers.erase(listing_.leftovers.begin());
-  return Phase::settle;
+  return Phase::resolve_leftover;
 }
 
 LoadJob::Next LoadJob::plan() {

@@ -82,10 +82,10 @@ class LoadJob final : public Job {
   [[nodiscard]] Output& output() { return read_.log; }
 
  private:
-  enum class Phase : uint8_t { prepare, settle, plan, replay, change, over };
+  enum class Phase : uint8_t { prepare, resolve_leftover, plan, replay, change, over };
   using Next = LoadResult<Phase>;  // the phase that the next step is in
   Next prepare();
-  Next settle();
+  Next resolve_leftover();
   Next plan();
   Next replay();
   Next change();
