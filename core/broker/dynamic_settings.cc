@@ -8,7 +8,7 @@ namespace ottla {
 namespace {
 
 void warn_if_overridden(const SettingValues& node, std::string_view name, std::string_view value, LogSink& sink) {
-  if (!is_shared_setting(name)) return;
+  if (!is_cluster_wide_setting(name)) return;
   const auto own = node.values_from(ConfigSource::static_broker);
   const auto at = own.find(name);
   if (at == own.end() || at->second == value) return;

@@ -66,7 +66,7 @@ ApiError check_consistency(const ConfigResource& resource, const SettingValues& 
 ApiError check_shared(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
   if (resource.type != ConfigResource::Type::broker) return {};
   for (const auto& [name, value] : changes) {
-    if (!is_shared_setting(name)) continue;
+    if (!is_cluster_wide_setting(name)) continue;
     if (value && !resource.name.empty()) {
       return {ErrorCode::invalid_config,
               name + " has one value for the whole cluster. Set it for all brokers, or for a topic."};
@@ -100,7 +100,7 @@ void change_policies(Operation& operation, const ConfigResource& resource, const
   if (resource.type != ConfigResource::Type::broker || !resource.name.empty()) return;
   const DurabilityPolicies before = operation.policies;
   for (const auto& [name, value] : changes) {
-    if (value && is_shared_setting(name)) operation.policies.set(name, *value);
+    if (value && is_cluster_wide_setting(name)) operation.policies.set(name, *value);
   }
   if (before.of(nullptr) == operation.policies.of(nullptr)) return;
   operation.image.for_each_topic([&](const TopicImage& topic) {
@@ -119,23 +119,23 @@ void change_policies(Operation& operation, const ConfigResource& resource, const
 }  // namespace
 
 bool must_stay_set(const Operation& operation, const ConfigResource& resource, std::string_view name) {
-  return resource.type == ConfigResource::Type::broker && resource.name.empty() && is_shared_setting(name) &&
+  return resource.type == ConfigResource::Type::broker && resource.name.empty() && is_cluster_wide_setting(name) &&
          operation.image.brokers().size() > 1;
 }
 
-void write_shared_settings(Operation& operation) {
+void write_cluster_wide_settings(Operation& operation) {
   for (const ConfigResource& resource : operation.image.config_resources(ConfigResource::Type::broker)) {
     if (resource.name.empty()) continue;
     ConfigChanges removed;
     for (const auto& [name, value] : *operation.image.configs(resource)) {
-      if (is_shared_setting(name)) removed.emplace(name, std::nullopt);
+      if (is_cluster_wide_setting(name)) removed.emplace(name, std::nullopt);
     }
     add_changes(operation, resource, removed);
   }
   const ConfigResource all{ConfigResource::Type::broker, {}};
   const ConfigMap* there = operation.image.configs(all);
   ConfigChanges missing;
-  for (const std::string_view name : shared_settings()) {
+  for (const std::string_view name : cluster_wide_settings()) {
     if (there != nullptr && there->contains(name)) continue;
     missing.emplace(name, operation.node.describe(*find_setting(SettingScope::node, name)).value);
   }

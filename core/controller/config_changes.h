@@ -26,7 +26,7 @@ void add_changes(Operation& operation, const ConfigResource& resource, const Con
 
 // Several brokers need one value of each shared setting (core/replica/durability_policy.h). Sets those that the image
 // lacks, to the values of this node, and removes those of single brokers.
-void write_shared_settings(Operation& operation);
+void write_cluster_wide_settings(Operation& operation);
 // Whether the setting is shared, and has to stay when a request returns others to their defaults.
 bool must_stay_set(const Operation& operation, const ConfigResource& resource, std::string_view name);
 

@@ -145,7 +145,7 @@ ControllerResult bootstrap(const OperationContext& context) {
 ControllerResult upgrade(const OperationContext& context) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
-  if (context.image.brokers().size() > 1) write_shared_settings(operation);
+  if (context.image.brokers().size() > 1) write_cluster_wide_settings(operation);
   if (context.admin != nullptr) operations::make_secure(operation, *context.admin);
   return {std::move(operation.records), {}};
 }

@@ -17,9 +17,9 @@ constexpr std::string_view kOfTopics[] = {settings::kFlushMessages.name, setting
 
 }  // namespace
 
-std::span<const std::string_view> shared_settings() { return kShared; }
+std::span<const std::string_view> cluster_wide_settings() { return kShared; }
 
-bool is_shared_setting(std::string_view node_setting) {
+bool is_cluster_wide_setting(std::string_view node_setting) {
   return std::ranges::find(kShared, node_setting) != std::end(kShared);
 }
 

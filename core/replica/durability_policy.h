@@ -16,8 +16,8 @@
 namespace ottla {
 
 // The names of the shared settings of nodes.
-std::span<const std::string_view> shared_settings();
-bool is_shared_setting(std::string_view node_setting);
+std::span<const std::string_view> cluster_wide_settings();
+bool is_cluster_wide_setting(std::string_view node_setting);
 
 struct DurabilityPolicy {
   int64_t min_isr = 1;            // min.insync.replicas

@@ -116,7 +116,7 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
       before == nullptr && !operation.image.brokers().empty() && operation.image.feature(kSecure) != 0;
   broker.admitted = request.is_invited || is_new_member ? broker.epoch : before == nullptr ? 0 : before->admitted;
   add_broker(broker, operation.records);
-  if (before == nullptr && !operation.image.brokers().empty()) write_shared_settings(operation);
+  if (before == nullptr && !operation.image.brokers().empty()) write_cluster_wide_settings(operation);
   response.what = BrokerRegistered{broker.id, broker.epoch};
 }
 
