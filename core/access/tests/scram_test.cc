@@ -9,9 +9,9 @@ namespace {
 
 using Outcome = SaslStep::Outcome;
 
-class Repeating final : public Entropy {
+class ConstantEntropy final : public Entropy {
  public:
-  explicit Repeating(uint8_t byte) : byte_(byte) {}
+  explicit ConstantEntropy(uint8_t byte) : byte_(byte) {}
   void fill(std::span<uint8_t> out) override { std::ranges::fill(out, byte_); }
 
  private:
@@ -47,8 +47,8 @@ class ScramTest : public testing::TestWithParam<ScramMechanism> {
     return server.evaluate(second.response);
   }
 
-  Repeating zeros_{0};
-  Repeating ones_{1};
+  ConstantEntropy zeros_{0};
+  ConstantEntropy ones_{1};
 };
 
 TEST_P(ScramTest, accepts_only_the_correct_password) {
@@ -84,7 +84,7 @@ TEST_P(ScramTest, refuses_malformed_and_replayed_messages) {
   ScramClient client = this->client("al,ice", "pencil");
   ScramServer server = this->server();
   const std::string last = client.evaluate(server.evaluate(client.begin()).response).response;
-  ones_ = Repeating(2);  // another exchange has another nonce
+  ones_ = ConstantEntropy(2);  // another exchange has another nonce
   ScramServer later = this->server();
   (void)later.evaluate(this->client("al,ice", "pencil").begin());
   EXPECT_EQ(later.evaluate(last).why, "the nonce of another exchange");
@@ -103,8 +103,8 @@ INSTANTIATE_TEST_SUITE_P(Mechanisms, ScramTest, testing::Values(ScramMechanism::
 
 // The messages of one exchange, as another implementation has computed them.
 TEST(Scram, matches_another_implementation) {
-  Repeating zeros(0);
-  Repeating ones(1);
+  ConstantEntropy zeros(0);
+  ConstantEntropy ones(1);
   ScramClient client(ScramMechanism::sha512, "al,ice", "pencil", zeros);
   ScramServer server(
       ScramMechanism::sha512, [](auto) { return credential_of(ScramMechanism::sha512, "pencil"); }, "", ones);

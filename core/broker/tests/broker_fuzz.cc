@@ -60,7 +60,7 @@ class FuzzHarness {
     for (const ConnectionId id : clients_) {
       if (id != ConnectionId()) host_.disconnect(id);
     }
-    host_.leap(Duration::from_s(10));
+    host_.jump_clock(Duration::from_s(10));
     const ConnectionId client = host_.connect();
     const auto& response = host_.call<wire::DescribeClusterResponse>(client, wire::DescribeClusterRequest(), 0);
     OTTLA_ASSERT(response.error_code == 0, response.error_code);
@@ -78,7 +78,7 @@ class FuzzHarness {
         client = ConnectionId();
         return;
       case 1: return host_.send_raw(client, script.take(script.next()));
-      case 2: return host_.leap(Duration::from_ms(int64_t{1} << script.next() % 24));
+      case 2: return host_.jump_clock(Duration::from_ms(int64_t{1} << script.next() % 24));
       case 3:
         host_.jobs_run = !host_.jobs_run;
         host_.run_jobs();

@@ -139,7 +139,7 @@ void BrokerHost::pass(Duration time) {
   }
 }
 
-void BrokerHost::leap(Duration time) {
+void BrokerHost::jump_clock(Duration time) {
   now_ = now_ + time;
   wall_ = wall_ + time;
   settle();
@@ -188,7 +188,7 @@ bool BrokerHost::exchange(ConnectionId id, BytesView frame, Duration timeout) {
   clients_.at(id).received.clear();
   send_raw(id, frame);
   const Duration step = std::max(timeout / 100, Duration::from_ms(1));
-  for (Duration waited; !has_response(id) && !closed(id) && waited < timeout; waited = waited + step) leap(step);
+  for (Duration waited; !has_response(id) && !closed(id) && waited < timeout; waited = waited + step) jump_clock(step);
   const bool responded = has_response(id);
   clients_.at(id).received.clear();
   return responded;

@@ -113,7 +113,7 @@ TEST(Hostile, an_unfinished_request_does_not_disturb_other_clients) {
   }
   expect_alive(host, bystander);
   // In the end this connection is closed for being idle.
-  host.leap(Duration::from_s(601));
+  host.jump_clock(Duration::from_s(601));
   for (const ConnectionId id : waiting) EXPECT_TRUE(host.closed(id));
   EXPECT_TRUE(host.closed(bystander));
 }
