@@ -10,15 +10,15 @@ namespace ottla::log_testing {
 
 void CompactedLog::send(int64_t id, const std::vector<std::string>& values, bool transactional) {
   int32_t& sequence = sequences_[id];
-  const auto appended = world.append(log(), values, producing(id, sequence, transactional));
+  const auto appended = world.append(log(), values, producer_fields(id, sequence, transactional));
   EXPECT_FALSE(appended.duplicate);
   last_sent_[id] = {values, sequence, appended.first_offset};
   sequence += static_cast<int32_t>(values.size());
 }
 
-void CompactedLog::expect_producers_go_on() {
+void CompactedLog::expect_producers_continue() {
   for (const auto& [id, last] : last_sent_) {
-    const auto again = world.append(log(), last.values, producing(id, last.sequence, false));
+    const auto again = world.append(log(), last.values, producer_fields(id, last.sequence, false));
     EXPECT_TRUE(again.duplicate) << "producer " << id;
     EXPECT_EQ(again.first_offset, last.offset) << "producer " << id;
   }
@@ -32,7 +32,7 @@ void CompactedLog::compact(Duration after) {
   const uint64_t passes = compactor_->passes_count();
   for (int tick = 0; tick < 60 && compactor_->passes_count() == passes && world.disk.has_power(); ++tick) {
     compactor_->tick({&candidate, 1}, world.wall, world.now);
-    world.settle();
+    world.run_until_idle();
   }
 }
 
@@ -128,7 +128,7 @@ void write_transactions(CompactedLog& one) {
   }
   ASSERT_TRUE(one.log().roll().ok());
   one.put({"last=one"});
-  one.world.settle();
+  one.world.run_until_idle();
 }
 
 ByKey after_write_transactions() {

@@ -37,10 +37,10 @@ class CompactedLog {
 
   explicit CompactedLog(uint64_t seed = 1, const LogSettings& settings = CompactedLog::settings())
       : world(seed, settings), entropy_(seed) {
-    world.other_owner = [this](JobId id, Job& job) { return compactor_->completed(id, job, world.now); };
+    world.external_job_handler = [this](JobId id, Job& job) { return compactor_->completed(id, job, world.now); };
     begin();
     world.create();
-    world.settle();
+    world.run_until_idle();
   }
 
   void begin() {
@@ -59,7 +59,7 @@ class CompactedLog {
     world.end_transaction(log(), commit, ProducerId(id), ProducerEpoch(0));
   }
   // Every producer repeats its last batch, which must be recognized, and then sends its next one.
-  void expect_producers_go_on();
+  void expect_producers_continue();
 
   // Lets time pass, then compacts all closed segments.
   void compact(Duration after = Duration());
@@ -72,10 +72,10 @@ class CompactedLog {
     changed.segment_size_max = size;
     world.set_settings(changed);
   }
-  void pass_a_minute() {
+  void advance_one_minute() {
     world.now = world.now + Duration::from_s(61);
     world.directory().tick(world.now, world.wall);
-    world.settle();
+    world.run_until_idle();
   }
 
   // The newest committed value of each key.
@@ -86,12 +86,12 @@ class CompactedLog {
   LogWorld world;
 
  private:
-  struct Sent {
+  struct SentBatch {
     std::vector<std::string> values;
     int32_t sequence = 0;
     Offset offset;
   };
-  static Producing producing(int64_t id, int32_t sequence, bool transactional) {
+  static ProducerFields producer_fields(int64_t id, int32_t sequence, bool transactional) {
     return {.id = ProducerId(id),
             .epoch = ProducerEpoch(0),
             .sequence = Sequence(sequence),
@@ -105,7 +105,7 @@ class CompactedLog {
   sim::SeededEntropy entropy_;
   std::unique_ptr<Compactor> compactor_;
   std::map<int64_t, int32_t> sequences_;
-  std::map<int64_t, Sent> last_sent_;
+  std::map<int64_t, SentBatch> last_sent_;
 };
 
 // Writes transactions that end either way, within a segment and across several; idempotent batches; and records without

@@ -21,13 +21,13 @@ TEST(CompactorLeftovers, unlinks_originals_when_their_delay_is_over) {
   CompactedLog one(1, settings);
   write_transactions(one);
   one.merge_up_to(100'000);
-  one.pass_a_minute();
+  one.advance_one_minute();
   const size_t files = count_segments(one.world);
   one.compact();
   ASSERT_GT(one.log().pending_deletion_count(), 0U);
-  one.pass_a_minute();
+  one.advance_one_minute();
   EXPECT_EQ(count_segments(one.world), files) << "61 of 90 seconds";
-  one.pass_a_minute();
+  one.advance_one_minute();
   EXPECT_EQ(one.log().pending_deletion_count(), 0U);
   EXPECT_EQ(count_segments(one.world), one.log().segment_count());
   EXPECT_EQ(one.committed(), after_write_transactions());
@@ -47,7 +47,7 @@ TEST(CompactorLeftovers, a_shutdown_unlinks_originals_before_their_delay_is_over
   EXPECT_EQ(count_segments(one.world), segments);
   EXPECT_EQ(one.committed(), after_write_transactions());
   EXPECT_EQ(one.log().segment_count(), segments);
-  one.expect_producers_go_on();
+  one.expect_producers_continue();
 }
 
 // Runs `work` again and again, and cuts the power after its first change to the disk, its second, and so on. After each
@@ -69,7 +69,7 @@ int lose_power_everywhere(const LogSettings& settings, Prepare prepare, Work wor
       // A second crash finds what the first startup left.
       one.world.crash();
       EXPECT_EQ(one.committed(), before) << one.world.disk.history();
-      one.expect_producers_go_on();
+      one.expect_producers_continue();
       if (::testing::Test::HasFailure()) return power_losses;
       if (done) break;
       ++power_losses;
@@ -90,7 +90,7 @@ TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_a_shutdown_unlinks_
         [&](CompactedLog& one) {
           write_transactions(one);
           one.merge_up_to(4000);
-          for (int i = 0; i < minutes; ++i) one.pass_a_minute();
+          for (int i = 0; i < minutes; ++i) one.advance_one_minute();
         },
         [](CompactedLog& one) {
           one.compact();
@@ -112,8 +112,8 @@ TEST(Retention, loses_nothing_in_a_power_loss_before_the_log_start_is_checkpoint
   const auto write = [](CompactedLog& one) {
     // Every key is written again above the segments that go.
     for (int i = 0; i < 40; ++i) one.send(i % 2, {"k" + std::to_string(i % 4) + "=" + std::to_string(i)}, false);
-    one.world.settle();
-    one.pass_a_minute();
+    one.world.run_until_idle();
+    one.advance_one_minute();
   };
   const auto release_segments = [](CompactedLog& one) {
     ASSERT_TRUE(one.log().raise_log_start(Offset(31)).ok());
@@ -121,7 +121,7 @@ TEST(Retention, loses_nothing_in_a_power_loss_before_the_log_start_is_checkpoint
     // This unlinks the files, and no checkpoint knows the new log start yet.
     one.log().seal(one.world.now, false);
     one.world.run_jobs();
-    one.pass_a_minute();
+    one.advance_one_minute();
   };
   const int power_losses = lose_power_everywhere(settings, write, release_segments);
   std::printf("%d power losses\n", power_losses);

@@ -32,7 +32,7 @@ class CompactorWorld {
   explicit CompactorWorld(uint64_t seed, const LogSettings& settings = compacted())
       : world(seed, settings), entropy_(seed), prng_(seed) {
     world.create();
-    world.settle();
+    world.run_until_idle();
     begin();
   }
 
@@ -73,7 +73,7 @@ class CompactorWorld {
   }
 
   // Runs the jobs of the compactor and the directory, and sync rounds, until nothing is left to do.
-  void settle() {
+  void run_until_idle() {
     for (int turn = 0; turn < 200; ++turn) {
       while (world.jobs.count() > 0) {
         auto done = world.jobs.step();
@@ -92,11 +92,11 @@ class CompactorWorld {
     const uint64_t passes = compactor->passes_count();
     for (int tick = 0; tick < 60 && compactor->passes_count() == passes && world.disk.has_power(); ++tick) {
       compactor->tick({&candidate, 1}, world.wall, world.now);
-      settle();
+      run_until_idle();
     }
     world.now = world.now + Duration::from_s(61);
     world.directory().tick(world.now, world.wall);
-    settle();
+    run_until_idle();
   }
 
   Values newest() {
@@ -143,7 +143,7 @@ class CompactorWorld {
 TEST(Compactor, compacts_a_log_without_changing_its_values) {
   CompactorWorld one(1);
   one.put_many(500, 20);
-  one.settle();
+  one.run_until_idle();
   const int64_t size = one.log().size();
   one.compact();
   EXPECT_EQ(one.compactor->passes_count(), 1U);
@@ -155,7 +155,7 @@ TEST(Compactor, compacts_a_log_without_changing_its_values) {
 TEST(Compactor, remembers_compacted_ends_over_a_clean_shutdown_but_not_over_a_crash) {
   CompactorWorld one(1);
   one.put_many(500, 20);
-  one.settle();
+  one.run_until_idle();
   one.compact();
   const Offset compacted = one.compactor->compacted_end({"t", PartitionIndex(0)});
   ASSERT_GT(compacted, Offset(0));
@@ -174,7 +174,7 @@ TEST(Compactor, remembers_compacted_ends_over_a_clean_shutdown_but_not_over_a_cr
 TEST(Compactor, forgets_compacted_ends_over_a_crash_even_if_a_clean_shutdown_follows) {
   CompactorWorld one(1);
   one.put_many(500, 20);
-  one.settle();
+  one.run_until_idle();
   one.compact();
   const TopicPartition partition{"t", PartitionIndex(0)};
   ASSERT_GT(one.compactor->compacted_end(partition), Offset(0));
@@ -190,7 +190,7 @@ TEST(Compactor, forgets_compacted_ends_over_a_crash_even_if_a_clean_shutdown_fol
 TEST(Compactor, ignores_a_damaged_checkpoint) {
   CompactorWorld one(1);
   one.put_many(500, 20);
-  one.settle();
+  one.run_until_idle();
   one.compact();
   const TopicPartition partition{"t", PartitionIndex(0)};
   const Offset compacted = one.compactor->compacted_end(partition);
@@ -228,12 +228,12 @@ TEST(Compactor, ignores_a_damaged_checkpoint) {
 TEST(Compactor, drops_its_result_when_the_log_was_truncated_meanwhile) {
   CompactorWorld one(1);
   one.put_many(300, 20);
-  one.settle();
+  one.run_until_idle();
   const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, one.log().log_end()};
   one.compactor->tick({&candidate, 1}, one.world.wall, one.world.now);
   ASSERT_TRUE(one.compactor->compacting());
   ASSERT_TRUE(one.log().truncate_to(Offset(40)).ok());
-  one.settle();
+  one.run_until_idle();
   EXPECT_EQ(one.compactor->passes_count(), 0U);
   EXPECT_EQ(one.log().log_end(), Offset(40));
   (void)one.newest();
@@ -246,10 +246,10 @@ TEST(Compactor, loses_nothing_in_a_power_loss_at_any_point) {
     for (uint64_t changes = 0;; ++changes) {
       CompactorWorld one(seed * 1000 + changes);
       one.put_many(120, 12);
-      one.settle();
+      one.run_until_idle();
       one.compact();
       one.put_many(60, 12);
-      one.settle();
+      one.run_until_idle();
       one.world.wall = one.world.wall + Duration::from_s(2);
       one.world.disk.cut_power_after(changes);
       one.compact();
@@ -275,10 +275,10 @@ TEST(RetentionOfALog, removes_expired_segments_and_their_files) {
   settings.retention_ms = 5000;
   CompactorWorld one(1, settings);
   one.put_many(100, 10);
-  one.settle();
+  one.run_until_idle();
   one.world.wall = one.world.wall + Duration::from_s(4);
   one.put_many(100, 10);
-  one.settle();
+  one.run_until_idle();
   const size_t before = one.log().segment_count();
   one.world.wall = one.world.wall + Duration::from_s(2);
   const auto released = apply_retention(one.log(), one.log().log_end(), one.world.wall, one.world.now, one.world.marks);
@@ -304,7 +304,7 @@ TEST(RetentionOfALog, removes_expired_segments_and_their_files) {
 TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
   CompactorWorld one(1);
   one.put_many(400, 20);
-  one.settle();
+  one.run_until_idle();
   const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, one.log().log_end()};
   const double rate = 2000;
   const Instant began = one.world.now;
@@ -312,7 +312,7 @@ TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
   for (int turn = 0; turn < 10'000 && !is_done(); ++turn) {
     one.compactor->resume(rate, one.world.now);
     one.compactor->tick({&candidate, 1}, one.world.wall, one.world.now);
-    one.settle();
+    one.run_until_idle();
     if (one.compactor->next_deadline() != Instant::never()) one.world.now = one.compactor->next_deadline();
   }
   ASSERT_TRUE(is_done());

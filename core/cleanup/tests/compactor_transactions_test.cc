@@ -37,7 +37,7 @@ TEST(CompactorTransactions, keeps_markers_until_their_horizon_and_then_drops_the
     one.put({"last=one"});
     ASSERT_TRUE(one.log().roll().ok());
     one.put({"last=one"});
-    one.world.settle();
+    one.world.run_until_idle();
   };
   add();
   one.compact();
@@ -66,13 +66,13 @@ TEST(CompactorTransactions, leaves_an_open_transaction_and_everything_above_it_a
   for (int i = 0; i < 30; ++i) one.put({"a=above", "b=above"});
   ASSERT_TRUE(one.log().roll().ok());
   one.put({"a=last"});
-  one.world.settle();
+  one.world.run_until_idle();
   const auto before = one.world.read(one.log(), open).values;
   one.compact();
   EXPECT_EQ(one.world.read(one.log(), open).values, before);
   EXPECT_EQ(one.world.read(one.log(), Offset(0)).values.size(), before.size() + 1) << "a=2 is the newest below it";
   one.end_transaction(2, false);
-  one.world.settle();
+  one.world.run_until_idle();
   one.compact();
   EXPECT_EQ(one.committed(), (ByKey{{"a", "last"}, {"b", "above"}}));
 }
@@ -83,7 +83,7 @@ TEST(CompactorTransactions, keeps_the_last_batch_of_producers_through_shutdowns_
     CompactedLog one;
     write_transactions(one);
     one.compact();
-    one.pass_a_minute();
+    one.advance_one_minute();
     EXPECT_GT(one.world.marks.count(Mark::segments_compacted), 0U);
     if (how == 1) one.world.restart();
     if (how == 2) one.world.crash();
@@ -97,7 +97,7 @@ TEST(CompactorTransactions, keeps_the_last_batch_of_producers_through_shutdowns_
       one.world.kill();
     }
     one.ready();
-    one.expect_producers_go_on();
+    one.expect_producers_continue();
   }
 }
 

@@ -18,11 +18,11 @@ TEST(CompactorTruncation, a_truncation_unlinks_waiting_originals_before_new_segm
       ASSERT_TRUE(one.log().roll().ok());
     }
   }
-  one.world.settle();
+  one.world.run_until_idle();
   one.compact();
   ASSERT_GT(one.log().pending_deletion_count(), 0U);
   one.world.truncate(one.log(), Offset(5));
-  one.world.settle();
+  one.world.run_until_idle();
   ASSERT_EQ(text(one.log().state()), "ready");
   // A follower fetches the same batches again, and its segments begin where the old ones did.
   for (const int64_t base : {3, 6}) {
@@ -32,9 +32,9 @@ TEST(CompactorTruncation, a_truncation_unlinks_waiting_originals_before_new_segm
     }
   }
   for (int i = 0; i < 3; ++i) one.put({"k=acknowledged " + std::to_string(i)});
-  one.world.settle();
+  one.world.run_until_idle();
   const auto before = one.world.read(one.log()).values;
-  for (int i = 0; i < 3; ++i) one.pass_a_minute();
+  for (int i = 0; i < 3; ++i) one.advance_one_minute();
   one.world.restart();
   EXPECT_EQ(one.world.read(one.ready()).values, before);
 }
@@ -45,7 +45,7 @@ TEST(CompactorTruncation, a_partition_recreated_waits_for_the_pass_over_the_old_
     SCOPED_TRACE(steps);
     CompactedLog one(static_cast<uint64_t>(steps));
     for (int i = 0; i < 200; ++i) one.put({"k" + std::to_string(i % 10) + "=" + std::to_string(i)});
-    one.world.settle();
+    one.world.run_until_idle();
     if (!one.begin_pass(steps)) break;
     ASSERT_TRUE(one.world.directory().remove(kPartition).ok());
     const auto make = [&] {
@@ -60,7 +60,7 @@ TEST(CompactorTruncation, a_partition_recreated_waits_for_the_pass_over_the_old_
     }
     ASSERT_TRUE(made.ok());
     for (int i = 0; i < 5; ++i) one.put({"x=" + std::to_string(i)});
-    one.world.settle();
+    one.world.run_until_idle();
     one.world.crash();
     EXPECT_EQ(one.world.read(one.ready()).values.size(), 5U) << one.log().failure_reason();
   }
@@ -75,7 +75,7 @@ TEST(CompactorTruncation, unsynced_records_supersede_nothing) {
     SCOPED_TRACE(seed);
     CompactedLog one(seed, settings);
     one.put({"kept=1"});
-    one.world.settle();
+    one.world.run_until_idle();
     for (int i = 0; i < 60; ++i)
       one.put({(i == 50 ? "kept=2" : "k" + std::to_string(i % 10) + "=" + std::to_string(i))});
     one.begin_pass(static_cast<int>(seed % 40));
@@ -90,7 +90,7 @@ TEST(CompactorTruncation, a_log_truncated_before_the_first_tick_after_a_restart_
   CompactedLog one;
   one.put({"victim=alive"});
   for (int i = 0; i < 150; ++i) one.put({"k" + std::to_string(i) + "=" + std::to_string(i)});
-  one.world.settle();
+  one.world.run_until_idle();
   one.compact();
   const Offset compacted = one.compacted_end();
   ASSERT_GT(compacted, Offset(60));
@@ -98,11 +98,11 @@ TEST(CompactorTruncation, a_log_truncated_before_the_first_tick_after_a_restart_
   one.ready();
   ASSERT_EQ(one.compacted_end(), compacted);
   one.world.truncate(one.log(), Offset(60));
-  one.world.settle();
+  one.world.run_until_idle();
   ASSERT_EQ(one.log().log_end(), Offset(60));
   one.put({"victim=-"});
   while (one.log().log_end() < compacted + 100) one.put({"z" + std::to_string(one.log().log_end().value()) + "=1"});
-  one.world.settle();
+  one.world.run_until_idle();
   one.compact();
   for (const auto& [offset, value] : one.world.read(one.log()).values) EXPECT_NE(value, "victim=alive") << offset;
 }

@@ -76,18 +76,18 @@ void write_and_compact(LogWorld& world, Log& log) {
   world.append(log, {"k0=new", "k1=new", "k2=-"});
   ASSERT_TRUE(log.roll().ok());
   world.append(log, {"k3=active"});
-  world.settle();
+  world.run_until_idle();
 
   sim::SeededEntropy entropy(1);
   Compactor compactor(world.directory(), world.jobs, entropy, {});
-  world.other_owner = [&](JobId id, Job& job) { return compactor.completed(id, job, world.now); };
+  world.external_job_handler = [&](JobId id, Job& job) { return compactor.completed(id, job, world.now); };
   const Compactor::Candidate candidate{log.partition(), log.log_end()};
   const int64_t size = log.size();
   for (int tick = 0; tick < 60 && compactor.passes_count() == 0; ++tick) {
     compactor.tick({&candidate, 1}, world.wall, world.now);
-    world.settle();
+    world.run_until_idle();
   }
-  world.other_owner = nullptr;
+  world.external_job_handler = nullptr;
   ASSERT_EQ(compactor.passes_count(), 1U);
   ASSERT_LT(log.size(), size);
 }

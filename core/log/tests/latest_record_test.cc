@@ -65,7 +65,7 @@ TEST(LatestRecord, equals_the_result_of_a_full_scan) {
       world.append(*log, std::vector<std::string>(records, std::string(prng.below(60), 'x')));
       times.insert(times.end(), records, now);
     }
-    world.settle();
+    world.run_until_idle();
     if (prng.chance(1, 2)) {
       world.restart();
       log = &world.ready();

@@ -21,7 +21,7 @@ class CrashRun {
  public:
   explicit CrashRun(uint64_t seed) : prng_(seed), world_(prng_.next(), draw_settings(prng_)) {
     world_.create();
-    world_.settle();
+    world_.run_until_idle();
   }
 
   void run(int operation_count) {
@@ -47,13 +47,13 @@ class CrashRun {
       case 1: return truncate();
       case 2: return restart();
       case 3: return kill();
-      case 4: return fail_something();
+      case 4: return inject_fault();
       case 5:
         world_.now = world_.now + Duration::from_s(61);
         world_.directory().tick(world_.now, world_.wall);
         return;
       case 6: return check_reads();
-      case 7: world_.settle(); return learn_durable();
+      case 7: world_.run_until_idle(); return update_durable_end();
       case 8:
       case 9:
       case 10: return some_job_steps();
@@ -77,10 +77,10 @@ class CrashRun {
     ASSERT_EQ(appended->first_offset.value(), model_.log_end);
     for (const std::string& value : values) model_.values[model_.log_end++] = value;
     if (prng_.chance(1, 3)) world_.directory().sync();
-    learn_durable();
+    update_durable_end();
   }
 
-  void learn_durable() {
+  void update_durable_end() {
     if (log().state() != LogState::ready) return;
     model_.durable_end = std::max(model_.durable_end, log().durable_end().value());
     ASSERT_LE(model_.durable_end, model_.log_end);
@@ -91,7 +91,7 @@ class CrashRun {
       auto done = world_.jobs.step(prng_.below(world_.jobs.count()));
       if (done) world_.directory().completed(done->first, std::move(done->second));
     }
-    learn_durable();
+    update_durable_end();
   }
 
   void truncate() {
@@ -123,7 +123,7 @@ class CrashRun {
     model_.values.erase(model_.values.lower_bound(end), model_.values.end());
   }
 
-  void fail_something() {
+  void inject_fault() {
     static constexpr IoOperation kOperations[] = {IoOperation::write, IoOperation::sync, IoOperation::truncate,
                                                   IoOperation::create, IoOperation::rename};
     world_.disk.faults().add({.operation = kOperations[prng_.below(5)], .nth = 1 + prng_.below(3)});
@@ -132,9 +132,9 @@ class CrashRun {
   void restart() {
     world_.disk.faults().clear();
     if (log().state() == LogState::offline) return kill();
-    world_.settle();
+    world_.run_until_idle();
     if (log().state() == LogState::offline) return kill();
-    if (log().state() == LogState::ready) learn_durable();
+    if (log().state() == LogState::ready) update_durable_end();
     world_.restart();
     recovered(false);
   }
@@ -185,8 +185,8 @@ class CrashRun {
     // After a failed sync the cache may have forgotten bytes above the synced end. Readers may notice before the log
     // does.
     if (world_.disk.faults().hit_count() != faults_at_crash_) {
-      world_.settle();
-      learn_durable();
+      world_.run_until_idle();
+      update_durable_end();
     }
     if (log().state() != LogState::ready) return;
     const auto all = world_.read(log());

@@ -34,9 +34,9 @@ TEST(LogDirectory, keeps_few_files_open_however_many_partitions_write) {
   LogWorld world(3, {}, options, {.files_open_max = 200});
   for (int i = 0; i < 500; ++i) {
     world.append(world.create("t", i), {"a"});
-    if (i % 50 == 49) world.settle();
+    if (i % 50 == 49) world.run_until_idle();
   }
-  world.settle();
+  world.run_until_idle();
   EXPECT_LE(world.directory().files.open_count(), 16U);
   for (int i = 0; i < 500; ++i) EXPECT_EQ(world.read(world.ready("t", i)).values.size(), 1U);
 }
@@ -45,7 +45,7 @@ TEST(LogDirectory, a_sync_round_covers_everything_that_was_dirty_when_it_began) 
   LogWorld world(3);
   Log& a = world.create("t", 0);
   Log& b = world.create("t", 1);
-  world.settle();
+  world.run_until_idle();
   world.append(a, {"1"});
   world.append(b, {"1"});
   EXPECT_EQ(a.durable_end(), Offset(0));
@@ -57,7 +57,7 @@ TEST(LogDirectory, a_sync_round_covers_everything_that_was_dirty_when_it_began) 
   EXPECT_EQ(a.durable_end(), Offset(1));
   EXPECT_EQ(b.durable_end(), Offset(1));
   EXPECT_FALSE(world.directory().syncing());
-  world.settle();
+  world.run_until_idle();
   EXPECT_EQ(a.durable_end(), Offset(2));
 }
 
@@ -135,11 +135,11 @@ TEST(LogDirectory, a_failed_sync_is_repaired_from_memory) {
   LogWorld world(3);
   Log& log = world.create();
   world.append(log, {"a"});
-  world.settle();
+  world.run_until_idle();
   world.append(log, {"b"});
   world.append(log, {"c"});
   world.disk.faults().add({.operation = IoOperation::sync});
-  world.settle();
+  world.run_until_idle();
   EXPECT_EQ(world.marks.count(Mark::failed_sync_rescued), 1U);
   EXPECT_EQ(log.durable_end(), Offset(3));
   world.crash();
@@ -150,11 +150,11 @@ TEST(LogDirectory, a_sync_that_keeps_failing_takes_the_partition_offline) {
   LogWorld world(3);
   Log& log = world.create();
   Log& other = world.create("other");
-  world.settle();
+  world.run_until_idle();
   world.append(log, {"a"});
   world.append(other, {"b"});
   world.disk.faults().add({.operation = IoOperation::sync, .permanent = true, .path_contains = "t-0/"});
-  world.settle();
+  world.run_until_idle();
   EXPECT_EQ(log.state(), LogState::offline);
   EXPECT_EQ(other.state(), LogState::ready);
   EXPECT_EQ(other.durable_end(), Offset(1));
@@ -164,12 +164,12 @@ TEST(LogDirectory, a_sync_that_keeps_failing_takes_the_partition_offline) {
 TEST(LogDirectory, a_deleted_partition_can_be_created_again) {
   LogWorld world(3);
   world.append(world.create(), {"a"});
-  world.settle();
+  world.run_until_idle();
   ASSERT_TRUE(world.directory().remove({"t", PartitionIndex(0)}).ok());
   EXPECT_EQ(world.directory().find({"t", PartitionIndex(0)}), nullptr);
   Log& again = world.create();
   EXPECT_EQ(again.log_end(), Offset(0));
-  world.settle();
+  world.run_until_idle();
   size_t directories = 0;
   const auto entries = world.disk.list("");
   for (const DirectoryEntry& entry : *entries) directories += entry.is_directory ? 1 : 0;
@@ -183,18 +183,18 @@ TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint
   const TopicPartition partition{"t", PartitionIndex(0)};
   const auto create = [&] { return world.directory().create(partition, LogWorld::topic_id("t"), world.settings()); };
   const auto checkpoint = [&] {
-    world.settle();
+    world.run_until_idle();
     world.now = world.now + Duration::from_s(61);
     world.directory().tick(world.now, world.wall);  // seals the log
-    world.settle();
+    world.run_until_idle();
     world.directory().write_checkpoints();
-    world.settle();
+    world.run_until_idle();
   };
   const auto crash_with_one_record = [&] {
     EXPECT_EQ(create().error(), LogError::not_ready);
-    world.settle();
+    world.run_until_idle();
     world.append(world.create(), {"a"});
-    world.settle();
+    world.run_until_idle();
     world.crash();
     EXPECT_EQ(world.read(world.ready()).values, (Values{{0, "a"}}));
   };
@@ -207,7 +207,7 @@ TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint
   world.append(world.ready(), {"b", "c"});
   checkpoint();
   ASSERT_TRUE(world.directory().remove(partition).ok());
-  world.settle();
+  world.run_until_idle();
   ASSERT_TRUE(world.disk.sync_directory("").ok());
   world.crash();
   ASSERT_EQ(world.directory().find(partition), nullptr);
@@ -217,7 +217,7 @@ TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint
 TEST(LogDirectory, finishes_a_deletion_that_a_crash_interrupted) {
   LogWorld world(3);
   world.append(world.create(), {"a"});
-  world.settle();
+  world.run_until_idle();
   ASSERT_TRUE(world.directory().remove({"t", PartitionIndex(0)}).ok());
   ASSERT_TRUE(world.disk.sync_directory("").ok());
   world.crash();
@@ -232,7 +232,7 @@ TEST(LogDirectory, a_half_deleted_folder_never_becomes_the_partition_again) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     LogWorld world(seed);
     world.append(world.create(), {"a"});
-    world.settle();
+    world.run_until_idle();
     world.disk.cut_power_after(seed % 8);
     if (world.directory().remove({"t", PartitionIndex(0)}).ok()) world.run_jobs();
     world.crash();

@@ -56,7 +56,7 @@ TEST(LogShutdown, an_old_side_file_is_not_trusted_after_a_seal_failed) {
               log, {expected[at]},
               {.id = ProducerId(1), .epoch = ProducerEpoch(0), .sequence = Sequence(static_cast<int32_t>(at))});
         }
-        world.settle();
+        world.run_until_idle();
       };
       put(5);
       world.restart();
@@ -103,7 +103,7 @@ TEST(LogShutdown, a_shutdown_does_not_record_the_end_of_an_offline_log) {
     EXPECT_TRUE(world.directory().started_clean());
     Log& again = world.ready();
     world.append(again, {"acknowledged"});
-    world.settle();
+    world.run_until_idle();
     ASSERT_EQ(again.durable_end(), Offset(2));
     world.crash();
     EXPECT_EQ(world.read(world.ready()).values, (Values{{0, "first"}, {1, "acknowledged"}}));

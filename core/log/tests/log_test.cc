@@ -107,14 +107,14 @@ TEST(Log, does_not_roll_before_the_first_segments_name_is_durable) {
   Log& log = world.create_unsynced();
   for (int i = 0; i < 50; ++i) world.append(log, {"value " + std::to_string(i)});
   EXPECT_EQ(log.segment_count(), 1U);
-  world.settle();
+  world.run_until_idle();
   for (int i = 0; i < 50; ++i) world.append(log, {"value " + std::to_string(i)});
   EXPECT_GT(log.segment_count(), 10U);
   for (uint64_t seed = 1; seed < 200; ++seed) {
     LogWorld other(seed, settings);
     Log& young = other.create_unsynced();
     for (int i = 0; i < 20; ++i) other.append(young, {"value " + std::to_string(i)});
-    if (seed % 2 == 0) other.settle();
+    if (seed % 2 == 0) other.run_until_idle();
     for (int i = 0; i < 20; ++i) other.append(young, {"value " + std::to_string(i)});
     other.crash();
     if (other.directory().find({"t", PartitionIndex(0)}) == nullptr) continue;
@@ -144,9 +144,9 @@ TEST(Log, a_follower_appends_many_batches_at_their_own_offsets) {
 TEST(Log, a_duplicate_returns_its_original_offsets_and_a_gap_is_rejected) {
   LogWorld world(1);
   Log& log = world.create();
-  const Producing first{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(0)};
-  const Producing second{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(2)};
-  const Producing fourth{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(9)};
+  const ProducerFields first{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(0)};
+  const ProducerFields second{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(2)};
+  const ProducerFields fourth{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(9)};
   world.append(log, {"a", "b"}, first);
   world.append(log, {"c"}, second);
   const AppendedBatch again = world.append(log, {"a", "b"}, first);
@@ -159,7 +159,7 @@ TEST(Log, a_duplicate_returns_its_original_offsets_and_a_gap_is_rejected) {
 TEST(Log, hides_open_transactions_behind_the_stable_end_and_lists_aborted_ones) {
   LogWorld world(1);
   Log& log = world.create();
-  const Producing sending{
+  const ProducerFields sending{
       .id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(0), .transactional = true};
   world.append(log, {"before"});
   world.append(log, {"in it"}, sending);
@@ -215,7 +215,7 @@ TEST(Log, continues_in_a_new_file_when_a_failed_append_cannot_be_rolled_back) {
   world.append(log, {"b"});
   EXPECT_EQ(log.segment_count(), 2U);
   EXPECT_EQ(world.read(log).values, (Values{{0, "a"}, {1, "b"}}));
-  world.settle();
+  world.run_until_idle();
   world.kill();
   EXPECT_EQ(world.read(world.ready()).values, (Values{{0, "a"}, {1, "b"}}));
 }
@@ -273,21 +273,21 @@ TEST(Log, a_truncation_removes_the_batch_that_holds_the_offset_as_a_whole) {
 TEST(Log, a_truncation_forgets_no_batch_that_a_producer_may_send_again) {
   LogWorld world(1);
   Log& log = world.create();
-  const auto producing = [](int32_t sequence) {
-    return Producing{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(sequence)};
+  const auto producer_fields = [](int32_t sequence) {
+    return ProducerFields{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(sequence)};
   };
   for (int32_t sequence = 0; sequence < 5; ++sequence) {
-    world.append(log, {"a"}, producing(sequence));
+    world.append(log, {"a"}, producer_fields(sequence));
     ASSERT_TRUE(log.roll().ok());
-    world.settle();
+    world.run_until_idle();
     ASSERT_TRUE(log.seal(world.now, false).has_value());
-    world.settle();
+    world.run_until_idle();
   }
   world.truncate(log, Offset(4));
   for (int32_t sequence = 0; sequence < 4; ++sequence) {
-    EXPECT_TRUE(world.append(log, {"a"}, producing(sequence)).duplicate) << sequence;
+    EXPECT_TRUE(world.append(log, {"a"}, producer_fields(sequence)).duplicate) << sequence;
   }
-  EXPECT_FALSE(world.append(log, {"b"}, producing(4)).duplicate);
+  EXPECT_FALSE(world.append(log, {"b"}, producer_fields(4)).duplicate);
 }
 
 TEST(Log, an_append_allocates_nothing) {

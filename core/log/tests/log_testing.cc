@@ -44,7 +44,7 @@ IoResult<> LogWorld::start() {
 }
 
 void LogWorld::restart() {
-  settle();
+  run_until_idle();
   directory_->stop();
   for (int turn = 0; turn < 10'000 && !directory_->stopped(); ++turn) run_jobs();
   ASSERT_TRUE(directory_->stopped());
@@ -61,7 +61,7 @@ void LogWorld::crash() {
 }
 
 void LogWorld::complete(std::pair<JobId, JobResult> done) {
-  if (other_owner && other_owner(done.first, *done.second)) return;
+  if (external_job_handler && external_job_handler(done.first, *done.second)) return;
   directory_->completed(done.first, std::move(done.second));
 }
 
@@ -71,7 +71,7 @@ void LogWorld::run_jobs() {
   }
 }
 
-void LogWorld::settle() {
+void LogWorld::run_until_idle() {
   for (int turn = 0; turn < 1'000; ++turn) {
     run_jobs();
     directory_->sync();
@@ -90,7 +90,7 @@ TopicId LogWorld::topic_id(const std::string& topic) {
 
 Log& LogWorld::create(const std::string& topic, int32_t partition) {
   Log& log = create_unsynced(topic, partition);
-  settle();
+  run_until_idle();
   return log;
 }
 
@@ -115,15 +115,15 @@ Log& LogWorld::ready(const std::string& topic, int32_t partition) {
   return log;
 }
 
-Bytes LogWorld::batch(const std::vector<std::string>& values, const Producing& producing, Offset base,
+Bytes LogWorld::batch(const std::vector<std::string>& values, const ProducerFields& producer_fields, Offset base,
                       LeaderEpoch leader_epoch) {
   BytesBuffer out;
   builder_.start({.base_offset = base,
                   .leader_epoch = leader_epoch,
-                  .producer_id = producing.id,
-                  .producer_epoch = producing.epoch,
-                  .base_sequence = producing.sequence,
-                  .transactional = producing.transactional},
+                  .producer_id = producer_fields.id,
+                  .producer_epoch = producer_fields.epoch,
+                  .base_sequence = producer_fields.sequence,
+                  .transactional = producer_fields.transactional},
                  out);
   for (const std::string& value : values) {
     // "key=value" has a key; anything else has none. A value of "-" is a tombstone.
@@ -151,12 +151,12 @@ Bytes LogWorld::marker(bool commit, ProducerId id, ProducerEpoch producer_epoch)
 }
 
 LogResult<AppendedBatch> LogWorld::try_append(Log& log, const std::vector<std::string>& values,
-                                              const Producing& producing) {
-  return log.append_as_leader({.batch = batch(values, producing), .epoch = epoch, .max_timestamp = wall, .now = wall});
+                                              const ProducerFields& producer_fields) {
+  return log.append_as_leader({.batch = batch(values, producer_fields), .epoch = epoch, .max_timestamp = wall, .now = wall});
 }
 
-AppendedBatch LogWorld::append(Log& log, const std::vector<std::string>& values, const Producing& producing) {
-  const auto appended = try_append(log, values, producing);
+AppendedBatch LogWorld::append(Log& log, const std::vector<std::string>& values, const ProducerFields& producer_fields) {
+  const auto appended = try_append(log, values, producer_fields);
   EXPECT_TRUE(appended.ok()) << (appended.ok() ? "" : text(appended.error().code()));
   return appended.ok() ? *appended : AppendedBatch{};
 }
@@ -220,8 +220,8 @@ std::map<int64_t, std::string> LogWorld::values_of(const FileSlice& slice) {
   return values;
 }
 
-LogWorld::Everything LogWorld::read(Log& log, Offset from, int64_t size_max) {
-  Everything all;
+LogWorld::ReadResult LogWorld::read(Log& log, Offset from, int64_t size_max) {
+  ReadResult all;
   Offset at = from;
   while (at < log.log_end()) {
     const auto read = read_once(log, {.offset = at, .end = log.log_end(), .size_max = size_max});

@@ -4,7 +4,7 @@
 //   LogWorld world(seed);
 //   Log& log = world.create("t", 0);
 //   world.append(log, {"a", "b"});          // one batch of two records
-//   world.settle();                         // syncs and jobs, until nothing is left to do
+//   world.run_until_idle();                         // syncs and jobs, until nothing is left to do
 //   world.crash();                          // cuts the power, and starts a new directory on what is left
 //   Log& again = world.ready("t", 0);       // loaded
 #pragma once
@@ -46,7 +46,7 @@ class TestJobs final : public Jobs {
   std::deque<std::pair<JobId, std::unique_ptr<Job>>> waiting_;
 };
 
-struct Producing {
+struct ProducerFields {
   ProducerId id = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
   Sequence sequence = kNoSequence;
@@ -80,11 +80,11 @@ class LogWorld {
   // Cuts the power: everything that was not synced may be lost.
   void crash();
   // Runs jobs and sync rounds until nothing is dirty.
-  void settle();
+  void run_until_idle();
   // Runs jobs, and begins no sync round.
   void run_jobs();
   // Another owner of jobs here (a compactor). It is called first, and returns whether the job was its own.
-  std::function<bool(JobId, Job&)> other_owner;
+  std::function<bool(JobId, Job&)> external_job_handler;
 
   // --- Logs
   // Creates a log whose names are durable, as after its first sync round.
@@ -98,12 +98,12 @@ class LogWorld {
 
   // --- Records
   // A batch of these values as a producer sends it, at the time of the world's wall clock.
-  Bytes batch(const std::vector<std::string>& values, const Producing& producing = {}, Offset base = Offset(0),
+  Bytes batch(const std::vector<std::string>& values, const ProducerFields& producer_fields = {}, Offset base = Offset(0),
               LeaderEpoch epoch = kNoLeaderEpoch);
   Bytes marker(bool commit, ProducerId id, ProducerEpoch epoch);
   LogResult<AppendedBatch> try_append(Log& log, const std::vector<std::string>& values,
-                                      const Producing& producing = {});
-  AppendedBatch append(Log& log, const std::vector<std::string>& values, const Producing& producing = {});
+                                      const ProducerFields& producer_fields = {});
+  AppendedBatch append(Log& log, const std::vector<std::string>& values, const ProducerFields& producer_fields = {});
   AppendedBatch end_transaction(Log& log, bool commit, ProducerId id, ProducerEpoch epoch);
   void truncate(Log& log, Offset end);
   // The leader epoch in which append() writes.
@@ -111,12 +111,12 @@ class LogWorld {
 
   // All that a reader gets from `from` on, with cold reads where they are needed: values by offset, without control
   // records. `error`: why the read stopped early.
-  struct Everything {
+  struct ReadResult {
     std::map<int64_t, std::string> values;
     std::optional<LogError> error;
   };
-  Everything read(Log& log, Offset from, int64_t size_max = 1 << 20);
-  Everything read(Log& log) { return read(log, log.log_start()); }
+  ReadResult read(Log& log, Offset from, int64_t size_max = 1 << 20);
+  ReadResult read(Log& log) { return read(log, log.log_start()); }
   // Reads once, with cold reads if they are needed.
   LogResult<LogRead> read_once(Log& log, const ReadRequest& request);
   // The values of a slice.

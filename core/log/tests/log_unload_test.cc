@@ -18,7 +18,7 @@ LogSettings unload_settings() {
 
 // Unloads a log that has no reason to stay loaded.
 void unload_log(LogWorld& world, Log& log) {
-  world.settle();
+  world.run_until_idle();
   if (!log.unload(world.now)) {
     world.run_jobs();
     ASSERT_TRUE(log.unload(world.now));
@@ -68,7 +68,7 @@ TEST(LogUnload, a_log_stays_loaded_while_something_is_under_way) {
   LogWorld world(3, settings);
   Log& log = world.create();
   for (int i = 0; i < 20; ++i) world.append(log, {std::string(50, 'x')});
-  world.settle();
+  world.run_until_idle();
   ASSERT_TRUE(log.start_scrub(0).ok());
   EXPECT_FALSE(log.unload(world.now)) << "a read is under way";
   world.run_jobs();
@@ -83,7 +83,7 @@ TEST(LogUnload, a_reloaded_log_knows_its_producers) {
   LogWorld world(3);
   Log& log = world.create();
   const auto sent = [](int32_t sequence) {
-    return Producing{.id = ProducerId(7), .epoch = ProducerEpoch(0), .sequence = Sequence(sequence)};
+    return ProducerFields{.id = ProducerId(7), .epoch = ProducerEpoch(0), .sequence = Sequence(sequence)};
   };
   for (int i = 0; i < 3; ++i) world.append(log, {"v"}, sent(i));
   unload_log(world, log);
@@ -99,7 +99,7 @@ TEST(LogUnload, slices_from_before_the_unload_stay_as_they_are) {
   LogWorld world(3);
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"old " + std::to_string(i)});
-  world.settle();
+  world.run_until_idle();
   const auto given = world.read_once(log, {.offset = Offset(0), .end = log.log_end(), .size_max = 1 << 20});
   const Values before = LogWorld::values_of(given->records);
   ASSERT_EQ(before.size(), 10U);
@@ -107,7 +107,7 @@ TEST(LogUnload, slices_from_before_the_unload_stay_as_they_are) {
   world.ready();
   world.truncate(log, Offset(5));
   for (int i = 0; i < 10; ++i) world.append(log, {"new " + std::to_string(i)});
-  world.settle();
+  world.run_until_idle();
   EXPECT_EQ(LogWorld::values_of(given->records), before);
   EXPECT_EQ(world.read(log).values.at(5), "new 0");
 }
@@ -200,7 +200,7 @@ TEST(LogUnload, a_shutdown_is_short_when_all_partitions_are_unloaded) {
   LogWorld world(3);
   for (int i = 0; i < 100; ++i) world.append(world.create("used", i), {"v"});
   for (int i = 0; i < 300; ++i) world.create("blank", i);
-  world.settle();
+  world.run_until_idle();
   for (int i = 0; i < 100; ++i) unload_log(world, *world.directory().find({"used", PartitionIndex(i)}));
   const uint64_t syncs = operations(world, IoOperation::sync) + operations(world, IoOperation::sync_directory);
   world.directory().stop();

@@ -22,7 +22,7 @@ class PosixLog : public ::testing::Test {
     logs_.reset();
     logs_ = LogDirectory::start(*disk_, jobs_, lines_, marks_, entropy_, options_, Instant()).value();
   }
-  void settle() {
+  void run_until_idle() {
     do {
       while (jobs_.count() > 0) {
         if (auto done = jobs_.step()) logs_->completed(done->first, std::move(done->second));
@@ -58,13 +58,13 @@ TEST_F(PosixLog, appends_syncs_and_starts_again) {
   const Bytes sent = batch(1000);
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
   EXPECT_EQ(log.durable_end(), Offset(0));
-  settle();
+  run_until_idle();
   EXPECT_EQ(log.durable_end(), Offset(100));
   start();
   Log* again = logs_->find({"t", PartitionIndex(0)});
   ASSERT_NE(again, nullptr);
   again->load();
-  settle();
+  run_until_idle();
   ASSERT_EQ(again->state(), LogState::ready) << again->failure_reason();
   EXPECT_EQ(again->log_end(), Offset(100));
   const auto read = again->read({.offset = Offset(42), .end = Offset(100), .size_max = 1 << 20, .may_block = true});
@@ -77,7 +77,7 @@ TEST_F(PosixLog, a_slice_whose_middle_has_left_memory_is_cold) {
   Log& log = **logs_->create({"t", PartitionIndex(0)}, LogWorld::topic_id("t"), options_.settings);
   const Bytes sent = batch(4'000'000);  // the system may only forget 2 MiB or more at once
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
-  settle();
+  run_until_idle();
   const ReadRequest request{.offset = Offset(0), .end = Offset(3), .size_max = 16 << 20};
   const auto warm = log.read(request);
   ASSERT_TRUE(warm.ok() && !warm->needs_cold_read);
@@ -126,11 +126,11 @@ TEST_F(PosixLog, reserves_space_ahead_of_a_growing_segment_and_frees_it_when_it_
 
   // Space that a killed process reserved is freed when the segment closes.
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
-  settle();
+  run_until_idle();
   start();
   Log& again = *logs_->find({"t", PartitionIndex(0)});
   again.load();
-  settle();
+  run_until_idle();
   ASSERT_EQ(again.state(), LogState::ready) << again.failure_reason();
   ASSERT_EQ(again.log_end(), Offset(7));
   const char* second = "00000000000000000004";
@@ -147,17 +147,17 @@ TEST_F(PosixLog, reserves_space_ahead_of_a_growing_segment_and_frees_it_when_it_
   ASSERT_TRUE(again.append_as_leader(append_of(sent)).ok());
   EXPECT_LT(allocated(third), again.active().size() + 100'000) << "nothing is reserved again so soon";
   logs_->tick(Instant() + Duration::from_s(100), Timestamp::from_ms(1000));
-  settle();
+  run_until_idle();
   ASSERT_TRUE(again.append_as_leader(append_of(sent)).ok());
   EXPECT_GT(allocated(third), again.active().size() + 500'000);
-  settle();
+  run_until_idle();
   start();
   Log& last = *logs_->find({"t", PartitionIndex(0)});
   last.load();
-  settle();
+  run_until_idle();
   EXPECT_GT(allocated(third), last.active().size() + 500'000) << "the killed process had reserved space";
   logs_->stop();
-  settle();
+  run_until_idle();
   ASSERT_TRUE(logs_->stopped());
   EXPECT_LT(allocated(third), last.active().size() + 100'000);
 }
@@ -168,7 +168,7 @@ TEST_F(PosixLog, an_append_allocates_nothing) {
   // The ring of unsynced batches, the checksums and the indexes grow by doubling. After that an append allocates
   // nothing.
   for (int i = 0; i < 520; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
-  settle();
+  run_until_idle();
   const AllocCount count;
   for (int i = 0; i < 500; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
   // 500 batches of 168 bytes fill 21 intervals of the sparse indexes, so each index's array doubles at most once.

@@ -30,10 +30,10 @@ class RareCase {
       world.append(log, {expected[i]},
                    {.id = kProducer, .epoch = ProducerEpoch(0), .sequence = Sequence(static_cast<int32_t>(i))});
     }
-    world.settle();
+    world.run_until_idle();
     world.now = world.now + Duration::from_s(61);
     world.directory().tick(world.now, world.wall);
-    world.settle();
+    world.run_until_idle();
     world.directory().write_checkpoints();
     world.run_jobs();
   }

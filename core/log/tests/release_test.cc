@@ -75,7 +75,7 @@ TEST(Release, persisted_logs_sync_a_segment_before_it_is_deleted) {
   ASSERT_TRUE(log.roll().ok());
   ASSERT_TRUE(log.raise_log_start(Offset(1)).ok());
   EXPECT_EQ(log.release_below_log_start(world.now), 0U);
-  world.settle();
+  world.run_until_idle();
   EXPECT_EQ(log.release_below_log_start(world.now), 1U);
 }
 
@@ -101,7 +101,7 @@ TEST(Release, a_power_loss_at_any_change_leaves_a_valid_log) {
         (void)log.raise_log_start(log.log_end() - 4).ok();
         released += log.release_below_log_start(world.now);
       }
-      if (i % 11 == 10) world.settle();
+      if (i % 11 == 10) world.run_until_idle();
       if (i % 13 == 12) world.directory().write_checkpoints();
       if (world.disk.has_power()) acked = log.synced_end();
     }

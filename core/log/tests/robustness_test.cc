@@ -13,7 +13,7 @@
 namespace ottla::log_testing {
 namespace {
 
-Producing from(int64_t producer, int32_t sequence, bool transactional = false) {
+ProducerFields from(int64_t producer, int32_t sequence, bool transactional = false) {
   return {.id = ProducerId(producer),
           .epoch = ProducerEpoch(0),
           .sequence = Sequence(sequence),
@@ -29,7 +29,7 @@ TEST(LogRobustness, a_disk_without_sync_all_syncs_file_by_file) {
   world.disk.faults().add({.operation = IoOperation::sync_all, .code = IoError::unsupported, .permanent = true});
   world.append(a, {"x"});
   world.append(b, {"x"});
-  world.settle();
+  world.run_until_idle();
   EXPECT_EQ(a.durable_end(), Offset(1));
   EXPECT_EQ(b.durable_end(), Offset(1));
   world.crash();
@@ -44,9 +44,9 @@ TEST(LogRobustness, partitions_are_created_and_rolled_with_few_descriptors) {
   for (int32_t partition = 0; partition < 12; ++partition) {
     Log& log = world.create("t", partition);
     world.append(log, {"x"});
-    world.settle();
+    world.run_until_idle();
     ASSERT_TRUE(log.roll().ok()) << partition;
-    world.settle();
+    world.run_until_idle();
   }
 }
 
@@ -60,9 +60,9 @@ void loads_without(std::string_view file_name) {
   for (int segment = 0; segment < 100; ++segment) {
     world.append(log, {"v" + std::to_string(segment)});
     ASSERT_TRUE(log.roll().ok());
-    if (segment % 10 == 9) world.settle();
+    if (segment % 10 == 9) world.run_until_idle();
   }
-  world.settle();
+  world.run_until_idle();
   world.restart();
   ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(file_name)).ok());
   Log& again = world.load();
@@ -83,7 +83,7 @@ TEST(LogRobustness, a_log_that_is_offline_holds_no_files) {
   for (int32_t partition = 0; partition < 4; ++partition) logs.push_back(&world.create("t", partition));
   for (Log* log : logs) world.append(*log, {"x"});
   world.disk.faults().add({.operation = IoOperation::sync, .permanent = true, .path_contains = ".log"});
-  world.settle();
+  world.run_until_idle();
   world.disk.faults().clear();
   for (int32_t partition = 0; partition < 4; ++partition) {
     ASSERT_EQ(world.directory().find({"t", PartitionIndex(partition)})->state(), LogState::offline);
@@ -133,7 +133,7 @@ TEST(LogRobustness, the_stable_end_is_never_below_the_log_start) {
   Log& log = world.create();
   world.append(log, {"open"}, from(1, 0, true));
   for (int more = 0; more < 5; ++more) world.append(log, {"x"});
-  world.settle();
+  world.run_until_idle();
   EXPECT_EQ(log.stable_end(log.log_end()), Offset(0));
   ASSERT_TRUE(log.raise_log_start(Offset(3)).ok());
   EXPECT_EQ(log.stable_end(log.log_end()), Offset(3));
@@ -149,22 +149,22 @@ TEST_P(ProducerWindows, outlive_the_first_seal_after_a_restart) {
   const auto minute = [&] {
     world.now = world.now + Duration::from_s(61);
     world.directory().tick(world.now, world.wall);
-    world.settle();
+    world.run_until_idle();
   };
   Log* log = &world.create();
   for (int32_t sequence = 0; sequence < 5; ++sequence) world.append(*log, {"v"}, from(1, sequence));
   ASSERT_TRUE(log->roll().ok());
-  world.settle();
+  world.run_until_idle();
   minute();
   world.append(*log, {"other"});
-  world.settle();
+  world.run_until_idle();
   world.restart();
   log = &world.ready();
   if (GetParam()) {
     world.append(*log, {"cut off"});
-    world.settle();
+    world.run_until_idle();
     world.truncate(*log, Offset(6));
-    world.settle();
+    world.run_until_idle();
   }
   minute();
   world.crash();
@@ -219,11 +219,11 @@ TEST(LogRobustness, small_segments_do_not_each_get_a_snapshot_of_many_producers)
   Log* log = &world.create();
   for (int64_t producer = 0; producer < 2000; ++producer) world.append(*log, {"v"}, from(producer, 0));
   ASSERT_TRUE(log->roll().ok());
-  world.settle();
+  world.run_until_idle();
   const auto snapshots = [&] {
     world.now = world.now + Duration::from_s(61);
     world.directory().tick(world.now, world.wall);
-    world.settle();
+    world.run_until_idle();
     size_t count = 0;
     for (const DirectoryEntry& entry : world.disk.list("t-0").value()) count += entry.name.ends_with(kSnapshotSuffix);
     return count;

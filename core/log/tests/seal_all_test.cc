@@ -35,7 +35,7 @@ std::map<int, Values> fill_logs(LogWorld& world, int logs) {
       expected[i][n] = value;
     }
   }
-  world.settle();
+  world.run_until_idle();
   return expected;
 }
 
@@ -71,7 +71,7 @@ TEST(SealAll, producers_are_known_after_the_next_startup) {
   fill_logs(world, kLogs);
   world.restart();
   for (int i = 0; i < kLogs; ++i) {
-    const Producing again{.id = ProducerId(100 + i), .epoch = ProducerEpoch(0), .sequence = Sequence(i % 7)};
+    const ProducerFields again{.id = ProducerId(100 + i), .epoch = ProducerEpoch(0), .sequence = Sequence(i % 7)};
     EXPECT_TRUE(world.append(world.ready(topic_of(i)), {"again"}, again).duplicate) << i;
   }
 }
@@ -89,7 +89,7 @@ TEST(SealAll, a_power_loss_at_any_step_loses_nothing) {
         const int64_t at = world.append(world.ready(topic_of(i)), {"second run"}).first_offset.value();
         expected[i][at] = "second run";
       }
-      world.settle();
+      world.run_until_idle();
     }
     world.directory().stop();
     for (size_t i = 0; i < steps && world.jobs.count() > 0; ++i) {

@@ -90,7 +90,7 @@ class FaultFiles : public ::testing::Test {
         flip_bits(image, kind, path);
         zero_pages(image, kind, path);
         truncate_files(image, kind, path);
-        try_out(image, kind, path, "deleted",
+        check_recovery(image, kind, path, "deleted",
                 [](DiskImage& damaged, const std::string& at) { damaged.files.erase(at); });
         if (HasFailure()) return;
       }
@@ -115,7 +115,7 @@ class FaultFiles : public ::testing::Test {
       // In a small text file most flipped bits make another valid number, so all are tried.
       const bool all_bits = kind.suffix != kLogSuffix && size < 200;
       for (unsigned bit = all_bits ? 0 : at % 8; bit < (all_bits ? 8 : at % 8 + 1); ++bit) {
-        try_out(image, kind, path, "flipped at " + std::to_string(at),
+        check_recovery(image, kind, path, "flipped at " + std::to_string(at),
                 [&](DiskImage& damaged, const std::string& file) {
                   damaged.files[file][at] = static_cast<char>(damaged.files[file][at] ^ (1 << bit));
                 });
@@ -125,7 +125,7 @@ class FaultFiles : public ::testing::Test {
   void zero_pages(const DiskImage& image, const FileKind& kind, const std::string& path) {
     for (const size_t page : {size_t{512}, size_t{4096}}) {
       for (size_t at = 0; at < image.files.at(path).size(); at += page) {
-        try_out(image, kind, path, "zeroed from " + std::to_string(at),
+        check_recovery(image, kind, path, "zeroed from " + std::to_string(at),
                 [&](DiskImage& damaged, const std::string& file) {
                   std::string& bytes = damaged.files[file];
                   std::fill(bytes.begin() + static_cast<std::ptrdiff_t>(at),
@@ -136,11 +136,11 @@ class FaultFiles : public ::testing::Test {
   }
   void truncate_files(const DiskImage& image, const FileKind& kind, const std::string& path) {
     for (size_t size = 0; size < image.files.at(path).size(); ++size) {
-      try_out(image, kind, path, "truncated to " + std::to_string(size),
+      check_recovery(image, kind, path, "truncated to " + std::to_string(size),
               [&](DiskImage& damaged, const std::string& file) { damaged.files[file].resize(size); });
     }
   }
-  void try_out(const DiskImage& image, const FileKind& kind, const std::string& path, const std::string& what,
+  void check_recovery(const DiskImage& image, const FileKind& kind, const std::string& path, const std::string& what,
                const Damage& damage) {
     if (HasFailure()) return;
     SCOPED_TRACE(path + " " + what);
@@ -223,7 +223,7 @@ class OldFiles : public FaultFiles {
   }
 
   // Each kind of file alone, and all of them together.
-  void put_back_everything(const DiskImage& image) {
+  void restore_all_files(const DiskImage& image) {
     for (size_t age = 0; age < past_.size(); ++age) {
       DiskImage all = image;
       for (const FileKind& kind : kKinds) {
@@ -249,12 +249,12 @@ class OldFiles : public FaultFiles {
 
 TEST_F(OldFiles, lose_nothing_after_a_clean_shutdown) {
   scenario.stop();
-  put_back_everything(scenario.image());
+  restore_all_files(scenario.image());
 }
 
 TEST_F(OldFiles, lose_nothing_after_a_crash) {
   scenario.checkpoint();
-  put_back_everything(scenario.image());
+  restore_all_files(scenario.image());
 }
 
 TEST_F(OldFiles, and_what_recovery_truncates_are_logged) {
@@ -289,7 +289,7 @@ TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_side_
   EXPECT_NE(found.failure_reason.find(".log is missing"), std::string::npos) << found.failure_reason;
   image.files.erase(side_file);
   LogWorld again(7, settings());
-  image.put_on(again.disk);
+  image.write_to(again.disk);
   ASSERT_TRUE(again.start().ok());
   EXPECT_EQ(again.ready().log_end(), scenario.log_end());
 }
@@ -308,7 +308,7 @@ TEST_F(OldFiles, do_not_count_after_kafka_has_used_the_directory) {
   }
   image.files["replication-offset-checkpoint"] = "0\n0\n";
   LogWorld again(7, settings());
-  image.put_on(again.disk);
+  image.write_to(again.disk);
   ASSERT_TRUE(again.start().ok());
   EXPECT_EQ(again.ready().log_end(), scenario.log_end());
   again.crash();

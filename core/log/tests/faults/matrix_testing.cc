@@ -66,7 +66,7 @@ DiskImage DiskImage::of(Disk& disk) {
   return image;
 }
 
-void DiskImage::put_on(Disk& disk) const {
+void DiskImage::write_to(Disk& disk) const {
   for (const auto& [path, bytes] : files) {
     const std::string directory(parent_path(path));
     if (!directory.empty() && !disk.status(directory).ok()) {
@@ -147,12 +147,12 @@ RecordedLog::RecordedLog(const LogSettings& settings, uint64_t seed) : world(see
   note(0);
 }
 
-void RecordedLog::append(const std::vector<std::string>& values, const Producing& producing) {
+void RecordedLog::append(const std::vector<std::string>& values, const ProducerFields& producer_fields) {
   world.wall = world.wall + Duration::from_ms(10);
   times_.push_back(world.wall);
   const Offset base = log().active().base();
   const auto start = static_cast<size_t>(log().active().size());
-  world.append(log(), values, producing);
+  world.append(log(), values, producer_fields);
   note(log().active().base() == base ? start : 0);
 }
 
@@ -175,7 +175,7 @@ void RecordedLog::end_transaction(int64_t id, bool commit) {
 
 void RecordedLog::truncate(Offset end) {
   world.truncate(log(), end);
-  std::erase_if(moments_, [&](const Moment& moment) { return moment.facts.log_end > log().log_end(); });
+  std::erase_if(batch_records_, [&](const BatchRecord& batch_record) { return batch_record.facts.log_end > log().log_end(); });
   for (auto& [id, sequence] : sequences_) {
     const auto producer = log().producers().find(ProducerId(id));
     sequence = producer.has_value() ? producer->last_sequence.value() + 1 : 0;
@@ -185,14 +185,14 @@ void RecordedLog::truncate(Offset end) {
 void RecordedLog::checkpoint() {
   world.now = world.now + Duration::from_s(61);
   world.directory().tick(world.now, world.wall);
-  world.settle();
+  world.run_until_idle();
   world.directory().write_checkpoints();
   world.run_jobs();
   acknowledged_end_ = log().log_end();
 }
 
 void RecordedLog::stop() {
-  world.settle();
+  world.run_until_idle();
   acknowledged_end_ = log().log_end();
   world.directory().stop();
   for (int turn = 0; turn < 100 && !world.directory().stopped(); ++turn) world.run_jobs();
@@ -201,7 +201,7 @@ void RecordedLog::stop() {
 
 void RecordedLog::reset_baseline() {
   checkpoint();
-  moments_.clear();
+  batch_records_.clear();
   note(static_cast<size_t>(log().active().size()));
   past_.files.clear();
   for (auto& [path, bytes] : image().files) {
@@ -209,24 +209,24 @@ void RecordedLog::reset_baseline() {
   }
 }
 
-std::vector<Timestamp> RecordedLog::some_times() const {
+std::vector<Timestamp> RecordedLog::sample_timestamps() const {
   if (times_.empty()) return {};
   return {times_.front(), times_[times_.size() / 2], times_.back()};
 }
 
 void RecordedLog::note(size_t start) {
-  Moment moment{.path = std::string(kPartitionDirectory) + log().active().file_name(),
+  BatchRecord batch_record{.path = std::string(kPartitionDirectory) + log().active().file_name(),
                 .start = start,
                 .bytes = {},
-                .times = some_times(),
+                .times = sample_timestamps(),
                 .facts = {}};
-  const auto file = read_whole_file(world.disk, moment.path, size_t{1} << 24);
+  const auto file = read_whole_file(world.disk, batch_record.path, size_t{1} << 24);
   ASSERT_TRUE(file.ok());
-  moment.bytes = std::string(file->view().text().substr(start));
-  auto facts = LogView::of(world, log(), moment.times);
+  batch_record.bytes = std::string(file->view().text().substr(start));
+  auto facts = LogView::of(world, log(), batch_record.times);
   ASSERT_TRUE(facts.has_value()) << log().failure_reason();
-  moment.facts = std::move(*facts);
-  moments_.push_back(std::move(moment));
+  batch_record.facts = std::move(*facts);
+  batch_records_.push_back(std::move(batch_record));
 }
 
 std::optional<Offset> RecordedLog::intact_end(const DiskImage& image) const {
@@ -239,9 +239,9 @@ std::optional<Offset> RecordedLog::intact_end(const DiskImage& image) const {
     if (!has(path, bytes, 0)) return std::nullopt;
   }
   std::optional<Offset> end;
-  for (const Moment& moment : moments_) {
-    if (!has(moment.path, moment.bytes, moment.start)) break;
-    end = moment.facts.log_end;
+  for (const BatchRecord& batch_record : batch_records_) {
+    if (!has(batch_record.path, batch_record.bytes, batch_record.start)) break;
+    end = batch_record.facts.log_end;
   }
   return end;
 }
@@ -259,7 +259,7 @@ void RecordedLog::expect_healthy(LogWorld& again) const {
 
 Found RecordedLog::start_on(const DiskImage& image) {
   LogWorld again(7, settings_);
-  image.put_on(again.disk);
+  image.write_to(again.disk);
   again.wall = world.wall;
   again.epoch = world.epoch;
   const auto started = again.start();
@@ -270,13 +270,13 @@ Found RecordedLog::start_on(const DiskImage& image) {
   Log& log = again.load();
   std::optional<LogView> facts;
   if (log.state() == LogState::ready) {
-    const auto moment = std::find_if(moments_.begin(), moments_.end(),
-                                     [&](const Moment& one) { return one.facts.log_end == log.log_end(); });
-    EXPECT_NE(moment, moments_.end()) << "ends at " << log.log_end().value() << ", inside a batch";
-    if (moment == moments_.end()) return {Found::served, log.log_end(), ""};
-    facts = LogView::of(again, log, moment->times);
+    const auto batch_record = std::find_if(batch_records_.begin(), batch_records_.end(),
+                                     [&](const BatchRecord& one) { return one.facts.log_end == log.log_end(); });
+    EXPECT_NE(batch_record, batch_records_.end()) << "ends at " << log.log_end().value() << ", inside a batch";
+    if (batch_record == batch_records_.end()) return {Found::served, log.log_end(), ""};
+    facts = LogView::of(again, log, batch_record->times);
     if (facts.has_value()) {
-      EXPECT_EQ(*facts, moment->facts) << "\nfound   " << describe(*facts) << "\nwritten " << describe(moment->facts);
+      EXPECT_EQ(*facts, batch_record->facts) << "\nfound   " << describe(*facts) << "\nwritten " << describe(batch_record->facts);
       std::string lines = again.lines.text();
       expect_appends_continue(again, facts->values);
       expect_healthy(again);
@@ -303,7 +303,7 @@ void RecordedLog::expect_appends_continue(LogWorld& again, std::map<int64_t, std
     expected[appended.first_offset.value()] = "next";
   }
   expected[again.append(*log, {"and on"}).first_offset.value()] = "and on";
-  again.settle();
+  again.run_until_idle();
   again.crash();
   log = &load();
   ASSERT_EQ(text(log->state()), "ready") << log->failure_reason();

@@ -24,7 +24,7 @@ struct DiskImage {
   std::map<std::string, std::string> files;
 
   static DiskImage of(Disk& disk);
-  void put_on(Disk& disk) const;  // an empty disk; the files are durable
+  void write_to(Disk& disk) const;  // an empty disk; the files are durable
   [[nodiscard]] std::vector<std::string> paths(std::string_view prefix, std::string_view suffix) const;
 };
 
@@ -68,7 +68,7 @@ class RecordedLog {
   Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
 
   // --- Writing. Timestamps rise from batch to batch.
-  void append(const std::vector<std::string>& values, const Producing& producing = {});
+  void append(const std::vector<std::string>& values, const ProducerFields& producer_fields = {});
   // Sends the next batch of an idempotent or transactional producer.
   void produce(int64_t id, const std::vector<std::string>& values, bool transactional = false);
   void end_transaction(int64_t id, bool commit);
@@ -84,7 +84,7 @@ class RecordedLog {
   [[nodiscard]] DiskImage image() { return DiskImage::of(world.disk); }
   // Everything below was acknowledged.
   [[nodiscard]] Offset acknowledged_end() const { return acknowledged_end_; }
-  [[nodiscard]] Offset log_end() const { return moments_.back().facts.log_end; }
+  [[nodiscard]] Offset log_end() const { return batch_records_.back().facts.log_end; }
   // The end of the last batch up to which every byte is as it was written. Nothing when bytes are damaged that were
   // written before the first noted batch.
   [[nodiscard]] std::optional<Offset> intact_end(const DiskImage& image) const;
@@ -97,7 +97,7 @@ class RecordedLog {
 
  private:
   // A batch, and what was true of the log once it was written.
-  struct Moment {
+  struct BatchRecord {
     std::string path;
     size_t start = 0;
     std::string bytes;
@@ -105,7 +105,7 @@ class RecordedLog {
     LogView facts;
   };
   void note(size_t start);
-  [[nodiscard]] std::vector<Timestamp> some_times() const;
+  [[nodiscard]] std::vector<Timestamp> sample_timestamps() const;
   void expect_healthy(LogWorld& again) const;
   static void expect_appends_continue(LogWorld& again, std::map<int64_t, std::string> expected);
 
@@ -113,7 +113,7 @@ class RecordedLog {
   std::map<int64_t, int32_t> sequences_;
   LogView healthy_;
   std::vector<Timestamp> times_;  // of the data batches
-  std::vector<Moment> moments_;
+  std::vector<BatchRecord> batch_records_;
   DiskImage past_;
   Offset acknowledged_end_{0};
 };

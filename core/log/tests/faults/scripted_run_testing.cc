@@ -20,9 +20,9 @@ std::map<std::string, std::string> newest(const std::map<int64_t, std::string>& 
 
 void ScriptedRun::plan(sim::FaultRule fault) {
   syncs_fail_ = fault.operation == IoOperation::sync || fault.operation == IoOperation::sync_all;
-  for_ever_ = fault.permanent;
+  permanent_ = fault.permanent;
   // A test that reads slices itself would meet the fault instead of the log.
-  verifies_reads_ = !for_ever_ && fault.operation != IoOperation::read;
+  verifies_reads_ = !permanent_ && fault.operation != IoOperation::read;
   world_.disk.faults().add(std::move(fault));
 }
 
@@ -30,29 +30,29 @@ void ScriptedRun::run() {
   for (const char* topic : {"t", "compacted", "gone", "unread", "sound"}) create(topic);
   for (int i = 0; i < 6; ++i) {
     append_to_all("early " + std::to_string(i), i);
-    if (i == 1) settle();  // segments roll only after this
+    if (i == 1) run_until_idle();  // segments roll only after this
   }
-  settle();
+  run_until_idle();
   append("gone", {"soon"});
   for (int i = 0; i < 3; ++i) append("unread", {"u" + std::to_string(i)});
-  pass_a_minute();
+  advance_one_minute();
   truncate("t", 5);
   truncate("unread", 1);  // in place, because no reader holds its bytes
   append("unread", {"other"});
   for (int i = 0; i < 6; ++i) append_to_all("later " + std::to_string(i), i);
-  settle();
+  run_until_idle();
   remove("gone");
   raise_log_start("t", 4);
   compact("compacted");
-  pass_a_minute();
+  advance_one_minute();
   stop_and_start();
   for (int i = 0; i < 3; ++i) append_to_all("after " + std::to_string(i), i);
-  settle();
+  run_until_idle();
   scrub("t");
   append("t", {"not synced"});
   power_cut();
   append_to_all("last", 0);
-  settle();
+  run_until_idle();
 }
 
 void ScriptedRun::expect_acknowledged_records() {
@@ -105,7 +105,7 @@ void ScriptedRun::create(const std::string& topic) {
   for (int attempt = 0; attempt < 2; ++attempt) {
     if (world_.directory().create(partition, LogWorld::topic_id(topic), world_.settings()).ok()) break;
   }
-  if (!for_ever_) {
+  if (!permanent_) {
     ASSERT_NE(world_.directory().find(partition), nullptr) << topic << " cannot be made\n" << diagnostics();
   }
   acknowledged_[topic];
@@ -132,22 +132,22 @@ void ScriptedRun::append(const std::string& topic, const std::vector<std::string
   }
 }
 
-void ScriptedRun::settle() {
-  world_.settle();
+void ScriptedRun::run_until_idle() {
+  world_.run_until_idle();
   for (auto& [topic, acked] : acknowledged_) {
     Log* log = world_.directory().find({topic, PartitionIndex(0)});
     if (log == nullptr || log->state() != LogState::ready) continue;
     acked.durable_end = std::max(acked.durable_end, log->durable_end().value());
     ASSERT_LE(acked.durable_end, acked.log_end);
     if (topic == "unread") continue;
-    if (verifies_reads_ || (for_ever_ && topic == "sound")) expect_values(topic, *log, acked, false);
+    if (verifies_reads_ || (permanent_ && topic == "sound")) expect_values(topic, *log, acked, false);
   }
 }
 
-void ScriptedRun::pass_a_minute() {
+void ScriptedRun::advance_one_minute() {
   world_.now = world_.now + Duration::from_s(61);
   world_.directory().tick(world_.now, world_.wall);
-  world_.settle();
+  world_.run_until_idle();
 }
 
 void ScriptedRun::truncate(const std::string& topic, int64_t end) {
@@ -196,15 +196,15 @@ void ScriptedRun::compact(const std::string& topic) {
     for (int tick = 0; tick < 10 && compactor_->passes_count() == 0; ++tick) {
       world_.now = world_.now + Duration::from_s(20);
       compactor_->tick({&candidate, 1}, world_.wall, world_.now);
-      world_.settle();
+      world_.run_until_idle();
     }
   }
   compactor_->checkpoint();
-  world_.settle();
+  world_.run_until_idle();
 }
 
 void ScriptedRun::stop_and_start() {
-  settle();
+  run_until_idle();
   world_.directory().stop();
   for (int turn = 0; turn < 100 && !world_.directory().stopped(); ++turn) world_.run_jobs();
   ASSERT_TRUE(world_.directory().stopped()) << diagnostics();
@@ -215,13 +215,13 @@ void ScriptedRun::stop_and_start() {
 }
 
 void ScriptedRun::power_cut() {
-  settle_for_what_is_known();
+  reconcile_acknowledged();
   world_.jobs.drop_all();
   world_.disk.crash();
   start();
 }
 
-void ScriptedRun::settle_for_what_is_known() {
+void ScriptedRun::reconcile_acknowledged() {
   for (auto& [topic, acked] : acknowledged_) {
     Log* log = world_.directory().find({topic, PartitionIndex(0)});
     if (log != nullptr && log->state() == LogState::ready) {

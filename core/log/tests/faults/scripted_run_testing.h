@@ -35,7 +35,7 @@ class ScriptedRun {
   // `sync_all_above` is the option of the directory.
   explicit ScriptedRun(uint64_t seed, size_t sync_all_above = LogDirectoryOptions().sync_all_above)
       : world_(seed, settings(), options(sync_all_above)), entropy_(seed) {
-    world_.other_owner = [this](JobId id, Job& job) { return compactor_->completed(id, job, world_.now); };
+    world_.external_job_handler = [this](JobId id, Job& job) { return compactor_->completed(id, job, world_.now); };
     begin();
   }
 
@@ -69,8 +69,8 @@ class ScriptedRun {
   void create(const std::string& topic);
   void append_to_all(const std::string& value, int i);
   void append(const std::string& topic, const std::vector<std::string>& values);
-  void settle();
-  void pass_a_minute();
+  void run_until_idle();
+  void advance_one_minute();
   void truncate(const std::string& topic, int64_t end);
   static void truncate_model(Acknowledged& acked, int64_t end);
   void remove(const std::string& topic);
@@ -82,7 +82,7 @@ class ScriptedRun {
   }
   void stop_and_start();
   void power_cut();
-  void settle_for_what_is_known();
+  void reconcile_acknowledged();
   void start();
 
   // --- What is found after a restart
@@ -95,7 +95,7 @@ class ScriptedRun {
   std::unique_ptr<Compactor> compactor_;
   std::map<std::string, Acknowledged> acknowledged_;
   bool syncs_fail_ = false;
-  bool for_ever_ = false;
+  bool permanent_ = false;
   bool verifies_reads_ = true;
 };
 

@@ -20,17 +20,17 @@ LogSettings settings_of(int64_t segment_size_max) {
 }
 
 // The bytes that the crash left after the tear.
-enum class Rest : uint8_t { nothing, zeros, noise, nothing_of_later_files };
-constexpr Rest kRests[] = {Rest::nothing, Rest::zeros, Rest::noise, Rest::nothing_of_later_files};
+enum class TailContent : uint8_t { nothing, zeros, noise, nothing_of_later_files };
+constexpr TailContent kTailContents[] = {TailContent::nothing, TailContent::zeros, TailContent::noise, TailContent::nothing_of_later_files};
 
-void tear(DiskImage& image, const std::string& path, size_t at, Rest rest) {
+void tear(DiskImage& image, const std::string& path, size_t at, TailContent rest) {
   std::string& bytes = image.files[path];
   Prng prng(at);
   for (size_t position = at; position < bytes.size(); ++position) {
-    bytes[position] = rest == Rest::noise ? static_cast<char>(prng.next()) : '\0';
+    bytes[position] = rest == TailContent::noise ? static_cast<char>(prng.next()) : '\0';
   }
-  if (rest == Rest::nothing || rest == Rest::nothing_of_later_files) bytes.resize(at);
-  if (rest != Rest::nothing_of_later_files) return;
+  if (rest == TailContent::nothing || rest == TailContent::nothing_of_later_files) bytes.resize(at);
+  if (rest != TailContent::nothing_of_later_files) return;
   std::erase_if(image.files, [&](const auto& file) {
     return file.first.starts_with(RecordedLog::kPartitionDirectory) && file.first.ends_with(kLogSuffix) && file.first > path;
   });
@@ -55,8 +55,8 @@ class TornTail : public ::testing::Test {
       const size_t count = std::min(batches, bounds.size() - 1);
       batches -= count;
       for (size_t at = bounds[bounds.size() - 1 - count]; at < bounds.back(); ++at) {
-        for (const Rest rest : kRests) {
-          if (rest == Rest::nothing_of_later_files && paths.back() == last_path) continue;
+        for (const TailContent rest : kTailContents) {
+          if (rest == TailContent::nothing_of_later_files && paths.back() == last_path) continue;
           DiskImage damaged = image;
           tear(damaged, paths.back(), at, rest);
           SCOPED_TRACE(paths.back() + " torn at " + std::to_string(at) + ", rest " +
@@ -197,7 +197,7 @@ class TornTailOfCompacted : public TornTail {
  protected:
   TornTailOfCompacted()
       : scenario(compacted()), entropy_(1), compactor_(scenario.world.directory(), scenario.world.jobs, entropy_, {}) {
-    scenario.world.other_owner = [this](JobId id, Job& job) {
+    scenario.world.external_job_handler = [this](JobId id, Job& job) {
       return compactor_.completed(id, job, scenario.world.now);
     };
     for (int i = 0; i < 40; ++i) {
@@ -216,7 +216,7 @@ class TornTailOfCompacted : public TornTail {
     const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, scenario.log().log_end()};
     const int64_t size = scenario.log().size();
     compactor_.tick({&candidate, 1}, scenario.world.wall, scenario.world.now);
-    scenario.world.settle();
+    scenario.world.run_until_idle();
     EXPECT_EQ(compactor_.passes_count(), 1U);
     EXPECT_LT(scenario.log().size(), size);
     scenario.reset_baseline();

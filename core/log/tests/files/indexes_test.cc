@@ -122,12 +122,12 @@ TEST(OffsetIndex, survives_a_round_trip_and_finds_what_a_scan_finds) {
     RC_ASSERT(again.ok());
     RC_ASSERT(entries_of(*again) == model);
 
-    const Offset sought = kBase + *rc::gen::inRange(-2, 400);
+    const Offset target = kBase + *rc::gen::inRange(-2, 400);
     IndexEntry expected{kBase, 0};
     for (const IndexEntry& entry : model) {
-      if (entry.offset <= sought) expected = entry;
+      if (entry.offset <= target) expected = entry;
     }
-    RC_ASSERT(again->floor(sought) == expected);
+    RC_ASSERT(again->floor(target) == expected);
     const int64_t position = *rc::gen::inRange(0, 100'000);
     index.truncate(position);
     std::erase_if(model, [&](const IndexEntry& entry) { return entry.position >= position; });
@@ -216,12 +216,12 @@ TEST(TimeIndex, survives_a_round_trip_and_finds_what_a_scan_finds) {
     const bool is_all_zeros = model.size() == 1 && model[0] == time(0, kBase.value());
     RC_ASSERT(is_all_zeros || entries_of(*again) == model);
 
-    const Timestamp sought = Timestamp::from_ms(*rc::gen::inRange(-1, 510));
+    const Timestamp target = Timestamp::from_ms(*rc::gen::inRange(-1, 510));
     TimeEntry expected{Timestamp::none(), kBase};
     for (const TimeEntry& entry : model) {
-      if (entry.timestamp < sought) expected = entry;
+      if (entry.timestamp < target) expected = entry;
     }
-    RC_ASSERT(index.before(sought) == expected);
+    RC_ASSERT(index.before(target) == expected);
   }));
 }
 

@@ -74,18 +74,18 @@ class MergedLog {
  public:
   MergedLog() : world(1, settings()), entropy_(1) {
     world.create();
-    world.settle();
+    world.run_until_idle();
     compactor_ = std::make_unique<Compactor>(world.directory(), world.jobs, entropy_, Compactor::Options{});
-    world.other_owner = [this](JobId id, Job& job) { return compactor_->completed(id, job, world.now); };
+    world.external_job_handler = [this](JobId id, Job& job) { return compactor_->completed(id, job, world.now); };
     for (int i = 0; i < 12; ++i) {
       put(i);
       if (i % 3 == 2) (void)log().roll().ok();
     }
-    world.settle();
+    world.run_until_idle();
     const size_t before = log().segment_count();
     const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, log().log_end()};
     compactor_->tick({&candidate, 1}, world.wall, world.now);
-    world.settle();
+    world.run_until_idle();
     EXPECT_LT(log().segment_count(), before);
     EXPECT_GT(log().pending_deletion_count(), 0U);
   }
@@ -112,7 +112,7 @@ class MergedLog {
     ASSERT_TRUE(appended.ok());
   }
   void crash() {
-    world.other_owner = nullptr;
+    world.external_job_handler = nullptr;
     compactor_.reset();
     world.crash();
   }
@@ -138,9 +138,9 @@ TEST(ReplacementNote, is_removed_by_a_truncation_together_with_the_originals) {
   MergedLog merged;
   const Offset end(3);
   merged.world.truncate(merged.log(), end);
-  merged.world.settle();
+  merged.world.run_until_idle();
   merged.put(100);
-  merged.world.settle();
+  merged.world.run_until_idle();
   const Values before = merged.world.read(merged.log()).values;
   const Offset log_end = merged.log().log_end();
   merged.crash();

@@ -35,9 +35,9 @@ void HistoryRun::sequence(ModelBatch& batch, ProducerId id, ProducerEpoch epoch,
 // Makes the batch as its producer sends it, with `base`, and stores in the model how the file will have it.
 Bytes HistoryRun::build(ModelBatch& batch, Offset base) {
   BytesBuffer out;
-  if (batch.ends != ModelBatch::Ends::nothing) {
+  if (batch.ends != ModelBatch::MarkerType::nothing) {
     append_transaction_end(
-        {.type = batch.ends == ModelBatch::Ends::committed ? ControlRecordType::commit : ControlRecordType::abort,
+        {.type = batch.ends == ModelBatch::MarkerType::committed ? ControlRecordType::commit : ControlRecordType::abort,
          .marker = {},
          .producer_id = batch.producer,
          .producer_epoch = batch.producer_epoch,
@@ -78,7 +78,7 @@ Bytes HistoryRun::build(ModelBatch& batch, Offset base) {
 
 void HistoryRun::append_leader(Log& log, ModelBatch batch, const Expected& expected) {
   const uint64_t hits = disk_.faults().hit_count();
-  const bool marker = batch.ends != ModelBatch::Ends::nothing;
+  const bool marker = batch.ends != ModelBatch::MarkerType::nothing;
   const Bytes sent = build(batch, Offset(0));
   if (static_cast<int64_t>(sent.size()) > settings_.segment_size_max) return;
   ++outcome_.appends;
@@ -107,7 +107,7 @@ void HistoryRun::append_leader(Log& log, ModelBatch batch, const Expected& expec
     if (disk_.has_power() && disk_.faults().hit_count() == hits && !disk_full_) {
       violate("an append fails without a fault");
     }
-    model_.undecided.push_back(std::move(batch));
+    model_.indeterminate.push_back(std::move(batch));
     return;
   }
   const bool fits = !expected.code.has_value() || error == *expected.code;
@@ -133,12 +133,12 @@ void HistoryRun::append_idempotent(Log& log, const Operation& operation) {
   if (how <= 5 && !producer.window.empty()) {
     // The producer sends a batch again, as if the response was lost.
     const size_t age = operation.a % producer.window.size();
-    const ModelProducer::Sent& sent = producer.window[producer.window.size() - 1 - age];
+    const ModelProducer::SentBatch& sent = producer.window[producer.window.size() - 1 - age];
     batch.last = batch.base + (sent.last_offset - sent.first_offset);
     sequence(batch, id, producer.epoch, sent.first);
     return append_leader(log, std::move(batch),
                          {.result = Result::duplicate,
-                          .rejection_allowed = age >= producer.sure_count,
+                          .rejection_allowed = age >= producer.guaranteed_count,
                           .first_offset = sent.first_offset,
                           .last_offset = sent.last_offset});
   }
@@ -180,7 +180,7 @@ void HistoryRun::end_transaction(Log& log, ProducerId id, bool commit, ModelBatc
   batch.last = batch.base;
   batch.producer = id;
   batch.producer_epoch = model_.producers[id].epoch;
-  batch.ends = commit ? ModelBatch::Ends::committed : ModelBatch::Ends::aborted;
+  batch.ends = commit ? ModelBatch::MarkerType::committed : ModelBatch::MarkerType::aborted;
   append_leader(log, std::move(batch), {});
 }
 
@@ -231,7 +231,7 @@ void HistoryRun::append_replicated(Log& log, const Operation& operation) {
     if (batch.last < log.log_end()) {
       model_.append(std::move(batch));
     } else {
-      model_.undecided.push_back(std::move(batch));
+      model_.indeterminate.push_back(std::move(batch));
     }
   }
 }

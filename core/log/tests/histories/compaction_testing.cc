@@ -37,20 +37,20 @@ std::optional<std::vector<StoredRecord>> records_of(const BatchView& batch) {
 
 }  // namespace
 
-MayBeGone::MayBeGone(const LogModel& model, const LogSettings& settings, Timestamp now)
+CompactionOracle::CompactionOracle(const LogModel& model, const LogSettings& settings, Timestamp now)
     : compacts_(settings.compacts && model.compacted_below > Offset(0)),
       below_(model.compacted_below),
       log_start_(std::max(model.log_start, model.highest_log_start)),
       retention_ms_(settings.delete_retention_ms),
       now_(now) {
   newest_.fill(kNowhere);
-  newest_there_.fill(kNowhere);
+  newest_present_.fill(kNowhere);
   if (!compacts_) return;
   std::map<ProducerId, std::vector<Offset>> open;
   for (const ModelBatch& batch : model.batches) {
-    if (batch.ends != ModelBatch::Ends::nothing) {
+    if (batch.ends != ModelBatch::MarkerType::nothing) {
       for (const Offset base : open[batch.producer]) {
-        if (batch.ends == ModelBatch::Ends::aborted) {
+        if (batch.ends == ModelBatch::MarkerType::aborted) {
           aborted_[base] = true;
         } else {
           aborted_.erase(base);
@@ -71,33 +71,33 @@ MayBeGone::MayBeGone(const LogModel& model, const LogSettings& settings, Timesta
   }
 }
 
-bool MayBeGone::is_due(Timestamp written) const { return now_.ms() - written.ms() + kStampedAheadMs >= retention_ms_; }
+bool CompactionOracle::is_due(Timestamp written) const { return now_.ms() - written.ms() + kStampedAheadMs >= retention_ms_; }
 
-bool MayBeGone::operator()(const ModelBatch& batch, size_t record) const {
+bool CompactionOracle::operator()(const ModelBatch& batch, size_t record) const {
   if (const auto found = aborted_.find(batch.base); found != aborted_.end()) return found->second;
   const ModelRecord& written = batch.records[record];
   if (newest_[written.key] > batch.base + static_cast<int64_t>(record)) return true;
   return written.tombstone && is_due(batch.first_timestamp);
 }
 
-bool MayBeGone::operator()(const ModelBatch& batch) const {
+bool CompactionOracle::operator()(const ModelBatch& batch) const {
   if (!in_reach(batch)) return false;
-  if (batch.ends != ModelBatch::Ends::nothing) return is_due(batch.first_timestamp);
+  if (batch.ends != ModelBatch::MarkerType::nothing) return is_due(batch.first_timestamp);
   for (size_t record = 0; record < batch.records.size(); ++record) {
     if (!(*this)(batch, record)) return false;
   }
   return true;
 }
 
-std::string MayBeGone::why_not(const ModelBatch& batch, size_t record) const {
-  if (batch.ends != ModelBatch::Ends::nothing) return ", a marker whose retention is not over";
+std::string CompactionOracle::why_not(const ModelBatch& batch, size_t record) const {
+  if (batch.ends != ModelBatch::MarkerType::nothing) return ", a marker whose retention is not over";
   if (aborted_.contains(batch.base)) return ", of an open transaction";
   const ModelRecord& written = batch.records[record];
   return (written.tombstone ? ", a tombstone, the newest of key " : ", the newest of key ") +
          std::to_string(written.key);
 }
 
-std::string MayBeGone::compare(const ModelBatch& written, const BatchView& stored, std::vector<size_t>& left) const {
+std::string CompactionOracle::compare(const ModelBatch& written, const BatchView& stored, std::vector<size_t>& left) const {
   left.clear();
   const std::string at = " at " + std::to_string(written.base.value());
   if (!in_reach(written)) return "wrong bytes are read" + at;
@@ -105,7 +105,7 @@ std::string MayBeGone::compare(const ModelBatch& written, const BatchView& store
       stored.leader_epoch() != written.epoch || !stored.crc_matches()) {
     return "compaction changed the batch" + at;
   }
-  const bool is_marker = written.ends != ModelBatch::Ends::nothing;
+  const bool is_marker = written.ends != ModelBatch::MarkerType::nothing;
   const auto now = records_of(stored);
   const auto before = records_of(BatchView::only(BytesView::of(written.bytes)).value());
   OTTLA_ASSERT(before.has_value());
@@ -132,22 +132,22 @@ std::string MayBeGone::compare(const ModelBatch& written, const BatchView& store
   return next == now->end() ? "" : "compaction made up a record" + at;
 }
 
-void MayBeGone::there(const ModelBatch& written, const std::vector<size_t>& left) {
+void CompactionOracle::there(const ModelBatch& written, const std::vector<size_t>& left) {
   // A crash may bring back records below a raised log start. They were deleted already, so no tombstone has to hide
   // them.
   if (!in_reach(written) || aborted_.contains(written.base) || written.base < log_start_) return;
   for (const size_t record : left) {
-    if (written.ends != ModelBatch::Ends::nothing) continue;
-    newest_there_[written.records[record].key] = written.base + static_cast<int64_t>(record);
+    if (written.ends != ModelBatch::MarkerType::nothing) continue;
+    newest_present_[written.records[record].key] = written.base + static_cast<int64_t>(record);
   }
 }
 
 // Each record was checked before: the newest one of its key is there, or it was a tombstone.
-std::string MayBeGone::resurrected() const {
+std::string CompactionOracle::resurrected() const {
   for (size_t key = 0; key < newest_.size(); ++key) {
-    if (newest_there_[key] == kNowhere || newest_there_[key] == newest_[key]) continue;
+    if (newest_present_[key] == kNowhere || newest_present_[key] == newest_[key]) continue;
     return "of key " + std::to_string(key) + " the record at " + std::to_string(newest_[key].value()) +
-           " is gone, and an older one is there, at " + std::to_string(newest_there_[key].value());
+           " is gone, and an older one is there, at " + std::to_string(newest_present_[key].value());
   }
   return "";
 }

@@ -16,9 +16,9 @@
 namespace ottla::log_testing {
 
 // Holds for one moment: the model must not change while this is in use.
-class MayBeGone {
+class CompactionOracle {
  public:
-  MayBeGone(const LogModel& model, const LogSettings& settings, Timestamp now);
+  CompactionOracle(const LogModel& model, const LogSettings& settings, Timestamp now);
 
   // Whether the whole batch may be gone.
   [[nodiscard]] bool operator()(const ModelBatch& batch) const;
@@ -44,7 +44,7 @@ class MayBeGone {
   int64_t retention_ms_;
   Timestamp now_;
   std::array<Offset, ModelRecord::kKeys> newest_;  // of each key, in the compacted part of the log
-  std::array<Offset, ModelRecord::kKeys> newest_there_;
+  std::array<Offset, ModelRecord::kKeys> newest_present_;
   std::map<Offset, bool> aborted_;  // batches in transactions, by base; false: still open
 };
 

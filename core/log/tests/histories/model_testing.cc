@@ -9,14 +9,14 @@ namespace ottla::log_testing {
 
 void LogModel::append(ModelBatch batch) {
   log_end = batch.last + 1;
-  count_in(batch);
+  apply_to_producer(batch);
   batches.push_back(std::move(batch));
 }
 
 void LogModel::truncate_model(Offset end) {
   log_end = boundary(end);
   while (!batches.empty() && batches.back().last >= end) batches.pop_back();
-  std::erase_if(undecided, [&](const ModelBatch& batch) { return batch.last >= end; });
+  std::erase_if(indeterminate, [&](const ModelBatch& batch) { return batch.last >= end; });
   // The truncation removed the batch that holds the log start, so nothing is left.
   if (log_end < log_start) return restart(log_start);
   acknowledged = std::min(acknowledged, log_end);
@@ -26,7 +26,7 @@ void LogModel::truncate_model(Offset end) {
 void LogModel::restart(Offset start) {
   batches.clear();
   released.clear();
-  undecided.clear();
+  indeterminate.clear();
   log_start = log_end = acknowledged = highest_log_start = start;
   rebuild_producers();
 }
@@ -47,34 +47,34 @@ void LogModel::rebuild_producers() {
     producer.unknown = true;
     producer.transaction_first.reset();
   }
-  for (const ModelBatch& batch : batches) count_in(batch);
-  for (auto& [id, producer] : producers) producer.sure_count = producer.window.empty() ? 0 : 1;
+  for (const ModelBatch& batch : batches) apply_to_producer(batch);
+  for (auto& [id, producer] : producers) producer.guaranteed_count = producer.window.empty() ? 0 : 1;
 }
 
-void LogModel::count_in(const ModelBatch& batch) {
+void LogModel::apply_to_producer(const ModelBatch& batch) {
   if (batch.producer == kNoProducer) return;
   ModelProducer& producer = producers[batch.producer];
-  if (batch.ends != ModelBatch::Ends::nothing) {
+  if (batch.ends != ModelBatch::MarkerType::nothing) {
     producer.transaction_first.reset();
     return;
   }
   if (batch.producer_epoch != producer.epoch || producer.unknown) {
     producer.window.clear();
-    producer.sure_count = 0;
+    producer.guaranteed_count = 0;
   }
   producer.epoch = batch.producer_epoch;
   producer.unknown = false;
   producer.window.push_back({batch.first_sequence, batch.last_sequence, batch.base, batch.last});
   if (producer.window.size() > limits::kProducerWindow) producer.window.pop_front();
-  producer.sure_count = std::min(producer.sure_count + 1, producer.window.size());
+  producer.guaranteed_count = std::min(producer.guaranteed_count + 1, producer.window.size());
   if (batch.transactional && !producer.transaction_first.has_value()) producer.transaction_first = batch.base;
 }
 
-void ModelProducer::recall(const ModelProducer& before) {
-  if (unknown || before.unknown || before.epoch != epoch || before.sure_count == 0) return;
-  const Offset first = before.window[before.window.size() - before.sure_count].first_offset;
-  const auto known = std::ranges::count_if(window, [&](const Sent& sent) { return sent.first_offset >= first; });
-  sure_count = std::max(sure_count, static_cast<size_t>(known));
+void ModelProducer::restore_window(const ModelProducer& before) {
+  if (unknown || before.unknown || before.epoch != epoch || before.guaranteed_count == 0) return;
+  const Offset first = before.window[before.window.size() - before.guaranteed_count].first_offset;
+  const auto known = std::ranges::count_if(window, [&](const SentBatch& sent) { return sent.first_offset >= first; });
+  guaranteed_count = std::max(guaranteed_count, static_cast<size_t>(known));
 }
 
 const ModelBatch* LogModel::at(Offset base) const {
@@ -95,7 +95,7 @@ Offset LogModel::boundary(Offset offset) const {
   return found != batches.end() && found->base < offset ? found->base : std::min(offset, log_end);
 }
 
-Offset LogModel::least_end(Offset offset) const {
+Offset LogModel::min_truncation_end(Offset offset) const {
   const Offset end = boundary(offset);
   if (end < log_start) return Offset(0);  // everything is removed
   const auto kept =
@@ -109,10 +109,10 @@ std::vector<ModelTransaction> LogModel::transactions() const {
   std::map<ProducerId, size_t> open;
   for (const ModelBatch& batch : batches) {
     const auto found = open.find(batch.producer);
-    if (batch.ends != ModelBatch::Ends::nothing) {
+    if (batch.ends != ModelBatch::MarkerType::nothing) {
       if (found == open.end()) continue;
       all[found->second].marker = batch.base;
-      all[found->second].aborted = batch.ends == ModelBatch::Ends::aborted;
+      all[found->second].aborted = batch.ends == ModelBatch::MarkerType::aborted;
       open.erase(found);
     } else if (batch.transactional && found == open.end()) {
       open[batch.producer] = all.size();

@@ -32,7 +32,7 @@ struct ModelBatch {
   Sequence first_sequence = kNoSequence;
   Sequence last_sequence = kNoSequence;
   bool transactional = false;
-  enum class Ends : uint8_t { nothing, committed, aborted } ends = Ends::nothing;  // if it is a marker
+  enum class MarkerType : uint8_t { nothing, committed, aborted } ends = MarkerType::nothing;  // if it is a marker
   Timestamp first_timestamp;  // each further record is a millisecond later
   std::vector<ModelRecord> records;
   bool gone = false;  // compaction had removed it when the log was loaded; a crash may bring it back
@@ -47,23 +47,23 @@ struct ModelTransaction {
 };
 
 struct ModelProducer {
-  struct Sent {
+  struct SentBatch {
     Sequence first = kNoSequence;
     Sequence last = kNoSequence;
     Offset first_offset;
     Offset last_offset;
   };
   ProducerEpoch epoch = kNoProducerEpoch;
-  std::deque<Sent> window;  // of this epoch, newest last, at most limits::kProducerWindow
+  std::deque<SentBatch> window;  // of this epoch, newest last, at most limits::kProducerWindow
   // How many of the newest batches the log must recognise as duplicates. After a crash it knows at least the last batch
   // of each producer and everything after the snapshot.
-  size_t sure_count = 0;
+  size_t guaranteed_count = 0;
   // All of the producer's batches may be gone, and the log may know anything or nothing of it.
   bool unknown = true;
   std::optional<Offset> transaction_first;
 
   // The log has only been truncated, so it still knows what it knew `before` of the batches that are left.
-  void recall(const ModelProducer& before);
+  void restore_window(const ModelProducer& before);
   [[nodiscard]] Sequence next_sequence() const {
     return window.empty() ? Sequence(0) : sequence_after(window.back().last, 1);
   }
@@ -74,7 +74,7 @@ class LogModel {
   std::vector<ModelBatch> batches;   // from the first segment's base on
   std::vector<ModelBatch> released;  // below that, and perhaps still on the disk
   // Appends that failed while the disk was failing. They were never acknowledged: after a crash they may be there.
-  std::vector<ModelBatch> undecided;
+  std::vector<ModelBatch> indeterminate;
   std::map<ProducerId, ModelProducer> producers;
   Offset log_start;
   // A crash may lower the log start again. Epochs below the highest one stay forgotten.
@@ -93,7 +93,7 @@ class LogModel {
   void restart(Offset start);
   // The lowest end that a truncation may lead to. A truncation inside a gap between batches may end below the gap, and
   // a truncation that removes the batch with the log start in it removes everything.
-  [[nodiscard]] Offset least_end(Offset offset) const;
+  [[nodiscard]] Offset min_truncation_end(Offset offset) const;
   // Batches below `base` left the log with their segment.
   void forget_below(Offset base);
   // The log was read again, so it knows what its batches say.
@@ -109,7 +109,7 @@ class LogModel {
   bool lost_transaction_start = false;
 
  private:
-  void count_in(const ModelBatch& batch);
+  void apply_to_producer(const ModelBatch& batch);
 };
 
 inline std::string number(Offset offset) { return std::to_string(offset.value()); }

@@ -78,7 +78,7 @@ void HistoryRun::apply(const Operation& operation) {
       if (!log.begin_epoch(epoch_).ok()) violate("a new epoch is rejected");
       break;
     case OperationKind::roll:
-      if (!log.roll().ok() && !disturbed()) violate("rolling fails");
+      if (!log.roll().ok() && !had_fault()) violate("rolling fails");
       break;
     case OperationKind::read: read(log, operation); break;
     case OperationKind::read_held: read_held(false); break;
@@ -122,7 +122,7 @@ void HistoryRun::truncate(Log& log, const Operation& operation) {
   if (end < model_.log_end) {
     ++outcome_.truncations;
     model_.truncating = end;
-    model_.acknowledged = std::min(model_.acknowledged, model_.least_end(end));
+    model_.acknowledged = std::min(model_.acknowledged, model_.min_truncation_end(end));
   }
   if (!log.truncate_to(end).ok()) violate("a truncation is refused");
 }
@@ -136,7 +136,7 @@ void HistoryRun::release(Log& log) {
 void HistoryRun::retain(Log& log) {
   const Offset before = log.log_start();
   const auto count = apply_retention(log, high_watermark(), now(), clock_.now(), marks_);
-  if (!count.ok() && !disturbed()) return violate("retention fails");
+  if (!count.ok() && !had_fault()) return violate("retention fails");
   const Offset start = log.log_start();
   if (start < before || start > std::max(before, high_watermark())) return violate("retention goes too far");
   if (start == before && (!count.ok() || *count == 0)) return;
@@ -156,7 +156,7 @@ void HistoryRun::compact(const Operation& operation) {
     end_transactions(operation.a);
     Log* log = ready_log();
     if (log == nullptr || over()) return;
-    if (!log->roll().ok() && !disturbed()) return violate("rolling fails");
+    if (!log->roll().ok() && !had_fault()) return violate("rolling fails");
     directory_->sync();
     run_while([this] { return directory_->syncing(); }, 100);
   }

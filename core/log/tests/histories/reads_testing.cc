@@ -26,7 +26,7 @@ std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& reques
     if (!read.ok()) {
       if (read.error() == LogError::quarantined && quarantine_allowed_) {
         outcome_.quarantined = 1;
-      } else if (!disturbed()) {
+      } else if (!had_fault()) {
         violate("a read fails: " + std::string(text(read.error().code())) + " " + log.failure_reason());
       }
       return std::nullopt;
@@ -34,7 +34,7 @@ std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& reques
     if (!read->needs_cold_read) return *read;
     const auto started = log.start_cold_read(current);
     if (!started.ok()) {
-      if (!disturbed()) violate("a cold read does not start");
+      if (!had_fault()) violate("a cold read does not start");
       return std::nullopt;
     }
     wait_for(*started);
@@ -46,7 +46,7 @@ std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& reques
     }
     current.may_block = true;
   }
-  if (!disturbed()) violate("a cold read at " + number(request.offset) + " does not help");
+  if (!had_fault()) violate("a cold read at " + number(request.offset) + " does not help");
   return std::nullopt;
 }
 
@@ -67,13 +67,13 @@ void HistoryRun::read(Log& log, const Operation& operation) {
 }
 
 bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, bool hold) {
-  std::optional<MayBeGone> may_be_gone;
-  if (model_.compacted_below > request.offset) may_be_gone.emplace(model_, settings_, now());
+  std::optional<CompactionOracle> is_removable;
+  if (model_.compacted_below > request.offset) is_removable.emplace(model_, settings_, now());
   const ModelBatch* batch = model_.first_from(request.offset, std::min(request.end, model_.log_end));
   const ModelBatch* const batches_end = model_.batches.data() + model_.batches.size();
   const auto skip_gone = [&](Offset below) {
-    while (may_be_gone.has_value() && batch != nullptr && batch != batches_end && batch->base < below &&
-           batch->last < request.end && (*may_be_gone)(*batch)) {
+    while (is_removable.has_value() && batch != nullptr && batch != batches_end && batch->base < below &&
+           batch->last < request.end && (*is_removable)(*batch)) {
       ++batch;
     }
   };
@@ -83,7 +83,7 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
     if (batch == nullptr || batch == batches_end || batch->last >= request.end) return true;
     // (A batch that compaction may have removed may still be there, and be too large. And compaction may make a batch
     // longer, when it writes a delete horizon into it.)
-    const bool fits = !may_be_gone.has_value() && static_cast<int64_t>(batch->bytes.size()) <= request.size_max;
+    const bool fits = !is_removable.has_value() && static_cast<int64_t>(batch->bytes.size()) <= request.size_max;
     if (request.at_least_one || fits) {
       violate("nothing was read" + at);
     }
@@ -108,9 +108,9 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
       // them again.
       if (sync_failed_ && batch->last >= model_.acknowledged) return true;
       std::vector<size_t> left;
-      const std::string wrong = !may_be_gone.has_value() || !stored.ok()
+      const std::string wrong = !is_removable.has_value() || !stored.ok()
                                     ? "wrong bytes are read at " + number(batch->base)
-                                    : may_be_gone->compare(*batch, *stored, left);
+                                    : is_removable->compare(*batch, *stored, left);
       if (!wrong.empty()) return violate(wrong), false;
       size = stored->size();
     }
@@ -148,7 +148,7 @@ std::optional<std::vector<AbortedTransaction>> HistoryRun::aborted_warm(Log& log
     wait_for(*started);
     if (over() || !disk_.has_power()) return std::nullopt;
   }
-  if (!disturbed()) violate("cold reads for aborted transactions do not help");
+  if (!had_fault()) violate("cold reads for aborted transactions do not help");
   return std::nullopt;
 }
 
@@ -194,16 +194,16 @@ void HistoryRun::check_found(const Search& search, Job& job) {
     if (!quarantine_allowed_ && !sync_failed_) violate("a search by time finds damage: " + *done.damage());
     return;
   }
-  const MayBeGone may_be_gone(model_, settings_, now());
+  const CompactionOracle is_removable(model_, settings_, now());
   const std::string found = done.found().has_value() ? number(done.found()->offset) : "none";
   for (const ModelBatch& batch : model_.batches) {
     for (Offset at = batch.base; at <= batch.last; at = at + 1) {
       const Timestamp stamp = batch.first_timestamp + Duration::from_ms(at - batch.base);
       if (at < model_.log_start || stamp < search.timestamp) continue;
       if (number(at) == found) return;
-      const bool marker = batch.ends != ModelBatch::Ends::nothing;
+      const bool marker = batch.ends != ModelBatch::MarkerType::nothing;
       const bool gone = batch.last < model_.compacted_below && settings_.compacts &&
-                        (marker ? may_be_gone(batch) : may_be_gone(batch, static_cast<size_t>(at - batch.base)));
+                        (marker ? is_removable(batch) : is_removable(batch, static_cast<size_t>(at - batch.base)));
       if (!gone) {
         return violate("the first record at or after a time is " + number(at) + ", found " + found);
       }

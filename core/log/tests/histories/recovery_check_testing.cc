@@ -14,8 +14,8 @@ bool HistoryRun::adopt(Log& log) {
   model_.batches.insert(model_.batches.begin(), model_.released.begin(), model_.released.end());
   model_.released.clear();
   Offset needed = kept_end_.value_or(model_.acknowledged);
-  if (model_.truncating.has_value()) needed = std::min(needed, model_.least_end(*model_.truncating));
-  if (!ends_may_be(start, end, needed)) return true;
+  if (model_.truncating.has_value()) needed = std::min(needed, model_.min_truncation_end(*model_.truncating));
+  if (!check_recovered_offsets(start, end, needed)) return true;
   std::vector<ModelBatch> there;
   const bool restarted = model_.restarting.has_value() && start == *model_.restarting && end == start;
   if (!restarted) {
@@ -36,7 +36,7 @@ bool HistoryRun::adopt(Log& log) {
   if (log.segment(0).base() > gone_below) model_.forget_below(log.segment(0).base());
   model_.released.clear();
   model_.batches = std::move(all);
-  model_.undecided.clear();
+  model_.indeterminate.clear();
   model_.log_start = start;
   model_.log_end = end;
   model_.truncating.reset();
@@ -50,7 +50,7 @@ bool HistoryRun::adopt(Log& log) {
   return true;
 }
 
-bool HistoryRun::ends_may_be(Offset start, Offset end, Offset needed) {
+bool HistoryRun::check_recovered_offsets(Offset start, Offset end, Offset needed) {
   if (start > end) return violate("the log start is above the log end"), false;
   if (model_.restarting.has_value()) return true;
   if (end < needed) {
@@ -93,14 +93,14 @@ std::optional<std::vector<std::string>> HistoryRun::read_all(Log& log) {
 
 std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::string>& stored, Offset start,
                                                          Offset end, Offset needed) {
-  MayBeGone may_be_gone(model_, settings_, now());
+  CompactionOracle is_removable(model_, settings_, now());
   std::vector<ModelBatch> there;
   std::vector<size_t> left;
   // Passes over the model's batches that are missing below `base`, if they may be.
   const auto skip = [&](Offset base, bool may_miss_unneeded) {
     const ModelBatch* between = model_.first_from(there.empty() ? start : there.back().last + 1, end);
     for (; between != nullptr && between->base < base; between = model_.first_from(between->last + 1, end)) {
-      if (may_be_gone(*between)) {
+      if (is_removable(*between)) {
         there.push_back(*between);
         there.back().gone = true;
       } else if (!may_miss_unneeded || between->last < needed) {
@@ -116,11 +116,11 @@ std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::
     const ModelBatch* written = model_.at(base);
     const bool verbatim = written != nullptr && written->bytes == bytes;
     std::string wrong = written == nullptr ? "the batch at " + number(base) + " was never written there" : "";
-    if (written != nullptr && !verbatim) wrong = may_be_gone.compare(*written, batch, left);
+    if (written != nullptr && !verbatim) wrong = is_removable.compare(*written, batch, left);
     if (!wrong.empty()) {
-      const auto failed = std::find_if(model_.undecided.begin(), model_.undecided.end(),
+      const auto failed = std::find_if(model_.indeterminate.begin(), model_.indeterminate.end(),
                                        [&](const ModelBatch& one) { return one.base == base && one.bytes == bytes; });
-      if (failed == model_.undecided.end()) return violate(wrong), std::nullopt;
+      if (failed == model_.indeterminate.end()) return violate(wrong), std::nullopt;
       written = &*failed;
     } else if (verbatim) {
       left.clear();
@@ -128,14 +128,14 @@ std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::
     }
     // A failed append may be back in the place of a batch that was not synced.
     if (!skip(base, !wrong.empty())) return std::nullopt;
-    may_be_gone.there(*written, left);
+    is_removable.there(*written, left);
     there.push_back(*written);
     there.back().gone = false;
   }
   if (!skip(end, false)) return std::nullopt;
   const Offset reached = there.empty() ? start : there.back().last + 1;
   if (reached < end) return violate("there is nothing to read at " + number(reached)), std::nullopt;
-  if (std::string wrong = may_be_gone.resurrected(); !wrong.empty()) return violate(wrong), std::nullopt;
+  if (std::string wrong = is_removable.resurrected(); !wrong.empty()) return violate(wrong), std::nullopt;
   return there;
 }
 

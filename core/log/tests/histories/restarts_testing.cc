@@ -20,7 +20,7 @@ void HistoryRun::make_log() {
       },
       1000);
   if (!created.ok()) {
-    if (!disturbed()) violate("a partition cannot be created");
+    if (!had_fault()) violate("a partition cannot be created");
     return;
   }
   number_ = (*created)->number();
@@ -147,7 +147,7 @@ bool HistoryRun::start_and_load(bool exact) {
   if (exact && log.log_start() != model_.log_start) violate("a clean shutdown lost the start");
   const std::vector<std::pair<ProducerId, size_t>> sure = [&] {
     std::vector<std::pair<ProducerId, size_t>> counts;
-    for (const auto& [id, producer] : model_.producers) counts.emplace_back(id, producer.sure_count);
+    for (const auto& [id, producer] : model_.producers) counts.emplace_back(id, producer.guaranteed_count);
     return counts;
   }();
   if (!adopt(log)) return false;
@@ -156,7 +156,7 @@ bool HistoryRun::start_and_load(bool exact) {
   if (exact) {
     for (const auto& [id, count] : sure) {
       ModelProducer& producer = model_.producers[id];
-      producer.sure_count = std::max(producer.sure_count, std::min(count, producer.window.size()));
+      producer.guaranteed_count = std::max(producer.guaranteed_count, std::min(count, producer.window.size()));
     }
   }
   return disk_.has_power();
@@ -186,7 +186,7 @@ void HistoryRun::reload() {
   if (!disk_.has_power() || over()) return;
   if (log->state() == LogState::ready) {
     (void)compare_all(*log);
-  } else if (!disturbed()) {
+  } else if (!had_fault()) {
     violate("the log is " + std::string(text(log->state())) + " after its reload: " + log->failure_reason());
   }
 }

@@ -94,7 +94,7 @@ void HistoryRun::violate(std::string what) {
   if (outcome_.violation.empty()) outcome_.violation = std::move(what);
 }
 
-bool HistoryRun::disturbed() {
+bool HistoryRun::had_fault() {
   return !disk_.has_power() || disk_.faults().hit_count() != hits_at_start_ || sync_failed_ || was_full_;
 }
 
@@ -172,7 +172,7 @@ void HistoryRun::observe() {
       }
       return;
     case LogState::offline:
-      if (!disturbed()) violate("offline without a fault: " + log.failure_reason());
+      if (!had_fault()) violate("offline without a fault: " + log.failure_reason());
       return;
     case LogState::loading: return;
     case LogState::dormant:
@@ -210,7 +210,7 @@ void HistoryRun::changed(Log& log) {
     model_.acknowledged = std::min(model_.acknowledged, model_.log_end);
     model_.forget_below(log.segment(0).base());
     model_.rebuild_producers();
-    for (auto& [id, producer] : model_.producers) producer.recall(before.at(id));
+    for (auto& [id, producer] : model_.producers) producer.restore_window(before.at(id));
   }
   if (!compare_all(log)) return;
 }

@@ -41,7 +41,7 @@ class HistoryRun {
     uint32_t b = 0;
   };
   // A slice that a reader got and has not read yet.
-  struct Held {
+  struct HeldSlice {
     FileSlice slice;
     std::string bytes;
   };
@@ -82,7 +82,7 @@ class HistoryRun {
   void advance(uint32_t draw);
   void violate(std::string what);
   [[nodiscard]] bool over() const { return !outcome_.violation.empty() || outcome_.quarantined > 0; }
-  [[nodiscard]] bool disturbed();
+  [[nodiscard]] bool had_fault();
   [[nodiscard]] Log* log();
   [[nodiscard]] Timestamp now() const { return epoch_time_ + (clock_.now() - Instant()); }
   Log* ready_log();  // null unless the log is ready and the power is on
@@ -95,7 +95,7 @@ class HistoryRun {
   // Checks that the log has what it must have after a restart, and adjusts the model. False when the power was cut
   // meanwhile.
   bool adopt(Log& log);
-  bool ends_may_be(Offset start, Offset end, Offset needed);
+  bool check_recovered_offsets(Offset start, Offset end, Offset needed);
   // Every batch's bytes, from the log start on. None when the power was cut or an invariant was violated.
   std::optional<std::vector<std::string>> read_all(Log& log);
   // Finds the model's batch for every stored one, and adds those that compaction removed. None when an invariant was
@@ -162,7 +162,7 @@ class HistoryRun {
   uint64_t serial_ = 0;
   uint32_t sync_one_in_ = 1;
   Timestamp epoch_time_ = Timestamp::from_ms(1'700'000'000'000);
-  std::deque<Held> held_;
+  std::deque<HeldSlice> held_;
   std::vector<Search> searches_;
   std::vector<JobId> jobs_done_;  // while wait_for() runs
   Outcome outcome_;

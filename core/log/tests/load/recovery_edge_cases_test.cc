@@ -22,10 +22,10 @@ Values fill_and_checkpoint(LogWorld& world, int count) {
     expected[i] = "record " + std::to_string(i);
     world.append(log, {expected[i]});
   }
-  world.settle();
+  world.run_until_idle();
   world.now = world.now + Duration::from_s(61);
   world.directory().tick(world.now, world.wall);
-  world.settle();
+  world.run_until_idle();
   world.directory().write_checkpoints();
   world.run_jobs();
   return expected;
@@ -72,7 +72,7 @@ TEST(RecoveryEdgeCases, a_truncation_lowers_the_recovery_point_in_all_files) {
   world.kill();
   Log& log = world.ready();
   world.truncate(log, Offset(10));
-  world.settle();
+  world.run_until_idle();
   ASSERT_EQ(text(log.state()), "ready");
   ASSERT_TRUE(world.disk.unlink(kDirectoryCheckpointFile).ok());
   world.crash();
@@ -114,9 +114,9 @@ TEST(RecoveryEdgeCases, a_damaged_replacement_note_beside_originals_is_damage) {
       CompactedLog one(1, settings);
       for (int i = 0; i < 60; ++i) one.put({"k" + std::to_string(i / 10) + "=" + std::to_string(i)});
       ASSERT_TRUE(one.log().roll().ok());
-      one.world.settle();
+      one.world.run_until_idle();
       one.merge_up_to(100'000);
-      one.pass_a_minute();
+      one.advance_one_minute();
       one.compact();
       ASSERT_GT(one.log().pending_deletion_count(), 0U);
       one.world.kill();
@@ -140,22 +140,22 @@ TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contra
     settings.segment_size_max = 4'000;
     CompactedLog one(changes + 1, settings);
     for (int i = 0; i < 12; ++i) one.put({"k=" + std::to_string(i)});
-    one.world.settle();
+    one.world.run_until_idle();
     one.world.directory().write_checkpoints();
     one.world.run_jobs();
     const int64_t size = one.log().active().size();
     ASSERT_TRUE(one.log().roll().ok());
     one.put({"k=last"});
     one.put({"other=1"});
-    one.world.settle();
+    one.world.run_until_idle();
     one.compact();
     ASSERT_LT(one.log().segment(0).size(), size);
     one.log().seal(one.world.now, false);
     one.world.run_jobs();
     one.world.disk.cut_power_after(changes);
-    if (one.log().truncate_to(Offset(12)).ok()) one.world.settle();
+    if (one.log().truncate_to(Offset(12)).ok()) one.world.run_until_idle();
     if (one.world.disk.has_power()) (void)one.world.try_append(one.log(), {"k=after the cut"}).ok();
-    one.world.settle();
+    one.world.run_until_idle();
     if (one.world.disk.has_power()) one.world.directory().write_checkpoints();
     one.world.run_jobs();
     const bool done = one.world.disk.has_power();
@@ -188,12 +188,12 @@ TEST(RecoveryEdgeCases, a_slice_outlives_a_truncation_an_unload_and_another_trun
   ASSERT_EQ(before.size(), 30U);
   world.truncate(log, Offset(20));
   world.append(log, {"in a new file"});
-  world.settle();
+  world.run_until_idle();
   for (int attempt = 0; attempt < 3 && !log.unload(world.now); ++attempt) world.run_jobs();
   ASSERT_EQ(text(log.state()), "dormant");
   world.ready();
   world.truncate(log, Offset(20));
-  world.settle();
+  world.run_until_idle();
   world.append(log, {"again"});
   EXPECT_EQ(LogWorld::values_of(read->records), before);
 }

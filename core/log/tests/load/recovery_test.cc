@@ -29,14 +29,14 @@ class Recovery : public ::testing::Test {
       expected[i] = "record " + std::to_string(i);
       world.append(log, {expected[i]}, {.id = ProducerId(1), .epoch = ProducerEpoch(0), .sequence = Sequence(i)});
     }
-    world.settle();
+    world.run_until_idle();
     checkpoint();
     return expected;
   }
   void checkpoint() {
     world.now = world.now + Duration::from_s(61);
     world.directory().tick(world.now, world.wall);
-    world.settle();
+    world.run_until_idle();
     world.directory().write_checkpoints();
     world.run_jobs();
   }
