@@ -22,7 +22,7 @@ namespace ottla {
 
 class BrokerSessions {
  public:
-  BrokerSessions(Duration timeout, Instant now) : timeout_(timeout), tick_max_(timeout / 3), ticked_(now) {}
+  BrokerSessions(Duration timeout, Instant now) : timeout_(timeout), tick_max_(timeout / 3), last_tick_(now) {}
 
   // This node leads now. Unfenced brokers have one timeout to send a heartbeat, the former leader what is
   // left of its own.
@@ -41,16 +41,16 @@ class BrokerSessions {
   // The broker's process is gone, so there is no need to wait until its session expires.
   void on_process_exit(BrokerId broker);
   // Its leaderships went to others by records that end at `end`.
-  void on_handover(BrokerId broker, Offset end);
+  void on_leadership_transfer(BrokerId broker, Offset end);
 
   // Whether the broker has an unexpired session with this controller in that epoch.
   [[nodiscard]] bool has_session(BrokerId broker, int64_t epoch) const;
   // Whether the broker has not contacted this controller yet, and still has time to.
   [[nodiscard]] bool awaits_first_heartbeat(BrokerId broker) const;
   // Whether all active brokers except `but` have read the log up to `end`.
-  [[nodiscard]] bool have_read(const MetadataImage& image, Offset end, BrokerId but) const;
+  [[nodiscard]] bool all_caught_up_to(const MetadataImage& image, Offset end, BrokerId but) const;
   // Whether all other active brokers know of the leaderships that they got from this broker.
-  [[nodiscard]] bool has_handed_over(const MetadataImage& image, BrokerId broker) const;
+  [[nodiscard]] bool is_leadership_transferred(const MetadataImage& image, BrokerId broker) const;
 
   // A broker whose session has expired, as of the last tick. Then forget() it, or postpone() the decision.
   [[nodiscard]] std::optional<BrokerId> expired();
@@ -62,15 +62,15 @@ class BrokerSessions {
     Instant end;               // by clock_
     int64_t epoch = -1;        // -1: it has not contacted this controller
     Offset metadata_end{0};    // of its image
-    Offset handover_end{0};    // the others must have read the log up to here before it may stop
+    Offset transfer_end{0};    // the others must have read the log up to here before it may stop
     int pending_requests = 0;  // that wait for a response
   };
 
   Duration timeout_;
   Duration tick_max_;
-  Instant ticked_;
+  Instant last_tick_;
   Instant clock_;
-  Instant next_end_ = Instant::never();  // no session ends earlier
+  Instant next_expiry_ = Instant::never();  // no session ends earlier
   std::map<BrokerId, Session> sessions_;
   UncleanRecovery recovery_;
 };

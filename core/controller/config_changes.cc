@@ -12,7 +12,7 @@ namespace ottla {
 
 namespace {
 
-std::optional<int32_t> broker_number(std::string_view text) {
+std::optional<int32_t> parse_broker_id(std::string_view text) {
   int32_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
@@ -20,7 +20,7 @@ std::optional<int32_t> broker_number(std::string_view text) {
 }
 
 // The origin of values that are set for the resource.
-ConfigSource origin_of(const ConfigResource& resource) {
+ConfigSource config_source_of(const ConfigResource& resource) {
   switch (resource.type) {
     case ConfigResource::Type::topic: return ConfigSource::dynamic_topic;
     case ConfigResource::Type::broker:
@@ -63,7 +63,7 @@ ApiError check_consistency(const ConfigResource& resource, const SettingValues& 
                                          ") is more than max.compaction.lag.ms (" + std::to_string(best) + ")."};
 }
 
-ApiError check_shared(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
+ApiError check_cluster_wide(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
   if (resource.type != ConfigResource::Type::broker) return {};
   for (const auto& [name, value] : changes) {
     if (!is_cluster_wide_setting(name)) continue;
@@ -71,7 +71,7 @@ ApiError check_shared(const Operation& operation, const ConfigResource& resource
       return {ErrorCode::invalid_config,
               name + " has one value for the whole cluster. Set it for all brokers, or for a topic."};
     }
-    if (!value && must_stay_set(operation, resource, name)) {
+    if (!value && is_required_config(operation, resource, name)) {
       const auto usual = find_setting(SettingScope::node, name)->default_for(operation.node.profile()).text();
       return {ErrorCode::invalid_config, name + " must have a value for the whole cluster. Set it to " +
                                              std::string(usual.value_or("")) + " to have the default."};
@@ -86,8 +86,8 @@ void change_policies(Operation& operation, const ConfigResource& resource, const
   if (resource.type == ConfigResource::Type::topic) {
     const TopicImage* topic = operation.image.find_topic(resource.name);
     if (topic == nullptr) return;
-    const ConfigMap* there = operation.image.configs(resource);
-    ConfigMap configs = there == nullptr ? ConfigMap() : *there;
+    const ConfigMap* existing = operation.image.configs(resource);
+    ConfigMap configs = existing == nullptr ? ConfigMap() : *existing;
     for (const auto& [name, value] : changes) {
       configs.erase(name);
       if (value) configs.emplace(name, *value);
@@ -118,7 +118,7 @@ void change_policies(Operation& operation, const ConfigResource& resource, const
 
 }  // namespace
 
-bool must_stay_set(const Operation& operation, const ConfigResource& resource, std::string_view name) {
+bool is_required_config(const Operation& operation, const ConfigResource& resource, std::string_view name) {
   return resource.type == ConfigResource::Type::broker && resource.name.empty() && is_cluster_wide_setting(name) &&
          operation.image.brokers().size() > 1;
 }
@@ -133,10 +133,10 @@ void write_cluster_wide_settings(Operation& operation) {
     add_changes(operation, resource, removed);
   }
   const ConfigResource all{ConfigResource::Type::broker, {}};
-  const ConfigMap* there = operation.image.configs(all);
+  const ConfigMap* existing = operation.image.configs(all);
   ConfigChanges missing;
   for (const std::string_view name : cluster_wide_settings()) {
-    if (there != nullptr && there->contains(name)) continue;
+    if (existing != nullptr && existing->contains(name)) continue;
     missing.emplace(name, operation.node.describe(*find_setting(SettingScope::node, name)).value);
   }
   add_changes(operation, all, missing);
@@ -183,7 +183,7 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
       return {};
     case ConfigResource::Type::broker: {
       if (name.empty()) return {};
-      const auto number = broker_number(name);
+      const auto number = parse_broker_id(name);
       if (!number) return invalid("The name of a broker must be its number.");
       if (*number < 0) return invalid("The number of a broker cannot be negative.");
       if (image.find_broker(BrokerId(*number)) == nullptr) {
@@ -207,10 +207,10 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
   const SettingScope scope = scope_of(resource.type);
   SettingValues values(scope, operation.node.profile(),
                        resource.type == ConfigResource::Type::broker ? nullptr : &operation.node);
-  if (ApiError refusal = check_shared(operation, resource, changes)) return refusal;
-  const ConfigSource origin = origin_of(resource);
-  if (const ConfigMap* there = operation.image.configs(resource)) {
-    for (const auto& [name, value] : *there) {
+  if (ApiError refusal = check_cluster_wide(operation, resource, changes)) return refusal;
+  const ConfigSource origin = config_source_of(resource);
+  if (const ConfigMap* existing = operation.image.configs(resource)) {
+    for (const auto& [name, value] : *existing) {
       if (changes.contains(name)) continue;
       // A value that an earlier version accepted may be refused today. It does not prevent other changes.
       [[maybe_unused]] const bool taken = values.set(name, value, origin).ok();
@@ -226,10 +226,10 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
 
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
   const bool is_first = operation.records.empty();
-  const ConfigMap* there = operation.image.configs(resource);
+  const ConfigMap* existing = operation.image.configs(resource);
   for (const auto& [name, value] : changes) {
-    const auto at = there == nullptr ? ConfigMap::const_iterator() : there->find(name);
-    const bool was_set = there != nullptr && at != there->end();
+    const auto at = existing == nullptr ? ConfigMap::const_iterator() : existing->find(name);
+    const bool was_set = existing != nullptr && at != existing->end();
     // Brokers' settings are written even when they are unchanged: Kafka's brokers read their key files again then.
     const bool same = value ? was_set && at->second == *value : !was_set;
     if (same && resource.type != ConfigResource::Type::broker) continue;
@@ -245,8 +245,8 @@ void add_changes(Operation& operation, const ConfigResource& resource, const Con
 }
 
 std::string list_value(const Operation& operation, const ConfigResource& resource, std::string_view name) {
-  if (const ConfigMap* there = operation.image.configs(resource)) {
-    if (const auto at = there->find(name); at != there->end()) return at->second;
+  if (const ConfigMap* existing = operation.image.configs(resource)) {
+    if (const auto at = existing->find(name); at != existing->end()) return at->second;
   }
   const auto row = read_setting_name(scope_of(resource.type), name);
   if (!row.ok()) return {};

@@ -28,7 +28,7 @@ void add_changes(Operation& operation, const ConfigResource& resource, const Con
 // lacks, to the values of this node, and removes those of single brokers.
 void write_cluster_wide_settings(Operation& operation);
 // Whether the setting is shared, and has to stay when a request returns others to their defaults.
-bool must_stay_set(const Operation& operation, const ConfigResource& resource, std::string_view name);
+bool is_required_config(const Operation& operation, const ConfigResource& resource, std::string_view name);
 
 // The current value of a list, to which entries are added or from which they are removed. May be a default.
 std::string list_value(const Operation& operation, const ConfigResource& resource, std::string_view name);

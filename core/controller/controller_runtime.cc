@@ -44,8 +44,8 @@ ControllerRuntime::ControllerRuntime(const Options& options, Instant now, Timest
       now_(now),
       wall_(wall),
       log_(*options.log),
-      read_(MetadataImage::empty()),
-      published_(read_),
+      committed_image_(MetadataImage::empty()),
+      published_image_(committed_image_),
       sessions_(Duration::from_ms(options.node->get(settings::kBrokerSessionTimeoutMs)), now) {
   log_.observe(this);
 }
@@ -55,7 +55,7 @@ ControllerRuntime::~ControllerRuntime() { log_.observe(nullptr); }
 void ControllerRuntime::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  if ((leading_ && !is_active_) || is_behind_) advance();
+  if ((leader_epoch_ && !is_active_) || is_behind_) advance();
   if (is_active_ && !failed_) {
     fence_expired_brokers();  // as of the last tick
     if (now >= next_reconcile()) reconcile();
@@ -76,7 +76,7 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
     return id;
   }
   Decision decision = execute(request);
-  if (decision.until == Offset(0) || (!complete_ && decision.response.error == ErrorCode::unsupported_version)) {
+  if (decision.until == Offset(0) || (!is_publishing_ && decision.response.error == ErrorCode::unsupported_version)) {
     // Nothing was decided, or a broker lacks a feature. This node's broker would never learn that if it had to wait for
     // the first image, which has its registration.
     replies_.push_back({id, std::move(decision.response)});
@@ -107,7 +107,7 @@ BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, cons
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
   sessions_.on_request(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
   sessions_.recovery().on_report(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
-  if (heartbeat.wants_shutdown && decision.wrote) sessions_.on_handover(heartbeat.id, decision.until);
+  if (heartbeat.wants_shutdown && decision.wrote) sessions_.on_leadership_transfer(heartbeat.id, decision.until);
   return heartbeat.id;
 }
 
@@ -154,7 +154,7 @@ void ControllerRuntime::fence_expired_brokers() {
 }
 
 Instant ControllerRuntime::next_reconcile() const {
-  const bool has_work = latest()->end() != reconciled_end_ || sessions_.recovery().has_undecided();
+  const bool has_work = latest()->end() != reconciled_end_ || sessions_.recovery().has_pending();
   return is_active_ && latest()->brokers().size() > 1 && has_work ? reconcile_at_ : Instant::never();
 }
 
@@ -182,7 +182,7 @@ void ControllerRuntime::log_leaderless_partitions() {
     const TopicImage& topic = *latest()->find_topic(key.first);
     const UncleanRecovery::Candidate* best = left.best(*latest());
     if (left.awaits_operator || best == nullptr) continue;
-    if (!left.is_wait_over(*latest(), *topic.find(key.second), sessions_.clock())) continue;
+    if (!left.is_ready_to_elect(*latest(), *topic.find(key.second), sessions_.clock())) continue;
     left.awaits_operator = true;
     options_.sink->error(
         "a partition has no leader, because too many disks were lost. If they cannot be brought back, elect a leader "
@@ -195,10 +195,10 @@ void ControllerRuntime::log_leaderless_partitions() {
 
 ControllerRuntime::Decision ControllerRuntime::execute(const ControllerRequest& request) {
   if (!is_active_ || failed_) return {refusal(ErrorCode::not_controller, "This node is not the active controller.")};
-  OperationContext its_context = context();
+  OperationContext operation_context = context();
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
-  if (forwarded != nullptr) its_context.authorizer = authorizer();
-  ControllerResult outcome = perform(its_context, request);
+  if (forwarded != nullptr) operation_context.authorizer = authorizer();
+  ControllerResult outcome = perform(operation_context, request);
   if (forwarded != nullptr && outcome.missing) {
     denial_log_.log(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *outcome.missing);
   }
@@ -212,16 +212,16 @@ ControllerRuntime::Decision ControllerRuntime::execute(const ControllerRequest& 
 Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& records) {
   const Offset first = log_.log_end();
   auto delta = std::make_unique<MetadataDelta>(latest());
-  delta->reached(first, *leading_);
+  delta->reached(first, *leader_epoch_);
   for (size_t index = 0; index < records.size(); ++index) {
-    const auto applied = delta->apply(first + static_cast<int64_t>(index), *leading_, records[index]);
+    const auto applied = delta->apply(first + static_cast<int64_t>(index), *leader_epoch_, records[index]);
     // Records that no image accepts would stop every node of the cluster for good. So only this node stops, before they
     // are written.
     OTTLA_ASSERT(applied.ok(), records.size(), index);
   }
   OTTLA_ASSERT(delta->finish().ok());
   const auto appended =
-      log_.append(*leading_, records.batch(builder_, {.leader_epoch = *leading_, .timestamp = wall_}));
+      log_.append(*leader_epoch_, records.batch(builder_, {.leader_epoch = *leader_epoch_, .timestamp = wall_}));
   if (!appended.ok()) {
     // not_ready: a sync has failed, and the log is being rewritten. In both cases the caller should try again.
     if (appended.error() == LogError::epoch_too_old || appended.error() == LogError::not_ready) {
@@ -268,17 +268,17 @@ void ControllerRuntime::log_unclean_elections(const MetadataDelta& delta) {
 }
 
 const MetadataDelta* ControllerRuntime::take_committed() {
-  if (!complete_ || to_publish_.empty()) {
+  if (!is_publishing_ || to_publish_.empty()) {
     if (taken_ != nullptr) save_snapshot();
     taken_ = nullptr;
     return nullptr;
   }
   taken_ = std::move(to_publish_.front());
   to_publish_.pop_front();
-  published_ = taken_->after();
+  published_image_ = taken_->after();
   // Nodes of one process all know the admin's first password. The first that leads writes it, and no other.
   if (options_.admin) {
-    const auto known = find_credential(*published_, ScramMechanism::sha512, kAdmin);
+    const auto known = find_credential(*published_image_, ScramMechanism::sha512, kAdmin);
     if (known && known->salt == options_.admin->sha512.salt) options_.admin.reset();
   }
   return taken_.get();
@@ -287,25 +287,25 @@ const MetadataDelta* ControllerRuntime::take_committed() {
 std::span<const ControllerReply> ControllerRuntime::take_responses() {
   returned_.clear();
   std::swap(returned_, replies_);
-  if (complete_) {
+  if (is_publishing_) {
     const auto may = [&](const Waiting& one) { return is_leadership_confirmed(one); };
-    waiting_.release(published_->end(), may, [&](Waiting&& done) {
+    waiting_.release(published_image_->end(), may, [&](Waiting&& done) {
       sessions_.on_response(done.broker);
       if (done.security_change_end == Offset(0)) return returned_.push_back(std::move(done.reply));
       const Offset end = done.reply.response.applied_end;
       propagating_.push(end, now_ + kPropagationMax, std::move(done));
     });
-    const auto is_everywhere = [&](const Waiting& one) {
-      return is_active_ && sessions_.have_read(*published_, one.security_change_end, kNoBroker);
+    const auto is_propagated = [&](const Waiting& one) {
+      return is_active_ && sessions_.all_caught_up_to(*published_image_, one.security_change_end, kNoBroker);
     };
-    propagating_.release(published_->end(), is_everywhere,
+    propagating_.release(published_image_->end(), is_propagated,
                          [&](Waiting&& done) { returned_.push_back(std::move(done.reply)); });
   }
   return returned_;
 }
 
 void ControllerRuntime::committed(Offset end) {
-  notice_lost_leadership();
+  check_leadership();
   committed_end_ = std::max(committed_end_, end);
   advance();
 }
@@ -316,18 +316,18 @@ void ControllerRuntime::advance() {
   while (!appended_.empty() && appended_.front()->end() <= committed_end_) {
     Appended done = std::move(appended_.front());
     appended_.pop_front();
-    read_ = done->after();
+    committed_image_ = done->after();
     publish(std::move(done));
   }
   // Control batches of the log may lie between them. They have no records, and deltas skip them.
-  if (appended_.empty() && read_->end() < committed_end_) read_log();
-  if (failed_ || committed_end_ == Offset(0) || read_->end() < committed_end_) return;
-  if (!complete_) begin_publishing();
-  if (leading_ && !is_active_ && committed_end_ >= lead_start_) begin_leading();
+  if (appended_.empty() && committed_image_->end() < committed_end_) read_log();
+  if (failed_ || committed_end_ == Offset(0) || committed_image_->end() < committed_end_) return;
+  if (!is_publishing_) begin_publishing();
+  if (leader_epoch_ && !is_active_ && committed_end_ >= epoch_start_) activate();
 }
 
 void ControllerRuntime::read_log() {
-  auto delta = std::make_unique<MetadataDelta>(read_);
+  auto delta = std::make_unique<MetadataDelta>(committed_image_);
   is_behind_ = false;
   while (delta->end() < committed_end_) {
     const auto batches = log_.read(delta->end(), kReadSize);
@@ -335,21 +335,21 @@ void ControllerRuntime::read_log() {
     is_behind_ = !batches.ok() && batches.error() == LogError::not_ready;
     if (is_behind_) break;
     if (!batches.ok())
-      return stop_with("the metadata log cannot be read: " + std::string(text(batches.error().code())));
+      return fail_with("the metadata log cannot be read: " + std::string(text(batches.error().code())));
     if (!*batches) break;  // readable() will be called
     if ((*batches)->batches.empty()) break;
     const auto applied = delta->apply_batches((*batches)->batches, scratch_);
-    if (!applied.ok()) return stop_with(applied.error().text);
+    if (!applied.ok()) return fail_with(applied.error().text);
   }
-  if (delta->end() == read_->end()) return;
+  if (delta->end() == committed_image_->end()) return;
   auto made = delta->finish();
-  if (!made.ok()) return stop_with(made.error().text);
-  read_ = *made;
+  if (!made.ok()) return fail_with(made.error().text);
+  committed_image_ = *made;
   publish(std::move(delta));
 }
 
 void ControllerRuntime::publish(std::unique_ptr<MetadataDelta> delta) {
-  if (complete_) to_publish_.push_back(std::move(delta));
+  if (is_publishing_) to_publish_.push_back(std::move(delta));
 }
 
 // The first image must have all that was committed before this node started: logs of partitions that it lacks are set
@@ -358,34 +358,34 @@ void ControllerRuntime::publish(std::unique_ptr<MetadataDelta> delta) {
 // reuse offsets for other records.
 void ControllerRuntime::begin_publishing() {
   const auto is_self = [&](const auto& each) { return each.second->incarnation == options_.incarnation; };
-  const bool is_known = options_.incarnation.is_zero() || std::ranges::any_of(read_->brokers(), is_self);
+  const bool is_known = options_.incarnation.is_zero() || std::ranges::any_of(committed_image_->brokers(), is_self);
   if (!is_known) return;
-  complete_ = true;
-  to_publish_.push_back(MetadataDelta::between(MetadataImage::empty(), read_));
+  is_publishing_ = true;
+  to_publish_.push_back(MetadataDelta::between(MetadataImage::empty(), committed_image_));
 }
 
 void ControllerRuntime::leadership_gained(LeaderEpoch epoch, Offset start) {
-  leading_ = epoch;
-  lead_start_ = start;
+  leader_epoch_ = epoch;
+  epoch_start_ = start;
   committed_end_ = std::max(committed_end_, log_.committed_end());
   advance();
 }
 
 // The image has everything that was committed before this leadership, so the node can decide requests.
-void ControllerRuntime::begin_leading() {
-  const int16_t level = read_->feature(kMetadataVersion);
+void ControllerRuntime::activate() {
+  const int16_t level = committed_image_->feature(kMetadataVersion);
   if (level != 0 && (level < kMetadataVersionFirst || level > kMetadataVersionLevel)) {
-    return stop_with("the metadata log is finalized at metadata.version " + std::to_string(level) +
+    return fail_with("the metadata log is finalized at metadata.version " + std::to_string(level) +
                      ", and this program writes " + std::to_string(kMetadataVersionLevel) + " only");
   }
-  OperationContext its_context = context();
-  its_context.admin = options_.admin ? &*options_.admin : nullptr;
-  const RecordList missing = (level == 0 ? bootstrap(its_context) : upgrade(its_context)).records;
+  OperationContext operation_context = context();
+  operation_context.admin = options_.admin ? &*options_.admin : nullptr;
+  const RecordList missing = (level == 0 ? bootstrap(operation_context) : upgrade(operation_context)).records;
   if (!missing.empty()) {
     const auto appended = append(missing);
     if (!appended.ok()) {
       if (appended.error().error == ErrorCode::not_controller) return;  // tick() will try again
-      return stop_with("the metadata log takes no records: " + appended.error().message);
+      return fail_with("the metadata log takes no records: " + appended.error().message);
     }
     options_.admin.reset();  // or a later leadership would bring the password back
   }
@@ -396,51 +396,51 @@ void ControllerRuntime::begin_leading() {
   for (const auto& [broker, incarnation] : exited_) end_session(broker, incarnation);
 }
 
-void ControllerRuntime::leadership_lost(LeaderEpoch) { stop_leading(); }
+void ControllerRuntime::leadership_lost(LeaderEpoch) { deactivate(); }
 
 void ControllerRuntime::truncated(Offset end) {
-  if (end < latest()->end()) stop_leading();
+  if (end < latest()->end()) deactivate();
 }
 
 // The log may report commits before it reports that another node leads. The records that were appended here may have
 // vanished then, and what is committed in their places is that node's.
-void ControllerRuntime::notice_lost_leadership() {
-  if (leading_ && log_.leading() != leading_) stop_leading();
+void ControllerRuntime::check_leadership() {
+  if (leader_epoch_ && log_.leading() != leader_epoch_) deactivate();
 }
 
-void ControllerRuntime::stop_leading() {
-  leading_ = std::nullopt;
+void ControllerRuntime::deactivate() {
+  leader_epoch_ = std::nullopt;
   is_active_ = false;
   authorizer_.reset();
   sessions_.end();
   appended_.clear();
   const auto lose = [&](const Waiting& lost) { refuse(lost); };
   propagating_.refuse_all(lose);
-  waiting_.refuse_above(read_->end(), lose);
+  waiting_.refuse_above(committed_image_->end(), lose);
   waiting_.refuse([&](const Waiting& one) { return !is_leadership_confirmed(one); }, lose);
 }
 
 void ControllerRuntime::snapshot_needed(Offset start) {
-  notice_lost_leadership();
-  if (failed_ || read_->end() >= start) return;
+  check_leadership();
+  if (failed_ || committed_image_->end() >= start) return;
   const auto snapshot = log_.take_snapshot();
-  if (!snapshot) return stop_with("the metadata log's snapshot is missing");
+  if (!snapshot) return fail_with("the metadata log's snapshot is missing");
   MetadataDelta delta(MetadataImage::empty());
   const auto applied = delta.apply_snapshot(snapshot->batches, scratch_);
-  if (!applied.ok()) return stop_with("the metadata log's snapshot: " + applied.error().text);
+  if (!applied.ok()) return fail_with("the metadata log's snapshot: " + applied.error().text);
   delta.reached(snapshot->end, snapshot->epoch);
   const auto made = delta.finish();
-  if (!made.ok()) return stop_with("the metadata log's snapshot: " + made.error().text);
-  const ImagePtr before = std::exchange(read_, *made);
-  publish(MetadataDelta::between(before, read_));
+  if (!made.ok()) return fail_with("the metadata log's snapshot: " + made.error().text);
+  const ImagePtr before = std::exchange(committed_image_, *made);
+  publish(MetadataDelta::between(before, committed_image_));
   advance();
 }
 
 // Writes a snapshot, so that the log that each start reads does not grow for ever.
 void ControllerRuntime::save_snapshot() {
-  if (!log_.should_snapshot() || published_->in_transaction()) return;
+  if (!log_.should_snapshot() || published_image_->in_transaction()) return;
   const auto saved = log_.save_snapshot(
-      {published_->end(), published_->epoch(), wall_, snapshot_batches(*published_, builder_, wall_)});
+      {published_image_->end(), published_image_->epoch(), wall_, snapshot_batches(*published_image_, builder_, wall_)});
   if (saved.ok()) return;
   options_.sink->warn("could not write a snapshot of the metadata", {{"why", text(saved.error().code())}});
 }
@@ -448,7 +448,7 @@ void ControllerRuntime::save_snapshot() {
 void ControllerRuntime::readable(Offset) { advance(); }
 
 void ControllerRuntime::failed(LogError error) {
-  stop_with("the metadata log failed: " + std::string(text(error.code())));
+  fail_with("the metadata log failed: " + std::string(text(error.code())));
 }
 
 void ControllerRuntime::respond(const Waiting& waiting, ErrorCode code, std::string_view why) {
@@ -462,7 +462,7 @@ void ControllerRuntime::refuse(const Waiting& lost) {
   respond(lost, ErrorCode::not_controller, "This node is not the active controller any more.");
 }
 
-void ControllerRuntime::stop_with(std::string why) {
+void ControllerRuntime::fail_with(std::string why) {
   if (failed_) return;
   options_.sink->error("cannot follow the metadata log any more", {{"why", why}});
   failed_ = std::move(why);

@@ -84,9 +84,9 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // own broker. Valid until the next call.
   const MetadataDelta* take_committed();
   // The image after the last delta that was taken; empty before the first.
-  [[nodiscard]] const ImagePtr& image() const { return published_; }
+  [[nodiscard]] const ImagePtr& image() const { return published_image_; }
   // The image for the next operation. It has records that are not committed yet.
-  [[nodiscard]] const ImagePtr& latest() const { return appended_.empty() ? read_ : appended_.back()->after(); }
+  [[nodiscard]] const ImagePtr& latest() const { return appended_.empty() ? committed_image_ : appended_.back()->after(); }
   // The responses that can be sent now. Valid until the next call.
   std::span<const ControllerReply> take_responses();
 
@@ -123,9 +123,9 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void read_log();
   void publish(std::unique_ptr<MetadataDelta> delta);
   void begin_publishing();
-  void begin_leading();
-  void stop_leading();
-  void notice_lost_leadership();
+  void activate();
+  void deactivate();
+  void check_leadership();
   void save_snapshot();
   Result<Offset, ControllerResponse> append(const RecordList& records);
   void log_unclean_elections(const MetadataDelta& delta);
@@ -146,26 +146,26 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // One round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
   void reconcile();
   [[nodiscard]] Instant next_reconcile() const;
-  void stop_with(std::string why);
+  void fail_with(std::string why);
 
   Options options_;
   Instant now_;
   Timestamp wall_;
   ReplicatedLog& log_;
 
-  ImagePtr read_;       // with all records that were read, or committed here
-  ImagePtr published_;  // with all deltas that the owner has taken
+  ImagePtr committed_image_;       // with all records that were read, or committed here
+  ImagePtr published_image_;  // with all deltas that the owner has taken
   std::deque<Appended> appended_;
   std::optional<Authorizer> authorizer_;  // none: the latest image may have others than when they were read
   DenialLog denial_log_;
   std::deque<std::unique_ptr<MetadataDelta>> to_publish_;
   std::unique_ptr<MetadataDelta> taken_;  // the delta that the owner has at the moment
   Offset committed_end_{0};               // 0: the log has not reported yet what is committed
-  std::optional<LeaderEpoch> leading_;
-  Offset lead_start_{0};
+  std::optional<LeaderEpoch> leader_epoch_;
+  Offset epoch_start_{0};
   Offset security_change_end_{0};  // no ACL and no credential has changed since
   bool is_active_ = false;         // see leads()
-  bool complete_ = false;          // the first image was published, so changes are published too
+  bool is_publishing_ = false;          // the first image was published, so changes are published too
   bool is_behind_ = false;         // the log could not be read when there was more
 
   std::map<BrokerId, Incarnation> exited_;  // that have not reconnected

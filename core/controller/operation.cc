@@ -50,10 +50,10 @@ void run(Operation& operation, Response (*perform)(Operation&, const Request&), 
 }
 
 // These need ALTER on the cluster. The others name topics and groups, and are authorized for each.
-constexpr int16_t kChangesOfCluster[] = {30, 31, 43, 45, 51, 57, 64};
+constexpr int16_t kClusterAlterApiKeys[] = {30, 31, 43, 45, 51, 57, 64};
 
 void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, ControllerResponse& response) {
-  const bool changes_cluster = std::ranges::find(kChangesOfCluster, forwarded.api_key) != std::end(kChangesOfCluster);
+  const bool changes_cluster = std::ranges::find(kClusterAlterApiKeys, forwarded.api_key) != std::end(kClusterAlterApiKeys);
   if (changes_cluster && !operation.may(AclOperation::alter, ResourceType::cluster, kClusterResourceName)) {
     return refuse(response, ErrorCode::cluster_authorization_failed, "This needs permission to ALTER the cluster.");
   }

@@ -23,12 +23,12 @@ bool has_single_replica(const PartitionImage& partition) {
 // The only replica stays in the ISR. It waits for its broker.
 std::optional<PartitionChange> change_single(const PartitionImage& partition, PartitionEvent event) {
   const BrokerId broker = event.broker.id;
-  const bool is_here = contains(partition.isr(), broker);
+  const bool is_in_isr = contains(partition.isr(), broker);
   const auto led_by = [](BrokerId leader) {
     return PartitionChange{.leader = leader, .isr = {}, .elr = {}, .last_leader = {}};
   };
-  if (!is_here || event.what == What::stops) return std::nullopt;
-  if (event.what == What::serves) {
+  if (!is_in_isr || event.what == What::stops) return std::nullopt;
+  if (event.what == What::active) {
     return partition.leader == kNoBroker && has_replica_directory(partition, event.broker)
                ? std::optional(led_by(broker))
                : std::nullopt;
@@ -40,8 +40,8 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
 // A broker may have lost the disk with this replica only, and does not know that. If the metadata name no directory for
 // the replica, a power loss counts as a lost disk.
 ShutdownKind effective_shutdown(const PartitionImage& partition, const PartitionEvent& event) {
-  const bool is_sure = partition.names_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
-  return is_sure && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
+  const bool is_reliable = partition.names_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
+  return is_reliable && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
 }
 
 std::optional<std::vector<BrokerId>> changed(std::span<const BrokerId> before, std::vector<BrokerId> now) {
@@ -137,15 +137,15 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   const BrokerId broker = event.broker.id;
   const bool is_election = event.what == What::election || event.what == What::preferred_election;
   if (has_single_replica(partition) && !is_election) return change_single(partition, event);
-  const bool has_part = partition.leader == broker || contains(partition.isr(), broker) ||
+  const bool is_involved = partition.leader == broker || contains(partition.isr(), broker) ||
                         contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
-  if (!is_election && !has_part) return std::nullopt;
+  if (!is_election && !is_involved) return std::nullopt;
 
   PartitionChangeBuilder builder(partition, live, policy.needed);
   LeaderAndIsr& now = builder.now();
   ReplicaStatus* replica = find_replica(now, broker);
   if (replica != nullptr)
-    replica->available = event.what == What::serves && has_replica_directory(partition, event.broker);
+    replica->available = event.what == What::active && has_replica_directory(partition, event.broker);
   switch (event.what) {
     case What::restarted: {
       // If the leader has no session, all nodes may have been down. It would keep an ISR that the others leave one by
@@ -161,7 +161,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
       builder.elect(policy.allow_unclean, policy.best);
       return now.leader == kNoBroker ? std::nullopt : builder.change();
     }
-    case What::serves:
+    case What::active:
     case What::election: break;
     case What::preferred_election: {
       ReplicaStatus& preferred = now.replicas.front();

@@ -41,7 +41,7 @@ struct PartitionEvent {
     restarted,
     gone,      // it is fenced or removed
     stops,     // controlled shutdown: it keeps the partitions that no other can lead
-    serves,    // it has read the metadata log, or contacts a new controller, and may lead
+    active,    // it has read the metadata log, or contacts a new controller, and may lead
     election,  // an election for a partition without a leader
     preferred_election,
   };

@@ -30,7 +30,7 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
   }
   for (const BrokerId id : now.replicas) {
     const auto known = partition.directory_of(id);
-    now.directories.push_back(known.has_value() ? *known : placer.directory_on(id));
+    now.directories.push_back(known.has_value() ? *known : placer.choose_directory(id));
   }
   PartitionChange change = builder.change().value_or(PartitionChange());
   change.assignment = std::move(now);

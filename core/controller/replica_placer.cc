@@ -107,7 +107,7 @@ ApiError ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas
   return {};
 }
 
-BrokerId ReplicaPlacer::place_another(const std::vector<BrokerId>& replicas) {
+BrokerId ReplicaPlacer::place_additional_replica(const std::vector<BrokerId>& replicas) {
   const auto has_replica = [&](const Rack& rack) {
     return std::ranges::any_of(rack.brokers, [&](const BrokerImage* broker) {
       return std::ranges::find(replicas, broker->id) != replicas.end();
@@ -174,7 +174,7 @@ void ReplicaPlacer::count_replicas() {
 }
 
 // Cordoned directories get no replicas as long as there are others.
-Uuid ReplicaPlacer::directory_on(BrokerId id) {
+Uuid ReplicaPlacer::choose_directory(BrokerId id) {
   const BrokerImage* broker = image_.find_broker(id);
   if (broker == nullptr || broker->directories.empty()) return kMigratingDirectory;
   if (broker->directories.size() == 1) return broker->directories.front();
@@ -195,7 +195,7 @@ std::optional<PartitionImage> ReplicaPlacer::new_partition(std::span<const Broke
   sets.brokers.assign(replicas.begin(), replicas.end());
   sets.list_ends.fill(static_cast<uint16_t>(replicas.size()));
   for (const BrokerId broker : replicas) {
-    sets.directories.push_back(directory_on(broker));
+    sets.directories.push_back(choose_directory(broker));
     if (is_active(image_, broker)) sets.brokers.push_back(broker);
   }
   if (sets.brokers.size() == replicas.size()) return std::nullopt;

@@ -28,9 +28,9 @@ class ReplicaPlacer {
   ApiError place(int replica_count, std::vector<BrokerId>& replicas);
 
   // One more broker for a partition with these replicas, in another rack if there is one. kNoBroker: none is left.
-  BrokerId place_another(const std::vector<BrokerId>& replicas);
+  BrokerId place_additional_replica(const std::vector<BrokerId>& replicas);
   // The directory for a new replica on the broker.
-  Uuid directory_on(BrokerId broker);
+  Uuid choose_directory(BrokerId broker);
 
   // A new partition with these replicas; the active ones are its ISR. Nothing when none is active.
   std::optional<PartitionImage> new_partition(std::span<const BrokerId> replicas);

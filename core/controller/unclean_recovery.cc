@@ -6,9 +6,9 @@
 
 namespace ottla {
 
-bool UncleanRecovery::Partition::is_wait_over(const MetadataImage& image, const PartitionImage& partition,
+bool UncleanRecovery::Partition::is_ready_to_elect(const MetadataImage& image, const PartitionImage& partition,
                                               Instant now) const {
-  if (now >= since + kWait) return true;
+  if (now >= since + kReportTimeout) return true;
   return std::ranges::all_of(partition.replicas(), [&](BrokerId id) {
     const BrokerImage* broker = image.find_broker(id);
     if (broker == nullptr || !is_active(image, id)) return false;
@@ -62,7 +62,7 @@ void UncleanRecovery::prune(const MetadataImage& image) {
   });
 }
 
-bool UncleanRecovery::has_undecided() const {
+bool UncleanRecovery::has_pending() const {
   return std::ranges::any_of(partitions_, [](const auto& each) { return !each.second.awaits_operator; });
 }
 

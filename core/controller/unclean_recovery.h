@@ -2,7 +2,7 @@
 // left, and where their logs end. Brokers report that with each heartbeat, so none of this is persisted.
 //
 // A broker with a longer log may still report. So the election waits until every replica has reported,
-// or until kWait has passed since the first one did.
+// or until kReportTimeout has passed since the first one did.
 #pragma once
 
 #include <map>
@@ -20,7 +20,7 @@ namespace ottla {
 
 class UncleanRecovery {
  public:
-  static constexpr Duration kWait = Duration::from_s(30);
+  static constexpr Duration kReportTimeout = Duration::from_s(30);
 
   struct Candidate {
     BrokerId broker = kNoBroker;
@@ -34,7 +34,7 @@ class UncleanRecovery {
     bool awaits_operator = false;  // there is nothing more to do without an operator
 
     // Whether it is time to choose.
-    [[nodiscard]] bool is_wait_over(const MetadataImage& image, const PartitionImage& partition, Instant now) const;
+    [[nodiscard]] bool is_ready_to_elect(const MetadataImage& image, const PartitionImage& partition, Instant now) const;
     // The replica with the longest log of the newest epoch, whose broker may lead. Null: there is none.
     [[nodiscard]] const Candidate* best(const MetadataImage& image) const;
   };
@@ -48,7 +48,7 @@ class UncleanRecovery {
   [[nodiscard]] const Partition* find(const TopicId& topic, PartitionIndex index, LeaderEpoch leader_epoch) const;
   // Forgets partitions that have changed since.
   void prune(const MetadataImage& image);
-  [[nodiscard]] bool has_undecided() const;
+  [[nodiscard]] bool has_pending() const;
   [[nodiscard]] std::map<Key, Partition>& all() { return partitions_; }
   void clear() { partitions_.clear(); }
 

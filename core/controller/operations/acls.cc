@@ -63,19 +63,19 @@ void fill_result(wire::DeleteAclsResponse::MatchingAcl& result, const StandardAc
 }  // namespace
 
 wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAclsRequest& request) {
-  std::vector<StandardAcl> there = read_acls(operation.image);
+  std::vector<StandardAcl> existing = read_acls(operation.image);
   const auto results = operation.arena.array<wire::CreateAclsResponse::CreationResult>(request.creations.size());
   for (size_t i = 0; i < results.size(); ++i) {
     StandardAcl rule;
     ApiError refusal = read(request.creations[i], rule);
-    const bool exists = std::ranges::any_of(there, [&](const StandardAcl& other) { return other.is_equivalent(rule); });
-    if (!refusal && !exists && there.size() >= limits::kAclsMax)
-      refusal = {ErrorCode::policy_violation, "There are " + std::to_string(there.size()) + " ACLs already."};
+    const bool exists = std::ranges::any_of(existing, [&](const StandardAcl& other) { return other.is_equivalent(rule); });
+    if (!refusal && !exists && existing.size() >= limits::kAclsMax)
+      refusal = {ErrorCode::policy_violation, "There are " + std::to_string(existing.size()) + " ACLs already."};
     refusal.write_to(results[i], operation);
     if (refusal || exists) continue;
     rule.id = Uuid::random(operation.entropy);
     operation.records.add(record_of(rule, rule.principal.text()));
-    there.push_back(std::move(rule));
+    existing.push_back(std::move(rule));
   }
   wire::CreateAclsResponse response;
   response.results = results;
@@ -84,14 +84,14 @@ wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAcl
 
 wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAclsRequest& request) {
   using Response = wire::DeleteAclsResponse;
-  const std::vector<StandardAcl> there = read_acls(operation.image);
+  const std::vector<StandardAcl> existing = read_acls(operation.image);
   std::set<Uuid> removed;  // two filters may select the same ACL
   const auto results = operation.arena.array<Response::FilterResult>(request.filters.size());
   for (size_t i = 0; i < results.size(); ++i) {
     results[i].error_message = wire::null;
     const StandardAclFilter filter = read_filter(request.filters[i]);
     std::vector<const StandardAcl*> matching;
-    for (const StandardAcl& rule : there) {
+    for (const StandardAcl& rule : existing) {
       if (filter.matches(rule)) matching.push_back(&rule);
     }
     const auto result = operation.arena.array<Response::MatchingAcl>(matching.size());

@@ -29,9 +29,9 @@ ApiError replace_configs(Operation& operation, const AlterResource& requested) {
     return refusal;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
-  if (const ConfigMap* there = operation.image.configs(resource)) {
-    for (const auto& [name, value] : *there) {
-      if (!must_stay_set(operation, resource, name)) changes.emplace(name, std::nullopt);
+  if (const ConfigMap* existing = operation.image.configs(resource)) {
+    for (const auto& [name, value] : *existing) {
+      if (!is_required_config(operation, resource, name)) changes.emplace(name, std::nullopt);
     }
   }
   if (ApiError refusal = check_changes(operation, resource, changes)) return refusal;
@@ -42,14 +42,14 @@ ApiError replace_configs(Operation& operation, const AlterResource& requested) {
 }  // namespace
 
 wire::AlterConfigsResponse alter_configs(Operation& operation, const wire::AlterConfigsRequest& request) {
-  std::map<std::pair<int8_t, std::string_view>, int> times;
-  for (const AlterResource& requested : request.resources) ++times[{requested.resource_type, requested.resource_name}];
+  std::map<std::pair<int8_t, std::string_view>, int> occurrences;
+  for (const AlterResource& requested : request.resources) ++occurrences[{requested.resource_type, requested.resource_name}];
   const std::span<AlterResourceResult> results = operation.arena.array<AlterResourceResult>(request.resources.size());
   for (size_t index = 0; index < results.size(); ++index) {
     const AlterResource& requested = request.resources[index];
     results[index].resource_type = requested.resource_type;
     results[index].resource_name = requested.resource_name;
-    const ApiError refusal = times[{requested.resource_type, requested.resource_name}] > 1
+    const ApiError refusal = occurrences[{requested.resource_type, requested.resource_name}] > 1
                                 ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
                                 : replace_configs(operation, requested);
     refusal.write_to(results[index], operation);

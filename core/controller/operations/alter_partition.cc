@@ -39,8 +39,8 @@ ErrorCode alter_isr(Operation& operation, BrokerId leader, const AlterPartition:
   std::vector<BrokerId> members;
   for (const AlterPartition::Replica& replica : requested.isr) {
     if (!partition->has_replica(replica.id)) return ErrorCode::invalid_request;
-    const bool is_there = contains(partition->isr(), replica.id);
-    if (!is_there && !may_join(operation.image, replica)) return ErrorCode::ineligible_replica;
+    const bool is_in_isr = contains(partition->isr(), replica.id);
+    if (!is_in_isr && !may_join(operation.image, replica)) return ErrorCode::ineligible_replica;
     members.push_back(replica.id);
   }
   if (!contains(members, leader)) return replace_leader(operation, *topic, requested.index);

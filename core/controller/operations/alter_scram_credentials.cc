@@ -76,25 +76,25 @@ ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& 
   std::set<std::string_view> handled;
   const auto users = operation.arena.array<ScramResponse::User>(changes.size());
   size_t count = 0;
-  const auto result = [&](wire::String user, const auto& check_it, const auto& change) {
+  const auto result = [&](wire::String user, const auto& validate, const auto& change) {
     if (!handled.insert(user.view()).second) return;
     ApiError refusal;
     if (changes[user.view()] > 1) {
       refusal = {ErrorCode::duplicate_resource, "A user may have only one change in a request."};
     } else {
-      refusal = check_it();
+      refusal = validate();
     }
     if (!refusal) change();
     users[count].user = user;
     refusal.write_to(users[count++], operation);
   };
   for (const ScramRequest::Deletion& one : request.deletions) {
-    const auto check_it = [&]() -> ApiError {
+    const auto validate = [&]() -> ApiError {
       if (ApiError refusal = check_name(one.name, one.mechanism)) return refusal;
       if (find_credential(operation.image, static_cast<ScramMechanism>(one.mechanism), one.name)) return {};
       return {ErrorCode::resource_not_found, "The user has no such credential."};
     };
-    result(one.name, check_it, [&] { remove(operation, one); });
+    result(one.name, validate, [&] { remove(operation, one); });
   }
   for (const ScramRequest::Upsertion& one : request.upsertions) {
     result(

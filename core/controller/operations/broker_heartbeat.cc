@@ -36,7 +36,7 @@ void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult&
   result.may_shut_down = broker.fenced;
   if (broker.fenced) return;
   change_partitions(operation, {PartitionEvent::What::stops, {broker.id}});
-  result.may_shut_down = operation.records.empty() && operation.sessions.has_handed_over(operation.image, broker.id);
+  result.may_shut_down = operation.records.empty() && operation.sessions.is_leadership_transferred(operation.image, broker.id);
   const bool is_alone = std::ranges::none_of(operation.image.brokers(), [&](const auto& other) {
     return other.first != broker.id && is_active(operation.image, other.first);
   });
@@ -75,13 +75,13 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
     fence_broker(operation, request.id);
     result.fenced = true;
   } else if (!request.wants_fence && broker->fenced && result.caught_up && may_unfence(operation, *broker)) {
-    change_partitions(operation, {PartitionEvent::What::serves, {request.id, broker->directories}});
+    change_partitions(operation, {PartitionEvent::What::active, {request.id, broker->directories}});
     wire::BrokerRegistrationChangeRecord change = change_of(*broker);
     change.fenced = kUnfence;
     operation.records.add(change);
     result.fenced = false;
   } else if (!broker->fenced && !operation.sessions.has_session(request.id, request.epoch)) {
-    change_partitions(operation, {PartitionEvent::What::serves, {request.id, broker->directories}});
+    change_partitions(operation, {PartitionEvent::What::active, {request.id, broker->directories}});
   }
   response.what = result;
 }

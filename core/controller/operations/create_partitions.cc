@@ -24,22 +24,22 @@ class PartitionCreator {
       return refuse(ErrorCode::topic_authorization_failed, "This needs permission to ALTER the topic.");
     const TopicImage* topic = operation_.image.find_topic(requested.name.view());
     if (topic == nullptr) return refuse(ErrorCode::unknown_topic_or_partition, "No topic has this name.");
-    const size_t there = topic->partitions.size();
-    if (requested.count < 0 || static_cast<size_t>(requested.count) < there) {
-      return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(there) + " partition(s), and " +
+    const size_t existing = topic->partitions.size();
+    if (requested.count < 0 || static_cast<size_t>(requested.count) < existing) {
+      return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(existing) + " partition(s), and " +
                                                        std::to_string(requested.count) + " is no increase.");
     }
-    if (static_cast<size_t>(requested.count) == there) {
-      return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(there) + " partition(s) already.");
+    if (static_cast<size_t>(requested.count) == existing) {
+      return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(existing) + " partition(s) already.");
     }
-    const size_t more = static_cast<size_t>(requested.count) - there;
+    const size_t more = static_cast<size_t>(requested.count) - existing;
     if (requested.assignments && requested.assignments->size() != more) {
       return refuse(ErrorCode::invalid_replica_assignment,
                     "The topic is to get " + std::to_string(more) + " more partition(s), and " +
                         std::to_string(requested.assignments->size()) + " assignment(s) are given.");
     }
     if (ApiError refusal = placer_.allow(more)) return refusal;
-    if (there == 0) return refuse(ErrorCode::invalid_partitions, "The topic has no partitions.");
+    if (existing == 0) return refuse(ErrorCode::invalid_partitions, "The topic has no partitions.");
     const size_t replica_count = topic->partitions.front().replicas().size();
     for (size_t index = 0; index < more; ++index) {
       std::vector<BrokerId> replicas;
@@ -52,11 +52,11 @@ class PartitionCreator {
       auto partition = placer_.new_partition(replicas);
       if (!partition) {
         return refuse(ErrorCode::invalid_replica_assignment, "Every broker that partition " +
-                                                                 std::to_string(there + index) +
+                                                                 std::to_string(existing + index) +
                                                                  " is assigned to is fenced or shutting down.");
       }
       apply_policy_to_new_partition(*partition, operation_.policy_of(*topic));
-      add_partition(topic->id, PartitionIndex(static_cast<int32_t>(there + index)), *partition, operation_.records);
+      add_partition(topic->id, PartitionIndex(static_cast<int32_t>(existing + index)), *partition, operation_.records);
     }
     return {};
   }

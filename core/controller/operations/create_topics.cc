@@ -21,16 +21,16 @@ using NewTopic = wire::CreateTopicsRequest::Topic;
 using NewTopicResult = wire::CreateTopicsResponse::Topic;
 using NewTopicConfig = wire::CreateTopicsResponse::Config;
 
-bool is_ambiguous(char c) { return c == '.' || c == '_'; }
+bool is_collision_char(char c) { return c == '.' || c == '_'; }
 
-std::string unified(std::string_view name) {
+std::string normalize_collision_chars(std::string_view name) {
   std::string result(name);
   std::replace(result.begin(), result.end(), '.', '_');
   return result;
 }
 
 // The first topic whose name begins with `prefix`; null when there is none.
-const TopicImage* first_with(const MetadataImage& image, std::string_view prefix) {
+const TopicImage* first_topic_with_prefix(const MetadataImage& image, std::string_view prefix) {
   const TopicImage* found = nullptr;
   image.for_each_topic(
       [&](const TopicImage& topic) {
@@ -46,7 +46,7 @@ const TopicImage* first_with(const MetadataImage& image, std::string_view prefix
 const TopicImage* colliding_topic(const MetadataImage& image, std::string_view name, std::string& prefix) {
   const size_t start = prefix.size();
   size_t at = start;
-  while (at < name.size() && !is_ambiguous(name[at])) ++at;
+  while (at < name.size() && !is_collision_char(name[at])) ++at;
   prefix.append(name.substr(start, at - start));
   const TopicImage* found = nullptr;
   if (at == name.size()) {
@@ -54,7 +54,7 @@ const TopicImage* colliding_topic(const MetadataImage& image, std::string_view n
   } else {
     for (const char c : {'.', '_'}) {
       prefix.push_back(c);
-      if (first_with(image, prefix) != nullptr) found = colliding_topic(image, name, prefix);
+      if (first_topic_with_prefix(image, prefix) != nullptr) found = colliding_topic(image, name, prefix);
       prefix.pop_back();
       if (found != nullptr) break;
     }
@@ -69,7 +69,7 @@ class Creation {
       : operation_(operation), request_(request), placer_(operation) {
     std::set<std::string_view> names;
     for (const NewTopic& requested : request.topics) {
-      if (!names.insert(requested.name).second) twice_.insert(requested.name);
+      if (!names.insert(requested.name).second) duplicate_names_.insert(requested.name);
     }
   }
 
@@ -112,7 +112,7 @@ class Creation {
     if (operation_.records.byte_size() > limits::kMetadataBatchSizeMax) {
       return {ErrorCode::policy_violation, "The request asks for more than fits one batch of the metadata log."};
     }
-    names_.insert(unified(topic.name));
+    names_.insert(normalize_collision_chars(topic.name));
     if (operation_.is_authorized(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
       fill_result(topic, changes, result);
     } else {
@@ -123,7 +123,7 @@ class Creation {
   }
 
   [[nodiscard]] ApiError check_name(std::string_view name) const {
-    if (twice_.contains(name)) return {ErrorCode::invalid_request, "The request names the topic more than once."};
+    if (duplicate_names_.contains(name)) return {ErrorCode::invalid_request, "The request names the topic more than once."};
     if (!operation_.is_authorized(AclOperation::create, ResourceType::cluster, kClusterResourceName) &&
         !operation_.may(AclOperation::create, ResourceType::topic, name)) {
       return {ErrorCode::topic_authorization_failed, "This needs permission to CREATE the topic."};
@@ -142,7 +142,7 @@ class Creation {
       return {ErrorCode::invalid_topic_exception, "Topic '" + std::string(name) + "' collides with the topic '" +
                                                       other->name + "': their metrics would have one name."};
     }
-    if (names_.contains(unified(name))) {
+    if (names_.contains(normalize_collision_chars(name))) {
       return {ErrorCode::invalid_topic_exception,
               "Topic '" + std::string(name) + "' collides with another topic of the request."};
     }
@@ -240,8 +240,8 @@ class Creation {
 
   void fill_result(const TopicImage& topic, const ConfigChanges& changes, NewTopicResult& result) {
     result.topic_id = topic.id;
-    constexpr wire::Version kReportsCreatedTopic = 5;
-    if (operation_.version < kReportsCreatedTopic) return;
+    constexpr wire::Version kTopicDetailsMinVersion = 5;
+    if (operation_.version < kTopicDetailsMinVersion) return;
     result.num_partitions = static_cast<int32_t>(topic.partitions.size());
     result.replication_factor = static_cast<int16_t>(topic.partitions.front().replicas().size());
     if (changes.empty()) {
@@ -282,7 +282,7 @@ class Creation {
   Operation& operation_;
   const wire::CreateTopicsRequest& request_;
   ReplicaPlacer placer_;
-  std::set<std::string_view> twice_;
+  std::set<std::string_view> duplicate_names_;
   std::set<std::string> names_;  // the request's topics, with '_' in place of '.'
   std::optional<wire::Array<NewTopicConfig>> defaults_;
 };

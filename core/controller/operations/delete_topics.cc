@@ -12,16 +12,16 @@ namespace {
 
 using DeletionResult = wire::DeleteTopicsResponse::Topic;
 
-struct Named {
+struct TopicRef {
   wire::Nullable<wire::String> name;
   TopicId id;
 };
 
 // A topic of the request, in one form for all versions.
-std::vector<Named> requested_topics(const Operation& operation, const wire::DeleteTopicsRequest& request) {
-  constexpr wire::Version kByIdToo = 6;
-  std::vector<Named> all;
-  if (operation.version >= kByIdToo) {
+std::vector<TopicRef> requested_topics(const Operation& operation, const wire::DeleteTopicsRequest& request) {
+  constexpr wire::Version kTopicIdMinVersion = 6;
+  std::vector<TopicRef> all;
+  if (operation.version >= kTopicIdMinVersion) {
     for (const auto& topic : request.topics) all.push_back({topic.name, topic.topic_id});
   } else {
     for (const wire::String name : request.topic_names) all.push_back({name, TopicId::zero()});
@@ -31,8 +31,8 @@ std::vector<Named> requested_topics(const Operation& operation, const wire::Dele
 
 class Deletion {
  public:
-  explicit Deletion(Operation& operation, const std::vector<Named>& all) : operation_(operation) {
-    for (const Named& named : all) {
+  explicit Deletion(Operation& operation, const std::vector<TopicRef>& all) : operation_(operation) {
+    for (const TopicRef& named : all) {
       if (named.name) {
         ++names_[named.name->view()];
       } else {
@@ -41,7 +41,7 @@ class Deletion {
     }
   }
 
-  ApiError remove(const Named& named, DeletionResult& result) {
+  ApiError remove(const TopicRef& named, DeletionResult& result) {
     result.name = named.name;
     result.topic_id = named.id;
     const auto invalid = [](std::string message) { return ApiError{ErrorCode::invalid_request, std::move(message)}; };
@@ -91,10 +91,10 @@ class Deletion {
 }  // namespace
 
 wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::DeleteTopicsRequest& request) {
-  const std::vector<Named> all = requested_topics(operation, request);
+  const std::vector<TopicRef> all = requested_topics(operation, request);
   const std::span<DeletionResult> results = operation.arena.array<DeletionResult>(all.size());
   const bool enabled = operation.node.get(settings::kDeleteTopicEnable);
-  constexpr wire::Version kKnowsDisabled = 3;
+  constexpr wire::Version kDeletionDisabledMinVersion = 3;
   Deletion deletion(operation, all);
   for (size_t index = 0; index < all.size(); ++index) {
     DeletionResult& result = results[index];
@@ -105,7 +105,7 @@ wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::Delet
     result.name = all[index].name;
     result.topic_id = all[index].id;
     const ErrorCode code =
-        operation.version < kKnowsDisabled ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
+        operation.version < kDeletionDisabledMinVersion ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
     ApiError{code, "Topics cannot be deleted: delete.topic.enable is false."}.write_to(result, operation);
   }
   wire::DeleteTopicsResponse response;

@@ -14,7 +14,7 @@ using IncrementalResource = wire::IncrementalAlterConfigsRequest::Resource;
 using IncrementalResourceResult = wire::IncrementalAlterConfigsResponse::Resource;
 enum : int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
 
-std::vector<std::string> parts_of(std::string_view list) {
+std::vector<std::string> split_list(std::string_view list) {
   std::vector<std::string> parts;
   SettingList entries(list);
   while (const auto entry = entries.next()) {
@@ -23,9 +23,9 @@ std::vector<std::string> parts_of(std::string_view list) {
   return parts;
 }
 
-std::string with_or_without(std::string_view list, std::string_view entries, bool with) {
-  std::vector<std::string> parts = parts_of(list);
-  for (std::string& entry : parts_of(entries)) {
+std::string append_or_subtract(std::string_view list, std::string_view entries, bool with) {
+  std::vector<std::string> parts = split_list(list);
+  for (std::string& entry : split_list(entries)) {
     const auto at = std::find(parts.begin(), parts.end(), entry);
     if (with && at == parts.end()) parts.push_back(std::move(entry));
     if (!with && at != parts.end()) parts.erase(at);
@@ -47,7 +47,7 @@ ApiError read_change(const Operation& operation, const ConfigResource& resource,
         return {ErrorCode::invalid_config,
                 "Entries cannot be added to or removed from " + std::string(name) + ": it is not a list."};
       }
-      value = with_or_without(list_value(operation, resource, name), config.value->view(),
+      value = append_or_subtract(list_value(operation, resource, name), config.value->view(),
                               config.config_operation == kAppend);
       return {};
     }
@@ -88,16 +88,16 @@ ApiError alter_incrementally(Operation& operation, const IncrementalResource& re
 
 wire::IncrementalAlterConfigsResponse incremental_alter_configs(Operation& operation,
                                                                 const wire::IncrementalAlterConfigsRequest& request) {
-  std::map<std::pair<int8_t, std::string_view>, int> times;
+  std::map<std::pair<int8_t, std::string_view>, int> occurrences;
   for (const IncrementalResource& requested : request.resources)
-    ++times[{requested.resource_type, requested.resource_name}];
+    ++occurrences[{requested.resource_type, requested.resource_name}];
   const std::span<IncrementalResourceResult> results =
       operation.arena.array<IncrementalResourceResult>(request.resources.size());
   for (size_t index = 0; index < results.size(); ++index) {
     const IncrementalResource& requested = request.resources[index];
     results[index].resource_type = requested.resource_type;
     results[index].resource_name = requested.resource_name;
-    const ApiError refusal = times[{requested.resource_type, requested.resource_name}] > 1
+    const ApiError refusal = occurrences[{requested.resource_type, requested.resource_name}] > 1
                                 ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
                                 : alter_incrementally(operation, requested);
     refusal.write_to(results[index], operation);

@@ -20,7 +20,7 @@ namespace ottla::operations {
 namespace {
 
 // Partitions that get new replicas at a time, so that a cluster that grows goes on with its other work.
-constexpr size_t kGrowingMax = 500;
+constexpr size_t kExpansionsPerRoundMax = 500;
 
 size_t target_replication_factor(const Operation& operation, const ReplicaPlacer& placer, const TopicImage& topic) {
   const auto setting = [&](const settings::IntegerSetting& one) {
@@ -31,11 +31,11 @@ size_t target_replication_factor(const Operation& operation, const ReplicaPlacer
   return topic.default_replication_factor ? static_cast<size_t>(placer.default_factor(operation.node)) : 0;
 }
 
-void grow(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index, size_t factor) {
+void add_replicas(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index, size_t factor) {
   const PartitionImage& partition = *topic.find(index);
   std::vector<BrokerId> wanted(partition.replicas().begin(), partition.replicas().end());
   while (wanted.size() < factor) {
-    const BrokerId another = placer.place_another(wanted);
+    const BrokerId another = placer.place_additional_replica(wanted);
     if (another == kNoBroker) break;
     wanted.push_back(another);
   }
@@ -63,7 +63,7 @@ void recover(Operation& operation, const LiveBrokers& live, const TopicImage& to
   const UncleanRecovery& recovery = operation.sessions.recovery();
   const auto* left = recovery.find(topic.id, index, partition.leader_epoch);
   if (partition.on_disk || left == nullptr) return;
-  if (!left->is_wait_over(operation.image, partition, operation.sessions.clock())) return;
+  if (!left->is_ready_to_elect(operation.image, partition, operation.sessions.clock())) return;
   ElectionPolicy policy = policy_of(operation, topic, partition);
   policy.best = recovery.best(operation.image, topic.id, index);
   policy.allow_unclean = policy.best != kNoBroker;
@@ -86,7 +86,7 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
     ReplicaStatus* replica = find_replica(builder.now(), broker.id);
     if (replica == nullptr || replica->in_sync || has_replica_directory(partition, broker)) continue;
     replica->eligible = false;
-    now.directories[static_cast<size_t>(replica - builder.now().replicas.data())] = placer.directory_on(broker.id);
+    now.directories[static_cast<size_t>(replica - builder.now().replicas.data())] = placer.choose_directory(broker.id);
   }
   if (std::ranges::equal(now.directories, partition.directories())) return false;
   PartitionChange change = builder.change().value_or(PartitionChange());
@@ -100,7 +100,7 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
 void reconcile_partitions(Operation& operation, bool rebalance) {
   const LiveBrokers live = live_brokers(operation);
   ReplicaPlacer placer(operation);
-  size_t growing = 0;
+  size_t expansion_count = 0;
   operation.image.for_each_topic([&](const TopicImage& topic) {
     const size_t factor = target_replication_factor(operation, placer, topic);
     for (size_t at = 0; at < topic.partitions.size(); ++at) {
@@ -114,7 +114,7 @@ void reconcile_partitions(Operation& operation, bool rebalance) {
       } else if (is_reassigning(partition)) {
         maybe_complete_reassignment(operation, live, topic, index);
       } else if (partition.replicas().size() < factor) {
-        if (growing++ < kGrowingMax) grow(operation, placer, topic, index, factor);
+        if (expansion_count++ < kExpansionsPerRoundMax) add_replicas(operation, placer, topic, index, factor);
       } else if (rebalance && partition.leader != partition.replicas().front()) {
         const auto elected =
             change(partition, live, policy_of(operation, topic, partition), {PartitionEvent::What::preferred_election});

@@ -46,20 +46,20 @@ ApiError check_support(const MetadataImage& image, const FeatureUpdate& requeste
 }
 
 ApiError update(Operation& operation, const FeatureUpdate& requested) {
-  constexpr wire::Version has_types = 1;
+  constexpr wire::Version kUpgradeTypeMinVersion = 1;
   int8_t type = requested.upgrade_type;
-  if (operation.version < has_types) type = requested.allow_downgrade ? kSafeDowngrade : kUpgrade;
+  if (operation.version < kUpgradeTypeMinVersion) type = requested.allow_downgrade ? kSafeDowngrade : kUpgrade;
   if (type < kUpgrade || type > kUnsafeDowngrade) return refuse(requested, "the upgrade type is unknown.");
   if (requested.max_version_level < 0) return refuse(requested, "levels cannot be negative.");
   if (ApiError refusal = check_support(operation.image, requested)) return refusal;
-  const int16_t there = operation.image.feature(requested.feature.view());
-  if (requested.max_version_level < there && type == kUpgrade) {
+  const int16_t existing = operation.image.feature(requested.feature.view());
+  if (requested.max_version_level < existing && type == kUpgrade) {
     return refuse(requested, "that is lower than the present level, and the request is an upgrade.");
   }
-  if (requested.max_version_level > there && type != kUpgrade) {
+  if (requested.max_version_level > existing && type != kUpgrade) {
     return refuse(requested, "that is higher than the present level, and the request is a downgrade.");
   }
-  if (requested.max_version_level == there) return {};
+  if (requested.max_version_level == existing) return {};
   wire::FeatureLevelRecord record;
   record.name = requested.feature;
   record.feature_level = requested.max_version_level;
@@ -87,8 +87,8 @@ wire::UpdateFeaturesResponse update_features(Operation& operation, const wire::U
   const ApiError refusal = update_all(operation, request);
   refusal.write_to(response, operation);
   if (refusal || request.validate_only) operation.records.truncate(0);
-  constexpr wire::Version kOneErrorForAll = 2;
-  if (refusal || operation.version >= kOneErrorForAll) return response;
+  constexpr wire::Version kTopLevelErrorMinVersion = 2;
+  if (refusal || operation.version >= kTopLevelErrorMinVersion) return response;
   const auto results = operation.arena.array<wire::UpdateFeaturesResponse::Feature>(request.feature_updates.size());
   for (size_t index = 0; index < results.size(); ++index) {
     results[index].feature = request.feature_updates[index].feature;

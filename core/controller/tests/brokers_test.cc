@@ -322,7 +322,7 @@ TEST_F(Brokers, the_session_of_the_former_controller_counts_from_its_last_messag
   for (const auto& [idle_ms, left_ms] : {std::pair(1'000, 500), std::pair(1'600, 250)}) {
     TestCluster three(3);
     three.log.lose();
-    three.log.succeed({.node = BrokerId(2), .silence = Duration::from_ms(idle_ms)});
+    three.log.set_former_leader({.node = BrokerId(2), .silence = Duration::from_ms(idle_ms)});
     three.log.lead(LeaderEpoch(2));
     three.turn();
     three.pass(Duration::from_ms(left_ms - 10));
@@ -376,7 +376,7 @@ TEST_F(Brokers, a_new_controller_elects_uncleanly_only_when_those_in_sync_have_h
   heartbeat(2, epochs[2], true);  // so it is not in sync
   heartbeat(2, epochs[2]);
   cluster.log.lose();
-  cluster.log.succeed({.node = BrokerId(1), .silence = Duration::from_ms(1'500)});
+  cluster.log.set_former_leader({.node = BrokerId(1), .silence = Duration::from_ms(1'500)});
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
   const auto leaders_after = [&](int steps) {

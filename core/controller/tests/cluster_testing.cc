@@ -26,7 +26,7 @@ void TestCluster::restart(LeaderEpoch epoch) {
   turn();
 }
 
-void TestCluster::lose_to_another(LeaderEpoch epoch, std::string_view topic, bool committed_first) {
+void TestCluster::lose_leadership(LeaderEpoch epoch, std::string_view topic, bool committed_first) {
   RecordList records;
   wire::TopicRecord record;
   record.name = topic;

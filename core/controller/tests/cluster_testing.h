@@ -70,7 +70,7 @@ class TestCluster {
 
   // Another node becomes the controller, and creates a topic in place of all that was not committed here.
   // `committed_first`: the runtime learns of the commit before it learns that it does not lead any more.
-  void lose_to_another(LeaderEpoch epoch, std::string_view topic, bool committed_first);
+  void lose_leadership(LeaderEpoch epoch, std::string_view topic, bool committed_first);
 
   // Starts a new runtime on the same log, as a restart does.
   void restart(LeaderEpoch epoch);

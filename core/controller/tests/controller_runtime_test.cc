@@ -110,7 +110,7 @@ TEST(ControllerRuntime, publishes_what_is_committed_whichever_node_leads) {
     SCOPED_TRACE(committed_first);
     TestCluster cluster;
     const ControllerRequestId lost = cluster.send({creation("lost")});
-    cluster.lose_to_another(LeaderEpoch(2), "theirs", committed_first);
+    cluster.lose_leadership(LeaderEpoch(2), "theirs", committed_first);
     cluster.publish();
     EXPECT_EQ(cluster.image().find_topic("lost"), nullptr);
     EXPECT_NE(cluster.image().find_topic("theirs"), nullptr);
@@ -131,7 +131,7 @@ TEST(ControllerRuntime, a_node_that_never_leads_publishes_too) {
   cluster.log.notify_observer();
   cluster.publish();
   ASSERT_EQ(cluster.images.size(), 1U);
-  cluster.lose_to_another(LeaderEpoch(2), "theirs", false);
+  cluster.lose_leadership(LeaderEpoch(2), "theirs", false);
   cluster.publish();
   ASSERT_EQ(cluster.images.size(), 2U);
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
@@ -216,16 +216,16 @@ TEST(ControllerRuntime, reads_later_what_the_log_cannot_show_now) {
 TEST(ControllerRuntime, refuses_nothing_before_others_have_confirmed_that_it_leads) {
   TestCluster cluster;
   cluster.request_and_wait({creation("a")});
-  cluster.log.cut_off(true);
+  cluster.log.set_partitioned(true);
   const ControllerRequestId first = cluster.send({creation("a")});
   cluster.turn();
   EXPECT_EQ(cluster.response_to(first), nullptr);
-  cluster.log.cut_off(false);
+  cluster.log.set_partitioned(false);
   cluster.turn();
   ASSERT_NE(cluster.response_to(first), nullptr);
   EXPECT_EQ(cluster.response_to(first)->error, ErrorCode::none) << "the error is the topic's";
 
-  cluster.log.cut_off(true);
+  cluster.log.set_partitioned(true);
   const ControllerRequestId second = cluster.send({creation("a")});
   cluster.turn();
   cluster.log.lose();

@@ -90,14 +90,14 @@ class RequestGenerator {
   }
   BrokerHeartbeat heartbeat() {
     const BrokerId id(broker());
-    const BrokerImage* there = cluster_.image().find_broker(id);
-    const int64_t epoch = there == nullptr || prng_.chance(1, 20) ? 0 : there->epoch;
+    const BrokerImage* existing = cluster_.image().find_broker(id);
+    const int64_t epoch = existing == nullptr || prng_.chance(1, 20) ? 0 : existing->epoch;
     return {id, epoch, cluster_.image().end(), prng_.chance(1, 6), prng_.chance(1, 12)};
   }
   AllocateProducerIds ids() {
     const BrokerId id(broker());
-    const BrokerImage* there = cluster_.image().find_broker(id);
-    return {id, there == nullptr ? 0 : there->epoch};
+    const BrokerImage* existing = cluster_.image().find_broker(id);
+    return {id, existing == nullptr ? 0 : existing->epoch};
   }
   // A request of any kind that can be forwarded, with random content.
   ForwardedRequest anything() {

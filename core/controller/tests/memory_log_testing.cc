@@ -21,7 +21,7 @@ void MemoryLog::add(Bytes batch, LeaderEpoch epoch) {
 
 LogResult<ReplicatedLog::Appended> MemoryLog::append(LeaderEpoch expected_epoch, Bytes batch) {
   if (append_failure_) return Failure(*std::exchange(append_failure_, std::nullopt));
-  if (leading_ != expected_epoch) return Failure(LogError::epoch_too_old);
+  if (leader_epoch_ != expected_epoch) return Failure(LogError::epoch_too_old);
   add(std::move(batch), expected_epoch);
   return Appended{batches_.back().first, batches_.back().last};
 }
@@ -58,7 +58,7 @@ LogResult<> MemoryLog::save_snapshot(Snapshot snapshot) {
 }
 
 void MemoryLog::lead(LeaderEpoch epoch) {
-  leading_ = epoch;
+  leader_epoch_ = epoch;
   BatchBuilder builder;
   BytesBuffer out;
   builder.start({.control = true}, out);
@@ -76,7 +76,7 @@ void MemoryLog::truncate() {
 }
 
 void MemoryLog::follow(LeaderEpoch epoch, Bytes batch, bool committed_first) {
-  const auto led = std::exchange(leading_, std::nullopt);
+  const auto led = std::exchange(leader_epoch_, std::nullopt);
   truncate();
   const Offset truncated_at = end_;
   add(std::move(batch), epoch);
@@ -90,7 +90,7 @@ void MemoryLog::follow(LeaderEpoch epoch, Bytes batch, bool committed_first) {
 }
 
 void MemoryLog::lose() {
-  const auto epoch = std::exchange(leading_, std::nullopt);
+  const auto epoch = std::exchange(leader_epoch_, std::nullopt);
   truncate();
   if (observer_ == nullptr) return;
   observer_->leadership_lost(*epoch);

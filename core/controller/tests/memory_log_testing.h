@@ -18,14 +18,14 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] Offset durable_end() const override { return committed_; }
   [[nodiscard]] Offset committed_end() const override { return committed_; }
   [[nodiscard]] Offset stable_end() const override { return committed_; }
-  [[nodiscard]] std::optional<LeaderEpoch> leading() const override { return leading_; }
+  [[nodiscard]] std::optional<LeaderEpoch> leading() const override { return leader_epoch_; }
   LogResult<> drop_prefix(Offset end) override;
   std::optional<Snapshot> take_snapshot() override { return snapshot_; }
   [[nodiscard]] bool should_snapshot() const override { return wants_snapshot_; }
   LogResult<> save_snapshot(Snapshot snapshot) override;
   void observe(Observer* observer) override { observer_ = observer; }
   uint64_t request_leadership_check() override { return ++check_; }
-  [[nodiscard]] uint64_t confirmed_leadership_check() const override { return leading_ && !is_cut_off_ ? check_ : 0; }
+  [[nodiscard]] uint64_t confirmed_leadership_check() const override { return leader_epoch_ && !is_partitioned_ ? check_ : 0; }
   [[nodiscard]] FormerLeader former_leader() const override { return former_; }
   [[nodiscard]] bool is_becoming_voter(BrokerId) const override { return false; }
 
@@ -44,8 +44,8 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   void fail_next_read(LogError error) { read_failure_ = error; }
   void hold_reads(bool held);
   // The other nodes do not respond.
-  void cut_off(bool is_cut_off) { is_cut_off_ = is_cut_off; }
-  void succeed(FormerLeader former) { former_ = former; }
+  void set_partitioned(bool is_partitioned) { is_partitioned_ = is_partitioned; }
+  void set_former_leader(FormerLeader former) { former_ = former; }
   void want_snapshot() { wants_snapshot_ = true; }
   [[nodiscard]] const std::optional<Snapshot>& snapshot() const { return snapshot_; }
   [[nodiscard]] size_t read_count() const { return read_count_; }
@@ -67,11 +67,11 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   Offset start_{0};
   Offset end_{0};
   Offset committed_{0};
-  std::optional<LeaderEpoch> leading_;
+  std::optional<LeaderEpoch> leader_epoch_;
   std::optional<Snapshot> snapshot_;
   bool wants_snapshot_ = false;
   uint64_t check_ = 0;
-  bool is_cut_off_ = false;
+  bool is_partitioned_ = false;
   FormerLeader former_;
   bool reads_held_ = false;
   bool read_was_held_ = false;

@@ -53,11 +53,11 @@ const Row kRows[] = {
      "leader -1, ISR 2, ELR 3, last 3"},
     {"one that waited has lost power", {}, kNone, {2, 3}, What::restarted, 1, "ELR", {1}, {1}},
 
-    {"an ELR member serves", {}, kNone, {2, 3}, What::serves, 1, "leader 1, ISR 1, ELR, last", {1}, {1}},
-    {"the last leader serves, but has lost something", {}, kNone, {2, 3}, What::serves, 1, kUnchanged, {}, {1}},
-    {"another one has more than the last leader", {}, kNone, {3}, What::serves, 1, kUnchanged, {2}, {1}},
-    {"one serves that is not in sync", {2}, kNone, {3}, What::serves, 1, kUnchanged},
-    {"one serves where another leads", {1, 2}, 1, {1, 3}, What::serves, 2, kUnchanged},
+    {"an ELR member serves", {}, kNone, {2, 3}, What::active, 1, "leader 1, ISR 1, ELR, last", {1}, {1}},
+    {"the last leader serves, but has lost something", {}, kNone, {2, 3}, What::active, 1, kUnchanged, {}, {1}},
+    {"another one has more than the last leader", {}, kNone, {3}, What::active, 1, kUnchanged, {2}, {1}},
+    {"one serves that is not in sync", {2}, kNone, {3}, What::active, 1, kUnchanged},
+    {"one serves where another leads", {1, 2}, 1, {1, 3}, What::active, 2, kUnchanged},
 
     {"a leader is missing", {2, 3}, kNone, {1, 2, 3}, What::election, kNone, "leader 2"},
     {"there is a leader already", {1, 2}, 2, {1, 2, 3}, What::election, kNone, kUnchanged},
@@ -112,7 +112,7 @@ TEST(PartitionChange, follows_the_table) {
 }
 
 TEST(PartitionChange, elects_uncleanly_only_where_that_is_enabled) {
-  const PartitionImage partition = partition_of({"", {2}, kNone, {}, What::serves, kNone, ""});
+  const PartitionImage partition = partition_of({"", {2}, kNone, {}, What::active, kNone, ""});
   const LiveBrokers live{{BrokerId(3)}};
   EXPECT_FALSE(change(partition, live, {.needed = 2}, {What::election}).has_value());
   const auto elected = change(partition, live, {.needed = 2, .allow_unclean = true}, {What::election});
@@ -122,7 +122,7 @@ TEST(PartitionChange, elects_uncleanly_only_where_that_is_enabled) {
 }
 
 TEST(PartitionChange, elects_the_most_complete_replica_if_that_is_known) {
-  const PartitionImage partition = partition_of({"", {}, kNone, {}, What::serves, kNone, ""});
+  const PartitionImage partition = partition_of({"", {}, kNone, {}, What::active, kNone, ""});
   const LiveBrokers live{{BrokerId(1)}, {BrokerId(3)}};
   const auto leader = [&](int32_t best) {
     return change(partition, live, {.needed = 2, .allow_unclean = true, .best = BrokerId(best)}, {What::election})
@@ -153,8 +153,8 @@ TEST(PartitionChange, elects_no_broker_without_the_directory_that_has_its_replic
   EXPECT_EQ(becomes({1, 2, 3}, 1, {What::gone, live[0]}), "leader 3, ISR 2 3");
   EXPECT_EQ(becomes({1, 2, 3}, kNone, {What::election}), "leader 1");
   EXPECT_EQ(becomes({2}, kNone, {What::election}), kUnchanged);
-  EXPECT_EQ(becomes({2}, kNone, {What::serves, live[1]}), kUnchanged);
-  EXPECT_EQ(becomes({1}, kNone, {What::serves, live[0]}), "leader 1");
+  EXPECT_EQ(becomes({2}, kNone, {What::active, live[1]}), kUnchanged);
+  EXPECT_EQ(becomes({1}, kNone, {What::active, live[0]}), "leader 1");
 }
 
 // A power loss takes nothing from a replica that is on the disk, as long as its broker still has that disk.
@@ -202,12 +202,12 @@ TEST(PartitionChange, keeps_a_single_replica_in_the_isr) {
   EXPECT_EQ(becomes(kNone, What::restarted, 11), kUnchanged);
   EXPECT_EQ(becomes(1, What::gone, 11), "leader -1");
   EXPECT_EQ(becomes(1, What::stops, 11), kUnchanged);
-  EXPECT_EQ(becomes(kNone, What::serves, 11), "leader 1");
-  EXPECT_EQ(becomes(kNone, What::serves, 22), kUnchanged);
+  EXPECT_EQ(becomes(kNone, What::active, 11), "leader 1");
+  EXPECT_EQ(becomes(kNone, What::active, 22), kUnchanged);
   EXPECT_EQ(becomes(1, What::restarted, 11, true), "leader 1");
   EXPECT_EQ(becomes(kNone, What::restarted, 11, true), kUnchanged);
   EXPECT_EQ(becomes(1, What::gone, 11, true), "leader -1");
-  EXPECT_EQ(becomes(kNone, What::serves, 11, true), "leader 1");
+  EXPECT_EQ(becomes(kNone, What::active, 11, true), "leader 1");
 }
 
 // After any event the leader is in the ISR, or the last leader is recorded.
@@ -220,7 +220,7 @@ TEST(PartitionChange, keeps_its_leader_in_sync) {
     return ids;
   };
   constexpr What kAll[] = {What::restarted, What::gone,     What::stops,
-                           What::serves,    What::election, What::preferred_election};
+                           What::active,    What::election, What::preferred_election};
   for (int in_sync = 1; in_sync < 8; ++in_sync) {
     for (int live = 0; live < 8; ++live) {
       for (int32_t leader : members(in_sync)) {

@@ -28,7 +28,7 @@ bool images_equal_the_log(uint64_t seed) {
     request.topics = std::span(&topic, 1);
     (void)cluster.send({TestCluster::forwarded(request, 7)});
     if (prng.chance(1, 5)) {
-      cluster.lose_to_another(LeaderEpoch(++epoch), "other" + std::to_string(step), prng.chance(1, 2));
+      cluster.lose_leadership(LeaderEpoch(++epoch), "other" + std::to_string(step), prng.chance(1, 2));
       if (prng.chance(1, 2)) cluster.log.lead(LeaderEpoch(++epoch));
     } else if (prng.chance(1, 2)) {
       cluster.turn();

@@ -346,48 +346,48 @@ class Reassignments : public Topics {
 
 TEST_F(Reassignments, only_the_order_changes_at_once) {
   const PartitionImage before = partition();
-  const Ids there = ids(before.replicas());
-  EXPECT_EQ(move(Ids{there[1], there[0]}), ErrorCode::none);
-  EXPECT_EQ(ids(partition().replicas()), (Ids{there[1], there[0]}));
-  EXPECT_EQ(partition().directory_of(BrokerId(there[0])), before.directory_of(BrokerId(there[0])));
+  const Ids existing = ids(before.replicas());
+  EXPECT_EQ(move(Ids{existing[1], existing[0]}), ErrorCode::none);
+  EXPECT_EQ(ids(partition().replicas()), (Ids{existing[1], existing[0]}));
+  EXPECT_EQ(partition().directory_of(BrokerId(existing[0])), before.directory_of(BrokerId(existing[0])));
   EXPECT_EQ(partition().leader, before.leader);
 }
 
 TEST_F(Reassignments, a_replica_leaves_when_the_new_one_is_in_sync) {
-  const Ids there = ids(partition().replicas());
-  const int32_t third = 6 - there[0] - there[1];
-  EXPECT_EQ(move(Ids{third, there[1]}), ErrorCode::none);
-  EXPECT_EQ(ids(partition().replicas()), (Ids{third, there[1], there[0]}));
+  const Ids existing = ids(partition().replicas());
+  const int32_t third = 6 - existing[0] - existing[1];
+  EXPECT_EQ(move(Ids{third, existing[1]}), ErrorCode::none);
+  EXPECT_EQ(ids(partition().replicas()), (Ids{third, existing[1], existing[0]}));
   EXPECT_EQ(ids(partition().adding()), Ids{third});
-  EXPECT_EQ(ids(partition().removing()), Ids{there[0]});
+  EXPECT_EQ(ids(partition().removing()), Ids{existing[0]});
   cluster.pass(Duration::from_s(1));
   EXPECT_EQ(partition().replicas().size(), 3U);  // it is not in sync yet
   const LeaderEpoch before = partition().leader_epoch;
   catch_up();
-  EXPECT_EQ(ids(partition().replicas()), (Ids{third, there[1]}));
+  EXPECT_EQ(ids(partition().replicas()), (Ids{third, existing[1]}));
   EXPECT_TRUE(partition().adding().empty() && partition().removing().empty());
   EXPECT_GT(partition().leader_epoch, before);
   EXPECT_EQ(partition().leader, BrokerId(third));
 }
 
 TEST_F(Reassignments, are_cancelled) {
-  const Ids there = ids(partition().replicas());
+  const Ids existing = ids(partition().replicas());
   EXPECT_EQ(move(std::nullopt), ErrorCode::no_reassignment_in_progress);
-  EXPECT_EQ(move(Ids{6 - there[0] - there[1]}), ErrorCode::none);
+  EXPECT_EQ(move(Ids{6 - existing[0] - existing[1]}), ErrorCode::none);
   const LeaderEpoch before = partition().leader_epoch;
   EXPECT_EQ(move(std::nullopt), ErrorCode::none);
-  EXPECT_EQ(ids(partition().replicas()), there);
+  EXPECT_EQ(ids(partition().replicas()), existing);
   EXPECT_TRUE(partition().adding().empty() && partition().removing().empty());
   EXPECT_GT(partition().leader_epoch, before) << "what the replica has reported must not count if it comes again";
 }
 
 // All brokers but the new one have other disks now. What it has read of the partition is all that is left.
 TEST_F(Reassignments, keep_the_last_replica_that_is_left_when_they_are_cancelled) {
-  const Ids there = ids(partition().replicas());
-  const BrokerId third(6 - there[0] - there[1]);
-  EXPECT_EQ(move(Ids{there[0], there[1], third.value()}), ErrorCode::none);
+  const Ids existing = ids(partition().replicas());
+  const BrokerId third(6 - existing[0] - existing[1]);
+  EXPECT_EQ(move(Ids{existing[0], existing[1], third.value()}), ErrorCode::none);
   cluster.restart(LeaderEpoch(3));
-  for (const int32_t id : there) {
+  for (const int32_t id : existing) {
     RegisterBroker changed = TestCluster::registration(id, 99);
     changed.directories = {Uuid{{9, static_cast<uint8_t>(id)}}};
     ASSERT_EQ(cluster.request_and_wait({changed}).error, ErrorCode::none);
@@ -399,16 +399,16 @@ TEST_F(Reassignments, keep_the_last_replica_that_is_left_when_they_are_cancelled
 
 // Otherwise the partition would need more replicas in sync than it had before it began to grow.
 TEST_F(Reassignments, a_replica_that_is_not_wanted_any_more_goes_before_it_is_in_sync) {
-  const Ids there = ids(partition().replicas());
-  const int32_t third = 6 - there[0] - there[1];
-  EXPECT_EQ(move(Ids{there[0]}), ErrorCode::none);
+  const Ids existing = ids(partition().replicas());
+  const int32_t third = 6 - existing[0] - existing[1];
+  EXPECT_EQ(move(Ids{existing[0]}), ErrorCode::none);
   cluster.pass(Duration::from_s(1));
-  ASSERT_EQ(ids(partition().replicas()), Ids{there[0]});
-  EXPECT_EQ(move(Ids{there[0], there[1]}), ErrorCode::none);
-  EXPECT_EQ(move(Ids{there[0], third}), ErrorCode::none);
-  EXPECT_EQ(ids(partition().replicas()), (Ids{there[0], third}));
+  ASSERT_EQ(ids(partition().replicas()), Ids{existing[0]});
+  EXPECT_EQ(move(Ids{existing[0], existing[1]}), ErrorCode::none);
+  EXPECT_EQ(move(Ids{existing[0], third}), ErrorCode::none);
+  EXPECT_EQ(ids(partition().replicas()), (Ids{existing[0], third}));
   EXPECT_EQ(ids(partition().adding()), Ids{third});
-  EXPECT_EQ(partition().leader, BrokerId(there[0]));
+  EXPECT_EQ(partition().leader, BrokerId(existing[0]));
 }
 
 TEST_F(Reassignments, what_is_impossible_is_refused) {
