@@ -1,4 +1,4 @@
-// What every table needs that goes out through Arrow's C interface: schemas, and arrays that own their buffers.
+// Helpers for exporting tables through Arrow's C interface: schemas, and arrays that own their buffers.
 #pragma once
 
 #include <cstddef>
@@ -17,8 +17,8 @@ inline constexpr char kArrowBytes[] = "Z";
 ArrowSchema make_schema(const char* name, const char* format, std::vector<ArrowSchema> children = {},
                         bool may_be_null = false);
 
-// An array keeps alive what its buffers lie in. A consumer may take a child out of its parent, so each has parts of its
-// own.
+// An array keeps the memory of its buffers alive. A consumer may take a child out of its parent, so each has parts of
+// its own.
 struct ArrayParts {
   std::shared_ptr<const void> owner;
   std::vector<int32_t> partitions{};  // memory for buffers that the owner does not have
@@ -31,7 +31,7 @@ struct ArrayParts {
 ArrowArray make_array(size_t length, int64_t null_count, std::unique_ptr<ArrayParts> parts);
 // A bit for each value, as Arrow packs them.
 std::vector<uint8_t> packed(const std::vector<uint8_t>& values);
-// Fills in the parts' first buffer, which says which values are there. Returns how many are not.
+// Fills in the validity bitmap, which is the first buffer. Returns the null count.
 int64_t mark_nulls(const std::vector<uint8_t>& is_set, ArrayParts& parts);
 
 }  // namespace ottla::capi

@@ -1,4 +1,4 @@
-// What something is opened with.
+// The handle of the options for opening a cluster, a client or a simulation.
 #pragma once
 
 #include "capi/src/handle.h"

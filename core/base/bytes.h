@@ -1,6 +1,6 @@
 // Bytes in three forms:
 //
-//   BytesView       bytes that belong to somebody else: valid for the call, or as long as their owner says
+//   BytesView       borrowed bytes: valid for the call, or as long as their owner says
 //   Bytes           a slice of a shared, immutable block; copying it copies a pointer and counts a reference
 //   BytesBuffer     a block with one owner that may be written and grown, until freeze() makes it Bytes
 //

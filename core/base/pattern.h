@@ -3,8 +3,8 @@
 //   const auto orders = Pattern::compile("orders-(eu|us)\\d{2}", bounds);
 //   if (orders.ok() && orders->matches("orders-eu07")) ...
 //
-// A match takes time linear in the length of the name, whatever the expression. It follows all possible ways at once,
-// so it never has to go back. Bounds limits what compiling may cost.
+// A match takes time linear in the length of the name, whatever the expression. It follows all NFA states at once, so
+// it never backtracks. Bounds limits what compiling may cost.
 //
 // RE2 itself would bring threads, locks and global variables into core; what subscriptions need of it is 500 lines.
 //
@@ -81,7 +81,7 @@ class Pattern {
   struct Instruction {
     Op op;
     uint32_t to = 0;    // fork and jump: the next instruction; take: the set
-    uint32_t also = 0;  // fork: the second way
+    uint32_t also = 0;  // fork: the second branch
   };
   // The instructions that wait for the next character, each at most once.
   class Front;

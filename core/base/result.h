@@ -4,7 +4,7 @@
 //   OTTLA_TRY(Segment segment, open(...));          // returns the error to our own caller
 //
 // Each module that can fail names its own E: a small value with a stable code, and a text only where a person reads it.
-// If Kafka's protocol defines a refusal, it is an error code in the response instead. A bug is an OTTLA_ASSERT.
+// If Kafka's protocol defines the error, it is an error code in the response instead. A bug is an OTTLA_ASSERT.
 #pragma once
 
 #include <type_traits>

@@ -21,7 +21,7 @@ Digest hmac(Sha2 kind, BytesView key, BytesView text);  // RFC 2104
 // PBKDF2 (RFC 8018), as long as one digest. It is slow on purpose: 4096 iterations take milliseconds.
 Digest pbkdf2(Sha2 kind, BytesView password, BytesView salt, int32_t iterations);
 
-// Takes as long for two that begin alike as for two that do not, so nobody can guess a secret byte by byte.
+// Its time does not depend on the contents, which prevents timing attacks.
 bool constant_time_equal(BytesView a, BytesView b);
 
 }  // namespace ottla

@@ -1,7 +1,7 @@
 // Types for numbers with different meanings. They do not convert into each other.
 //
-//   using BrokerId = StrongId<struct BrokerIdTag, int32_t>;        // a name: can be compared, but not added to
-//   using Offset = StrongOrdinal<struct OffsetTag, int64_t>;       // a place: add a number to it, subtract two of them
+//   using BrokerId = StrongId<struct BrokerIdTag, int32_t>;        // an id: can be compared, but not added to
+//   using Offset = StrongOrdinal<struct OffsetTag, int64_t>;       // a position: add a number to it, subtract two of them
 #pragma once
 
 #include <compare>

@@ -4,7 +4,7 @@
 //   Instant     a point on the host's monotonic clock; only differences between two have a meaning
 //   Timestamp   wall-clock milliseconds since 1970 UTC, as Kafka stores them; it may jump, so it is no deadline
 //
-// Arithmetic stops at the ends of int64 and never wraps around. Timestamps come from clients and spans from settings,
+// Arithmetic saturates at the limits of int64. Timestamps come from clients and spans from settings,
 // and a retention of 2^63 - 1 ms is Kafka's way to say "for ever". Such a value must not end up in the past.
 #pragma once
 

@@ -8,7 +8,7 @@
 
 namespace ottla {
 
-// Makes the values in `node` with the origins dynamic_default_broker and dynamic_broker equal to the image's. A setting
+// Makes the values in `node` with the sources dynamic_default_broker and dynamic_broker equal to the image's. A setting
 // that this release does not know is logged and left out. Returns whether anything changed.
 //
 // Whoever writes a cluster-wide setting (core/replica/durability_policy.h) into the file of one node only gets a

@@ -1,5 +1,5 @@
 // A disk: one data directory with files in it. Core sees files only through this interface. The node implements it with
-// the operating system; the simulator implements it with a disk that forgets what was not synced.
+// the operating system; the simulator implements it with a disk that loses unsynced data in a crash.
 //
 // One Disk is one failure domain. A broker with several data directories has several Disks, each with its own lock,
 // free space and errors, and no operation spans two of them. Disks outlive their Files, locks and jobs.

@@ -91,8 +91,8 @@ using FilePtr = std::shared_ptr<File>;
 // Fills `out` from `position`, or fails with short_read.
 [[nodiscard]] IoResult<> read_exactly(const File& file, int64_t position, std::span<uint8_t> out);
 
-// Whether the bytes seem to be in memory. Looks at one byte in every 64 KiB, because systems read and forget in such
-// pieces.
+// Whether the bytes seem to be in memory. Looks at one byte in every 64 KiB, because systems read and evict in such
+// units.
 [[nodiscard]] bool is_cached(const File& file, int64_t position, int64_t size);
 
 // A part of a file as a value that keeps the file open. The bytes it covers never change: whoever makes a slice

@@ -9,7 +9,7 @@ namespace ottla {
 // has anything else.
 inline constexpr std::string_view kSecretsDirectoryName = "ottla.secure";
 
-// What a directory may have before a node has ever used it.
+// The entries that a data directory may have before it is formatted.
 constexpr bool is_allowed_in_unformatted_directory(std::string_view name) {
   return name == ".lock" || name == "lost+found" || name == kSecretsDirectoryName;
 }

@@ -46,8 +46,8 @@ std::span<const ErrorInfo> errors();
 // The row of a code; that of unknown_server_error for numbers without a row.
 const ErrorInfo& error_info(ErrorCode code);
 
-// Reads a code from the wire. Unknown numbers, which newer brokers may send, and our own numbers, which no
-// honest peer sends, become unknown_server_error.
+// Reads a code from the wire. Unknown numbers, which newer brokers may send, and our own numbers, which no correct peer
+// sends, become unknown_server_error.
 ErrorCode error_from_wire(int16_t number);
 
 // Finds an error by Kafka's spelling or ours, ignoring case; null when there is none.

@@ -20,7 +20,7 @@ inline constexpr size_t kUnauthenticatedFrameSizeMax =
     512 * kKiB;  // before authentication: SASL tokens and ApiVersions fit
 inline constexpr size_t kClientIdSizeMax = 32767;
 
-// Memory that decoding one request may use beside its frame. Honest requests need up to 16 times their size,
+// Memory that decoding one request may use beside its frame. Well-formed requests need up to 16 times their size,
 // because an empty string has 1-3 bytes on the wire and 16-48 in memory. A request that needs more than the
 // cap is malformed.
 inline constexpr size_t kArenaSizeMin = 64 * kKiB;
@@ -59,7 +59,7 @@ inline constexpr size_t kInlineConvertedMax = 16 * kKiB;
 // Record errors that one Produce response lists. The producer treats the other records of such a batch as valid, and
 // gets their errors when it sends them again.
 inline constexpr size_t kRecordErrorsMax = 10'000;
-// Producers that have to send a refused batch again before their next ones are taken, in all partitions together.
+// Producers that have to send a rejected batch again before their next ones are accepted, in all partitions together.
 inline constexpr size_t kRejectedBatchesMax = 10'000;
 // Partitions in all fetch sessions together. When they are full, further clients fetch without a session.
 inline constexpr size_t kFetchSessionPartitionsMax = 200'000;
@@ -100,11 +100,11 @@ inline constexpr size_t kReceiveBufferMin = 16 * kKiB;
 // for all such buffers together. Beyond these limits a buffer starts small and doubles as bytes arrive.
 inline constexpr size_t kReceiveBufferExpectedMax = kMiB + 128 * kKiB;
 inline constexpr size_t kReceiveBuffersExpectedMax = 32 * kMiB;
-inline constexpr size_t kFrameCopiedMax = 4 * kKiB;  // smaller frames are copied out of the receive buffer
-inline constexpr size_t kRequestsInFlightMax = 32;   // begun, without a response yet; per connection
-inline constexpr size_t kOutputUnsentMax = kMiB;     // per connection; beyond it no further request is begun
+inline constexpr size_t kFrameCopiedMax = 4 * kKiB;        // smaller frames are copied out of the receive buffer
+inline constexpr size_t kRequestsInFlightMax = 32;         // begun, without a response yet; per connection
+inline constexpr size_t kOutputUnsentMax = kMiB;           // per connection; beyond it no further request is begun
 inline constexpr size_t kPooledBlockBytesMax = 16 * kMiB;  // free in the pool of buffers
-inline constexpr size_t kPooledRequestsMax = 256;      // free in the pool of requests
+inline constexpr size_t kPooledRequestsMax = 256;          // free in the pool of requests
 
 // --- The log
 
@@ -136,7 +136,7 @@ inline constexpr size_t kMetadataTransactionMax = 1'000'000;  // records in one 
 inline constexpr size_t kReplicasMax = UINT16_MAX;            // in all lists of brokers of one partition
 inline constexpr size_t kPartitionsPerRequestMax = 10'000;    // created by one request; Kafka's number
 inline constexpr size_t kMetadataBatchSizeMax = 16 * kMiB;    // records that one request may write
-inline constexpr size_t kControllerRequestsMax = 10'000;      // decided but not yet committed
+inline constexpr size_t kControllerRequestsMax = 10'000;      // executed but not yet committed
 inline constexpr int32_t kProducerIdBlockSize = 1000;         // Kafka's number
 
 // --- Administration
@@ -164,7 +164,7 @@ inline constexpr size_t kPeersMax = 10'000;                              // node
 inline constexpr size_t kUnauthenticatedPeersMax = 64;                   // connections that have not authenticated yet
 inline constexpr size_t kPeerPartitionsMax = 100;                        // in a request about a transaction
 inline constexpr size_t kPeerInFlightSizeMax = 2 * kPeerMessageSizeMax;  // unacknowledged bytes sent to one node
-inline constexpr size_t kPeerOutOfOrderMax = 10'000;  // messages of a node that have overtaken others
+inline constexpr size_t kPeerOutOfOrderMax = 10'000;                     // messages of a node that arrived out of order
 
 // --- Settings and their files
 

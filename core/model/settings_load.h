@@ -17,7 +17,8 @@ struct SettingReport {
   [[nodiscard]] bool ok() const { return errors.empty(); }
 };
 
-// Sets every property, with the origin `start`. A line that fails is reported with its number; the other lines apply.
+// Sets every property, with the source `static_broker`. A line that fails is reported with its number; the other lines
+// apply.
 SettingReport load_settings(SettingValues& values, const std::vector<Property>& properties);
 
 // Finds what is wrong with a node's settings as a whole:

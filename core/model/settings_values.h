@@ -26,15 +26,15 @@
 namespace ottla {
 
 // The source of a value, with the numbers that DescribeConfigs uses. When a setting has several values, the one
-// whose origin has the smallest number applies.
+// whose source has the smallest number applies.
 enum class ConfigSource : int8_t {
-  topic = 1,           // set for the topic
-  dynamic_broker = 2,     // changed for one broker while it ran
-  dynamic_default_broker = 3,     // changed for all brokers while they ran
-  start = 4,           // the settings file or the command line
-  default_value = 5,   // not set
-  client_metrics = 7,  // set for the subscription
-  group = 8            // set for the group
+  dynamic_topic = 1,           // set for the topic
+  dynamic_broker = 2,          // changed for one broker at run time
+  dynamic_default_broker = 3,  // changed for all brokers at run time
+  static_broker = 4,           // the settings file or the command line
+  default_config = 5,          // not set
+  dynamic_client_metrics = 7,  // set for the subscription
+  dynamic_group = 8            // set for the group
 };
 std::string_view config_source_name(ConfigSource origin);
 
@@ -135,7 +135,7 @@ class SettingValues {
   SettingScope scope_;
   SettingProfile profile_;
   const SettingValues* node_;
-  std::vector<Entry> entries_;  // by name, then origin
+  std::vector<Entry> entries_;  // by name, then source
 };
 
 template <>

@@ -1,7 +1,7 @@
 // A data directory of the operating system. All paths are relative to one descriptor of that directory. So if somebody
 // renames the directory or mounts over it while we have it, we stay with the one that we locked.
 //
-// One data directory lies on one file system, which sync_all() and space() are about. A folder in it may be a mount
+// One data directory lies on one file system, which sync_all() and space() are about. A subdirectory may be a mount
 // point or a symbolic link to another file system; then only sync() and sync_directory() cover it.
 #pragma once
 
@@ -22,7 +22,7 @@ class PosixDisk final : public Disk {
 
   // Opens `directory`, a path as people give it. It must exist.
   static IoResult<std::unique_ptr<PosixDisk>> open(std::string directory, Syncs syncs = Syncs::to_disk);
-  // Like open(), but creates the directory durably if only its last name is missing.
+  // Like open(), but creates the directory durably if its parent exists.
   static IoResult<std::unique_ptr<PosixDisk>> open_or_create(std::string directory, Syncs syncs = Syncs::to_disk);
 
   IoResult<FilePtr> create(std::string_view path) override;

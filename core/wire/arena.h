@@ -1,8 +1,8 @@
 // Memory for one message at a time: for a decoded frame beside its bytes, or for the response that a handler builds.
 // Single pieces are never freed. reset() frees everything at once and runs no destructors.
 //
-// The arena itself has no limit, and take() never fails. decode() keeps a budget of its own for each frame (limits.h),
-// and a builder knows how much it builds. An arena that is reused allocates nothing in steady state.
+// The arena itself has no limit, and allocate() never fails. decode() keeps a budget of its own for each frame
+// (limits.h), and a builder knows how much it builds. An arena that is reused allocates nothing in steady state.
 #pragma once
 
 #include <algorithm>
@@ -58,7 +58,7 @@ class Arena {
     return std::string_view(to, text.size());
   }
 
-  // Invalidates everything that was taken. Keeps up to limits::kArenaRetainedMax bytes for the next message.
+  // Invalidates everything that was allocated. Keeps up to limits::kArenaRetainedMax bytes for the next message.
   void reset();
   // The number of bytes that the arena has allocated.
   [[nodiscard]] size_t capacity() const;

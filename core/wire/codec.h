@@ -21,7 +21,7 @@ namespace ottla::wire {
 // is allocated until text() is called.
 struct Error {
   enum class What : uint8_t {
-    cut_off,          // the bytes end before the value does
+    cut_off,          // the input ends before the value does
     left_over,        // there are bytes after the last field
     unexpected_null,  // null, which this version does not allow
     length,           // a negative length other than -1
@@ -55,7 +55,7 @@ Result<void, Error> decode(const Message& message, BytesView bytes, Version vers
 Result<size_t, Error> decode_front(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
                                    size_t elements_max = SIZE_MAX);
 
-// A place in the output of encode() where records belong that it left out.
+// A position in the output of encode() where the sender inserts records without copying them.
 struct Gap {
   size_t position;  // the number of output bytes before the gap
   Records records;

@@ -2,7 +2,7 @@
 // includes this.
 //
 // The cursor is an argument and a result, so that it stays in a register. A null cursor means that reading failed; the
-// Reading says why. `flexible` is a template argument because it decides how every length is read.
+// DecodeState has the error. `flexible` is a template argument because it decides how every length is read.
 #pragma once
 
 #include <algorithm>

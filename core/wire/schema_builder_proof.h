@@ -1,5 +1,5 @@
-// The first part of lowering: the form of a member's type on the wire, and the proof that a list of fields has every
-// member in order. schema_builder.h says why that is needed.
+// The first part of building the schema: the form of a member's type on the wire, and the proof that a list of fields
+// has every member in order. schema_builder.h says why that is needed.
 #pragma once
 
 #include <array>

@@ -53,7 +53,7 @@ class PythonClient {
 
 void add_client(pybind11::module_& module);
 
-// What is in an object of Python's classes Reader and Consumer.
+// Unwrap an object of Python's classes Reader and Consumer.
 const Reader& reader_in(const pybind11::handle& object);
 const Consumer& consumer_in(const pybind11::handle& object);
 

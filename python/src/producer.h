@@ -9,7 +9,7 @@ namespace ottla::python {
 
 void add_producer(pybind11::module_& module);
 
-// What is in an object of Python's class Producer.
+// Unwraps an object of Python's class Producer.
 const Producer& producer_in(const pybind11::handle& object);
 
 }  // namespace ottla::python

@@ -7,9 +7,8 @@
 namespace ottla {
 namespace {
 
-using Origin = ConfigSource;
-
-void set(SettingValues& values, std::string_view name, std::string_view value, Origin origin = ConfigSource::static_broker) {
+void set(SettingValues& values, std::string_view name, std::string_view value,
+         ConfigSource origin = ConfigSource::static_broker) {
   const auto done = values.set(name, value, origin);
   ASSERT_TRUE(done.ok()) << done.error().text;
 }
@@ -174,7 +173,8 @@ TEST(SettingValues, every_row_can_be_described) {
     for (const Setting& setting : all_settings()) {
       if (!setting.in(scope)) continue;
       EXPECT_EQ(values.describe(setting).origin, ConfigSource::default_config) << setting.name;
-      for (const SettingSynonym& synonym : values.synonyms(setting)) EXPECT_EQ(synonym.origin, ConfigSource::default_config);
+      for (const SettingSynonym& synonym : values.synonyms(setting))
+        EXPECT_EQ(synonym.origin, ConfigSource::default_config);
     }
   }
 }

@@ -1,5 +1,5 @@
 // Tests that the table is right, and that a wrong list of fields does not compile. A test cannot contain code that does
-// not compile, so it asks for the flaw instead of the table.
+// not compile, so it checks the validation error instead of the table.
 #include "core/wire/schema_builder.h"
 
 #include <gtest/gtest.h>
