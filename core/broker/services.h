@@ -89,9 +89,9 @@ struct Services {
 
   // --- Created when the data directories are open. Tests of handlers create only those that they need.
   std::unique_ptr<OpenDirectories> directories;
-  std::unique_ptr<ReplicaManager> replicas;             // runs the directories, the metadata log's included
+  std::unique_ptr<ReplicaManager> replicas;               // runs the directories, the metadata log's included
   std::unique_ptr<TransactionRouter> transaction_router;  // to other nodes; null in a single-node cluster
-  std::unique_ptr<FetchSessions> fetch_sessions;        // a parked fetch leaves its session when it is destroyed
+  std::unique_ptr<FetchSessions> fetch_sessions;          // a parked fetch leaves its session when it is destroyed
   std::unique_ptr<Purgatory> parking;
   std::unique_ptr<GroupCoordinators> groups;
   std::unique_ptr<TransactionCoordinators> transactions;

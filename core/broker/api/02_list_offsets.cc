@@ -192,7 +192,7 @@ class OffsetLookup {
     }
     if (isolation() != Isolation::log_end && !replica.knows_committed_end()) {
       return fail(result, context_.version() >= kOffsetNotAvailableMinVersion ? ErrorCode::offset_not_available
-                                                                         : ErrorCode::leader_not_available);
+                                                                              : ErrorCode::leader_not_available);
     }
     if (at == kLatest) {
       set_offset(result, end, replica.leader_epoch());

@@ -52,8 +52,9 @@ Response::Coordinator find(const Services& services, const RequestContext& conte
     result.error_message = uses_default_message ? kNone : error_info(error).meaning;
     return result;
   };
-  const bool known = request.key_type >= 0 &&
-                     (request.key_type < kShare || (request.key_type == kShare && context.version() >= kShareKeyMinVersion));
+  const bool known =
+      request.key_type >= 0 &&
+      (request.key_type < kShare || (request.key_type == kShare && context.version() >= kShareKeyMinVersion));
   if (!known) return refuse(ErrorCode::invalid_request);
   const ErrorCode error = authorize(RequestAuthorizer(services, context), request.key_type, key.view());
   if (error != ErrorCode::none) return refuse(error);
@@ -94,7 +95,8 @@ bool is_any_authorized(const RequestAuthorizer& auth, wire::Version version, con
   const auto allowed = [&](const wire::String& key) {
     return authorize(auth, request.key_type, key.view()) == ErrorCode::none;
   };
-  return version < kBatchedKeysMinVersion ? allowed(request.key) : std::ranges::any_of(request.coordinator_keys, allowed);
+  return version < kBatchedKeysMinVersion ? allowed(request.key)
+                                          : std::ranges::any_of(request.coordinator_keys, allowed);
 }
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {

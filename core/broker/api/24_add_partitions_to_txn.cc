@@ -87,7 +87,8 @@ class SharedResponse {
   wire::Arena& arena() { return context_->arena(); }
   [[nodiscard]] int16_t wire_error(ErrorCode error) const {
     const bool newer = error == ErrorCode::transaction_abortable && context_->version() < kAbortableErrorMinVersion;
-    return static_cast<int16_t>(newer ? ErrorCode::invalid_txn_state : error_for(*context_, error, kProducerFencedMinVersion));
+    return static_cast<int16_t>(newer ? ErrorCode::invalid_txn_state
+                                      : error_for(*context_, error, kProducerFencedMinVersion));
   }
 
   RequestContextPtr context_;
@@ -153,10 +154,10 @@ void act(Services& services, const RequestAuthorizer& auth, const Request::Trans
       shared->set_errors(slot, [at = result.errors.begin()](const TopicPartition&) mutable { return *at++; });
     };
     return check_transaction_locally(services,
-                                  {.id = std::string(transaction.transactional_id.view()),
-                                   .producer = producer,
-                                   .partitions = std::move(partitions)},
-                                  on_verified);
+                                     {.id = std::string(transaction.transactional_id.view()),
+                                      .producer = producer,
+                                      .partitions = std::move(partitions)},
+                                     on_verified);
   }
   access.coordinator->add_partitions(transaction.transactional_id.view(), producer, partitions,
                                      from_broker ? kTransactionsV2 : int16_t{0},

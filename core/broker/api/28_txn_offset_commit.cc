@@ -87,7 +87,8 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
         replica == nullptr ? result.errors[0]
                            : effective_error(result, 0, replica->log().producers(), ProducerId(request.producer_id));
     if (error == ErrorCode::none) {
-      // The marker of the previous transaction may have ended the guard (see ProduceOperation::apply_verification_result).
+      // The marker of the previous transaction may have ended the guard (see
+      // ProduceOperation::apply_verification_result).
       const bool restarts = replica != nullptr && (*kept)->version() >= kTransactionV2MinVersion;
       const ProducerIdAndEpoch of = producer_of(request);
       const VerificationGuard now = restarts ? replica->log().start_verification(of.producer, of.epoch) : guard;

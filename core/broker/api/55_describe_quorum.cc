@@ -8,9 +8,10 @@ namespace ottla::api::describe_quorum {
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeQuorumRequest& request) {
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::describe))
-    return respond_with_top_level_error<wire::DescribeQuorumResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::DescribeQuorumRequest, respond_with_top_level_error<wire::DescribeQuorumResponse>>(services, std::move(context),
-                                                                                   request, kControllerWaitMs);
+    return respond_with_top_level_error<wire::DescribeQuorumResponse>(*context, request,
+                                                                      ErrorCode::cluster_authorization_failed, {});
+  forward<wire::DescribeQuorumRequest, respond_with_top_level_error<wire::DescribeQuorumResponse>>(
+      services, std::move(context), request, kControllerWaitMs);
 }
 
 }  // namespace ottla::api::describe_quorum

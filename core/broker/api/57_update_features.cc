@@ -6,8 +6,8 @@
 namespace ottla::api::update_features {
 
 void handle(Services& services, RequestContextPtr context, const wire::UpdateFeaturesRequest& request) {
-  forward<wire::UpdateFeaturesRequest, respond_with_top_level_error<wire::UpdateFeaturesResponse>>(services, std::move(context),
-                                                                                   request, request.timeout_ms);
+  forward<wire::UpdateFeaturesRequest, respond_with_top_level_error<wire::UpdateFeaturesResponse>>(
+      services, std::move(context), request, request.timeout_ms);
 }
 
 }  // namespace ottla::api::update_features

@@ -68,7 +68,8 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   wire::DescribeClusterResponse response;
   response.endpoint_type = request.endpoint_type;
   response.cluster_id = std::string_view(services.cluster_id);
-  response.controller_id = (listener.is_controller_listener ? services.quorum_leader : view.controller(services.self)).value();
+  response.controller_id =
+      (listener.is_controller_listener ? services.quorum_leader : view.controller(services.self)).value();
   response.brokers = nodes.first(count);
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = cluster_operations(RequestAuthorizer(services, *context));

@@ -10,11 +10,11 @@ void handle(Services& services, RequestContextPtr context, const wire::Unregiste
   // The quorum may refuse before the controller has authorized the client, and unauthorized clients must not learn who
   // the voters are.
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter)) {
-    return respond_with_top_level_error<wire::UnregisterBrokerResponse>(*context, request, ErrorCode::cluster_authorization_failed,
-                                                        "This needs permission to ALTER the cluster.");
+    return respond_with_top_level_error<wire::UnregisterBrokerResponse>(
+        *context, request, ErrorCode::cluster_authorization_failed, "This needs permission to ALTER the cluster.");
   }
-  forward<wire::UnregisterBrokerRequest, respond_with_top_level_error<wire::UnregisterBrokerResponse>>(services, std::move(context),
-                                                                                       request, kControllerWaitMs);
+  forward<wire::UnregisterBrokerRequest, respond_with_top_level_error<wire::UnregisterBrokerResponse>>(
+      services, std::move(context), request, kControllerWaitMs);
 }
 
 }  // namespace ottla::api::unregister_broker

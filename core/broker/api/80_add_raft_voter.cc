@@ -8,9 +8,10 @@ namespace ottla::api::add_raft_voter {
 
 void handle(Services& services, RequestContextPtr context, const wire::AddRaftVoterRequest& request) {
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter))
-    return respond_with_top_level_error<wire::AddRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::AddRaftVoterRequest, respond_with_top_level_error<wire::AddRaftVoterResponse>>(services, std::move(context), request,
-                                                                               request.timeout_ms);
+    return respond_with_top_level_error<wire::AddRaftVoterResponse>(*context, request,
+                                                                    ErrorCode::cluster_authorization_failed, {});
+  forward<wire::AddRaftVoterRequest, respond_with_top_level_error<wire::AddRaftVoterResponse>>(
+      services, std::move(context), request, request.timeout_ms);
 }
 
 }  // namespace ottla::api::add_raft_voter

@@ -8,9 +8,10 @@ namespace ottla::api::remove_raft_voter {
 
 void handle(Services& services, RequestContextPtr context, const wire::RemoveRaftVoterRequest& request) {
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter))
-    return respond_with_top_level_error<wire::RemoveRaftVoterResponse>(*context, request, ErrorCode::cluster_authorization_failed, {});
-  forward<wire::RemoveRaftVoterRequest, respond_with_top_level_error<wire::RemoveRaftVoterResponse>>(services, std::move(context),
-                                                                                     request, kControllerWaitMs);
+    return respond_with_top_level_error<wire::RemoveRaftVoterResponse>(*context, request,
+                                                                       ErrorCode::cluster_authorization_failed, {});
+  forward<wire::RemoveRaftVoterRequest, respond_with_top_level_error<wire::RemoveRaftVoterResponse>>(
+      services, std::move(context), request, kControllerWaitMs);
 }
 
 }  // namespace ottla::api::remove_raft_voter

@@ -18,7 +18,8 @@ namespace ottla {
 
 // The client's authorized operations on the cluster, as a bit field. 0 without DESCRIBE on the cluster.
 inline int32_t cluster_operations(const RequestAuthorizer& auth) {
-  return auth.is_cluster_describe_authorized() ? auth.authorized_operations(ResourceType::cluster, kClusterResourceName) : 0;
+  return auth.is_cluster_describe_authorized() ? auth.authorized_operations(ResourceType::cluster, kClusterResourceName)
+                                               : 0;
 }
 
 class ClusterView {

@@ -46,8 +46,9 @@ void forward(Services& services, RequestContextPtr context, const void* request,
   forwarded.client_id = context->client_id();
   forwarded.client_host = context->client_host();
   forwarded.timeout_ms = wait.ms();
-  services.parking->send_to_controller(
-      {std::move(forwarded)}, std::make_unique<DelayedForward>(std::move(context), request, refuse), services.now + wait);
+  services.parking->send_to_controller({std::move(forwarded)},
+                                       std::make_unique<DelayedForward>(std::move(context), request, refuse),
+                                       services.now + wait);
 }
 
 }  // namespace ottla

@@ -21,7 +21,8 @@ inline constexpr int64_t kControllerWaitMs = 30'000;
 inline constexpr std::string_view kNoAuthorizer = "No authorizer is configured on the broker.";
 
 // Responds with `error` for every item of the request. The message lives in the request's arena.
-using ForwardErrorResponder = void (*)(RequestContext& context, const void* request, ErrorCode error, std::string_view why);
+using ForwardErrorResponder = void (*)(RequestContext& context, const void* request, ErrorCode error,
+                                       std::string_view why);
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
              ForwardErrorResponder refuse);
 

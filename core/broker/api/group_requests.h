@@ -25,7 +25,8 @@ using GroupErrorResponder = void (*)(RequestContext& context, const M& request, 
 template <class M>
 class RequestReply final : public GroupReply {
  public:
-  RequestReply(const Services& services, RequestContextPtr context, const M& request, GroupErrorResponder<M> refuse_request)
+  RequestReply(const Services& services, RequestContextPtr context, const M& request,
+               GroupErrorResponder<M> refuse_request)
       : services_(services), context_(std::move(context)), request_(request), refuse_request_(refuse_request) {}
 
   [[nodiscard]] wire::Version version() const override { return context_->version(); }

@@ -55,7 +55,7 @@ bool can_create_internal_topic(const Services& services, std::string_view name) 
 }
 
 ForwardedRequest make_internal_topic_request(const Services& services, const RequestContext& context,
-                                         std::string_view name) {
+                                             std::string_view name) {
   const Plan plan = internal_topic_spec(*services.settings, name, services.internal_replicas_max);
   std::vector<Creation::Config> configs;
   for (const auto& [key, value] : plan.configs) {

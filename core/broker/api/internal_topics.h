@@ -21,10 +21,10 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
 // that still starts would leave it with too few replicas for ever.
 bool can_create_internal_topic(const Services& services, std::string_view topic);
 
-// The request that creates `topic`, which is kOffsetsTopic or kTransactionStateTopic. Its replication factor is that of its
-// setting, capped at the number of voters.
+// The request that creates `topic`, which is kOffsetsTopic or kTransactionStateTopic. Its replication factor is that of
+// its setting, capped at the number of voters.
 ForwardedRequest make_internal_topic_request(const Services& services, const RequestContext& context,
-                                         std::string_view topic);
+                                             std::string_view topic);
 
 template <class M>
 class DelayedTopicCreation final : public Parked {
@@ -46,7 +46,7 @@ class DelayedTopicCreation final : public Parked {
 // Has the topic created, and then begins the request again for the last time, even if that failed.
 template <class M>
 void create_internal_topic(Services& services, std::string_view topic, RequestContextPtr context, const M& request,
-                         RetryHandler<M> again) {
+                           RetryHandler<M> again) {
   if (!can_create_internal_topic(services, topic)) return again(services, std::move(context), request, true);
   ForwardedRequest creation = make_internal_topic_request(services, *context, topic);
   services.parking->send_to_controller(

@@ -25,10 +25,10 @@ void decode_api_versions(Services& services, RequestContextPtr context) {
 }
 
 constexpr SupportedApi kServed[] = {
-#define OTTLA_SERVED(key, Name, name, order)                                                         \
-  {key, ApiOrder::order,                                                                             \
+#define OTTLA_SERVED(key, Name, name, order)                                                            \
+  {key, ApiOrder::order,                                                                                \
    (key) == SupportedApi::kApiVersionsKey ? decode_api_versions<wire::Name##Request, api::name::handle> \
-                                       : decode_and_handle<wire::Name##Request, api::name::handle>},
+                                          : decode_and_handle<wire::Name##Request, api::name::handle>},
 #include "core/broker/api/served.inc"
 #undef OTTLA_SERVED
 };

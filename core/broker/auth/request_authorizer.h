@@ -87,7 +87,9 @@ class RequestAuthorizer {
   [[nodiscard]] bool is_describe_authorized(ResourceType type, std::string_view name) const {
     return is_allowed(AclOperation::describe, type, name);
   }
-  [[nodiscard]] bool is_cluster_describe_authorized() const { return is_describe_authorized(ResourceType::cluster, kClusterResourceName); }
+  [[nodiscard]] bool is_cluster_describe_authorized() const {
+    return is_describe_authorized(ResourceType::cluster, kClusterResourceName);
+  }
   // A bit for each authorized operation.
   [[nodiscard]] int32_t authorized_operations(ResourceType type, std::string_view name) const;
 

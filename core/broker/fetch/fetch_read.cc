@@ -73,7 +73,8 @@ bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offs
   return true;
 }
 
-void read_records(Services& services, Log& log, FetchPartition& item, Offset end, FetchRead& read, FetchLimits& limits) {
+void read_records(Services& services, Log& log, FetchPartition& item, Offset end, FetchRead& read,
+                  FetchLimits& limits) {
   const bool waited = item.cold_started && !services.cold_reads->pending(log.number(), item.offset);
   const ReadRequest request{.offset = item.offset,
                             .end = end,
@@ -128,7 +129,7 @@ TopicLookup find_fetched_topic(const FetchLimits& limits, const FetchPartition& 
   const Permission permission =
       limits.from_follower ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::read;
   return limits.version >= kFetchTopicIdsMinVersion ? limits.auth.find_topic(permission, item.topic_id)
-                                           : limits.auth.find_topic(permission, item.name);
+                                                    : limits.auth.find_topic(permission, item.name);
 }
 
 FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& limits) {

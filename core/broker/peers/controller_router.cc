@@ -124,8 +124,9 @@ void ControllerRouter::peer_closed(BrokerId peer) {
   for (auto at = pending_.begin(); at != pending_.end();) {
     const auto& [correlation_id, pending] = *at++;
     if (pending.sent_to != peer) continue;
-    complete_request(correlation_id, refusal(ErrorCode::request_timed_out,
-                                       "The connection to the controller was lost, and the request may be done."));
+    complete_request(correlation_id,
+                     refusal(ErrorCode::request_timed_out,
+                             "The connection to the controller was lost, and the request may be done."));
   }
 }
 

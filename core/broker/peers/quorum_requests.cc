@@ -130,7 +130,8 @@ std::span<const ControllerReply> QuorumRequestHandler::take_responses() {
   return returned_;
 }
 
-std::optional<ControllerResponse> QuorumRequestHandler::handle(ControllerRequestId id, const ForwardedRequest& request) {
+std::optional<ControllerResponse> QuorumRequestHandler::handle(ControllerRequestId id,
+                                                               const ForwardedRequest& request) {
   if (!options_.quorum->leading().has_value()) {
     return error_response(ErrorCode::not_controller, "This node does not lead the metadata quorum.");
   }
@@ -167,8 +168,9 @@ std::optional<ControllerResponse> QuorumRequestHandler::handle(ControllerRequest
 
 // --- Changes of voters
 
-std::optional<ControllerResponse> QuorumRequestHandler::begin(Change change, const wire::Nullable<wire::String>& cluster_id,
-                                                        int64_t timeout_ms) {
+std::optional<ControllerResponse> QuorumRequestHandler::begin(Change change,
+                                                              const wire::Nullable<wire::String>& cluster_id,
+                                                              int64_t timeout_ms) {
   const auto refuse = [&](ErrorCode error, std::string_view why) {
     return change.adds ? voter_response<wire::AddRaftVoterResponse>(error, why, change.version)
                        : voter_response<wire::RemoveRaftVoterResponse>(error, why, change.version);
@@ -278,10 +280,11 @@ std::string QuorumRequestHandler::reason(const Change& change, VoterChange why) 
 
 // The node's controller listeners, or all its listeners if it has none.
 std::span<const wire::DescribeQuorumResponse::Listener> QuorumRequestHandler::listeners_of(const BrokerImage& broker,
-                                                                                     wire::Arena& arena) const {
+                                                                                           wire::Arena& arena) const {
   const auto is_controller_listener = [&](const ListenerImage& listener) {
-    return std::any_of(options_.listeners->begin(), options_.listeners->end(),
-                       [&](const BrokerListener& own) { return own.is_controller_listener && own.name == listener.name; });
+    return std::any_of(options_.listeners->begin(), options_.listeners->end(), [&](const BrokerListener& own) {
+      return own.is_controller_listener && own.name == listener.name;
+    });
   };
   const bool has_any = std::any_of(broker.listeners.begin(), broker.listeners.end(), is_controller_listener);
   const auto result = arena.array<wire::DescribeQuorumResponse::Listener>(broker.listeners.size());
@@ -319,7 +322,7 @@ void QuorumRequestHandler::describe_quorum(wire::Arena& arena, wire::DescribeQuo
 }
 
 wire::DescribeQuorumResponse QuorumRequestHandler::describe(const wire::DescribeQuorumRequest& body,
-                                                      wire::Arena& arena) const {
+                                                            wire::Arena& arena) const {
   using Response = wire::DescribeQuorumResponse;
   const auto topics = arena.array<Response::Topic>(body.topics.size());
   bool is_described = false;

@@ -79,7 +79,8 @@ const PartitionImage* TransactionRouter::find(const TopicPartition& partition) c
 
 // --- Outgoing requests
 
-void TransactionRouter::send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, PendingRequest pending) {
+void TransactionRouter::send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what,
+                             PendingRequest pending) {
   const uint64_t correlation_id = ++last_correlation_id_;
   pending.sent_to = node;
   pending_.emplace(correlation_id, std::move(pending));
@@ -117,7 +118,7 @@ void TransactionRouter::write_markers(const TransactionMarkers& markers, MarkerR
 }
 
 void TransactionRouter::send_markers(BrokerId leader, WriteMarkersRequest request,
-                                    const std::shared_ptr<MarkerReply>& shared_reply) {
+                                     const std::shared_ptr<MarkerReply>& shared_reply) {
   PendingRequest pending{
       .partition_count = request.markers.partitions.size(),
       .on_result = [shared_reply, partitions = request.markers.partitions](const TransactionCheckResult& result) {
@@ -197,7 +198,7 @@ void TransactionRouter::look_up(TransactionCheck check, const std::shared_ptr<Pe
     return response->send(result_of(check.partitions.size(), ErrorCode::coordinator_not_available));
   }
   check_transaction_locally(services_, std::move(check),
-                         [response](const TransactionCheckResult& result) { response->send(result); });
+                            [response](const TransactionCheckResult& result) { response->send(result); });
 }
 
 // --- Links

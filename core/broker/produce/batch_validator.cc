@@ -10,7 +10,8 @@ namespace ottla {
 namespace {
 
 BatchValidationError to_error(BatchError refusal) {
-  BatchValidationError problem{.code = error_code(refusal.flaw), .message = batch_error_message(refusal.flaw), .records = {}};
+  BatchValidationError problem{
+      .code = error_code(refusal.flaw), .message = batch_error_message(refusal.flaw), .records = {}};
   if (refusal.record_index >= 0) problem.records.push_back(refusal);
   return problem;
 }
@@ -21,8 +22,8 @@ BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_la
 
 // The check stops at the first flaw. A record that breaks a rule of the topic may be one of many, and the response
 // lists them all.
-BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendConstraints& rules, BatchError refusal,
-                                                Where where) {
+BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendConstraints& rules,
+                                                BatchError refusal, Where where) {
   std::vector<BatchError> record_errors;
   if (is_record_error(refusal.flaw)) {
     auto found = find_record_errors(batch, rules, scratch_, limits::kRecordErrorsMax);
@@ -35,10 +36,11 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
   if (refusal.flaw == BatchErrorKind::uncompressed_too_large && where == Where::event_loop) return needs_job();
   if (record_errors.empty()) return to_error(refusal);
   // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
-  const auto timestamp_error = std::find_if(record_errors.begin(), record_errors.end(), [](const BatchError& record_error) {
-    return record_error.flaw == BatchErrorKind::timestamp_out_of_range;
-  });
-  const BatchErrorKind flaw = timestamp_error != record_errors.end() ? timestamp_error->flaw : record_errors.front().flaw;
+  const auto timestamp_error = std::find_if(
+      record_errors.begin(), record_errors.end(),
+      [](const BatchError& record_error) { return record_error.flaw == BatchErrorKind::timestamp_out_of_range; });
+  const BatchErrorKind flaw =
+      timestamp_error != record_errors.end() ? timestamp_error->flaw : record_errors.front().flaw;
   return {.code = error_code(flaw), .message = batch_error_message(flaw), .records = std::move(record_errors)};
 }
 

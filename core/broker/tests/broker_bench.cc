@@ -50,7 +50,8 @@ struct World {
 };
 
 std::string produce_frame(size_t value_size, int16_t acks) {
-  return request_frame(SinglePartitionProduce("t", 0, make_batch({.value = std::string(value_size, 'v')}), acks).request, 9);
+  return request_frame(
+      SinglePartitionProduce("t", 0, make_batch({.value = std::string(value_size, 'v')}), acks).request, 9);
 }
 
 double bare_produce(BytesView frame, int requests) {

@@ -290,7 +290,8 @@ std::string make_batch(const TestBatch& what) {
   return std::string(builder.finish().text());
 }
 
-SinglePartitionProduce::SinglePartitionProduce(std::string topic, int32_t partition, std::string batch, int16_t acks, TopicId id)
+SinglePartitionProduce::SinglePartitionProduce(std::string topic, int32_t partition, std::string batch, int16_t acks,
+                                               TopicId id)
     : name(std::move(topic)), records(std::move(batch)) {
   partitions.resize(1);
   partitions[0].index = partition;
@@ -308,7 +309,8 @@ const wire::ProduceResponse::Partition& only(const wire::ProduceResponse& respon
   return response.responses[0].partition_responses[0];
 }
 
-SinglePartitionFetch::SinglePartitionFetch(std::string topic, int32_t partition, int64_t offset, TopicId id) : name(std::move(topic)) {
+SinglePartitionFetch::SinglePartitionFetch(std::string topic, int32_t partition, int64_t offset, TopicId id)
+    : name(std::move(topic)) {
   partitions.resize(1);
   partitions[0].partition = partition;
   partitions[0].fetch_offset = offset;

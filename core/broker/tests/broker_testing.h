@@ -53,7 +53,7 @@ class BrokerHost {
   void turn();                               // one
   void settle();                             // until nothing happens any more
   void pass(Duration time);                  // in many ticks, and settles
-  void jump_clock(Duration time);                  // in a single tick, as after a long sleep
+  void jump_clock(Duration time);            // in a single tick, as after a long sleep
   bool jobs_run = true;                      // otherwise they wait for run_jobs()
   void run_jobs(std::string_view but = {});  // all of them except those with that name
   [[nodiscard]] size_t job_count() const { return jobs_.size(); }

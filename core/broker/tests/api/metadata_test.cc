@@ -239,7 +239,8 @@ TEST(Metadata, waits_only_a_moment_for_a_new_leader) {
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
   broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
-  broker.services.node_liveness->process_exited(BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation);
+  broker.services.node_liveness->process_exited(BrokerId(2),
+                                                broker.services.image->find_broker(BrokerId(2))->incarnation);
   broker.send(Names({"t"}).request, 13);
   EXPECT_FALSE(broker.has_response());
   broker.pass(NodeLiveness::kDetectionMax);

@@ -20,7 +20,8 @@ class Offsets : public testing::Test {
     client = host.connect();
   }
   void produce(int64_t timestamp_ms, int count = 1) {
-    const SinglePartitionProduce one("t", 0, make_batch({.count = count, .timestamp = Timestamp::from_ms(timestamp_ms)}));
+    const SinglePartitionProduce one("t", 0,
+                                     make_batch({.count = count, .timestamp = Timestamp::from_ms(timestamp_ms)}));
     ASSERT_EQ(only(host.call<ProduceResponse>(client, one.request, 9)).error_code, 0);
   }
   void send_request(int64_t timestamp, wire::Version version = 11, int32_t count = 1) {
@@ -183,7 +184,8 @@ TEST_F(Offsets, are_returned_for_the_ends_of_leader_epochs) {
 }
 
 TEST_F(Offsets, of_producers_are_described) {
-  const SinglePartitionProduce one("t", 0, make_batch({.count = 3, .producer = ProducerId(5), .epoch = ProducerEpoch(2)}));
+  const SinglePartitionProduce one("t", 0,
+                                   make_batch({.count = 3, .producer = ProducerId(5), .epoch = ProducerEpoch(2)}));
   host.call<ProduceResponse>(client, one.request, 9);
   std::vector<int32_t> indexes = {0, 4};
   std::vector<wire::DescribeProducersRequest::Topic> topics(1);
@@ -209,8 +211,10 @@ TEST_F(Offsets, keep_a_producers_order_when_its_first_batch_met_a_full_disk) {
             code(ErrorCode::kafka_storage_error));
   EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(1)).request, 9)).error_code,
             code(ErrorCode::kafka_storage_error));
-  EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(0)).request, 9)).error_code, 0);
-  EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(1)).request, 9)).error_code, 0);
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(0)).request, 9)).error_code,
+            0);
+  EXPECT_EQ(only(host.call<ProduceResponse>(client, SinglePartitionProduce("t", 0, batch(1)).request, 9)).error_code,
+            0);
 }
 
 TEST_F(Offsets, survive_a_stop_that_completes_waiting_requests) {

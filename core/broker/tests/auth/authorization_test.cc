@@ -64,8 +64,8 @@ class AuthorizationTest : public testing::Test {
   }
 
   ErrorCode produce(const std::string& topic) {
-    return code(
-        only(host.call<wire::ProduceResponse>(alice, SinglePartitionProduce(topic, 0, make_batch()).request, 9)).error_code);
+    return code(only(host.call<wire::ProduceResponse>(alice, SinglePartitionProduce(topic, 0, make_batch()).request, 9))
+                    .error_code);
   }
   ErrorCode fetch(const std::string& topic) {
     return code(only(host.call<wire::FetchResponse>(alice, SinglePartitionFetch(topic, 0, 0).request, 11)).error_code);
@@ -262,7 +262,9 @@ TEST(Authorization, allows_everything_without_an_authorizer) {
   BrokerHost host;
   host.create_topic("t", 1);
   const ConnectionId client = host.connect();
-  EXPECT_EQ(only(host.call<wire::ProduceResponse>(client, SinglePartitionProduce("t", 0, make_batch()).request, 9)).error_code, 0);
+  EXPECT_EQ(only(host.call<wire::ProduceResponse>(client, SinglePartitionProduce("t", 0, make_batch()).request, 9))
+                .error_code,
+            0);
   EXPECT_EQ(error_from_wire(host.call<wire::DescribeAclsResponse>(client, wire::DescribeAclsRequest(), 3).error_code),
             ErrorCode::security_disabled);
 }

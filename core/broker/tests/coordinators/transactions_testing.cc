@@ -101,11 +101,11 @@ ErrorCode TransactionHost::end(const std::string& id, ProducerIdAndEpoch& produc
 
 ErrorCode TransactionHost::produce(const Produced& what) {
   SinglePartitionProduce one(what.topic, 0,
-                 make_batch({.value = what.value,
-                             .producer = what.producer.producer,
-                             .epoch = what.producer.epoch,
-                             .sequence = what.sequence,
-                             .transactional = true}));
+                             make_batch({.value = what.value,
+                                         .producer = what.producer.producer,
+                                         .epoch = what.producer.epoch,
+                                         .sequence = what.sequence,
+                                         .transactional = true}));
   one.request.transactional_id = wire::String(std::string_view(what.id));
   return error_from_wire(only(call_and_wait<wire::ProduceResponse>(one.request, what.version)).error_code);
 }

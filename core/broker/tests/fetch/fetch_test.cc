@@ -88,9 +88,12 @@ TEST_F(Fetch, reports_an_error_for_each_partition) {
   produce("a");
   SinglePartitionFetch beyond("t", 0, 2);
   EXPECT_EQ(only(fetch(beyond.request)).error_code, code(ErrorCode::offset_out_of_range));
-  EXPECT_EQ(only(fetch(SinglePartitionFetch("nowhere", 0, 0).request)).error_code, code(ErrorCode::unknown_topic_or_partition));
-  EXPECT_EQ(only(fetch(SinglePartitionFetch("t", 9, 0).request)).error_code, code(ErrorCode::unknown_topic_or_partition));
-  EXPECT_EQ(only(fetch(SinglePartitionFetch("", 0, 0, Uuid{{9}}).request, 13)).error_code, code(ErrorCode::unknown_topic_id));
+  EXPECT_EQ(only(fetch(SinglePartitionFetch("nowhere", 0, 0).request)).error_code,
+            code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_EQ(only(fetch(SinglePartitionFetch("t", 9, 0).request)).error_code,
+            code(ErrorCode::unknown_topic_or_partition));
+  EXPECT_EQ(only(fetch(SinglePartitionFetch("", 0, 0, Uuid{{9}}).request, 13)).error_code,
+            code(ErrorCode::unknown_topic_id));
   SinglePartitionFetch fenced("t", 0, 0);
   const int32_t epoch = host.broker().image()->find_topic("t")->partitions[0].leader_epoch.value();
   fenced.partitions[0].current_leader_epoch = epoch + 1;

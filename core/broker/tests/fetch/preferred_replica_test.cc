@@ -32,7 +32,7 @@ class PreferredReplica : public testing::Test {
   }
 
   TwoNodeHost host{{{"broker.rack", "here"},
-                      {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}}};
+                    {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}}};
 };
 
 TEST_F(PreferredReplica, is_chosen_by_the_leader_while_it_is_in_the_isr) {

@@ -26,10 +26,10 @@ class Requests : public testing::Test {
   void make() {
     leader = *cluster->leader();
     requests.emplace(QuorumRequestHandler::Options{.self = (*cluster)[leader].voter.id,
-                                             .cluster_id = &kClusterId,
-                                             .controller = controller.runtime.get(),
-                                             .quorum = (*cluster)[leader].quorum.get(),
-                                             .listeners = &listeners},
+                                                   .cluster_id = &kClusterId,
+                                                   .controller = controller.runtime.get(),
+                                                   .quorum = (*cluster)[leader].quorum.get(),
+                                                   .listeners = &listeners},
                      cluster->now);
   }
   // Sends the request, and lets time pass until there is a response.
@@ -199,10 +199,10 @@ TEST_F(Requests, describe_the_quorum) {
   // A node that does not lead returns NOT_CONTROLLER.
   leader = (leader + 1) % 3;
   requests.emplace(QuorumRequestHandler::Options{.self = voter(leader).id,
-                                           .cluster_id = &kClusterId,
-                                           .controller = controller.runtime.get(),
-                                           .quorum = (*cluster)[leader].quorum.get(),
-                                           .listeners = &listeners},
+                                                 .cluster_id = &kClusterId,
+                                                 .controller = controller.runtime.get(),
+                                                 .quorum = (*cluster)[leader].quorum.get(),
+                                                 .listeners = &listeners},
                    cluster->now);
   call<wire::DescribeQuorumResponse>(request, 2);
   EXPECT_EQ(response.error, ErrorCode::not_controller);

@@ -311,7 +311,8 @@ TEST_F(Produce, keeps_the_order_of_batches_while_the_log_is_recovered) {
   client = host.connect();
   host.jobs_run = false;
   for (int i = 0; i < 3; ++i) {
-    host.send(client, SinglePartitionProduce("t", 0, make_batch({.producer = ProducerId(99), .sequence = i})).request, 9);
+    host.send(client, SinglePartitionProduce("t", 0, make_batch({.producer = ProducerId(99), .sequence = i})).request,
+              9);
   }
   host.turn();
   EXPECT_FALSE(host.has_response(client));
