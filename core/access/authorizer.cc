@@ -61,7 +61,7 @@ std::vector<StandardAcl> read_acls(const MetadataImage& image) {
              .permission = static_cast<AclPermission>(record.permission_type)});
         arena.reset();
       },
-      kAclKeys);
+      kAclKeyPrefix);
   return acls;
 }
 

@@ -37,7 +37,7 @@ void for_each_credential(const MetadataImage& image,
         visit(record.name.view(), static_cast<ScramMechanism>(record.mechanism), record.iterations);
         arena.reset();
       },
-      kCredentialKeys);
+      kCredentialKeyPrefix);
 }
 
 // The password is long and random. More iterations would only make its check slower than that of unknown users.

@@ -374,7 +374,7 @@ void ControllerRuntime::leadership_gained(LeaderEpoch epoch, Offset start) {
 // The image has everything that was committed before this leadership, so the node can decide requests.
 void ControllerRuntime::activate() {
   const int16_t level = committed_image_->feature(kMetadataVersion);
-  if (level != 0 && (level < kMetadataVersionFirst || level > kMetadataVersionLevel)) {
+  if (level != 0 && (level < kMetadataVersionMin || level > kMetadataVersionLevel)) {
     return fail_with("the metadata log is finalized at metadata.version " + std::to_string(level) +
                      ", and this program writes " + std::to_string(kMetadataVersionLevel) + " only");
   }

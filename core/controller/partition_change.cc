@@ -40,7 +40,7 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
 // A broker may have lost the disk with this replica only, and does not know that. If the metadata name no directory for
 // the replica, a power loss counts as a lost disk.
 ShutdownKind effective_shutdown(const PartitionImage& partition, const PartitionEvent& event) {
-  const bool is_reliable = partition.names_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
+  const bool is_reliable = partition.has_assigned_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
   return is_reliable && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
 }
 
@@ -57,7 +57,7 @@ bool contains(std::span<const BrokerId> brokers, BrokerId broker) {
 }
 
 bool has_replica_directory(const PartitionImage& partition, const LiveBroker& broker) {
-  if (!partition.names_directory(broker.id)) return true;
+  if (!partition.has_assigned_directory(broker.id)) return true;
   return std::ranges::binary_search(broker.directories, *partition.directory_of(broker.id));
 }
 

@@ -15,7 +15,7 @@ bool UncleanRecovery::Partition::is_ready_to_elect(const MetadataImage& image, c
     const auto reported = candidates.find(id);
     if (reported != candidates.end() && reported->second.broker_epoch == broker->epoch) return true;
     // A broker that has another disk now will never report.
-    return partition.names_directory(id) &&
+    return partition.has_assigned_directory(id) &&
            !std::ranges::binary_search(broker->directories, *partition.directory_of(id));
   });
 }

@@ -185,7 +185,7 @@ MetadataResult<> MetadataDelta::apply_open(const wire::OpenRecord& record, Bytes
   take(wire::ZkMigrationStateRecord());
   take(wire::BeginTransactionRecord());
   if (found) return result;
-  return keep_opaque(record, bytes);
+  return store_opaque(record, bytes);
 }
 
 MetadataResult<ImagePtr> MetadataDelta::finish() {
@@ -202,15 +202,15 @@ MetadataResult<ImagePtr> MetadataDelta::finish() {
 
 // --- Topics and partitions
 
-MetadataDelta::ChangingTopic* MetadataDelta::changing(const TopicId& id) {
-  if (const size_t* place = topic_places_.find(id)) {
+MetadataDelta::TopicDelta* MetadataDelta::changing(const TopicId& id) {
+  if (const size_t* place = topic_indexes_.find(id)) {
     return topics_[*place].now == nullptr ? nullptr : &topics_[*place];
   }
   const TopicImage* const* found = before_->by_id_.find(id);
   if (found == nullptr) return nullptr;
   TopicPtr before = before_->topic((*found)->name);
   auto now = std::make_shared<TopicImage>(*before);
-  topic_places_[id] = topics_.size();
+  topic_indexes_[id] = topics_.size();
   topics_.push_back({std::move(before), std::move(now), {}});
   return &topics_.back();
 }
@@ -239,30 +239,30 @@ std::shared_ptr<const ReplicaSets> MetadataDelta::share(ReplicaSets sets) {
 MetadataResult<> MetadataDelta::on(const wire::TopicRecord& record) {
   const TopicId& id = record.topic_id;
   if (id.is_zero()) return refuse("a topic without an id");
-  if (const ChangingTopic* there = changing(id); there != nullptr || topic_places_.contains(id)) {
+  if (const TopicDelta* there = changing(id); there != nullptr || topic_indexes_.contains(id)) {
     return refuse("topic id " + id.text() + " for the second time");
   }
   auto topic = std::make_shared<TopicImage>();
   topic->name = record.name.view();
   topic->id = id;
   topic->default_replication_factor = record.ottla_default_replication_factor;
-  topic_places_[id] = topics_.size();
+  topic_indexes_[id] = topics_.size();
   topics_.push_back({nullptr, std::move(topic), {}});
   return {};
 }
 
 MetadataResult<> MetadataDelta::on(const wire::RemoveTopicRecord& record) {
-  ChangingTopic* topic = changing(record.topic_id);
+  TopicDelta* topic = changing(record.topic_id);
   if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
   // Its settings are deleted, too, so that a later topic with the same name does not get them.
-  configs_to_change({ConfigResource::Type::topic, topic->now->name}).clear();
+  mutable_configs({ConfigResource::Type::topic, topic->now->name}).clear();
   topic->now = nullptr;
   topic->partitions.clear();
   return {};
 }
 
 MetadataResult<> MetadataDelta::on(const wire::PartitionRecord& record) {
-  ChangingTopic* topic = changing(record.topic_id);
+  TopicDelta* topic = changing(record.topic_id);
   if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
   // New partitions may come in any order, so there may be gaps until finish().
   const size_t next = topic->now->partitions.size() + limits::kPartitionsPerRequestMax;
@@ -298,7 +298,7 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionRecord& record) {
 }
 
 MetadataResult<> MetadataDelta::on(const wire::PartitionChangeRecord& record) {
-  ChangingTopic* topic = changing(record.topic_id);
+  TopicDelta* topic = changing(record.topic_id);
   if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
   const auto index = static_cast<size_t>(record.partition_id);
   if (record.partition_id < 0 || index >= topic->now->partitions.size() ||
@@ -345,12 +345,12 @@ MetadataResult<> MetadataDelta::on(const wire::ClearElrRecord& record) {
     if (wanted(*topic)) named.push_back(topic->id);
     return true;
   });
-  for (const ChangingTopic& topic : topics_) {
+  for (const TopicDelta& topic : topics_) {
     if (topic.before == nullptr && topic.now != nullptr && wanted(*topic.now)) named.push_back(topic.now->id);
   }
   bool found = false;
   for (const TopicId& id : named) {
-    const ChangingTopic* there = changing(id);
+    const TopicDelta* there = changing(id);
     if (there == nullptr) continue;  // deleted meanwhile
     found = true;
     for (size_t index = 0; index < there->now->partitions.size(); ++index) {
@@ -374,13 +374,13 @@ MetadataResult<> MetadataDelta::finish_topics() {
   decltype(MetadataImage::by_name_)::Editor by_name(before_->by_name_);
   decltype(MetadataImage::by_id_)::Editor by_id(before_->by_id_);
   // Deleted topics first, because a new topic can have the name of a deleted one.
-  for (const ChangingTopic& topic : topics_) {
+  for (const TopicDelta& topic : topics_) {
     if (topic.now != nullptr || topic.before == nullptr) continue;
     by_id.erase(topic.before->id);
     by_name.erase(topic.before->name);
     next_->partition_count_ -= topic.before->partitions.size();
   }
-  for (ChangingTopic& topic : topics_) {
+  for (TopicDelta& topic : topics_) {
     if (topic.now == nullptr) {
       if (topic.before != nullptr) topic_changes_.push_back({std::move(topic.before), nullptr, {}});
       continue;
@@ -411,13 +411,13 @@ MetadataResult<> MetadataDelta::finish_topics() {
 
 // --- Brokers, settings, features, producer ids and opaque records
 
-MetadataResult<BrokerImage*> MetadataDelta::broker_to_change(int32_t id, int64_t epoch) {
+MetadataResult<BrokerImage*> MetadataDelta::mutable_broker(int32_t id, int64_t epoch) {
   const BrokerId broker(id);
-  auto own = own_brokers_.find(broker);
-  if (own == own_brokers_.end()) {
+  auto own = broker_changes_.find(broker);
+  if (own == broker_changes_.end()) {
     const BrokerImage* before = before_->find_broker(broker);
     if (before == nullptr) return refuse("no broker " + std::to_string(id));
-    own = own_brokers_.try_emplace(broker, std::make_shared<BrokerImage>(*before)).first;
+    own = broker_changes_.try_emplace(broker, std::make_shared<BrokerImage>(*before)).first;
   }
   if (own->second == nullptr) return refuse("no broker " + std::to_string(id));
   if (own->second->epoch != epoch) return refuse("broker " + std::to_string(id) + " is of another epoch");
@@ -443,30 +443,30 @@ MetadataResult<> MetadataDelta::on(const wire::RegisterBrokerRecord& record) {
   broker->cordoned = sorted(record.cordoned_log_dirs.or_empty());
   broker->fenced = record.fenced;
   broker->shutting_down = record.in_controlled_shutdown;
-  own_brokers_[broker->id] = std::move(broker);
+  broker_changes_[broker->id] = std::move(broker);
   return {};
 }
 
 MetadataResult<> MetadataDelta::on(const wire::UnregisterBrokerRecord& record) {
-  OTTLA_TRY([[maybe_unused]] BrokerImage * broker, broker_to_change(record.broker_id, record.broker_epoch));
-  own_brokers_[BrokerId(record.broker_id)] = nullptr;
+  OTTLA_TRY([[maybe_unused]] BrokerImage * broker, mutable_broker(record.broker_id, record.broker_epoch));
+  broker_changes_[BrokerId(record.broker_id)] = nullptr;
   return {};
 }
 
 MetadataResult<> MetadataDelta::on(const wire::FenceBrokerRecord& record) {
-  OTTLA_TRY(BrokerImage * broker, broker_to_change(record.id, record.epoch));
+  OTTLA_TRY(BrokerImage * broker, mutable_broker(record.id, record.epoch));
   broker->fenced = true;
   return {};
 }
 
 MetadataResult<> MetadataDelta::on(const wire::UnfenceBrokerRecord& record) {
-  OTTLA_TRY(BrokerImage * broker, broker_to_change(record.id, record.epoch));
+  OTTLA_TRY(BrokerImage * broker, mutable_broker(record.id, record.epoch));
   broker->fenced = false;
   return {};
 }
 
 MetadataResult<> MetadataDelta::on(const wire::BrokerRegistrationChangeRecord& record) {
-  OTTLA_TRY(BrokerImage * broker, broker_to_change(record.broker_id, record.broker_epoch));
+  OTTLA_TRY(BrokerImage * broker, mutable_broker(record.broker_id, record.broker_epoch));
   if (record.fenced != 0) broker->fenced = record.fenced > 0;
   if (record.in_controlled_shutdown != 0) broker->shutting_down = record.in_controlled_shutdown > 0;
   if (!record.log_dirs.empty()) broker->directories = sorted(record.log_dirs);
@@ -475,9 +475,9 @@ MetadataResult<> MetadataDelta::on(const wire::BrokerRegistrationChangeRecord& r
 }
 
 void MetadataDelta::finish_brokers() {
-  if (own_brokers_.empty()) return;
+  if (broker_changes_.empty()) return;
   auto brokers = std::make_shared<BrokerMap>(*before_->brokers_);
-  for (const auto& [id, broker] : own_brokers_) {
+  for (const auto& [id, broker] : broker_changes_) {
     changed_brokers_.push_back(id);
     if (broker == nullptr) {
       brokers->erase(id);
@@ -488,7 +488,7 @@ void MetadataDelta::finish_brokers() {
   next_->brokers_ = std::move(brokers);
 }
 
-ConfigMap& MetadataDelta::configs_to_change(const ConfigResource& resource) {
+ConfigMap& MetadataDelta::mutable_configs(const ConfigResource& resource) {
   const auto [at, made] = configs_.try_emplace(resource);
   if (made) {
     const ConfigMap* before = before_->configs(resource);
@@ -502,7 +502,7 @@ ConfigMap& MetadataDelta::configs_to_change(const ConfigResource& resource) {
 MetadataResult<> MetadataDelta::on(const wire::ConfigRecord& record) {
   const ConfigResource resource{static_cast<ConfigResource::Type>(record.resource_type),
                                 std::string(record.resource_name.view())};
-  ConfigMap& values = configs_to_change(resource);
+  ConfigMap& values = mutable_configs(resource);
   if (record.value) {
     values.insert_or_assign(std::string(record.name.view()), std::string(record.value->view()));
   } else if (const auto at = values.find(record.name.view()); at != values.end()) {
@@ -528,9 +528,9 @@ void MetadataDelta::finish_configs() {
     next_->configs_ = std::move(configs).finish();
   }
   if (!opaque_.empty()) {
-    acls_changed_ = std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kAclKeys); });
+    acls_changed_ = std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kAclKeyPrefix); });
     credentials_changed_ =
-        std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeys); });
+        std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeyPrefix); });
     decltype(MetadataImage::opaque_)::Editor opaque(before_->opaque_);
     for (const auto& [key, record] : opaque_) {
       if (record == nullptr) {
@@ -562,7 +562,7 @@ MetadataResult<> MetadataDelta::on(const wire::ProducerIdsRecord& record) {
 }
 
 // Stores an opaque record under its key. A later record with the same key replaces it.
-MetadataResult<> MetadataDelta::keep_opaque(const wire::OpenRecord& record, BytesView bytes) {
+MetadataResult<> MetadataDelta::store_opaque(const wire::OpenRecord& record, BytesView bytes) {
   const wire::Message& message = *record.message;
   const auto decoded = [&](auto& into) -> MetadataResult<> {
     const auto read = wire::decode(record.body, record.version, arena_, into);
@@ -579,7 +579,7 @@ MetadataResult<> MetadataDelta::keep_opaque(const wire::OpenRecord& record, Byte
     result = decoded(into);
     if (result.ok()) key_of(into);
   };
-  const auto acl_key = [](const Uuid& id) { return std::string(kAclKeys) + id.text(); };
+  const auto acl_key = [](const Uuid& id) { return std::string(kAclKeyPrefix) + id.text(); };
   take(wire::AccessControlEntryRecord(), [&](const auto& entry) { key = acl_key(entry.id); });
   take(wire::RemoveAccessControlEntryRecord(), [&](const auto& entry) {
     key = acl_key(entry.id);

@@ -85,7 +85,7 @@ class MetadataDelta {
   [[nodiscard]] bool credentials_changed() const { return credentials_changed_; }
 
  private:
-  struct ChangingTopic {
+  struct TopicDelta {
     TopicPtr before;
     std::shared_ptr<TopicImage> now;  // null: deleted
     std::vector<PartitionIndex> partitions;
@@ -113,11 +113,11 @@ class MetadataDelta {
   MetadataResult<> on(const wire::FeatureLevelRecord& record);
   MetadataResult<> on(const wire::ProducerIdsRecord& record);
 
-  ChangingTopic* changing(const TopicId& id);  // null: the topic does not exist
+  TopicDelta* changing(const TopicId& id);  // null: the topic does not exist
   std::shared_ptr<const ReplicaSets> share(ReplicaSets sets);
-  MetadataResult<BrokerImage*> broker_to_change(int32_t id, int64_t epoch);
-  ConfigMap& configs_to_change(const ConfigResource& resource);
-  MetadataResult<> keep_opaque(const wire::OpenRecord& record, BytesView bytes);
+  MetadataResult<BrokerImage*> mutable_broker(int32_t id, int64_t epoch);
+  ConfigMap& mutable_configs(const ConfigResource& resource);
+  MetadataResult<> store_opaque(const wire::OpenRecord& record, BytesView bytes);
 
   MetadataResult<> finish_topics();
   void find_changes();
@@ -129,9 +129,9 @@ class MetadataDelta {
   std::shared_ptr<MetadataImage> next_;  // becomes after_
   wire::Arena arena_;                    // for the record that is being applied
 
-  std::vector<ChangingTopic> topics_;  // in the order of the log
-  HashMap<TopicId, size_t> topic_places_;
-  std::map<BrokerId, std::shared_ptr<BrokerImage>> own_brokers_;  // only changed brokers; null: removed
+  std::vector<TopicDelta> topics_;  // in the order of the log
+  HashMap<TopicId, size_t> topic_indexes_;
+  std::map<BrokerId, std::shared_ptr<BrokerImage>> broker_changes_;  // only changed brokers; null: removed
   std::shared_ptr<FeatureMap> features_;                          // null: unchanged
   ConfigsEditor configs_;
   std::map<std::string, MetadataImage::OpaqueRecordPtr> opaque_;  // null: removed

@@ -28,7 +28,7 @@ struct SupportedFeature {
 };
 
 inline constexpr SupportedFeature kSupportedFeatures[] = {
-    {kMetadataVersion, kMetadataVersionFirst, kMetadataVersionLevel},
+    {kMetadataVersion, kMetadataVersionMin, kMetadataVersionLevel},
     {kGroupVersion, 0, 1},
     {kTransactionVersion, 0, 2},
 };

@@ -15,7 +15,7 @@ std::optional<Uuid> PartitionImage::directory_of(BrokerId broker) const {
   return directories()[place];
 }
 
-bool PartitionImage::names_directory(BrokerId broker) const {
+bool PartitionImage::has_assigned_directory(BrokerId broker) const {
   const auto directory = directory_of(broker);
   return directory.has_value() && *directory != kMigratingDirectory && *directory != kUnassignedDirectory;
 }
@@ -77,7 +77,7 @@ int16_t MetadataImage::feature(std::string_view name) const {
 }
 
 std::string credential_key(int8_t mechanism, std::string_view user) {
-  return std::string(kCredentialKeys) + std::to_string(mechanism) + " " + std::string(user);
+  return std::string(kCredentialKeyPrefix) + std::to_string(mechanism) + " " + std::string(user);
 }
 
 BytesView MetadataImage::opaque_record(std::string_view key) const {

@@ -65,7 +65,7 @@ class PartitionImage {
   // recorded.
   [[nodiscard]] std::optional<Uuid> directory_of(BrokerId broker) const;
   // Whether that is a specific directory, and not one of the ids for "any".
-  [[nodiscard]] bool names_directory(BrokerId broker) const;
+  [[nodiscard]] bool has_assigned_directory(BrokerId broker) const;
 
   std::shared_ptr<const ReplicaSets> sets;  // never null in an image
   BrokerId leader = kNoBroker;
@@ -134,8 +134,8 @@ using FeatureMap = std::map<std::string, int16_t, std::less<>>;
 inline constexpr std::string_view kMetadataVersion = "metadata.version";
 
 // The key prefixes of the opaque records (see MetadataImage::OpaqueRecord) that other modules read.
-inline constexpr std::string_view kCredentialKeys = "scram ";
-inline constexpr std::string_view kAclKeys = "acl ";
+inline constexpr std::string_view kCredentialKeyPrefix = "scram ";
+inline constexpr std::string_view kAclKeyPrefix = "acl ";
 std::string credential_key(int8_t mechanism, std::string_view user);
 
 class MetadataImage;

@@ -35,7 +35,7 @@ void RecordList::truncate(size_t size) {
   bytes_.resize(size == 0 ? 0 : ends_.back());
 }
 
-Bytes RecordList::batch(BatchBuilder& builder, const BatchPlace& place, size_t first, size_t end) const {
+Bytes RecordList::batch(BatchBuilder& builder, const BatchPosition& place, size_t first, size_t end) const {
   OTTLA_ASSERT(first < end && end <= size(), first, end);
   BytesBuffer out;
   builder.start({.base_offset = place.base_offset, .leader_epoch = place.leader_epoch}, out);

@@ -24,7 +24,7 @@
 namespace ottla {
 
 inline constexpr int16_t kMetadataVersionLevel = 30;  // 4.3-IV0
-inline constexpr int16_t kMetadataVersionFirst = 30;  // the lowest level that we can write
+inline constexpr int16_t kMetadataVersionMin = 30;  // the lowest level that we can write
 
 // The version of each record at that level. All other records have only one version.
 template <wire::WireMessage M>
@@ -40,7 +40,7 @@ inline constexpr wire::Version kRecordVersion<wire::PartitionChangeRecord> = 2;
 
 class RecordList {
  public:
-  struct BatchPlace {
+  struct BatchPosition {
     Offset base_offset{0};
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
     Timestamp timestamp = Timestamp::none();
@@ -60,8 +60,8 @@ class RecordList {
   [[nodiscard]] size_t byte_size() const { return bytes_.size(); }
 
   // The records [first, end) as one batch; at least one.
-  [[nodiscard]] Bytes batch(BatchBuilder& builder, const BatchPlace& place, size_t first, size_t end) const;
-  [[nodiscard]] Bytes batch(BatchBuilder& builder, const BatchPlace& place) const {
+  [[nodiscard]] Bytes batch(BatchBuilder& builder, const BatchPosition& place, size_t first, size_t end) const;
+  [[nodiscard]] Bytes batch(BatchBuilder& builder, const BatchPosition& place) const {
     return batch(builder, place, 0, size());
   }
 

@@ -377,7 +377,7 @@ void ReplicaManager::remove(const TopicImage& topic, PartitionIndex index) {
 // If the image names no directory, the one with the fewest partitions takes the log. If the directory is not here, it
 // is not mounted or its disk is lost, and an empty log elsewhere would pass for the whole partition.
 std::optional<size_t> ReplicaManager::choose_directory(const PartitionImage& image) const {
-  if (image.names_directory(options_.self)) {
+  if (image.has_assigned_directory(options_.self)) {
     const auto named = std::ranges::find(directories_, *image.directory_of(options_.self), &Directory::id);
     if (named == directories_.end()) return std::nullopt;
     return static_cast<size_t>(named - directories_.begin());
