@@ -19,16 +19,16 @@ void warn_if_overridden(const SettingValues& node, std::string_view name, std::s
       {{"setting", name}, {"here", at->second}, {"cluster", value}});
 }
 
-bool apply(SettingValues& node, const ConfigMap* wanted, ConfigSource origin, LogSink& sink) {
+bool apply(SettingValues& node, const ConfigMap* wanted, ConfigSource source, LogSink& sink) {
   bool changed = false;
-  const auto current = node.values_from(origin);
+  const auto current = node.values_from(source);
   for (const auto& [name, value] : current) {
-    if (wanted == nullptr || !wanted->contains(name)) changed |= node.unset(name, origin);
+    if (wanted == nullptr || !wanted->contains(name)) changed |= node.unset(name, source);
   }
   if (wanted == nullptr) return changed;
   for (const auto& [name, value] : *wanted) {
     if (const auto before = current.find(name); before != current.end() && before->second == value) continue;
-    const auto taken = node.set(name, value, origin);
+    const auto taken = node.set(name, value, source);
     if (taken.ok()) {
       changed = true;
       if (!current.contains(name)) warn_if_overridden(node, name, value, sink);

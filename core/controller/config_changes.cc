@@ -208,17 +208,17 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
   SettingValues values(scope, operation.node.profile(),
                        resource.type == ConfigResource::Type::broker ? nullptr : &operation.node);
   if (ApiError refusal = check_cluster_wide(operation, resource, changes)) return refusal;
-  const ConfigSource origin = config_source_of(resource);
+  const ConfigSource source = config_source_of(resource);
   if (const ConfigMap* existing = operation.image.configs(resource)) {
     for (const auto& [name, value] : *existing) {
       if (changes.contains(name)) continue;
       // A value that an earlier version accepted may be refused today. It does not prevent other changes.
-      [[maybe_unused]] const bool taken = values.set(name, value, origin).ok();
+      [[maybe_unused]] const bool taken = values.set(name, value, source).ok();
     }
   }
   for (const auto& [name, value] : changes) {
     if (!value) continue;
-    const auto set = values.set(name, *value, origin);
+    const auto set = values.set(name, *value, source);
     if (!set.ok()) return {code, set.error().text};
   }
   return check_consistency(resource, values, changes);

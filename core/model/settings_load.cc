@@ -120,7 +120,7 @@ void check_inter_broker_listener(const SettingValues& node, std::vector<SettingE
 
 // Kafka refuses such listeners, too. The default names one of each kind, so the node opens what it needs of it.
 void check_listener_roles(const SettingValues& node, std::vector<SettingError>& errors) {
-  if (node.origin(settings::kListeners.name) == ConfigSource::default_config) return;
+  if (node.source(settings::kListeners.name) == ConfigSource::default_config) return;
   SettingList list = node.get(settings::kListeners);
   while (const auto part = list.next()) {
     const std::string name(read_listener(*part)->name);

@@ -30,14 +30,14 @@ class Names {  // separated by spaces
   std::string_view rest_;
 };
 
-bool is_dynamic(ConfigSource origin) {
-  return origin == ConfigSource::dynamic_broker || origin == ConfigSource::dynamic_default_broker;
+bool is_dynamic(ConfigSource source) {
+  return source == ConfigSource::dynamic_broker || source == ConfigSource::dynamic_default_broker;
 }
 
-std::optional<std::string_view> why_not(const Setting& setting, ConfigSource origin) {
-  if (!is_dynamic(origin)) return std::nullopt;
+std::optional<std::string_view> why_not(const Setting& setting, ConfigSource source) {
+  if (!is_dynamic(source)) return std::nullopt;
   if (setting.mutability == SettingMutability::read_only) return "it can only be changed by a restart";
-  if (setting.mutability == SettingMutability::per_broker && origin == ConfigSource::dynamic_default_broker) {
+  if (setting.mutability == SettingMutability::per_broker && source == ConfigSource::dynamic_default_broker) {
     return "it can only be changed for one broker";
   }
   return std::nullopt;
@@ -45,8 +45,8 @@ std::optional<std::string_view> why_not(const Setting& setting, ConfigSource ori
 
 }  // namespace
 
-std::string_view config_source_name(ConfigSource origin) {
-  switch (origin) {
+std::string_view config_source_name(ConfigSource source) {
+  switch (source) {
     case ConfigSource::dynamic_topic: return "topic";
     case ConfigSource::dynamic_broker: return "this broker";
     case ConfigSource::dynamic_default_broker: return "all brokers";
@@ -58,10 +58,10 @@ std::string_view config_source_name(ConfigSource origin) {
   OTTLA_UNREACHABLE("an origin without a name");
 }
 
-std::map<std::string, std::string, std::less<>> SettingValues::values_from(ConfigSource origin) const {
+std::map<std::string, std::string, std::less<>> SettingValues::values_from(ConfigSource source) const {
   std::map<std::string, std::string, std::less<>> given;
   for (const Entry& entry : entries_) {
-    if (entry.origin == origin) given.emplace(entry.name, *entry.value);
+    if (entry.source == source) given.emplace(entry.name, *entry.value);
   }
   return given;
 }
@@ -99,10 +99,10 @@ const Setting& SettingValues::row_of(SettingScope scope, std::string_view name) 
 }
 
 Result<const Setting*, SettingError> SettingValues::set(std::string_view name, std::string_view value,
-                                                        ConfigSource origin) {
+                                                        ConfigSource source) {
   OTTLA_TRY(const SettingName read_name, read_setting_name(scope_, name));
   const Setting& setting = *read_name.setting;
-  if (const auto why = why_not(setting, origin)) {
+  if (const auto why = why_not(setting, source)) {
     return Failure(SettingError{ErrorCode::bad_setting, std::string(name) + ": " + std::string(*why)});
   }
   OTTLA_TRY_DONE(check_setting(setting, name, value));
@@ -110,11 +110,11 @@ Result<const Setting*, SettingError> SettingValues::set(std::string_view name, s
   if (setting.type != SettingType::password) value = trim_whitespace(value);
 
   auto at = entries_.begin() + (first_of(name) - entries_.begin());
-  while (at != entries_.end() && at->name == name && at->origin < origin) ++at;
-  if (at != entries_.end() && at->name == name && at->origin == origin) {
+  while (at != entries_.end() && at->name == name && at->source < source) ++at;
+  if (at != entries_.end() && at->name == name && at->source == source) {
     if (*at->value != value) at->value = std::make_shared<const std::string>(value);
   } else {
-    entries_.insert(at, Entry{std::string(name), origin, &setting, std::make_shared<const std::string>(value)});
+    entries_.insert(at, Entry{std::string(name), source, &setting, std::make_shared<const std::string>(value)});
   }
   return &setting;
 }
@@ -141,9 +141,9 @@ Result<void, SettingError> SettingValues::check_limits(const Setting& setting, s
   return {};
 }
 
-bool SettingValues::unset(std::string_view name, ConfigSource origin) {
+bool SettingValues::unset(std::string_view name, ConfigSource source) {
   const auto at = std::find_if(entries_.begin(), entries_.end(),
-                               [&](const Entry& entry) { return entry.name == name && entry.origin == origin; });
+                               [&](const Entry& entry) { return entry.name == name && entry.source == source; });
   if (at == entries_.end()) return false;
   entries_.erase(at);
   return true;
@@ -167,25 +167,25 @@ std::optional<SettingValues::Found> SettingValues::look_up_default(const Setting
 std::optional<SettingValues::Found> SettingValues::look_up(const Setting& setting, std::string_view listener) const {
   if (!listener.empty()) {
     if (const Entry* entry = listener_entry_of(listener, setting.name)) {
-      return Found{entry->name, *entry->value, 1, entry->origin};
+      return Found{entry->name, *entry->value, 1, entry->source};
     }
   }
-  if (const Entry* entry = entry_of(setting.name)) return Found{setting.name, *entry->value, 1, entry->origin};
+  if (const Entry* entry = entry_of(setting.name)) return Found{setting.name, *entry->value, 1, entry->source};
   const SettingValues* node = scope_ == SettingScope::node ? this : node_;
   if (node != nullptr) {
     Names names(setting.fallbacks);
     for (std::string_view name = names.next(); !name.empty(); name = names.next()) {
       if (const Entry* entry = node->entry_of(name)) {
-        return Found{entry->name, *entry->value, factor_between(name, setting.name), entry->origin};
+        return Found{entry->name, *entry->value, factor_between(name, setting.name), entry->source};
       }
     }
   }
   return look_up_default(setting);
 }
 
-ConfigSource SettingValues::origin(std::string_view name) const {
+ConfigSource SettingValues::source(std::string_view name) const {
   const std::optional<Found> found = look_up(row_of(scope_, name), {});
-  return found ? found->origin : ConfigSource::default_config;
+  return found ? found->source : ConfigSource::default_config;
 }
 
 void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSynonym>& into) const {
@@ -193,7 +193,7 @@ void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSyno
     return setting.is_sensitive() ? std::nullopt : std::optional(std::string(value));
   };
   for (auto at = first_of(setting.name); at != entries_.end() && at->name == setting.name; ++at) {
-    into.push_back({at->name, shown(*at->value), at->origin});
+    into.push_back({at->name, shown(*at->value), at->source});
   }
 }
 
@@ -201,7 +201,7 @@ SettingDescription SettingValues::describe(const Setting& setting) const {
   SettingDescription result{&setting, std::string(setting.name), std::nullopt, ConfigSource::default_config, false};
   result.read_only = setting.mutability == SettingMutability::read_only;
   if (const std::optional<Found> found = look_up(setting, {})) {
-    result.origin = found->origin;
+    result.source = found->source;
     if (!setting.is_sensitive()) {
       result.value = found->factor == 1 ? std::string(found->text) : std::to_string(*read<int64_t>(*found));
     }
@@ -210,11 +210,11 @@ SettingDescription SettingValues::describe(const Setting& setting) const {
   // Tools such as MirrorMaker copy a topic's settings unless they are defaults or read-only, and Kafka refuses a topic
   // with a setting of ours. Nor may they copy the defaults that a cluster of several nodes stores for all brokers.
   const bool is_stored_default =
-      result.origin == ConfigSource::dynamic_default_broker && result.value == setting.default_for(profile_).text();
-  if (setting.is_ours() && result.origin == ConfigSource::dynamic_topic) {
+      result.source == ConfigSource::dynamic_default_broker && result.value == setting.default_for(profile_).text();
+  if (setting.is_ours() && result.source == ConfigSource::dynamic_topic) {
     result.read_only = true;
   } else if (setting.is_ours() || is_stored_default) {
-    result.origin = ConfigSource::default_config;
+    result.source = ConfigSource::default_config;
   }
   return result;
 }

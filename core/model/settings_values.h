@@ -36,7 +36,7 @@ enum class ConfigSource : int8_t {
   dynamic_client_metrics = 7,  // set for the subscription
   dynamic_group = 8            // set for the group
 };
-std::string_view config_source_name(ConfigSource origin);
+std::string_view config_source_name(ConfigSource source);
 
 // Names a setting and the type that its value is read as. settings_handles.h has the handles; a test compares each with
 // its row.
@@ -49,7 +49,7 @@ struct SettingHandle {
 struct SettingSynonym {
   std::string name;
   std::optional<std::string> value;  // nothing when null or sensitive
-  ConfigSource origin;
+  ConfigSource source;
 };
 
 // A setting as DescribeConfigs shows it.
@@ -57,7 +57,7 @@ struct SettingDescription {
   const Setting* setting;
   std::string name;
   std::optional<std::string> value;
-  ConfigSource origin;
+  ConfigSource source;
   bool read_only;
 };
 
@@ -71,9 +71,9 @@ class SettingValues {
   // Sets a value; names may have a listener's prefix. Returns the row, so that the caller can warn (setting_warning).
   // Fails, and changes nothing, when the name or the value is wrong or refused, when the value is beyond the node's
   // limit for it, or when this setting cannot change while the node runs.
-  Result<const Setting*, SettingError> set(std::string_view name, std::string_view value, ConfigSource origin);
-  // Removes the value that came from `origin`; false when there was none.
-  bool unset(std::string_view name, ConfigSource origin);
+  Result<const Setting*, SettingError> set(std::string_view name, std::string_view value, ConfigSource source);
+  // Removes the value that came from `source`; false when there was none.
+  bool unset(std::string_view name, ConfigSource source);
 
   // The value that applies. find() is for settings that may be null, get() for the others. With `listener`, a value
   // that was set for that listener takes precedence.
@@ -89,11 +89,11 @@ class SettingValues {
     return found ? read<T>(*found) : std::nullopt;
   }
 
-  // All values from `origin` by name, sensitive ones included.
-  [[nodiscard]] std::map<std::string, std::string, std::less<>> values_from(ConfigSource origin) const;
+  // All values from `source` by name, sensitive ones included.
+  [[nodiscard]] std::map<std::string, std::string, std::less<>> values_from(ConfigSource source) const;
 
   // The source of the value that applies.
-  [[nodiscard]] ConfigSource origin(std::string_view name) const;
+  [[nodiscard]] ConfigSource source(std::string_view name) const;
   [[nodiscard]] SettingDescription describe(const Setting& setting) const;
   // All values of the setting, the default included; the one that applies is first.
   [[nodiscard]] std::vector<SettingSynonym> synonyms(const Setting& setting) const;
@@ -106,7 +106,7 @@ class SettingValues {
  private:
   struct Entry {
     std::string name;  // as written, with its prefix
-    ConfigSource origin;
+    ConfigSource source;
     const Setting* setting;
     std::shared_ptr<const std::string> value;  // on the heap, so that views of it stay valid when entries move
   };
@@ -115,7 +115,7 @@ class SettingValues {
     std::string_view name;
     std::string_view text;
     int64_t factor;
-    ConfigSource origin;
+    ConfigSource source;
   };
 
   [[nodiscard]] std::vector<Entry>::const_iterator first_of(std::string_view name) const;

@@ -147,16 +147,16 @@ class ConfigDescriber {
     for (const Setting& setting : all_settings()) {
       if (!filter.takes(setting)) continue;
       const SettingDescription description = values.describe(setting);
-      if (setting.is_internal && description.origin == ConfigSource::default_config) continue;
+      if (setting.is_internal && description.source == ConfigSource::default_config) continue;
       Response::Config& config = configs[count++];
-      fill_config(setting, description.value, description.origin, config);
+      fill_config(setting, description.value, description.source, config);
       config.read_only = description.read_only;
       if (!request_.include_synonyms) continue;
       const std::vector<SettingSynonym> found = values.synonyms(setting);
       const auto synonyms = arena_.array<Response::Synonym>(found.size());
       for (size_t i = 0; i < synonyms.size(); ++i) {
         const SettingSynonym& synonym = found[i];
-        synonyms[i] = {arena_.copy(synonym.name), copy(synonym.value), static_cast<int8_t>(synonym.origin)};
+        synonyms[i] = {arena_.copy(synonym.name), copy(synonym.value), static_cast<int8_t>(synonym.source)};
       }
       config.synonyms = synonyms;
     }
@@ -164,7 +164,7 @@ class ConfigDescriber {
   }
 
   // Lists only the values that were set for the resource itself.
-  void describe_overrides(ConfigResource::Type type, ConfigSource origin, const Request::Resource& resource,
+  void describe_overrides(ConfigResource::Type type, ConfigSource source, const Request::Resource& resource,
                           Response::Resource& result) {
     const ConfigMap* set = services_.image->configs(type, resource.resource_name);
     if (set == nullptr) return;
@@ -176,7 +176,7 @@ class ConfigDescriber {
       const Setting* setting = find_setting(scope, name);
       if (setting == nullptr || !filter.takes(*setting)) continue;
       Response::Config& config = configs[count++];
-      fill_config(*setting, setting->is_sensitive() ? std::nullopt : std::optional(value), origin, config);
+      fill_config(*setting, setting->is_sensitive() ? std::nullopt : std::optional(value), source, config);
       if (!request_.include_synonyms) continue;
       config.synonyms = arena_.array<Response::Synonym>(1);
       const_cast<Response::Synonym&>(config.synonyms[0]) = {config.name, config.value, config.config_source};
@@ -184,12 +184,12 @@ class ConfigDescriber {
     result.configs = configs.first(count);
   }
 
-  void fill_config(const Setting& setting, const std::optional<std::string>& value, ConfigSource origin,
+  void fill_config(const Setting& setting, const std::optional<std::string>& value, ConfigSource source,
                    Response::Config& config) {
     config.name = setting.name;
     config.value = copy(value);
-    config.is_default = origin == ConfigSource::default_config;
-    config.config_source = static_cast<int8_t>(origin);
+    config.is_default = source == ConfigSource::default_config;
+    config.config_source = static_cast<int8_t>(source);
     config.is_sensitive = setting.is_sensitive();
     config.config_type = static_cast<int8_t>(setting.type);
     config.documentation = wire::null;

@@ -20,7 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     if (setting == nullptr) continue;
     const SettingDescription description = values.describe(*setting);
     (void)values.synonyms(*setting);
-    if (description.origin == ConfigSource::default_config || !description.value) continue;
+    if (description.source == ConfigSource::default_config || !description.value) continue;
     OTTLA_ASSERT(check_setting(*setting, setting->name, *description.value).ok(), property.name);
   }
   return 0;

@@ -8,8 +8,8 @@ namespace ottla {
 namespace {
 
 void set(SettingValues& values, std::string_view name, std::string_view value,
-         ConfigSource origin = ConfigSource::static_broker) {
-  const auto done = values.set(name, value, origin);
+         ConfigSource source = ConfigSource::static_broker) {
+  const auto done = values.set(name, value, source);
   ASSERT_TRUE(done.ok()) << done.error().text;
 }
 
@@ -30,7 +30,7 @@ TEST(SettingValues, defaults_depend_on_the_profile) {
   EXPECT_EQ(node.get(kDelay), 3000);
   EXPECT_EQ(embedded.get(kDelay), 0);
   EXPECT_FALSE(node.find(settings::kBrokerRack).has_value());
-  EXPECT_EQ(node.origin("listeners"), ConfigSource::default_config);
+  EXPECT_EQ(node.source("listeners"), ConfigSource::default_config);
 }
 
 // A short text lies inside its std::string, and would move with it.
@@ -70,7 +70,7 @@ TEST(SettingValues, topics_fall_back_to_the_node_with_units_converted) {
   EXPECT_EQ(topic.get(settings::kRetentionMs), 5);
   set(topic, "retention.ms", "7", ConfigSource::dynamic_topic);
   EXPECT_EQ(topic.get(settings::kRetentionMs), 7);
-  EXPECT_EQ(topic.origin("retention.ms"), ConfigSource::dynamic_topic);
+  EXPECT_EQ(topic.source("retention.ms"), ConfigSource::dynamic_topic);
 }
 
 TEST(SettingValues, minus_one_is_not_converted_to_another_unit) {
@@ -134,22 +134,22 @@ TEST(SettingValues, descriptions_have_the_origin_and_all_synonyms) {
   set(topic, "retention.ms", "7", ConfigSource::dynamic_topic);
   const SettingDescription all = topic.describe(*find_setting(SettingScope::topic, "retention.ms"));
   EXPECT_EQ(all.value, "7");
-  EXPECT_EQ(all.origin, ConfigSource::dynamic_topic);
+  EXPECT_EQ(all.source, ConfigSource::dynamic_topic);
   EXPECT_FALSE(all.read_only);
   const auto synonyms = topic.synonyms(*find_setting(SettingScope::topic, "retention.ms"));
   ASSERT_EQ(synonyms.size(), 4U);
   EXPECT_EQ(synonyms[0].name, "retention.ms");
   EXPECT_EQ(synonyms[1].name, "log.retention.ms");
-  EXPECT_EQ(synonyms[1].origin, ConfigSource::dynamic_default_broker);
+  EXPECT_EQ(synonyms[1].source, ConfigSource::dynamic_default_broker);
   EXPECT_EQ(synonyms[2].name, "log.retention.hours");
   EXPECT_EQ(synonyms[2].value, "24");
-  EXPECT_EQ(synonyms[3].origin, ConfigSource::default_config);
+  EXPECT_EQ(synonyms[3].source, ConfigSource::default_config);
 
   topic.unset("retention.ms", ConfigSource::dynamic_topic);
   node.unset("log.retention.ms", ConfigSource::dynamic_default_broker);
   const SettingDescription hours = topic.describe(*find_setting(SettingScope::topic, "retention.ms"));
   EXPECT_EQ(hours.value, "86400000") << "given in the unit of the requested setting";
-  EXPECT_EQ(hours.origin, ConfigSource::static_broker);
+  EXPECT_EQ(hours.source, ConfigSource::static_broker);
 }
 
 TEST(SettingValues, descriptions_leave_out_secrets_and_null_values) {
@@ -157,7 +157,7 @@ TEST(SettingValues, descriptions_leave_out_secrets_and_null_values) {
   set(node, "delegation.token.secret.key", "");
   const Setting& key = *find_setting(SettingScope::node, "delegation.token.secret.key");
   const SettingDescription secret = node.describe(key);
-  EXPECT_EQ(secret.origin, ConfigSource::static_broker);
+  EXPECT_EQ(secret.source, ConfigSource::static_broker);
   EXPECT_FALSE(secret.value.has_value());
   EXPECT_FALSE(node.synonyms(key).at(0).value.has_value());
   const Setting& where = *find_setting(SettingScope::node, "broker.rack");
@@ -172,9 +172,9 @@ TEST(SettingValues, every_row_can_be_described) {
     const SettingValues values(scope, SettingProfile::embedded);
     for (const Setting& setting : all_settings()) {
       if (!setting.in(scope)) continue;
-      EXPECT_EQ(values.describe(setting).origin, ConfigSource::default_config) << setting.name;
+      EXPECT_EQ(values.describe(setting).source, ConfigSource::default_config) << setting.name;
       for (const SettingSynonym& synonym : values.synonyms(setting))
-        EXPECT_EQ(synonym.origin, ConfigSource::default_config);
+        EXPECT_EQ(synonym.source, ConfigSource::default_config);
     }
   }
 }
