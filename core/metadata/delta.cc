@@ -11,9 +11,9 @@
 namespace ottla {
 namespace {
 
-Failure<MetadataError> refuse(std::string text) { return Failure(MetadataError{std::move(text)}); }
-Failure<MetadataError> refuse(Offset offset, const std::string& text) {
-  return refuse("metadata log, offset " + std::to_string(offset.value()) + ": " + text);
+Failure<MetadataError> metadata_error(std::string text) { return Failure(MetadataError{std::move(text)}); }
+Failure<MetadataError> metadata_error(Offset offset, const std::string& text) {
+  return metadata_error("metadata log, offset " + std::to_string(offset.value()) + ": " + text);
 }
 
 // Number of recent sets that a new partition is compared with, to share an equal one. A cluster with few brokers has
@@ -31,7 +31,7 @@ void append_list(ReplicaSets& sets, ReplicaSets::List which, const wire::Nullabl
   sets.list_ends[which] = static_cast<uint16_t>(sets.brokers.size());
 }
 
-bool fits(const ReplicaSets& sets) { return sets.brokers.size() <= limits::kReplicasMax; }
+bool is_within_limit(const ReplicaSets& sets) { return sets.brokers.size() <= limits::kReplicasMax; }
 
 std::vector<Uuid> sorted(wire::Array<Uuid> ids) {
   std::vector<Uuid> result(ids.begin(), ids.end());
@@ -39,7 +39,7 @@ std::vector<Uuid> sorted(wire::Array<Uuid> ids) {
   return result;
 }
 
-bool same(const PartitionImage& a, const PartitionImage& b) {
+bool is_equal(const PartitionImage& a, const PartitionImage& b) {
   return a.leader == b.leader && a.leader_epoch == b.leader_epoch && a.partition_epoch == b.partition_epoch &&
          a.recovering == b.recovering && a.on_disk == b.on_disk && (a.sets == b.sets || *a.sets == *b.sets);
 }
@@ -47,8 +47,8 @@ bool same(const PartitionImage& a, const PartitionImage& b) {
 std::vector<PartitionIndex> changed_partitions(const TopicImage* before, const TopicImage& after) {
   std::vector<PartitionIndex> changed;
   for (size_t index = 0; index < after.partitions.size(); ++index) {
-    const bool there = before != nullptr && index < before->partitions.size();
-    if (there && same(before->partitions[index], after.partitions[index])) continue;
+    const bool existing = before != nullptr && index < before->partitions.size();
+    if (existing && is_equal(before->partitions[index], after.partitions[index])) continue;
     changed.emplace_back(static_cast<int32_t>(index));
   }
   return changed;
@@ -69,9 +69,9 @@ MetadataResult<> MetadataDelta::apply(Offset offset, LeaderEpoch epoch, BytesVie
   OTTLA_ASSERT(after_ == nullptr);
   if (offset < next_->end_) return {};
   auto open = wire::open_record(wire::RecordFamily::metadata, record);
-  if (!open.ok()) return refuse(offset, "unreadable record: " + open.error().text());
-  MetadataResult<> applied = transaction_ != nullptr ? in_transaction(*open, record) : apply_open(*open, record);
-  if (!applied.ok()) return refuse(offset, std::string(open->message->name()) + ": " + applied.error().text);
+  if (!open.ok()) return metadata_error(offset, "unreadable record: " + open.error().text());
+  MetadataResult<> applied = transaction_ != nullptr ? in_transaction(*open, record) : apply_record(*open, record);
+  if (!applied.ok()) return metadata_error(offset, std::string(open->message->name()) + ": " + applied.error().text);
   reached(offset + 1, epoch);
   return {};
 }
@@ -82,15 +82,15 @@ MetadataResult<> MetadataDelta::for_each_record(BytesView batches, Decompression
                                                 Take&& take) {
   while (!batches.empty()) {
     const auto batch = BatchView::first_of(batches);
-    if (!batch.ok()) return refuse(from, "unreadable batch: " + std::string(batch_error_name(batch.error().flaw)));
+    if (!batch.ok()) return metadata_error(from, "unreadable batch: " + std::string(batch_error_name(batch.error().flaw)));
     if (!batch->attributes().control() && batch->next_offset() > from) {
       RecordIterator records(*batch, scratch);
       RecordView record;
       for (;;) {
         const auto more = records.next(record);
-        if (!more.ok()) return refuse(from, "unreadable batch: " + std::string(batch_error_name(more.error().flaw)));
+        if (!more.ok()) return metadata_error(from, "unreadable batch: " + std::string(batch_error_name(more.error().flaw)));
         if (!*more) break;
-        if (!record.value()) return refuse(record.offset(), "a record without a value");
+        if (!record.value()) return metadata_error(record.offset(), "a record without a value");
         OTTLA_TRY_DONE(take(*batch, record));
       }
     }
@@ -123,7 +123,7 @@ void MetadataDelta::reached(Offset end, LeaderEpoch epoch) {
   next_->epoch_ = std::max(next_->epoch_, epoch);
 }
 
-MetadataResult<> MetadataDelta::on(const wire::BeginTransactionRecord&) {
+MetadataResult<> MetadataDelta::replay(const wire::BeginTransactionRecord&) {
   transaction_ = std::make_shared<std::vector<Bytes>>();
   return {};
 }
@@ -132,11 +132,11 @@ MetadataResult<> MetadataDelta::on(const wire::BeginTransactionRecord&) {
 MetadataResult<> MetadataDelta::in_transaction(const wire::OpenRecord& record, BytesView bytes) {
   const wire::Message& message = *record.message;
   if (&message == &wire::message_of<wire::BeginTransactionRecord>())
-    return refuse("a transaction within a transaction");
+    return metadata_error("a transaction within a transaction");
   const bool aborts = &message == &wire::message_of<wire::AbortTransactionRecord>();
   const bool ends = &message == &wire::message_of<wire::EndTransactionRecord>();
   if (!aborts && !ends) {
-    if (transaction_->size() >= limits::kMetadataTransactionMax) return refuse("a transaction of too many records");
+    if (transaction_->size() >= limits::kMetadataTransactionMax) return metadata_error("a transaction of too many records");
     transaction_->push_back(Bytes::copy_of(bytes));
     return {};
   }
@@ -144,21 +144,21 @@ MetadataResult<> MetadataDelta::in_transaction(const wire::OpenRecord& record, B
   if (aborts) return {};
   for (const Bytes& each : *gathered) {
     auto open = wire::open_record(wire::RecordFamily::metadata, each);
-    if (!open.ok()) return refuse("unreadable record: " + open.error().text());
-    OTTLA_TRY_DONE(apply_open(*open, each));
+    if (!open.ok()) return metadata_error("unreadable record: " + open.error().text());
+    OTTLA_TRY_DONE(apply_record(*open, each));
   }
   return {};
 }
 
 // Decodes the record as the struct for its type and applies it.
-MetadataResult<> MetadataDelta::apply_open(const wire::OpenRecord& record, BytesView bytes) {
+MetadataResult<> MetadataDelta::apply_record(const wire::OpenRecord& record, BytesView bytes) {
   const wire::Message& message = *record.message;
   bool found = false;
   MetadataResult<> result;
   arena_.reset();
   const auto decoded = [&](auto& into) -> MetadataResult<> {
     const auto read = wire::decode(record.body, record.version, arena_, into);
-    if (!read.ok()) return refuse(read.error().text());
+    if (!read.ok()) return metadata_error(read.error().text());
     return {};
   };
   const auto take = [&]<class Record>(Record) {
@@ -166,7 +166,7 @@ MetadataResult<> MetadataDelta::apply_open(const wire::OpenRecord& record, Bytes
     found = true;
     Record into;
     result = decoded(into);
-    if (result.ok()) result = on(into);
+    if (result.ok()) result = replay(into);
   };
   take(wire::PartitionRecord());
   take(wire::PartitionChangeRecord());
@@ -202,7 +202,7 @@ MetadataResult<ImagePtr> MetadataDelta::finish() {
 
 // --- Topics and partitions
 
-MetadataDelta::TopicDelta* MetadataDelta::changing(const TopicId& id) {
+MetadataDelta::TopicDelta* MetadataDelta::mutable_topic(const TopicId& id) {
   if (const size_t* place = topic_indexes_.find(id)) {
     return topics_[*place].now == nullptr ? nullptr : &topics_[*place];
   }
@@ -215,7 +215,7 @@ MetadataDelta::TopicDelta* MetadataDelta::changing(const TopicId& id) {
   return &topics_.back();
 }
 
-std::shared_ptr<const ReplicaSets> MetadataDelta::share(ReplicaSets sets) {
+std::shared_ptr<const ReplicaSets> MetadataDelta::intern(ReplicaSets sets) {
   if (next_->recent_sets_ != nullptr) {
     for (const auto& recent : *next_->recent_sets_) {
       if (*recent == sets) return recent;
@@ -236,11 +236,11 @@ std::shared_ptr<const ReplicaSets> MetadataDelta::share(ReplicaSets sets) {
   return made;
 }
 
-MetadataResult<> MetadataDelta::on(const wire::TopicRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::TopicRecord& record) {
   const TopicId& id = record.topic_id;
-  if (id.is_zero()) return refuse("a topic without an id");
-  if (const TopicDelta* there = changing(id); there != nullptr || topic_indexes_.contains(id)) {
-    return refuse("topic id " + id.text() + " for the second time");
+  if (id.is_zero()) return metadata_error("a topic without an id");
+  if (const TopicDelta* existing = mutable_topic(id); existing != nullptr || topic_indexes_.contains(id)) {
+    return metadata_error("topic id " + id.text() + " for the second time");
   }
   auto topic = std::make_shared<TopicImage>();
   topic->name = record.name.view();
@@ -251,9 +251,9 @@ MetadataResult<> MetadataDelta::on(const wire::TopicRecord& record) {
   return {};
 }
 
-MetadataResult<> MetadataDelta::on(const wire::RemoveTopicRecord& record) {
-  TopicDelta* topic = changing(record.topic_id);
-  if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
+MetadataResult<> MetadataDelta::replay(const wire::RemoveTopicRecord& record) {
+  TopicDelta* topic = mutable_topic(record.topic_id);
+  if (topic == nullptr) return metadata_error("no topic " + record.topic_id.text());
   // Its settings are deleted, too, so that a later topic with the same name does not get them.
   mutable_configs({ConfigResource::Type::topic, topic->now->name}).clear();
   topic->now = nullptr;
@@ -261,17 +261,17 @@ MetadataResult<> MetadataDelta::on(const wire::RemoveTopicRecord& record) {
   return {};
 }
 
-MetadataResult<> MetadataDelta::on(const wire::PartitionRecord& record) {
-  TopicDelta* topic = changing(record.topic_id);
-  if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
+MetadataResult<> MetadataDelta::replay(const wire::PartitionRecord& record) {
+  TopicDelta* topic = mutable_topic(record.topic_id);
+  if (topic == nullptr) return metadata_error("no topic " + record.topic_id.text());
   // New partitions may come in any order, so there may be gaps until finish().
   const size_t next = topic->now->partitions.size() + limits::kPartitionsPerRequestMax;
   if (record.partition_id < 0 || record.partition_id >= limits::kPartitionsMax ||
       static_cast<size_t>(record.partition_id) > next) {
-    return refuse("no such partition as " + std::to_string(record.partition_id));
+    return metadata_error("no such partition as " + std::to_string(record.partition_id));
   }
   if (!record.directories.empty() && record.directories.size() != record.replicas.size()) {
-    return refuse("not a directory for each replica");
+    return metadata_error("not a directory for each replica");
   }
   ReplicaSets sets;
   append_list(sets, ReplicaSets::replicas, record.replicas);
@@ -281,13 +281,13 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionRecord& record) {
   append_list(sets, ReplicaSets::elr, record.eligible_leader_replicas.or_empty());
   append_list(sets, ReplicaSets::last_known_elr, record.last_known_elr.or_empty());
   sets.directories.assign(record.directories.begin(), record.directories.end());
-  if (!fits(sets)) return refuse("too many replicas");
+  if (!is_within_limit(sets)) return metadata_error("too many replicas");
 
   const auto index = static_cast<size_t>(record.partition_id);
   std::vector<PartitionImage>& partitions = topic->now->partitions;
   if (index >= partitions.size()) partitions.resize(index + 1);  // finish() refuses remaining gaps
   PartitionImage& partition = partitions[index];
-  partition.sets = share(std::move(sets));
+  partition.sets = intern(std::move(sets));
   partition.leader = BrokerId(record.leader);
   partition.leader_epoch = LeaderEpoch(record.leader_epoch);
   partition.partition_epoch = record.partition_epoch;
@@ -297,13 +297,13 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionRecord& record) {
   return {};
 }
 
-MetadataResult<> MetadataDelta::on(const wire::PartitionChangeRecord& record) {
-  TopicDelta* topic = changing(record.topic_id);
-  if (topic == nullptr) return refuse("no topic " + record.topic_id.text());
+MetadataResult<> MetadataDelta::replay(const wire::PartitionChangeRecord& record) {
+  TopicDelta* topic = mutable_topic(record.topic_id);
+  if (topic == nullptr) return metadata_error("no topic " + record.topic_id.text());
   const auto index = static_cast<size_t>(record.partition_id);
   if (record.partition_id < 0 || index >= topic->now->partitions.size() ||
       topic->now->partitions[index].sets == nullptr) {
-    return refuse("topic " + topic->now->name + " has no partition " + std::to_string(record.partition_id));
+    return metadata_error("topic " + topic->now->name + " has no partition " + std::to_string(record.partition_id));
   }
   PartitionImage& partition = topic->now->partitions[index];
   ReplicaSets sets;
@@ -318,11 +318,11 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionChangeRecord& record) {
   } else {
     sets.directories.assign(partition.directories().begin(), partition.directories().end());
   }
-  if (!fits(sets)) return refuse("too many replicas");
+  if (!is_within_limit(sets)) return metadata_error("too many replicas");
   if (!sets.directories.empty() && sets.directories.size() != sets.list(ReplicaSets::replicas).size()) {
-    return refuse("not a directory for each replica");
+    return metadata_error("not a directory for each replica");
   }
-  partition.sets = share(std::move(sets));
+  partition.sets = intern(std::move(sets));
   constexpr int32_t kLeaderUnchanged = -2;
   if (record.leader != kLeaderUnchanged) {
     partition.leader = BrokerId(record.leader);
@@ -336,7 +336,7 @@ MetadataResult<> MetadataDelta::on(const wire::PartitionChangeRecord& record) {
 }
 
 // Removes the eligible leader replicas of one topic or of all.
-MetadataResult<> MetadataDelta::on(const wire::ClearElrRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::ClearElrRecord& record) {
   std::vector<TopicId> named;
   const auto wanted = [&](const TopicImage& topic) {
     return record.topic_name.empty() || topic.name == record.topic_name.view();
@@ -350,11 +350,11 @@ MetadataResult<> MetadataDelta::on(const wire::ClearElrRecord& record) {
   }
   bool found = false;
   for (const TopicId& id : named) {
-    const TopicDelta* there = changing(id);
-    if (there == nullptr) continue;  // deleted meanwhile
+    const TopicDelta* existing = mutable_topic(id);
+    if (existing == nullptr) continue;  // deleted meanwhile
     found = true;
-    for (size_t index = 0; index < there->now->partitions.size(); ++index) {
-      const PartitionImage& partition = there->now->partitions[index];
+    for (size_t index = 0; index < existing->now->partitions.size(); ++index) {
+      const PartitionImage& partition = existing->now->partitions[index];
       if (partition.sets == nullptr) continue;
       if (partition.elr().empty() && partition.last_known_elr().empty()) continue;
       wire::PartitionChangeRecord change;
@@ -362,10 +362,10 @@ MetadataResult<> MetadataDelta::on(const wire::ClearElrRecord& record) {
       change.partition_id = static_cast<int32_t>(index);
       change.eligible_leader_replicas = wire::empty;
       change.last_known_elr = wire::empty;
-      OTTLA_TRY_DONE(on(change));
+      OTTLA_TRY_DONE(replay(change));
     }
   }
-  if (!found && !record.topic_name.empty()) return refuse("no topic " + std::string(record.topic_name.view()));
+  if (!found && !record.topic_name.empty()) return metadata_error("no topic " + std::string(record.topic_name.view()));
   return {};
 }
 
@@ -388,11 +388,11 @@ MetadataResult<> MetadataDelta::finish_topics() {
     std::vector<PartitionImage>& partitions = topic.now->partitions;
     for (size_t index = 0; index < partitions.size(); ++index) {
       if (partitions[index].sets == nullptr) {
-        return refuse("topic " + topic.now->name + " lacks partition " + std::to_string(index));
+        return metadata_error("topic " + topic.now->name + " lacks partition " + std::to_string(index));
       }
     }
     if (topic.before == nullptr && by_name.find(topic.now->name) != nullptr) {
-      return refuse("two topics named " + topic.now->name);
+      return metadata_error("two topics named " + topic.now->name);
     }
     partitions.shrink_to_fit();
     next_->partition_count_ += partitions.size();
@@ -416,15 +416,15 @@ MetadataResult<BrokerImage*> MetadataDelta::mutable_broker(int32_t id, int64_t e
   auto own = broker_changes_.find(broker);
   if (own == broker_changes_.end()) {
     const BrokerImage* before = before_->find_broker(broker);
-    if (before == nullptr) return refuse("no broker " + std::to_string(id));
+    if (before == nullptr) return metadata_error("no broker " + std::to_string(id));
     own = broker_changes_.try_emplace(broker, std::make_shared<BrokerImage>(*before)).first;
   }
-  if (own->second == nullptr) return refuse("no broker " + std::to_string(id));
-  if (own->second->epoch != epoch) return refuse("broker " + std::to_string(id) + " is of another epoch");
+  if (own->second == nullptr) return metadata_error("no broker " + std::to_string(id));
+  if (own->second->epoch != epoch) return metadata_error("broker " + std::to_string(id) + " is of another epoch");
   return own->second.get();
 }
 
-MetadataResult<> MetadataDelta::on(const wire::RegisterBrokerRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::RegisterBrokerRecord& record) {
   auto broker = std::make_shared<BrokerImage>();
   broker->id = BrokerId(record.broker_id);
   broker->incarnation = record.incarnation_id;
@@ -447,25 +447,25 @@ MetadataResult<> MetadataDelta::on(const wire::RegisterBrokerRecord& record) {
   return {};
 }
 
-MetadataResult<> MetadataDelta::on(const wire::UnregisterBrokerRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::UnregisterBrokerRecord& record) {
   OTTLA_TRY([[maybe_unused]] BrokerImage * broker, mutable_broker(record.broker_id, record.broker_epoch));
   broker_changes_[BrokerId(record.broker_id)] = nullptr;
   return {};
 }
 
-MetadataResult<> MetadataDelta::on(const wire::FenceBrokerRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::FenceBrokerRecord& record) {
   OTTLA_TRY(BrokerImage * broker, mutable_broker(record.id, record.epoch));
   broker->fenced = true;
   return {};
 }
 
-MetadataResult<> MetadataDelta::on(const wire::UnfenceBrokerRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::UnfenceBrokerRecord& record) {
   OTTLA_TRY(BrokerImage * broker, mutable_broker(record.id, record.epoch));
   broker->fenced = false;
   return {};
 }
 
-MetadataResult<> MetadataDelta::on(const wire::BrokerRegistrationChangeRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::BrokerRegistrationChangeRecord& record) {
   OTTLA_TRY(BrokerImage * broker, mutable_broker(record.broker_id, record.broker_epoch));
   if (record.fenced != 0) broker->fenced = record.fenced > 0;
   if (record.in_controlled_shutdown != 0) broker->shutting_down = record.in_controlled_shutdown > 0;
@@ -499,7 +499,7 @@ ConfigMap& MetadataDelta::mutable_configs(const ConfigResource& resource) {
   return at->second->values;
 }
 
-MetadataResult<> MetadataDelta::on(const wire::ConfigRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::ConfigRecord& record) {
   const ConfigResource resource{static_cast<ConfigResource::Type>(record.resource_type),
                                 std::string(record.resource_name.view())};
   ConfigMap& values = mutable_configs(resource);
@@ -516,8 +516,8 @@ void MetadataDelta::finish_configs() {
     decltype(MetadataImage::configs_)::Editor configs(before_->configs_);
     for (const auto& [resource, changed] : configs_) {
       const ConfigMap* before = before_->configs(resource);
-      const bool same = before == nullptr ? changed->values.empty() : *before == changed->values;
-      if (same) continue;
+      const bool is_equal = before == nullptr ? changed->values.empty() : *before == changed->values;
+      if (is_equal) continue;
       changed_configs_.push_back(resource);
       if (changed->values.empty()) {
         configs.erase({resource.type, resource.name});
@@ -543,7 +543,7 @@ void MetadataDelta::finish_configs() {
   }
 }
 
-MetadataResult<> MetadataDelta::on(const wire::FeatureLevelRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::FeatureLevelRecord& record) {
   if (features_ == nullptr) features_ = std::make_shared<FeatureMap>(*before_->features_);
   if (record.feature_level == 0) {
     if (const auto at = features_->find(record.name.view()); at != features_->end()) features_->erase(at);
@@ -553,9 +553,9 @@ MetadataResult<> MetadataDelta::on(const wire::FeatureLevelRecord& record) {
   return {};
 }
 
-MetadataResult<> MetadataDelta::on(const wire::ProducerIdsRecord& record) {
+MetadataResult<> MetadataDelta::replay(const wire::ProducerIdsRecord& record) {
   const ProducerId next(record.next_producer_id);
-  if (next <= next_->next_producer_id_) return refuse("producer ids that were given already");
+  if (next <= next_->next_producer_id_) return metadata_error("producer ids that were given already");
   next_->next_producer_id_ = next;
   producer_ids_changed_ = true;
   return {};
@@ -566,7 +566,7 @@ MetadataResult<> MetadataDelta::store_opaque(const wire::OpenRecord& record, Byt
   const wire::Message& message = *record.message;
   const auto decoded = [&](auto& into) -> MetadataResult<> {
     const auto read = wire::decode(record.body, record.version, arena_, into);
-    if (!read.ok()) return refuse(read.error().text());
+    if (!read.ok()) return metadata_error(read.error().text());
     return {};
   };
   bool found = false;
@@ -613,7 +613,7 @@ MetadataResult<> MetadataDelta::store_opaque(const wire::OpenRecord& record, Byt
     for (const std::string& part : parts) key += '\0' + part;
     removes = entry.remove;
   });
-  if (!found) return refuse("a record that belongs into no metadata log of ours");
+  if (!found) return metadata_error("a record that belongs into no metadata log of ours");
   if (!result.ok()) return result;
   if (removes) {
     opaque_[key] = nullptr;

@@ -94,27 +94,27 @@ class MetadataDelta {
 
   template <class Take>
   static MetadataResult<> for_each_record(BytesView batches, DecompressionScratch& scratch, Offset from, Take&& take);
-  MetadataResult<> apply_open(const wire::OpenRecord& record, BytesView bytes);
+  MetadataResult<> apply_record(const wire::OpenRecord& record, BytesView bytes);
   MetadataResult<> in_transaction(const wire::OpenRecord& record, BytesView bytes);
-  static MetadataResult<> on(const wire::NoOpRecord&) { return {}; }
-  static MetadataResult<> on(const wire::ZkMigrationStateRecord&) { return {}; }
-  MetadataResult<> on(const wire::BeginTransactionRecord&);
-  MetadataResult<> on(const wire::TopicRecord& record);
-  MetadataResult<> on(const wire::RemoveTopicRecord& record);
-  MetadataResult<> on(const wire::PartitionRecord& record);
-  MetadataResult<> on(const wire::PartitionChangeRecord& record);
-  MetadataResult<> on(const wire::ClearElrRecord& record);
-  MetadataResult<> on(const wire::RegisterBrokerRecord& record);
-  MetadataResult<> on(const wire::UnregisterBrokerRecord& record);
-  MetadataResult<> on(const wire::FenceBrokerRecord& record);
-  MetadataResult<> on(const wire::UnfenceBrokerRecord& record);
-  MetadataResult<> on(const wire::BrokerRegistrationChangeRecord& record);
-  MetadataResult<> on(const wire::ConfigRecord& record);
-  MetadataResult<> on(const wire::FeatureLevelRecord& record);
-  MetadataResult<> on(const wire::ProducerIdsRecord& record);
+  static MetadataResult<> replay(const wire::NoOpRecord&) { return {}; }
+  static MetadataResult<> replay(const wire::ZkMigrationStateRecord&) { return {}; }
+  MetadataResult<> replay(const wire::BeginTransactionRecord&);
+  MetadataResult<> replay(const wire::TopicRecord& record);
+  MetadataResult<> replay(const wire::RemoveTopicRecord& record);
+  MetadataResult<> replay(const wire::PartitionRecord& record);
+  MetadataResult<> replay(const wire::PartitionChangeRecord& record);
+  MetadataResult<> replay(const wire::ClearElrRecord& record);
+  MetadataResult<> replay(const wire::RegisterBrokerRecord& record);
+  MetadataResult<> replay(const wire::UnregisterBrokerRecord& record);
+  MetadataResult<> replay(const wire::FenceBrokerRecord& record);
+  MetadataResult<> replay(const wire::UnfenceBrokerRecord& record);
+  MetadataResult<> replay(const wire::BrokerRegistrationChangeRecord& record);
+  MetadataResult<> replay(const wire::ConfigRecord& record);
+  MetadataResult<> replay(const wire::FeatureLevelRecord& record);
+  MetadataResult<> replay(const wire::ProducerIdsRecord& record);
 
-  TopicDelta* changing(const TopicId& id);  // null: the topic does not exist
-  std::shared_ptr<const ReplicaSets> share(ReplicaSets sets);
+  TopicDelta* mutable_topic(const TopicId& id);  // null: the topic does not exist
+  std::shared_ptr<const ReplicaSets> intern(ReplicaSets sets);
   MetadataResult<BrokerImage*> mutable_broker(int32_t id, int64_t epoch);
   ConfigMap& mutable_configs(const ConfigResource& resource);
   MetadataResult<> store_opaque(const wire::OpenRecord& record, BytesView bytes);

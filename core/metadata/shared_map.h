@@ -80,7 +80,7 @@ template <class Entry, class KeyOf>
 class SharedMap<Entry, KeyOf>::Editor {
  public:
   explicit Editor(const SharedMap& from)
-      : slots_(from.chunks().begin(), from.chunks().end()), ours_(slots_.size(), false), size_(from.size_) {}
+      : slots_(from.chunks().begin(), from.chunks().end()), is_owned_(slots_.size(), false), size_(from.size_) {}
 
   [[nodiscard]] const Entry* find(const Key& key) const { return find_in(slots_, key); }
 
@@ -96,7 +96,7 @@ class SharedMap<Entry, KeyOf>::Editor {
     } else {
       ++size_;
       if (chunk.size() == kChunkMax)
-        return put_into_full(index, static_cast<size_t>(at - chunk.begin()), std::move(entry));
+        return split_and_insert(index, static_cast<size_t>(at - chunk.begin()), std::move(entry));
       chunk.insert(at, std::move(entry));
     }
     slots_[index].first = KeyOf::key(chunk.front());
@@ -113,7 +113,7 @@ class SharedMap<Entry, KeyOf>::Editor {
       return true;
     }
     slots_[index].first = KeyOf::key(chunk.front());
-    if (chunk.size() < kChunkMax / 4) join_with_next(index);
+    if (chunk.size() < kChunkMax / 4) merge_with_next(index);
     return true;
   }
 
@@ -128,14 +128,14 @@ class SharedMap<Entry, KeyOf>::Editor {
   // The chunk, after making a copy that only this editor uses.
   Chunk& own(size_t index) {
     std::shared_ptr<const Chunk>& chunk = slots_[index].chunk;
-    if (!ours_[index]) {
+    if (!is_owned_[index]) {
       auto copy = std::make_shared<Chunk>();
       copy->reserve(kChunkMax);
       *copy = *chunk;
       // The old first key may point into an entry that only the old chunk keeps alive, once ours replaces that entry.
       chunk = std::move(copy);
       slots_[index].first = KeyOf::key(chunk->front());
-      ours_[index] = true;
+      is_owned_[index] = true;
     }
     return const_cast<Chunk&>(*chunk);  // NOLINT(cppcoreguidelines-pro-type-const-cast): made above, not const
   }
@@ -143,14 +143,14 @@ class SharedMap<Entry, KeyOf>::Editor {
     chunk->reserve(kChunkMax);
     Key first = KeyOf::key(chunk->front());
     slots_.insert(slots_.begin() + static_cast<std::ptrdiff_t>(index), Slot{std::move(chunk), std::move(first)});
-    ours_.insert(ours_.begin() + static_cast<std::ptrdiff_t>(index), true);
+    is_owned_.insert(is_owned_.begin() + static_cast<std::ptrdiff_t>(index), true);
   }
   void drop_slot(size_t index) {
     slots_.erase(slots_.begin() + static_cast<std::ptrdiff_t>(index));
-    ours_.erase(ours_.begin() + static_cast<std::ptrdiff_t>(index));
+    is_owned_.erase(is_owned_.begin() + static_cast<std::ptrdiff_t>(index));
   }
   // Splits the chunk. Inserts in ascending order leave full chunks behind; others leave halves.
-  void put_into_full(size_t index, size_t position, Entry entry) {
+  void split_and_insert(size_t index, size_t position, Entry entry) {
     if (position == kChunkMax && index + 1 == slots_.size()) {
       return insert_slot(index + 1, std::make_shared<Chunk>(1, std::move(entry)));
     }
@@ -165,7 +165,7 @@ class SharedMap<Entry, KeyOf>::Editor {
     slots_[index].first = KeyOf::key(chunk.front());
     insert_slot(index + 1, std::move(upper));
   }
-  void join_with_next(size_t index) {
+  void merge_with_next(size_t index) {
     if (index + 1 >= slots_.size()) return;
     const Chunk& next = *slots_[index + 1].chunk;
     Chunk& chunk = own(index);
@@ -175,7 +175,7 @@ class SharedMap<Entry, KeyOf>::Editor {
   }
 
   Slots slots_;
-  std::vector<bool> ours_;  // by slot: whether this editor made the chunk and may change it
+  std::vector<bool> is_owned_;  // by slot: whether this editor made the chunk and may change it
   size_t size_;
 };
 

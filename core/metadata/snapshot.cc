@@ -9,9 +9,9 @@ namespace ottla {
 namespace {
 
 // Broker ids as plain numbers, for records.
-class Numbers {
+class BrokerIdList {
  public:
-  explicit Numbers(std::span<const BrokerId> brokers) {
+  explicit BrokerIdList(std::span<const BrokerId> brokers) {
     for (const BrokerId broker : brokers) ids_.push_back(broker.value());
   }
   [[nodiscard]] std::span<const int32_t> all() const { return ids_; }
@@ -67,12 +67,12 @@ void add_broker(const BrokerImage& broker, RecordList& records) {
 }
 
 void add_partition(const TopicId& topic, PartitionIndex index, const PartitionImage& partition, RecordList& records) {
-  const Numbers replicas(partition.replicas());
-  const Numbers isr(partition.isr());
-  const Numbers adding(partition.adding());
-  const Numbers removing(partition.removing());
-  const Numbers elr(partition.elr());
-  const Numbers last_known(partition.last_known_elr());
+  const BrokerIdList replicas(partition.replicas());
+  const BrokerIdList isr(partition.isr());
+  const BrokerIdList adding(partition.adding());
+  const BrokerIdList removing(partition.removing());
+  const BrokerIdList elr(partition.elr());
+  const BrokerIdList last_known(partition.last_known_elr());
   wire::PartitionRecord record;
   record.partition_id = index.value();
   record.topic_id = topic;

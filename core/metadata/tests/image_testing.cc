@@ -128,8 +128,8 @@ void change_topic(const MetadataImage& image, Prng& prng, RecordList& records) {
 }
 
 void change_broker(const MetadataImage& image, Prng& prng, RecordList& records) {
-  const BrokerImage* there = random_broker(image, prng);
-  if (there == nullptr || prng.chance(1, 3)) {
+  const BrokerImage* existing = random_broker(image, prng);
+  if (existing == nullptr || prng.chance(1, 3)) {
     BrokerImage broker;
     broker.id = BrokerId(static_cast<int32_t>(prng.below(5)));
     broker.epoch = image.end().value() + static_cast<int64_t>(records.size());
@@ -146,14 +146,14 @@ void change_broker(const MetadataImage& image, Prng& prng, RecordList& records) 
   }
   if (prng.chance(1, 8)) {
     wire::UnregisterBrokerRecord removed;
-    removed.broker_id = there->id.value();
-    removed.broker_epoch = there->epoch;
+    removed.broker_id = existing->id.value();
+    removed.broker_epoch = existing->epoch;
     return records.add(removed);
   }
   const std::vector<Uuid> directories = {random_id(prng), random_id(prng)};
   wire::BrokerRegistrationChangeRecord change;
-  change.broker_id = there->id.value();
-  change.broker_epoch = there->epoch;
+  change.broker_id = existing->id.value();
+  change.broker_epoch = existing->epoch;
   change.fenced = static_cast<int8_t>(prng.between(-1, 1));
   change.in_controlled_shutdown = static_cast<int8_t>(prng.below(2));
   if (prng.chance(1, 4)) change.log_dirs = directories;
