@@ -46,7 +46,7 @@ int32_t ottla_code_at(size_t index) noexcept {
   return index < rows.size() ? static_cast<int32_t>(rows[index].code) : OTTLA_ERROR_UNKNOWN_SERVER_ERROR;
 }
 const char* ottla_code_name(int32_t code) noexcept { return row(code).name.data(); }
-const char* ottla_code_description(int32_t code) noexcept { return row(code).meaning.data(); }
+const char* ottla_code_description(int32_t code) noexcept { return row(code).description.data(); }
 bool ottla_code_is_retriable(int32_t code) noexcept { return ottla::is_retriable(row(code).code); }
 bool ottla_code_is_fatal(int32_t code) noexcept { return ottla::is_fatal(row(code).code); }
 bool ottla_code_is_abortable(int32_t code) noexcept { return ottla::is_abortable(row(code).code); }

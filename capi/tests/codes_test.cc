@@ -27,7 +27,7 @@ TEST(ErrorCodes, are_returned_row_by_row) {
     const int32_t code = ottla_code_at(index);
     EXPECT_EQ(code, static_cast<int32_t>(row.code));
     EXPECT_EQ(ottla_code_name(code), row.name);
-    EXPECT_EQ(ottla_code_description(code), row.meaning);
+    EXPECT_EQ(ottla_code_description(code), row.description);
     EXPECT_EQ(ottla_code_is_retriable(code), is_retriable(row.code)) << row.name;
     EXPECT_EQ(ottla_code_is_fatal(code), is_fatal(row.code)) << row.name;
     EXPECT_EQ(ottla_code_is_abortable(code), is_abortable(row.code)) << row.name;

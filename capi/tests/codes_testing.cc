@@ -17,7 +17,7 @@ std::string render_error_codes() {
   for (const ErrorInfo& row : errors()) {
     if (!first) text += ",\n";
     first = false;
-    text += "  /* " + std::string(row.meaning) + " */\n";
+    text += "  /* " + std::string(row.description) + " */\n";
     text += "  OTTLA_ERROR_" + std::string(row.name) + " = " + std::to_string(static_cast<int>(row.code));
   }
   return text + "\n};\n/* clang-format on */\n\n#endif /* OTTLA_ERROR_CODES_H */\n";

@@ -31,7 +31,7 @@ GroupConsumerOptions consumer_options(const GroupReader::Options& options, const
 }  // namespace
 
 std::string GroupReader::commit_error_text(const std::string& group, ErrorCode error) {
-  return "group " + group + " cannot commit its offsets: " + std::string(error_info(error).meaning);
+  return "group " + group + " cannot commit its offsets: " + std::string(error_info(error).description);
 }
 
 GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings, Options options)

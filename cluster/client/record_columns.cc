@@ -19,7 +19,7 @@ ClientError error_of(const Fetched& fetched) {
   } else if (fetched.error == ErrorCode::offset_out_of_range) {  // brokers usually omit the valid range
     text += "the partition does not have this offset; its record may have been deleted meanwhile";
   } else {
-    text += error_info(fetched.error).meaning;
+    text += error_info(fetched.error).description;
   }
   return {fetched.error, std::move(text)};
 }

@@ -76,7 +76,7 @@ Result<void, ClientError> RecordWriter::begin_transaction() {
   if (error == ErrorCode::none) return {};
   return Failure(ClientError{error, error == ErrorCode::invalid_state
                                         ? "the last transaction is still open; commit or abort it first"
-                                        : std::string(error_info(error).meaning)});
+                                        : std::string(error_info(error).description)});
 }
 
 Result<void, ClientError> RecordWriter::add_offset(const GroupReader& reader, const TopicPartition& partition,
@@ -182,7 +182,7 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Route
     if (error != ErrorCode::queue_full) {
       return Failure(ClientError{error, error == ErrorCode::invalid_state
                                             ? "a transactional producer takes records only in a transaction; begin one"
-                                            : std::string(error_info(error).meaning)});
+                                            : std::string(error_info(error).description)});
     }
     known = nullptr;
     if (!client.await_turn(deadline.deadline())) {
@@ -254,7 +254,7 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
     }
     client->notice_time(monotonic_now());  // a cached error may be stale by now
     if (const ErrorCode error = client->metadata().refusal(name); error != ErrorCode::none) {
-      return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).meaning)});
+      return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).description)});
     }
     client->metadata().want(name);
     if (!client.await_turn(deadline.deadline())) {

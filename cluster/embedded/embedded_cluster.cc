@@ -30,7 +30,7 @@ constexpr size_t kJobThreads = 2;  // one for syncs and one for reads
 constexpr Duration kDrainMax = Duration::from_ms(50);
 
 bool is_configured(const SettingValues& settings, std::string_view name) {
-  return settings.origin(name) == ConfigSource::static_broker;
+  return settings.source(name) == ConfigSource::static_broker;
 }
 
 Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options, std::vector<std::string>& warnings) {

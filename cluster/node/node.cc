@@ -142,7 +142,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     metrics = std::move(*socket);
   }
   // Nodes that join may share a folder, so each looks for a directory of its own.
-  const bool chooses = joins && settings.origin(settings::kLogDirs.name) == ConfigSource::default_config;
+  const bool chooses = joins && settings.source(settings::kLogDirs.name) == ConfigSource::default_config;
   const std::string directory(settings.get(settings::kLogDirs).next().value_or(""));
   if (!chooses) {
     OTTLA_TRY(parts->disks, open_disks(settings, options.open_disk));

@@ -147,7 +147,7 @@ class NodeRunner {
   Result<void, std::string> secure_links() {
     OTTLA_TRY_DONE(authenticator_.emplace(loop_, threads_, *links_, *secure_.files, sink_).open());
     SettingValues& node = loaded_.values;
-    if (authenticator_->id() == kNoBroker || node.origin(settings::kNodeId.name) != ConfigSource::default_config)
+    if (authenticator_->id() == kNoBroker || node.source(settings::kNodeId.name) != ConfigSource::default_config)
       return {};
     OTTLA_ASSERT(
         node.set(settings::kNodeId.name, std::to_string(authenticator_->id().value()), ConfigSource::static_broker).ok());

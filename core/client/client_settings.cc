@@ -124,7 +124,7 @@ Result<void, SettingError> ClientSettings::set(std::string_view name, std::strin
 }
 
 Result<void, SettingError> ClientSettings::check() const {
-  if (producer_.origin(settings::kBootstrapServers.name) == ConfigSource::default_config) {
+  if (producer_.source(settings::kBootstrapServers.name) == ConfigSource::default_config) {
     return Failure(
         SettingError{ErrorCode::bad_setting,
                      "bootstrap.servers is missing; expects the addresses of some brokers, each as host:port"});
@@ -134,14 +134,14 @@ Result<void, SettingError> ClientSettings::check() const {
         ErrorCode::unsupported_setting,
         "transactional.id belongs to one producer, not to the connection; name it when you open the producer"});
   }
-  if (producer_.origin(settings::kSecurityProtocol.name) == ConfigSource::default_config) {
+  if (producer_.source(settings::kSecurityProtocol.name) == ConfigSource::default_config) {
     for (const auto& [name, value] : producer_.values_from(ConfigSource::static_broker)) {
       if (!is_about_security(name)) continue;
       return Failure(SettingError{ErrorCode::bad_setting, name + " needs security.protocol: without it there is "
                                                                  "neither TLS nor authentication"});
     }
   }
-  const bool sets_idempotence = producer_.origin(settings::kEnableIdempotence.name) != ConfigSource::default_config;
+  const bool sets_idempotence = producer_.source(settings::kEnableIdempotence.name) != ConfigSource::default_config;
   if (sets_idempotence && producer_.get(settings::kEnableIdempotence) &&
       acks_of(producer_.get(settings::kAcks)) != -1) {
     return Failure(SettingError{ErrorCode::bad_setting, "enable.idempotence=true needs acks=all"});

@@ -57,7 +57,7 @@ ApiError ReplicaPlacer::allow(size_t partition_count) {
 
 int ReplicaPlacer::default_factor(const SettingValues& node) const {
   const auto factor = static_cast<int>(node.get(settings::kDefaultReplicationFactor));
-  if (node.origin(settings::kDefaultReplicationFactor.name) != ConfigSource::default_config) return factor;
+  if (node.source(settings::kDefaultReplicationFactor.name) != ConfigSource::default_config) return factor;
   return std::min(factor, std::max(1, static_cast<int>(unfenced_count_)));
 }
 

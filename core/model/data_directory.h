@@ -10,7 +10,7 @@ namespace ottla {
 inline constexpr std::string_view kSecretsDirectoryName = "ottla.secure";
 
 // The entries that a data directory may have before it is formatted.
-constexpr bool is_allowed_in_unformatted_directory(std::string_view name) {
+constexpr bool is_allowed_before_format(std::string_view name) {
   return name == ".lock" || name == "lost+found" || name == kSecretsDirectoryName;
 }
 

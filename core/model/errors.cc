@@ -19,13 +19,13 @@ constexpr std::array<char, kSize> capitals(const char (&text)[kSize]) {
   return letters;
 }
 
-#define OTTLA_ERROR(number, name, class_, meaning) constexpr auto kName_##name = capitals(#name);
+#define OTTLA_ERROR(number, name, class_, description) constexpr auto kName_##name = capitals(#name);
 #include "core/model/errors.inc"
 #undef OTTLA_ERROR
 
 constexpr ErrorInfo kErrors[] = {
-#define OTTLA_ERROR(number, name, class_, meaning) \
-  {ErrorCode::name, {kName_##name.data(), kName_##name.size() - 1}, #name, ErrorClass::class_, meaning},
+#define OTTLA_ERROR(number, name, class_, description) \
+  {ErrorCode::name, {kName_##name.data(), kName_##name.size() - 1}, #name, ErrorClass::class_, description},
 #include "core/model/errors.inc"
 #undef OTTLA_ERROR
 };

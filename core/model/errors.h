@@ -15,7 +15,7 @@
 namespace ottla {
 
 enum class ErrorCode : int16_t {
-#define OTTLA_ERROR(number, name, class_, meaning) name = (number),
+#define OTTLA_ERROR(number, name, class_, description) name = (number),
 #include "core/model/errors.inc"
 #undef OTTLA_ERROR
 };
@@ -37,7 +37,7 @@ struct ErrorInfo {
   std::string_view name;        // Kafka's spelling: OFFSET_OUT_OF_RANGE
   std::string_view identifier;  // ours: offset_out_of_range
   ErrorClass error_class;
-  std::string_view meaning;  // one sentence
+  std::string_view description;  // one sentence
 };
 
 // All rows: Kafka's by ascending number from -1, then ours by descending number.

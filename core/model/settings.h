@@ -93,7 +93,7 @@ struct Setting {
   SettingDefault kafka_default;
   SettingDefault node_default;
   SettingDefault embedded_default;
-  std::string_view meaning;         // one sentence
+  std::string_view description;         // one sentence
   std::string_view default_reason;  // why our default differs from Kafka's; empty when it does not
 
   SettingSupport support = SettingSupport::supported;

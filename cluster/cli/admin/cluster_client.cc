@@ -126,7 +126,7 @@ void print_message(const ConnectionOptions& choice, const std::string& text) {
 std::string error_text(int16_t error, const wire::Nullable<wire::String>& why) {
   const ErrorInfo& info = error_info(error_from_wire(error));
   const std::string_view text = why.or_empty().view();
-  return std::string(info.name) + ": " + std::string(text.empty() ? info.meaning : text);
+  return std::string(info.name) + ": " + std::string(text.empty() ? info.description : text);
 }
 
 void throw_unknown_topic(std::string_view topic) {

@@ -113,14 +113,14 @@ CommandLine read_line(const CLI::App& program, const std::vector<std::string>& w
 
 struct Candidate {
   std::string word;
-  std::string meaning;
+  std::string description;
 };
 using Candidates = std::vector<Candidate>;
 
 void add_settings(SettingScope scope, Candidates& candidates) {
   for (const Setting& setting : all_settings()) {
     if (!setting.in(scope) || setting.support != SettingSupport::supported) continue;
-    candidates.push_back({std::string(setting.name) + "=", std::string(setting.meaning)});
+    candidates.push_back({std::string(setting.name) + "=", std::string(setting.description)});
   }
 }
 
@@ -209,7 +209,7 @@ void print_words(const CLI::App& program, std::vector<std::string> words) {
   const std::string& last = words.back();
   for (const Candidate& candidate : find_candidates(read_line(program, words), last)) {
     if (candidate.word != kFiles && !candidate.word.starts_with(last)) continue;
-    std::printf("%s%s%s\n", candidate.word.c_str(), candidate.meaning.empty() ? "" : "\t", candidate.meaning.c_str());
+    std::printf("%s%s%s\n", candidate.word.c_str(), candidate.description.empty() ? "" : "\t", candidate.description.c_str());
   }
 }
 

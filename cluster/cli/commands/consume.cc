@@ -119,7 +119,7 @@ size_t count_partitions(SharedClient& shared, const std::string& topic) {
       throw CommandError("there is no topic " + topic);
     }
     if (known != nullptr && known->error != ErrorCode::none && !is_retriable(known->error)) {
-      throw CommandError("topic " + topic + ": " + std::string(error_info(known->error).meaning));
+      throw CommandError("topic " + topic + ": " + std::string(error_info(known->error).description));
     }
     if (!client.await_turn(deadline)) throw CommandError("the cluster does not return the leaders of topic " + topic);
   }

@@ -93,7 +93,7 @@ class Demo {
     if (outcome->error != ErrorCode::none) {
       const ErrorInfo& error = error_info(outcome->error);
       throw CommandError("cannot create topic " + options_.topic + ": " + std::string(error.name) + ": " +
-                         (outcome->message.empty() ? std::string(error.meaning) : outcome->message));
+                         (outcome->message.empty() ? std::string(error.description) : outcome->message));
     }
     std::printf("topic %s has %d partitions%s\n", options_.topic.c_str(), options_.partitions,
                 cluster_ == nullptr ? "" : ", with replication factor 3");

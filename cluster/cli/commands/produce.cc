@@ -149,7 +149,7 @@ size_t take_results(EventQueue& queue, Instant deadline) {
     const ErrorInfo& error = error_info(code);
     throw CommandError("line " + std::to_string(events.tags[i]) +
                        (code == ErrorCode::timed_out ? " may not be stored: " : " is not stored: ") +
-                       std::string(error.name) + ": " + std::string(error.meaning));
+                       std::string(error.name) + ": " + std::string(error.description));
   }
   return events.tags.size();
 }

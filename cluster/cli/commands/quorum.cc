@@ -101,7 +101,7 @@ void print_result(const QuorumOptions& options, const std::optional<Response>& r
     throw CommandError("the leader of the quorum does not respond. The request may still take effect");
   const std::string why(response->error_message.or_empty().view());
   if (response->error_code == 0) return print_message(options, why.empty() ? done : why);
-  throw CommandError(why.empty() ? std::string(error_info(error_from_wire(response->error_code)).meaning) : why);
+  throw CommandError(why.empty() ? std::string(error_info(error_from_wire(response->error_code)).description) : why);
 }
 
 // The node's entry among the voters or the observers. The request names it by its directory, too.

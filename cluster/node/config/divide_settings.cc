@@ -46,7 +46,7 @@ class NodeSettingsBuilder {
 
  private:
   static void add(std::string& list, const std::string& part) { list += (list.empty() ? "" : ",") + part; }
-  [[nodiscard]] bool is_configured(std::string_view name) const { return all_.origin(name) == ConfigSource::static_broker; }
+  [[nodiscard]] bool is_configured(std::string_view name) const { return all_.source(name) == ConfigSource::static_broker; }
 
   // This node's port, given the port of the first node.
   uint16_t next(uint16_t port) {
@@ -78,7 +78,7 @@ size_t node_number(std::string_view folder) {
 
 Result<std::vector<SettingValues>, SettingError> divide_settings(const SettingValues& all, size_t node_count) {
   for (const std::string_view name : kPerNodeSettings) {
-    if (all.origin(name) != ConfigSource::static_broker) continue;
+    if (all.source(name) != ConfigSource::static_broker) continue;
     return Failure(SettingError{ErrorCode::bad_setting,
                                 std::string(name) + ": is for a node that has a process to itself; expects no value, " +
                                     "because nodes that share one are numbered from 1 and know each other"});

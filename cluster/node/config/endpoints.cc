@@ -51,7 +51,7 @@ std::vector<Endpoint> endpoints(const SettingValues& node, bool of_controller) {
   std::vector<Endpoint> endpoints;
   if (!has_role(node, of_controller ? "controller" : "broker")) return endpoints;
   const bool is_default =
-      node.profile() == SettingProfile::node && node.origin(settings::kListeners.name) == ConfigSource::default_config;
+      node.profile() == SettingProfile::node && node.source(settings::kListeners.name) == ConfigSource::default_config;
   SettingList list = node.get(settings::kListeners);
   while (const auto part = list.next()) {
     const ParsedListener listener = read(*part);
@@ -109,7 +109,7 @@ std::optional<std::string> find_foreign_voter(const SettingValues& node) {
 
 BrokerId configured_node_id(const SettingValues& node) {
   const bool is_chosen =
-      node.origin(settings::kNodeId.name) != ConfigSource::default_config || node.get(settings::kBrokerId) != -1;
+      node.source(settings::kNodeId.name) != ConfigSource::default_config || node.get(settings::kBrokerId) != -1;
   return is_chosen ? BrokerId(static_cast<int32_t>(node.get(settings::kNodeId))) : kNoBroker;
 }
 

@@ -60,7 +60,7 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
     auto socket = listen_with_port_fallback(endpoint, socket_options(node), sink);
     if (!socket.ok()) {
       StartError error = cannot_listen("listener " + endpoint.name, socket.error());
-      const bool is_default = node.origin(settings::kListeners.name) == ConfigSource::default_config;
+      const bool is_default = node.source(settings::kListeners.name) == ConfigSource::default_config;
       if (is_default && error.code == ErrorCode::address_in_use) {
         error.text += ". If a node runs there, this one can join it: ottla node --join localhost:9093";
       }

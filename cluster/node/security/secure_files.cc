@@ -24,7 +24,7 @@ constexpr Duration kRenewalThreshold = Duration::from_s(int64_t{kServerCertifica
 constexpr uint16_t kDefaultPort = 9092;
 
 bool is_chosen(const SettingValues& node, std::string_view name) {
-  return node.origin(name) != ConfigSource::default_config;
+  return node.source(name) != ConfigSource::default_config;
 }
 
 Result<void, std::string> set_default(SettingValues& node, std::string_view name, const std::string& value) {
@@ -56,7 +56,7 @@ Result<void, std::string> set_listeners(SettingValues& node, const SecretsDirect
 bool is_unused(const std::string& directory) {
   std::error_code error;
   for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
-    if (!is_allowed_in_unformatted_directory(at->path().filename().native())) return false;
+    if (!is_allowed_before_format(at->path().filename().native())) return false;
   }
   return !error;
 }

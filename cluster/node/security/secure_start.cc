@@ -32,7 +32,7 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
   StartupSecurity start;
   const bool joins = node_count == 1 && !join_addresses(node).empty();
   const bool is_invited = joins && (!source.token.empty() || !source.token_file.empty());
-  if (joins && node.origin(settings::kLogDirs.name) == ConfigSource::default_config) {
+  if (joins && node.source(settings::kLogDirs.name) == ConfigSource::default_config) {
     OTTLA_TRY(start.directory, choose_directory(node, is_invited));
     if (start.directory.disk == nullptr && node.get(settings::kSecure)) return config_error(kHowToJoin);
     if (start.directory.disk == nullptr) return start;

@@ -49,7 +49,7 @@ Response::Coordinator find(const Services& services, const RequestContext& conte
     result.error_code = static_cast<int16_t>(error);
     const bool uses_default_message =
         error == ErrorCode::coordinator_not_available || error == ErrorCode::invalid_request;
-    result.error_message = uses_default_message ? kNone : error_info(error).meaning;
+    result.error_message = uses_default_message ? kNone : error_info(error).description;
     return result;
   };
   const bool known =

@@ -47,7 +47,7 @@ class ConfigDescriber {
     result.resource_name = resource.resource_name;
     result.error_message = wire::null;
     const ErrorCode error = authorize(resource);
-    if (error != ErrorCode::none) return refuse(result, error, error_info(error).meaning);
+    if (error != ErrorCode::none) return refuse(result, error, error_info(error).description);
     switch (resource.resource_type) {
       case kTopic: return describe_topic(resource, result);
       case kBroker: return describe_broker(resource, result);
@@ -194,8 +194,8 @@ class ConfigDescriber {
     config.config_type = static_cast<int8_t>(setting.type);
     config.documentation = wire::null;
     if (request_.include_documentation) {
-      config.documentation = setting.support_reason.empty() ? wire::String(setting.meaning)
-                                                            : join(setting.meaning, " Here: ", setting.support_reason);
+      config.documentation = setting.support_reason.empty() ? wire::String(setting.description)
+                                                            : join(setting.description, " Here: ", setting.support_reason);
     }
   }
 

@@ -68,7 +68,7 @@ void GroupConsumer::check_topics() {
   for (const std::string& topic : member_.topics()) {
     const ErrorCode error = metadata_->refusal(topic);
     if (error != ErrorCode::none)
-      return fail(error, "cannot read topic " + topic + ": " + std::string(error_info(error).meaning));
+      return fail(error, "cannot read topic " + topic + ": " + std::string(error_info(error).description));
   }
 }
 
@@ -91,7 +91,7 @@ bool GroupConsumer::poll(Taken& taken) {
   if (is_closing_) return false;
   resume_requests();
   if (member_.refusal() != ErrorCode::none) {
-    fail(member_.refusal(), "rejects this member: " + std::string(error_info(member_.refusal()).meaning));
+    fail(member_.refusal(), "rejects this member: " + std::string(error_info(member_.refusal()).description));
     return false;
   }
   if (member_state_ == MemberState::committing_before_leave) member_state_ = MemberState::joined;
@@ -306,7 +306,7 @@ void GroupConsumer::committed(const MemberOffsets& offsets, ErrorCode error) {
       if (at != partitions_.end()) at->second.committed = std::max(at->second.committed, offset);
     }
   } else if (in_flight_commits_.empty() && !is_retriable(error) && !is_membership_error(error)) {
-    fail(error, "cannot commit its offsets: " + std::string(error_info(error).meaning));
+    fail(error, "cannot commit its offsets: " + std::string(error_info(error).description));
   }
   for (auto& [partition, state] : partitions_) {
     if (!state.must_commit_start || state.step != Step::fetching) continue;
@@ -404,7 +404,7 @@ void GroupConsumer::fetch_committed_offsets() {
       const auto committed = offsets.find(partition);
       if (error != ErrorCode::none) {
         state->step = Step::initializing;
-        fail(error, "cannot look up its offsets: " + std::string(error_info(error).meaning));
+        fail(error, "cannot look up its offsets: " + std::string(error_info(error).description));
       } else if (committed == offsets.end()) {
         reset(partition, *state);
       } else {
@@ -454,7 +454,7 @@ void GroupConsumer::list_offset(const TopicPartition& partition, TopicPartitionS
     if (outcome.error == ErrorCode::none) return found(*still, outcome.offset);
     still->step = Step::initializing;
     fail(outcome.error,
-         "cannot look up an offset of " + partition.text() + ": " + std::string(error_info(outcome.error).meaning));
+         "cannot look up an offset of " + partition.text() + ": " + std::string(error_info(outcome.error).description));
   };
   admin_.list_offset(partition, at, kLookupTimeout, on_response, true);
 }

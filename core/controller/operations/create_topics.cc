@@ -274,7 +274,7 @@ class Creation {
       config.is_sensitive = rows[index]->is_sensitive();
       if (description.value && !config.is_sensitive) config.value = operation_.text(*description.value);
       config.read_only = description.read_only;
-      config.config_source = static_cast<int8_t>(description.origin);
+      config.config_source = static_cast<int8_t>(description.source);
     }
     return configs;
   }

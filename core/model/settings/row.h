@@ -140,8 +140,8 @@ struct Row : Setting {
 constexpr uint8_t bit(SettingScope scope) { return static_cast<uint8_t>(1U << static_cast<unsigned>(scope)); }
 
 constexpr Row row(uint8_t scopes, std::string_view name, SettingType type, SettingDefault value,
-                  std::string_view meaning) {
-  Row made{{name, scopes, type, value, value, value, meaning, {}}};
+                  std::string_view description) {
+  Row made{{name, scopes, type, value, value, value, description, {}}};
   // The range of an int or a short is a bound like any other.
   if (type == SettingType::int32) made = made.between(INT32_MIN, INT32_MAX);
   if (type == SettingType::int16) made = made.between(INT16_MIN, INT16_MAX);
@@ -149,58 +149,58 @@ constexpr Row row(uint8_t scopes, std::string_view name, SettingType type, Setti
 }
 
 // The first word of a row: its scopes. Settings of topics, groups and other resources can change at any time.
-constexpr Row node(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return row(bit(SettingScope::node), name, type, value, meaning);
+constexpr Row node(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return row(bit(SettingScope::node), name, type, value, description);
 }
-constexpr Row topic(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return row(bit(SettingScope::topic), name, type, value, meaning).changed_by(SettingMutability::per_resource);
+constexpr Row topic(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return row(bit(SettingScope::topic), name, type, value, description).changed_by(SettingMutability::per_resource);
 }
-constexpr Row group(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return row(bit(SettingScope::group), name, type, value, meaning).changed_by(SettingMutability::per_resource);
+constexpr Row group(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return row(bit(SettingScope::group), name, type, value, description).changed_by(SettingMutability::per_resource);
 }
-constexpr Row client_metrics(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return row(bit(SettingScope::client_metrics), name, type, value, meaning)
+constexpr Row client_metrics(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return row(bit(SettingScope::client_metrics), name, type, value, description)
       .changed_by(SettingMutability::per_resource)
       .no_effect(kNoTelemetry);
 }
-constexpr Row quota(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return row(bit(SettingScope::quota), name, type, value, meaning)
+constexpr Row quota(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return row(bit(SettingScope::quota), name, type, value, description)
       .changed_by(SettingMutability::per_resource)
       .not_yet(kNoQuotas);
 }
 // Clients. Those settings that our client reads are marked as built().
 constexpr Row client_row(uint8_t scopes, std::string_view name, SettingType type, SettingDefault value,
-                         std::string_view meaning) {
-  return row(scopes, name, type, value, meaning).not_yet(kNoClient);
+                         std::string_view description) {
+  return row(scopes, name, type, value, description).not_yet(kNoClient);
 }
-constexpr Row producer(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return client_row(bit(SettingScope::producer), name, type, value, meaning);
+constexpr Row producer(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return client_row(bit(SettingScope::producer), name, type, value, description);
 }
-constexpr Row consumer(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return client_row(bit(SettingScope::consumer), name, type, value, meaning);
+constexpr Row consumer(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return client_row(bit(SettingScope::consumer), name, type, value, description);
 }
-constexpr Row admin(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return client_row(bit(SettingScope::admin), name, type, value, meaning);
+constexpr Row admin(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return client_row(bit(SettingScope::admin), name, type, value, description);
 }
 constexpr Row producer_and_consumer(std::string_view name, SettingType type, SettingDefault value,
-                                    std::string_view meaning) {
-  return client_row(bit(SettingScope::producer) | bit(SettingScope::consumer), name, type, value, meaning);
+                                    std::string_view description) {
+  return client_row(bit(SettingScope::producer) | bit(SettingScope::consumer), name, type, value, description);
 }
 constexpr Row producer_and_admin(std::string_view name, SettingType type, SettingDefault value,
-                                 std::string_view meaning) {
-  return client_row(bit(SettingScope::producer) | bit(SettingScope::admin), name, type, value, meaning);
+                                 std::string_view description) {
+  return client_row(bit(SettingScope::producer) | bit(SettingScope::admin), name, type, value, description);
 }
 constexpr Row consumer_and_admin(std::string_view name, SettingType type, SettingDefault value,
-                                 std::string_view meaning) {
-  return client_row(bit(SettingScope::consumer) | bit(SettingScope::admin), name, type, value, meaning);
+                                 std::string_view description) {
+  return client_row(bit(SettingScope::consumer) | bit(SettingScope::admin), name, type, value, description);
 }
 inline constexpr uint8_t kClients =
     bit(SettingScope::producer) | bit(SettingScope::consumer) | bit(SettingScope::admin);
-constexpr Row clients(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return client_row(kClients, name, type, value, meaning);
+constexpr Row clients(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return client_row(kClients, name, type, value, description);
 }
-constexpr Row everywhere(std::string_view name, SettingType type, SettingDefault value, std::string_view meaning) {
-  return row(kClients | bit(SettingScope::node), name, type, value, meaning);
+constexpr Row everywhere(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+  return row(kClients | bit(SettingScope::node), name, type, value, description);
 }
 
 inline constexpr SettingDefault kRequired = SettingDefault::must_be_set();

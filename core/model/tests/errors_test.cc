@@ -94,8 +94,8 @@ TEST(Errors, are_found_by_either_spelling) {
 TEST(Errors, each_error_has_its_own_sentence) {
   std::set<std::string_view> meanings;
   for (const ErrorInfo& error : errors()) {
-    EXPECT_TRUE(error.meaning.ends_with('.')) << error.name;
-    EXPECT_TRUE(meanings.insert(error.meaning).second) << error.name;
+    EXPECT_TRUE(error.description.ends_with('.')) << error.name;
+    EXPECT_TRUE(meanings.insert(error.description).second) << error.name;
   }
 }
 

@@ -45,8 +45,8 @@ std::string sentence(std::string_view text) {
   return result.ends_with('.') ? result : result + ".";
 }
 
-std::string meaning(const Setting& setting) {
-  std::string text = sentence(setting.meaning);
+std::string description(const Setting& setting) {
+  std::string text = sentence(setting.description);
   if (!setting.fallbacks.empty()) {
     std::string names = "`";
     for (const char c : setting.fallbacks) names += c == ' ' ? "`, `" : std::string(1, c);
@@ -128,7 +128,7 @@ react:
 )";
   for (const ErrorInfo& error : errors()) {
     page += "| " + std::to_string(static_cast<int>(error.code)) + " | `" + std::string(error.name) + "` | " +
-            std::string(error_class_name(error.error_class)) + " | " + std::string(error.meaning) + " |\n";
+            std::string(error_class_name(error.error_class)) + " | " + std::string(error.description) + " |\n";
   }
   return page;
 }
@@ -162,7 +162,7 @@ when a setting can change: by a restart (read-only), while the node runs, for on
       page += "| `" + std::string(setting->name) + "` | " + std::string(type_name(setting->type)) + " | " +
               defaults(*setting) + " | " + bounds(*setting) + " | " +
               std::string(mutability_name(setting->mutability)) + " | " + support(*setting) + " | " +
-              meaning(*setting) + " |\n";
+              description(*setting) + " |\n";
     }
   }
   return page;

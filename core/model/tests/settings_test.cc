@@ -108,7 +108,7 @@ TEST(Settings, rows_give_reasons_for_other_defaults_and_missing_support) {
     EXPECT_EQ(differs, !setting.default_reason.empty()) << setting.name;
     EXPECT_EQ(setting.support != SettingSupport::supported, !setting.support_reason.empty()) << setting.name;
     EXPECT_EQ(setting.allowed.empty(), setting.allowed_reason.empty()) << setting.name;
-    EXPECT_TRUE(setting.meaning.ends_with('.')) << setting.name;
+    EXPECT_TRUE(setting.description.ends_with('.')) << setting.name;
     EXPECT_FALSE(setting.in(SettingScope::topic) && setting.mutability != SettingMutability::per_resource)
         << setting.name;
   }
