@@ -12,7 +12,7 @@ namespace ottla {
 
 namespace {
 
-constexpr int16_t kVotersInTheLog = 1;  // kraft.version
+constexpr int16_t kDynamicVotersVersion = 1;  // kraft.version
 
 template <wire::WireMessage M>
 void append_control(ControlRecordType type, const M& record, wire::Version version, Timestamp now,
@@ -41,7 +41,7 @@ void append_voters_record(const QuorumMembers& members, Timestamp now, BatchBuil
     wire::VotersRecord::Voter& one = voters[count++];
     one.voter_id = voter.id.value();
     one.voter_directory_id = voter.directory;
-    one.k_raft_version_feature = {.min_supported_version = 0, .max_supported_version = kVotersInTheLog};
+    one.k_raft_version_feature = {.min_supported_version = 0, .max_supported_version = kDynamicVotersVersion};
   }
   wire::VotersRecord record;
   record.voters = std::span(voters).first(count);
@@ -52,7 +52,7 @@ void append_voters_record(const QuorumMembers& members, Timestamp now, BatchBuil
 
 void append_voters(const QuorumMembers& members, Timestamp now, BatchBuilder& builder) {
   wire::KRaftVersionRecord quorum_version;
-  quorum_version.k_raft_version = kVotersInTheLog;
+  quorum_version.k_raft_version = kDynamicVotersVersion;
   append_control(ControlRecordType::kraft_version, quorum_version, 0, now, builder);
   append_voters_record(members, now, builder);
 }
@@ -70,7 +70,7 @@ BatchOptions control_batch(Offset base, LeaderEpoch epoch) {
 
 }  // namespace
 
-Bytes epoch_start_batch(const NewEpoch& start, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder) {
+Bytes epoch_start_batch(const EpochStart& start, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder) {
   BytesBuffer out;
   builder.start(control_batch(Offset(0), epoch), out);
   ChangeVoters all;

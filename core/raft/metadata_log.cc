@@ -25,7 +25,7 @@ std::optional<Offset> next_offset_after(BytesView batches) {
 MetadataLog::MetadataLog(const QuorumOptions& options, LogDirectory& directory, Jobs& jobs, LogSink& sink)
     : partition_{std::string(kMetadataTopic), PartitionIndex(0)},
       directory_(directory),
-      snapshots_({.size_between = options.snapshot_after, .interval = options.snapshot_interval}, directory.disk,
+      snapshots_({.bytes_between_snapshots = options.snapshot_after, .interval = options.snapshot_interval}, directory.disk,
                  partition_.text(), jobs, sink) {}
 
 // The leader may still send batches while the directory stops.
@@ -80,9 +80,9 @@ void MetadataLog::truncate_to(Offset offset) {
 // that the log ends below the snapshot.
 bool MetadataLog::install(SnapshotStore& stored) {
   const Offset snapshot_end = stored.id().end;
-  snapshots_.note_stored(stored.id());
+  snapshots_.on_stored(stored.id());
   if (ready() == nullptr || !log_->restart_at(snapshot_end).ok()) return false;
-  snapshots_.take_received(stored);
+  snapshots_.on_received(stored);
   history_.begin(snapshot_end, stored.members());
   advance_high_watermark(std::max(high_watermark_, snapshot_end));
   is_truncating_ = true;

@@ -84,7 +84,7 @@ void Quorum::campaign() {
   if (context_.log.ready() == nullptr) return;
   const raft::ElectionState& election = context_.election;
   const LeaderEpoch last = std::max(election.latest_epoch(), LeaderEpoch(0));
-  if (election.vote().epoch.value() >= INT32_MAX - raft::kEpochJump - 1 || last.value() == INT32_MAX) {
+  if (election.vote().epoch.value() >= INT32_MAX - raft::kEpochSkip - 1 || last.value() == INT32_MAX) {
     return context_.fail("the epochs are used up");
   }
   const bool is_retry = !election.is_vote_durable() && election.vote() == raft::Vote{last, context_.self};
@@ -268,7 +268,7 @@ void Quorum::on_started() {
   context_.election_timer.expire_soon(context_.now);
   bootstrap_.start();
   if (!voters().empty()) find_leader();  // also shows a node in an election that this one is up
-  context_.log.snapshots().plan_next(context_.now);
+  context_.log.snapshots().schedule_next(context_.now);
 }
 
 void Quorum::finish_truncation() {
@@ -286,7 +286,7 @@ void Quorum::poll_election() {
   if (context_.now < context_.election_timer.deadline()) return;
   if (context_.log.is_truncating() || context_.log.ready() == nullptr) return;
   forget_leader();
-  if (may_campaign(context_.persistent_state(), voters())) {
+  if (can_start_election(context_.persistent_state(), voters())) {
     return start_round(transition_to<raft::Prospective>(context_));
   }
   // A leader contacts the voters. Observers have to contact it.
@@ -412,7 +412,7 @@ void Quorum::on_message(BrokerId from, const VoteResponse& response) {
 
 void Quorum::on_message(BrokerId from, const TimeoutNow& request) {
   if (as_follower_of(from, request.epoch) == nullptr || context_.log.is_truncating()) return;
-  if (!may_campaign(context_.persistent_state(), voters())) return;
+  if (!can_start_election(context_.persistent_state(), voters())) return;
   forget_leader();  // nobody leads the next epoch yet
   campaign();
 }

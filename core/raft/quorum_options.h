@@ -24,7 +24,7 @@ struct QuorumOptions {
   Duration snapshot_interval = Duration::from_s(3600);  // metadata.log.max.snapshot.interval.ms; 0: none
   bool may_vote = true;                                 // from process.roles
   size_t append_size_max = 256 * limits::kKiB;          // of the batches in one message, unless one batch is larger
-  size_t voters_wanted = 3;  // up to this count, the leader promotes observers as soon as they have caught up
+  size_t target_voter_count = 3;  // up to this count, the leader promotes observers as soon as they have caught up
   // A follower waits this long for its leader, and a leader for a majority.
   Duration election_timeout = Duration::from_ms(1500);
 };
@@ -34,7 +34,7 @@ namespace raft {
 inline constexpr Duration kRetryDelay = Duration::from_s(1);         // after an error of the disk
 inline constexpr Duration kRequestTimeout = Duration::from_ms(200);  // then the request is sent again
 inline constexpr int kHeartbeatsPerTimeout = 5;                      // in one election timeout
-inline constexpr int32_t kEpochJump = 1000;                          // skipped when quorum-state is damaged
+inline constexpr int32_t kEpochSkip = 1000;                          // skipped when quorum-state is damaged
 
 }  // namespace raft
 }  // namespace ottla

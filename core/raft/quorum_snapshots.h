@@ -21,31 +21,31 @@ class QuorumSnapshots {
  public:
   using Snapshot = ReplicatedLog::Snapshot;
   struct Options {
-    int64_t size_between = 0;  // a snapshot is due after so many bytes of records
+    int64_t bytes_between_snapshots = 0;  // a snapshot is due after so many bytes of records
     Duration interval;         // or after this time, if there was any record; 0: only by size
   };
 
-  // The references outlive this. `folder` is the log's.
-  QuorumSnapshots(const Options& options, Disk& disk, std::string folder, Jobs& jobs, LogSink& sink)
-      : options_(options), disk_(disk), folder_(std::move(folder)), jobs_(jobs), sink_(sink) {}
+  // The references outlive this. `directory` is the log's.
+  QuorumSnapshots(const Options& options, Disk& disk, std::string directory, Jobs& jobs, LogSink& sink)
+      : options_(options), disk_(disk), directory_(std::move(directory)), jobs_(jobs), sink_(sink) {}
 
   // Takes what a start has found on disk.
-  void take_found(QuorumFilesRead& files);
+  void load_found_files(QuorumFilesRead& files);
   // The newest snapshot that the start has found; it covers the log below its end.
   [[nodiscard]] const std::optional<SnapshotId>& found() const { return found_; }
   [[nodiscard]] Offset covered_end() const { return found_ ? found_->end : Offset(0); }
   std::optional<Snapshot> take_found_snapshot() { return std::exchange(found_snapshot_, std::nullopt); }
 
   // A snapshot from another node is on the disk, and those before it are not any more.
-  void note_stored(const SnapshotId& received) { kept_.assign(1, received); }
+  void on_stored(const SnapshotId& received) { retained_.assign(1, received); }
   // The log restarts at the end of that snapshot.
-  void take_received(SnapshotStore& received);
-  [[nodiscard]] const std::vector<SnapshotId>& kept() const { return kept_; }
+  void on_received(SnapshotStore& received);
+  [[nodiscard]] const std::vector<SnapshotId>& retained() const { return retained_; }
 
   // Records were appended or read. Each record counts once.
   void count(Offset from, Offset end, size_t size);
   // Begins a new interval.
-  void plan_next(Instant now);
+  void schedule_next(Instant now);
   [[nodiscard]] bool is_due(Instant now) const;
   [[nodiscard]] Instant next_deadline(Instant now) const;
 
@@ -61,11 +61,11 @@ class QuorumSnapshots {
 
   const Options options_;
   Disk& disk_;
-  const std::string folder_;
+  const std::string directory_;
   Jobs& jobs_;
   LogSink& sink_;
 
-  std::vector<SnapshotId> kept_;  // ordered by end
+  std::vector<SnapshotId> retained_;  // ordered by end
   std::optional<Snapshot> found_snapshot_;
   std::optional<SnapshotId> found_;
   std::optional<JobId> job_;

@@ -45,7 +45,7 @@ bool has_majority(const VoterSet& voters, std::span<const Voter> those) {
   return static_cast<size_t>(count) > voters.count() / 2;
 }
 
-bool may_campaign(const PersistentState& me, const VoterSet& voters) {
+bool can_start_election(const PersistentState& me, const VoterSet& voters) {
   return me.log.end > Offset(0) && is_voter(voters, me.self);
 }
 

@@ -62,7 +62,7 @@ struct Candidacy {
 bool is_voter(const VoterSet& voters, const Voter& node);
 bool has_majority(const VoterSet& voters, std::span<const Voter> those);
 // A node may stand for election when its own log names it as a voter.
-bool may_campaign(const PersistentState& me, const VoterSet& voters);
+bool can_start_election(const PersistentState& me, const VoterSet& voters);
 // The response to a pre-vote: whether the node would vote for the candidate in a new epoch.
 bool grants_pre_vote(const PersistentState& me, const Candidacy& candidacy);
 // The response to a vote request. The vote must be on the disk before it is sent.

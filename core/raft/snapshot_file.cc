@@ -127,7 +127,7 @@ Job::Step QuorumFilesRead::step() { return has_listed_ ? read_newest() : list_fi
 
 Job::Step QuorumFilesRead::list_files() {
   has_listed_ = true;
-  const auto bytes = read_whole_file(disk_, folder_ + "/" + std::string(kQuorumStateFile), limits::kQuorumStateSizeMax);
+  const auto bytes = read_whole_file(disk_, directory_ + "/" + std::string(kQuorumStateFile), limits::kQuorumStateSizeMax);
   if (bytes.ok()) {
     auto state = decode_quorum_state(*bytes);
     state_damaged_ = !state.ok();
@@ -138,7 +138,7 @@ Job::Step QuorumFilesRead::list_files() {
     error_ = bytes.error();
     return Step::done;
   }
-  const auto entries = disk_.list(folder_);
+  const auto entries = disk_.list(directory_);
   if (!entries.ok()) {
     error_ = entries.error();
     return Step::done;
@@ -155,7 +155,7 @@ Job::Step QuorumFilesRead::list_files() {
 Job::Step QuorumFilesRead::read_newest() {
   const SnapshotId id = unread_.back();
   unread_.pop_back();
-  const auto bytes = read_whole_file(disk_, folder_ + "/" + snapshot_file_name(id), limits::kSnapshotSizeMax);
+  const auto bytes = read_whole_file(disk_, directory_ + "/" + snapshot_file_name(id), limits::kSnapshotSizeMax);
   if (!bytes.ok() && bytes.error() != IoError::too_large && bytes.error() != IoError::short_read) {
     error_ = bytes.error();
     return Step::done;
@@ -169,21 +169,21 @@ Job::Step QuorumFilesRead::read_newest() {
   }
   members_ = members;
   snapshot_ = ReplicatedLog::Snapshot{.end = id.end, .epoch = id.epoch, .last_timestamp = {}, .batches = *batches};
-  good_ = std::exchange(unread_, {});
-  good_.push_back(id);
+  valid_ = std::exchange(unread_, {});
+  valid_.push_back(id);
   return Step::done;
 }
 
 Job::Step VoteSave::step() {
-  if (std::exchange(folder_is_new_, false)) {
-    const auto synced = disk_.sync_directory(parent_path(folder_));
+  if (std::exchange(is_directory_new_, false)) {
+    const auto synced = disk_.sync_directory(parent_path(directory_));
     if (synced.ok()) return Step::more;
     error_ = synced.error();
     return Step::done;
   }
   BytesBuffer bytes;
   encode_quorum_state(state_, bytes);
-  const auto written = replace_file(disk_, folder_ + "/" + std::string(kQuorumStateFile), bytes.view());
+  const auto written = replace_file(disk_, directory_ + "/" + std::string(kQuorumStateFile), bytes.view());
   if (!written.ok()) error_ = written.error();
   return Step::done;
 }
@@ -192,17 +192,17 @@ Job::Step SnapshotSave::step() {
   if (!saved_) {
     BytesBuffer bytes;
     encode_snapshot(snapshot_, members_, now_, bytes);
-    const auto written = replace_file(disk_, folder_ + "/" + snapshot_file_name(id()), bytes.view());
+    const auto written = replace_file(disk_, directory_ + "/" + snapshot_file_name(id()), bytes.view());
     if (!written.ok()) {
       error_ = written.error();
       // Half a snapshot would only take space on a disk that may be full.
-      (void)disk_.unlink(folder_ + "/" + snapshot_file_name(id()) + std::string(kReplacementSuffix)).ok();
+      (void)disk_.unlink(directory_ + "/" + snapshot_file_name(id()) + std::string(kReplacementSuffix)).ok();
       return Step::done;
     }
     saved_ = true;
   } else if (unlinked_ < obsolete_.size()) {
     // If one cannot be deleted, the next start finds it, and a later snapshot deletes it.
-    (void)disk_.unlink(folder_ + "/" + snapshot_file_name(obsolete_[unlinked_++])).ok();
+    (void)disk_.unlink(directory_ + "/" + snapshot_file_name(obsolete_[unlinked_++])).ok();
   }
   return unlinked_ == obsolete_.size() ? Step::done : Step::more;
 }
@@ -214,7 +214,7 @@ Job::Step SnapshotChunkRead::step() {
 
 IoResult<> SnapshotChunkRead::read() {
   constexpr int64_t kChunkSizeMax = 256 * static_cast<int64_t>(limits::kKiB);
-  OTTLA_TRY(const FilePtr file, disk_.open(folder_ + "/" + snapshot_file_name(id_), Access::read));
+  OTTLA_TRY(const FilePtr file, disk_.open(directory_ + "/" + snapshot_file_name(id_), Access::read));
   OTTLA_TRY(size_, file->size());
   if (position_ < 0 || position_ >= size_) return Failure(IoError(IoError::short_read, IoOperation::read));
   BytesBuffer bytes;
@@ -230,14 +230,14 @@ Job::Step SnapshotStore::step() {
   is_damaged_ = !batches.ok();
   if (is_damaged_) return Step::done;
   snapshot_ = {.end = id_.end, .epoch = id_.epoch, .last_timestamp = {}, .batches = *batches};
-  const auto written = replace_file(disk_, folder_ + "/" + snapshot_file_name(id_), bytes_);
+  const auto written = replace_file(disk_, directory_ + "/" + snapshot_file_name(id_), bytes_);
   if (!written.ok()) {
     error_ = written.error();
     return Step::done;
   }
   // If one cannot be deleted, the next start finds it, and a later snapshot deletes it.
   for (const SnapshotId& old : obsolete_) {
-    if (old != id_) (void)disk_.unlink(folder_ + "/" + snapshot_file_name(old)).ok();
+    if (old != id_) (void)disk_.unlink(directory_ + "/" + snapshot_file_name(old)).ok();
   }
   return Step::done;
 }

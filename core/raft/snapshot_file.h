@@ -42,7 +42,7 @@ class QuorumFilesRead final : public Job {
  public:
   static constexpr std::string_view kName = "read quorum files";
 
-  QuorumFilesRead(Disk& disk, std::string folder) : disk_(disk), folder_(std::move(folder)) {}
+  QuorumFilesRead(Disk& disk, std::string directory) : disk_(disk), directory_(std::move(directory)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -50,7 +50,7 @@ class QuorumFilesRead final : public Job {
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<QuorumState>& state() const { return state_; }
   [[nodiscard]] bool state_damaged() const { return state_damaged_; }
-  [[nodiscard]] const std::vector<SnapshotId>& good() const { return good_; }  // ordered by end
+  [[nodiscard]] const std::vector<SnapshotId>& valid() const { return valid_; }  // ordered by end
   [[nodiscard]] const std::vector<SnapshotId>& damaged() const { return damaged_; }
   [[nodiscard]] const QuorumMembers& members() const { return members_; }  // those of the newest good snapshot
   // The newest good snapshot.
@@ -61,13 +61,13 @@ class QuorumFilesRead final : public Job {
   Step read_newest();
 
   Disk& disk_;
-  std::string folder_;
+  std::string directory_;
   bool has_listed_ = false;
   std::vector<SnapshotId> unread_;  // ordered by end
   std::optional<IoError> error_;
   std::optional<QuorumState> state_;
   bool state_damaged_ = false;
-  std::vector<SnapshotId> good_;
+  std::vector<SnapshotId> valid_;
   std::vector<SnapshotId> damaged_;
   QuorumMembers members_;
   std::optional<ReplicatedLog::Snapshot> snapshot_;
@@ -78,8 +78,8 @@ class VoteSave final : public Job {
  public:
   static constexpr std::string_view kName = "save vote";
 
-  VoteSave(Disk& disk, std::string folder, bool directory_is_new, QuorumState state)
-      : disk_(disk), folder_(std::move(folder)), folder_is_new_(directory_is_new), state_(std::move(state)) {}
+  VoteSave(Disk& disk, std::string directory, bool directory_is_new, QuorumState state)
+      : disk_(disk), directory_(std::move(directory)), is_directory_new_(directory_is_new), state_(std::move(state)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -87,8 +87,8 @@ class VoteSave final : public Job {
 
  private:
   Disk& disk_;
-  std::string folder_;
-  bool folder_is_new_;
+  std::string directory_;
+  bool is_directory_new_;
   QuorumState state_;
   std::optional<IoError> error_;
 };
@@ -98,8 +98,8 @@ class SnapshotChunkRead final : public Job {
  public:
   static constexpr std::string_view kName = "read snapshot chunk";
 
-  SnapshotChunkRead(Disk& disk, std::string folder, const SnapshotId& id, int64_t position)
-      : disk_(disk), folder_(std::move(folder)), id_(id), position_(position) {}
+  SnapshotChunkRead(Disk& disk, std::string directory, const SnapshotId& id, int64_t position)
+      : disk_(disk), directory_(std::move(directory)), id_(id), position_(position) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -113,7 +113,7 @@ class SnapshotChunkRead final : public Job {
   IoResult<> read();
 
   Disk& disk_;
-  std::string folder_;
+  std::string directory_;
   SnapshotId id_;
   int64_t position_;
   int64_t size_ = 0;
@@ -126,8 +126,8 @@ class SnapshotStore final : public Job {
  public:
   static constexpr std::string_view kName = "store snapshot";
 
-  SnapshotStore(Disk& disk, std::string folder, const SnapshotId& id, Bytes bytes, std::vector<SnapshotId> obsolete)
-      : disk_(disk), folder_(std::move(folder)), id_(id), bytes_(std::move(bytes)), obsolete_(std::move(obsolete)) {}
+  SnapshotStore(Disk& disk, std::string directory, const SnapshotId& id, Bytes bytes, std::vector<SnapshotId> obsolete)
+      : disk_(disk), directory_(std::move(directory)), id_(id), bytes_(std::move(bytes)), obsolete_(std::move(obsolete)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -139,7 +139,7 @@ class SnapshotStore final : public Job {
 
  private:
   Disk& disk_;
-  std::string folder_;
+  std::string directory_;
   SnapshotId id_;
   Bytes bytes_;
   std::vector<SnapshotId> obsolete_;
@@ -154,10 +154,10 @@ class SnapshotSave final : public Job {
  public:
   static constexpr std::string_view kName = "save snapshot";
 
-  SnapshotSave(Disk& disk, std::string folder, ReplicatedLog::Snapshot snapshot, const QuorumMembers& members,
+  SnapshotSave(Disk& disk, std::string directory, ReplicatedLog::Snapshot snapshot, const QuorumMembers& members,
                Timestamp now, std::vector<SnapshotId> obsolete)
       : disk_(disk),
-        folder_(std::move(folder)),
+        directory_(std::move(directory)),
         snapshot_(std::move(snapshot)),
         members_(members),
         now_(now),
@@ -172,7 +172,7 @@ class SnapshotSave final : public Job {
 
  private:
   Disk& disk_;
-  std::string folder_;
+  std::string directory_;
   ReplicatedLog::Snapshot snapshot_;
   QuorumMembers members_;
   Timestamp now_;

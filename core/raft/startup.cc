@@ -76,7 +76,7 @@ void Startup::on_files_read(QuorumFilesRead& job) {
   Log* log = context_.log.ready();
   if (log == nullptr) return context_.retry_later();
   QuorumSnapshots& snapshots = context_.log.snapshots();
-  snapshots.take_found(job);
+  snapshots.load_found_files(job);
   const Offset covered = snapshots.covered_end();
   if (log->log_start() > covered) {
     return context_.fail("the log starts at " + std::to_string(log->log_start().value()) +
@@ -117,8 +117,8 @@ void Startup::restore_vote(const QuorumFilesRead& job, const Log& log) {
   const std::optional<SnapshotId>& snapshot = context_.log.snapshots().found();
   if (snapshot.has_value() && snapshot->epoch > vote.epoch) vote = {.epoch = snapshot->epoch, .candidate = {}};
   // A damaged quorum-state may have had a later epoch than the log, if the node voted and then wrote nothing. It would
-  // take kEpochJump elections without a single write to get beyond the jump.
-  if (job.state_damaged()) vote.epoch = LeaderEpoch(vote.epoch.value() + kEpochJump);
+  // take kEpochSkip elections without a single write to get beyond the jump.
+  if (job.state_damaged()) vote.epoch = LeaderEpoch(vote.epoch.value() + kEpochSkip);
   context_.election.restore(vote);
 }
 

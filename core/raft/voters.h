@@ -58,11 +58,11 @@ class VoterSet {
     voters_[at] = voter;
   }
   void remove(BrokerId id) {
-    size_t kept = 0;
+    size_t retained = 0;
     for (size_t i = 0; i < count_; ++i) {
-      if (voters_[i].id != id) voters_[kept++] = voters_[i];
+      if (voters_[i].id != id) voters_[retained++] = voters_[i];
     }
-    while (count_ > kept) voters_[--count_] = {};
+    while (count_ > retained) voters_[--count_] = {};
   }
   [[nodiscard]] VoterSet with(const Voter& voter) const {
     VoterSet all = *this;

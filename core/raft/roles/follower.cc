@@ -46,7 +46,7 @@ void Follower::on_stream_response(const StreamResponse& response) {
   if (response.matches) {
     if (response.requested != position || response.stream <= stream_) return;
     stream_ = response.stream;
-    owes_response_ = true;
+    is_response_due_ = true;
     return;
   }
   if (response.snapshot.has_value()) {
@@ -97,7 +97,7 @@ void Follower::on_append_entries(const AppendEntriesRequest& request) {
   context_.log.history().truncate(log->log_end());
   context_.log.snapshots().count(request.start, log->log_end(), request.batches.size());
   leader_high_watermark_ = std::max(leader_high_watermark_, request.high_watermark);
-  owes_response_ = true;
+  is_response_due_ = true;
 }
 
 void Follower::poll() {
@@ -110,8 +110,8 @@ void Follower::poll() {
   const Offset end = context_.log.end();
   const Offset synced = context_.log.durable_end();
   OTTLA_ASSERT(synced <= end, synced, end);
-  if (!owes_response_ && end == reported_log_end_ && synced == reported_synced_end_) return;
-  owes_response_ = false;
+  if (!is_response_due_ && end == reported_log_end_ && synced == reported_synced_end_) return;
+  is_response_due_ = false;
   reported_log_end_ = end;
   reported_synced_end_ = synced;
   context_.send(leader_, AppendEntriesResponse{.epoch = epoch_,
@@ -150,7 +150,7 @@ void Follower::on_snapshot_chunk(const SnapshotChunk& chunk) {
   OTTLA_ASSERT(!context_.blocking_job.has_value());
   context_.blocking_job = context_.jobs.start(
       std::make_unique<SnapshotStore>(context_.directory.disk, context_.log.partition().text(), download_->id,
-                                      download_->bytes.freeze(), context_.log.snapshots().kept()));
+                                      download_->bytes.freeze(), context_.log.snapshots().retained()));
   download_.reset();
 }
 

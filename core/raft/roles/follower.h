@@ -58,7 +58,7 @@ class Follower {
   Instant request_at_;   // when it requests a stream again, if it has none
   Offset leader_high_watermark_;
   uint64_t leadership_check_ = 0;  // the newest that the leader has sent
-  bool owes_response_ = false;
+  bool is_response_due_ = false;
   Offset reported_log_end_;
   Offset reported_synced_end_;
   std::optional<SnapshotDownload> download_;  // ends with this role: another leader's file may differ in its bytes

@@ -32,7 +32,7 @@ void Leader::begin_epoch() {
   Log* log = context_.log.ready();
   if (log == nullptr) return;
   const bool bootstraps = context_.log.empty();
-  const NewEpoch start{.leader = context_.self,
+  const EpochStart start{.leader = context_.self,
                        .voters = bootstraps ? bootstrap_.initial_voters() : voters(),
                        .granted = bootstraps ? VoterSet{context_.self} : granted_,
                        .with_voters = bootstraps};
@@ -226,11 +226,11 @@ void Leader::on_stream_request(BrokerId from, const StreamRequest& request) {
   if (request.node.id != from || log == nullptr || !has_begun()) return;
 
   const EpochEnd epoch_end = log->epochs().end_of(request.log.epoch, log->log_end());
-  const std::vector<SnapshotId>& kept = context_.log.snapshots().kept();
-  const auto at_start = std::ranges::find(kept, log->log_start(), &SnapshotId::end);
-  const LeaderEpoch before_start = at_start == kept.end() ? kNoLeaderEpoch : at_start->epoch;
+  const std::vector<SnapshotId>& retained = context_.log.snapshots().retained();
+  const auto at_start = std::ranges::find(retained, log->log_start(), &SnapshotId::end);
+  const LeaderEpoch before_start = at_start == retained.end() ? kNoLeaderEpoch : at_start->epoch;
   std::optional<SnapshotId> snapshot;
-  if (needs_snapshot(request.log, log->log_start(), before_start) && !kept.empty()) snapshot = kept.back();
+  if (needs_snapshot(request.log, log->log_start(), before_start) && !retained.empty()) snapshot = retained.back();
   const bool matches = !snapshot.has_value() && log_matches(request.log, epoch_end);
 
   ReplicaState& replica = replica_of(request.node);
@@ -285,7 +285,7 @@ QuorumMembers Leader::planned_members(std::span<const Voter> promotable) const {
     next.voters = next_voters(current.voters, std::span(&node, 1), current.voters.count() + 1);
     if (next.voters != current.voters) return next;
   }
-  next.voters = next_voters(current.voters, promotable, context_.options.voters_wanted);
+  next.voters = next_voters(current.voters, promotable, context_.options.target_voter_count);
   if (next.voters.count() > current.voters.count()) next.replaced = {};  // others have taken their places
   for (const Voter& voter : current.voters) {
     if (next.voters.find(voter.id) == nullptr && !next.replaced.is_full()) next.replaced.put(voter);

@@ -56,7 +56,7 @@ void QuorumCluster::start(size_t node) {
   QuorumOptions options;
   options.self = machine.voter.id;
   options.directory = machine.voter.directory;
-  options.voters_wanted = std::max<size_t>(3, voters_);
+  options.target_voter_count = std::max<size_t>(3, voters_);
   options.segment_size_max = 2000;
   options.voters.emplace();
   // A node that bootstrapped alone is restarted as a joining node once others have joined, as an operator has to do it.
@@ -66,7 +66,7 @@ void QuorumCluster::start(size_t node) {
   machine.quorum = std::make_unique<Quorum>(options, *machine.directory, machine.jobs, machine.lines, now, wall());
   machine.consumer = std::make_unique<Consumer>(*machine.quorum);
   machine.quorum->observe(machine.consumer.get());
-  machine.noted_end = Offset(0);
+  machine.checked_end = Offset(0);
   machine.needs_turn = true;
   add_trace(node, "starts");
 }
@@ -204,10 +204,10 @@ void QuorumCluster::run_node(size_t node) {
     in_flight.push_back({.arrives = in_flight.empty() ? arrives : std::max(arrives, in_flight.back().arrives),
                          .message = std::move(sent.message)});
   }
-  note(node);
+  record_observed(node);
 }
 
-void QuorumCluster::note(size_t node) {
+void QuorumCluster::record_observed(size_t node) {
   Machine& machine = *machines_[node];
   const std::string name = "node " + std::to_string(node + 1);
   if (!machine.quorum->failure().empty()) violation_ = name + ": " + machine.quorum->failure();
@@ -226,12 +226,12 @@ void QuorumCluster::note(size_t node) {
     if (is_new) add_trace(node, "leads epoch " + std::to_string(epoch.value()));
   }
   const Values& values = machine.consumer->values;
-  for (auto at = values.lower_bound(machine.noted_end.value()); at != values.end(); ++at) {
+  for (auto at = values.lower_bound(machine.checked_end.value()); at != values.end(); ++at) {
     const auto [known, is_new] = committed.emplace(*at);
     if (known->second != at->second) {
       violation_ = name + " has '" + at->second + "' at " + std::to_string(at->first) + ", not '" + known->second + "'";
     }
-    machine.noted_end = Offset(at->first + 1);
+    machine.checked_end = Offset(at->first + 1);
   }
 }
 

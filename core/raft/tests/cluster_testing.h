@@ -45,7 +45,7 @@ class QuorumCluster {
     std::unique_ptr<Consumer> consumer;
     Instant paused_until;
     bool needs_turn = true;  // something happened to it
-    Offset noted_end;        // of the consumer's values that were compared
+    Offset checked_end;        // of the consumer's values that were compared
   };
 
   // --- Faults
@@ -96,7 +96,7 @@ class QuorumCluster {
 
   void step();
   void run_node(size_t node);
-  void note(size_t node);
+  void record_observed(size_t node);
   void end(size_t node);
   [[nodiscard]] Timestamp wall() const { return Timestamp::from_ms(1'700'000'000'000 + now.ns() / 1'000'000); }
   void add_trace(size_t node, const std::string& what);

@@ -51,7 +51,7 @@ bool can_make_progress(const State& s, const ModelOptions& options) {
     Node& me = then.nodes[turn % kNodes];
     if (turn < kNodes && me.role != Role::leader) continue;
     if (turn >= kNodes) {
-      if (!may_campaign(persistent_state(me), voters(latest_voters(me.log)))) continue;
+      if (!can_start_election(persistent_state(me), voters(latest_voters(me.log)))) continue;
       campaign(me, newest + 1);
       for (Node& node : then.nodes) {
         if (node.id != me.id && votes_for(node, me, grants_vote)) vote(node, me);
@@ -115,7 +115,7 @@ void bootstrap_cluster(const State& s, const Node& me, const ModelOptions& optio
 }
 
 void elect(const State& s, const Node& me, const ModelOptions& options, auto step) {
-  if (!may_campaign(persistent_state(me), voters(latest_voters(me.log))) || me.log.end == options.entries) return;
+  if (!can_start_election(persistent_state(me), voters(latest_voters(me.log))) || me.log.end == options.entries) return;
   const auto would = [&](const Node& node) { return votes_for(node, me, grants_pre_vote); };
   if (has_majority_of(me, s.nodes, would)) {
     for (const Node& node : s.nodes) {  // it continues from the newest epoch in the responses to its pre-vote

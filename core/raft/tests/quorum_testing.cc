@@ -152,7 +152,7 @@ void QuorumWorld::complete(std::pair<JobId, JobResult> done) {
 }
 
 // Everything that the consumer has got counts as acknowledged from now on.
-void QuorumWorld::note() {
+void QuorumWorld::record_observed() {
   for (const auto& [offset, value] : consumer_->values) {
     const auto [at, added] = acknowledged.emplace(offset, value);
     if (!added && at->second != value) violation_ = "offset " + std::to_string(offset) + " was " + at->second;
@@ -171,10 +171,10 @@ bool QuorumWorld::step() {
   bool moved = false;
   while (quorum_->turn()) moved = true;
   directory_->sync();
-  note();
+  record_observed();
   if (jobs.count() == 0) return moved;
   if (auto done = jobs.step(prng.below(jobs.count()))) complete(std::move(*done));
-  note();
+  record_observed();
   return true;
 }
 

@@ -109,7 +109,7 @@ class QuorumWorld {
 
  private:
   void stop_process();
-  void note();
+  void record_observed();
   void complete(std::pair<JobId, JobResult> done);
 
   QuorumOptions options_;
