@@ -5,7 +5,7 @@
 namespace ottla {
 
 void CallbackSink::write(LogLevel level, std::string_view message, std::span<const LogField> fields) {
-  if (!wants(level)) return;
+  if (!is_enabled(level)) return;
   const std::string line = log_line(LogFormat::logfmt, level, message, fields);
   const std::lock_guard lock(mutex_);
   calling_ = std::this_thread::get_id();

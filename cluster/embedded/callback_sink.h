@@ -20,7 +20,7 @@ class CallbackSink final : public LogSink {
   CallbackSink(Callback callback, LogLevel least) : callback_(std::move(callback)), least_(least) {}
 
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
-  [[nodiscard]] bool wants(LogLevel level) const override { return callback_ && level >= least_; }
+  [[nodiscard]] bool is_enabled(LogLevel level) const override { return callback_ && level >= least_; }
 
   // Whether the calling thread is inside the callback. It must not wait there for other threads that log, because they
   // wait for the callback to return.

@@ -22,7 +22,7 @@ class SpdlogSink final : public LogSink {
   ~SpdlogSink() override;
 
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
-  [[nodiscard]] bool wants(LogLevel level) const override { return level >= least_; }
+  [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= least_; }
 
  private:
   LogFormat format_;

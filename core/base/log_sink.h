@@ -34,7 +34,7 @@ class LogSink {
   virtual ~LogSink() = default;
   // `message` is a constant phrase, so that people can search for it. Everything that varies goes into the fields.
   virtual void write(LogLevel level, std::string_view message, std::span<const LogField> fields) = 0;
-  [[nodiscard]] virtual bool wants(LogLevel level) const = 0;
+  [[nodiscard]] virtual bool is_enabled(LogLevel level) const = 0;
 
   void debug(std::string_view message, std::initializer_list<LogField> fields = {}) {
     write_if_enabled(LogLevel::debug, message, fields);
@@ -51,7 +51,7 @@ class LogSink {
 
  private:
   void write_if_enabled(LogLevel level, std::string_view message, std::initializer_list<LogField> fields) {
-    if (wants(level)) write(level, message, {fields.begin(), fields.size()});
+    if (is_enabled(level)) write(level, message, {fields.begin(), fields.size()});
   }
 };
 

@@ -23,7 +23,7 @@ class SimLog final : public LogSink {
       : now_(std::move(now)), lines_max_(lines_max) {}
 
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
-  [[nodiscard]] bool wants(LogLevel level) const override { return level >= least_; }
+  [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= least_; }
 
   std::function<void(std::string_view)> on_line;  // gets each line without its time
 

@@ -47,7 +47,7 @@ class TestClient {
 class CountingSink final : public LogSink {
  public:
   void write(LogLevel, std::string_view, std::span<const LogField>) override { ++line_count; }
-  [[nodiscard]] bool wants(LogLevel) const override { return true; }
+  [[nodiscard]] bool is_enabled(LogLevel) const override { return true; }
   std::atomic<int> line_count{0};
 };
 

@@ -18,7 +18,7 @@ class NodeSink final : public LogSink {
     all.insert(all.end(), fields.begin(), fields.end());
     shared_.write(level, message, all);
   }
-  [[nodiscard]] bool wants(LogLevel level) const override { return shared_.wants(level); }
+  [[nodiscard]] bool is_enabled(LogLevel level) const override { return shared_.is_enabled(level); }
 
  private:
   LogSink& shared_;

@@ -61,7 +61,7 @@ class NodeClient final : PeerAuthenticator, LogSink {
     return identity;
   }
   void write(LogLevel, std::string_view, std::span<const LogField>) override {}  // errors are returned, not logged
-  [[nodiscard]] bool wants(LogLevel) const override { return false; }
+  [[nodiscard]] bool is_enabled(LogLevel) const override { return false; }
 
   std::shared_ptr<TlsClient> tls_;
   std::optional<NodeIdentity> wanted_;

@@ -11,7 +11,7 @@ namespace {
 class NoSink final : public LogSink {
  public:
   void write(LogLevel, std::string_view, std::span<const LogField>) override {}
-  [[nodiscard]] bool wants(LogLevel) const override { return false; }
+  [[nodiscard]] bool is_enabled(LogLevel) const override { return false; }
 };
 
 }  // namespace

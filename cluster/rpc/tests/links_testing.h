@@ -20,7 +20,7 @@ namespace ottla {
 class ReasonSink final : public LogSink {
  public:
   void write(LogLevel, std::string_view message, std::span<const LogField> fields) override;
-  [[nodiscard]] bool wants(LogLevel) const override { return true; }
+  [[nodiscard]] bool is_enabled(LogLevel) const override { return true; }
   std::vector<std::string> lines;
 };
 

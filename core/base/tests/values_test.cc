@@ -152,7 +152,7 @@ class KeptLog final : public LogSink {
     }
     lines.push_back(line);
   }
-  [[nodiscard]] bool wants(LogLevel level) const override { return level >= least_; }
+  [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= least_; }
 
   std::vector<std::string> lines;
 

@@ -17,7 +17,7 @@ namespace ottla::controller_testing {
 class QuietSink final : public LogSink {
  public:
   void write(LogLevel, std::string_view, std::span<const LogField>) override {}
-  [[nodiscard]] bool wants(LogLevel) const override { return false; }
+  [[nodiscard]] bool is_enabled(LogLevel) const override { return false; }
 };
 
 class TestCluster {

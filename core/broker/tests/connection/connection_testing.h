@@ -18,7 +18,7 @@ namespace ottla {
 class NullSink final : public LogSink {
  public:
   void write(LogLevel, std::string_view, std::span<const LogField>) override {}
-  [[nodiscard]] bool wants(LogLevel) const override { return false; }
+  [[nodiscard]] bool is_enabled(LogLevel) const override { return false; }
 };
 
 // Serves only Heartbeat, which is pipelined, and ListGroups, which is exclusive. Their content does not matter.

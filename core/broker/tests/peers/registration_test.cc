@@ -20,7 +20,7 @@ class Controller final : public ControllerChannel {
 class NoSink final : public LogSink {
  public:
   void write(LogLevel, std::string_view, std::span<const LogField>) override {}
-  [[nodiscard]] bool wants(LogLevel) const override { return false; }
+  [[nodiscard]] bool is_enabled(LogLevel) const override { return false; }
 };
 
 class RegistrationTest : public testing::Test {
