@@ -333,7 +333,7 @@ void PartitionLeader::on_alter_isr_result(int32_t partition_epoch, AlterIsrResul
   if (!pending_isr_.has_value() || pending_isr_->partition_epoch != partition_epoch) return;
   in_flight_ = false;
   send_at_ = now + kRetryBackoff;
-  if (!may_forget_request(result)) return;
+  if (!may_clear_pending_isr(result)) return;
   clear_pending_isr();
   send_at_ = now + kRejectedBackoff;
 }

@@ -68,7 +68,7 @@ Offset Replica::readable_end(Isolation isolation) const {
 
 LogResult<> Replica::delete_records(Offset offset) {
   if (!leads() || !ready()) return Failure(LogError::not_ready);
-  if ((offset == Offset(-1) || offset > high_watermark_) && !knows_committed_end()) return Failure(LogError::not_ready);
+  if ((offset == Offset(-1) || offset > high_watermark_) && !is_high_watermark_current()) return Failure(LogError::not_ready);
   if (offset == Offset(-1)) offset = high_watermark_;
   if (offset < Offset(0) || offset > high_watermark_) return Failure(LogError::offset_out_of_range);
   if (offset <= log_.log_start()) return {};

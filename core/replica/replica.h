@@ -93,7 +93,7 @@ class Replica {
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
   // False for a moment after an election: clients may have seen records above the new leader's high watermark, until
   // that reaches the start of its epoch.
-  [[nodiscard]] bool knows_committed_end() const { return high_watermark_ >= epoch_start_; }
+  [[nodiscard]] bool is_high_watermark_current() const { return high_watermark_ >= epoch_start_; }
   [[nodiscard]] Offset stable_end() const { return log_.stable_end(high_watermark_); }
   // A partitioned leader may have been replaced, and then has stale state. Starts a leadership check with the replicas
   // that may have been elected. Returns the check's number; 0: there is no such replica. The replica gives a notice

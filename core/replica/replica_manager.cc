@@ -21,8 +21,8 @@ std::vector<LogDirectory*> logs_of(const std::vector<ReplicaManager::Directory>&
   return logs;
 }
 
-constexpr Duration kCreateAgainAfter = Duration::from_ms(5);
-constexpr Duration kLoadAgainAfter = Duration::from_s(1);
+constexpr Duration kCreateRetryDelay = Duration::from_ms(5);
+constexpr Duration kLoadRetryDelay = Duration::from_s(1);
 
 constexpr Duration kReplicationRetryAfter = Duration::from_s(1);
 constexpr size_t kLogInfosReportedMax = 1000;
@@ -110,8 +110,8 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
   context_.now = now;
   for (const Directory& directory : directories_) directory.logs->tick(now, wall);
   if (stopping_) return;
-  if (now >= load_again_) {
-    load_again_ = Instant::never();
+  if (now >= load_retry_at_) {
+    load_retry_at_ = Instant::never();
     for (const LogNumber number : std::exchange(to_load_, {})) {
       if (Replica* replica = find(number)) replica->log().load();
     }
@@ -127,9 +127,9 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
 }
 
 Instant ReplicaManager::next_deadline() const {
-  Instant next = std::min(load_again_, maintenance_.next_deadline());
+  Instant next = std::min(load_retry_at_, maintenance_.next_deadline());
   if (!stopping_) next = std::min({next, next_idle_scan_, context_.next_deadline, traffic_.next_deadline()});
-  if (!to_create_.empty() && !stopping_) next = std::min(next, now_ + kCreateAgainAfter);
+  if (!to_create_.empty() && !stopping_) next = std::min(next, now_ + kCreateRetryDelay);
   for (const Directory& directory : directories_) next = std::min(next, directory.logs->next_deadline());
   // DeleteRecords has raised a log start. The next tick takes note of it and schedules a checkpoint.
   return context_.log_starts.empty() || stopping_ ? next : std::min(next, now_);
@@ -161,7 +161,7 @@ void ReplicaManager::collect(std::optional<JobId> job) {
       replica->on_log_notice(job);
       if (replica->log().state() != LogState::dormant) continue;
       to_load_.push_back(notice.log);
-      load_again_ = std::min(load_again_, now_ + kLoadAgainAfter);
+      load_retry_at_ = std::min(load_retry_at_, now_ + kLoadRetryDelay);
     }
   }
 }
@@ -328,7 +328,7 @@ void ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex ind
   if (place_of(topic, index).log == nullptr) {
     // Only the next image of the partition can change that, so there is no retry.
     if (!choose_directory(image).has_value()) return;
-    if (created_in_turn_ == kCreatedInTurnMax) {
+    if (created_in_turn_ == kCreationsPerTurnMax) {
       to_create_.emplace_back(topic.id, index);
       return;
     }
@@ -353,7 +353,7 @@ void ReplicaManager::create_pending_logs() {
   created_in_turn_ = 0;
   const bool busy = std::any_of(directories_.begin(), directories_.end(),
                                 [](const Directory& directory) { return directory.logs->syncing(); });
-  while (!busy && !to_create_.empty() && created_in_turn_ < kCreatedInTurnMax) {
+  while (!busy && !to_create_.empty() && created_in_turn_ < kCreationsPerTurnMax) {
     const auto [id, index] = to_create_.front();
     to_create_.pop_front();
     const TopicImage* topic = image_->find_topic(id);
@@ -466,7 +466,7 @@ void ReplicaManager::apply_topic_settings(const TopicImage& topic) {
 void ReplicaManager::start_replication(const TopicImage& topic, PartitionIndex index) {
   if (obtain(topic, index) != nullptr || stopping_) return;
   to_replicate_.emplace_back(topic.id, index);
-  load_again_ = std::min(load_again_, now_ + kReplicationRetryAfter);
+  load_retry_at_ = std::min(load_retry_at_, now_ + kReplicationRetryAfter);
 }
 
 Replica* ReplicaManager::find(const TopicId& topic, PartitionIndex index) {

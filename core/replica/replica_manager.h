@@ -167,7 +167,7 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   void collect(std::optional<JobId> job);
   void continue_stopping();
 
-  static constexpr size_t kCreatedInTurnMax = 256;
+  static constexpr size_t kCreationsPerTurnMax = 256;
 
   Options options_;
   LogSink& sink_;
@@ -183,7 +183,7 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   std::deque<std::pair<TopicId, PartitionIndex>> to_create_;  // new partitions that have no log yet
   size_t created_in_turn_ = 0;
   std::vector<LogNumber> to_load_;  // logs whose load failed and may succeed later
-  Instant load_again_ = Instant::never();
+  Instant load_retry_at_ = Instant::never();
   LogMaintenance maintenance_;
   ReplicationTraffic traffic_;
   // Replicated partitions whose log could not be made. They are tried again with to_load_.

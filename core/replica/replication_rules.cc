@@ -77,7 +77,7 @@ bool may_join_isr(const ReplicaEnds& reported, Offset high_watermark, Offset epo
   return end >= high_watermark && end >= epoch_start;
 }
 
-bool may_forget_request(AlterIsrResult result) { return result == AlterIsrResult::refused; }
+bool may_clear_pending_isr(AlterIsrResult result) { return result == AlterIsrResult::refused; }
 
 // --- The controller
 

@@ -73,7 +73,7 @@ enum class AlterIsrResult : uint8_t {
   refused,   // the partition is as it was, and stays so
 };
 // Whether the leader may drop the pending ISR. Until then it retries the request, and waits for those replicas.
-bool may_forget_request(AlterIsrResult result);
+bool may_clear_pending_isr(AlterIsrResult result);
 
 // --- The controller
 

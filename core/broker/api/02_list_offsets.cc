@@ -190,7 +190,7 @@ class OffsetLookup {
       case kEarliestPending: return std::nullopt;
       default: break;
     }
-    if (isolation() != Isolation::log_end && !replica.knows_committed_end()) {
+    if (isolation() != Isolation::log_end && !replica.is_high_watermark_current()) {
       return fail(result, context_.version() >= kOffsetNotAvailableMinVersion ? ErrorCode::offset_not_available
                                                                               : ErrorCode::leader_not_available);
     }

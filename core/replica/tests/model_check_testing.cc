@@ -226,7 +226,7 @@ class World {
     if (!grants) {
       can({"the controller rejects the request of %d", leader}, [&](State& next) {
         next.request = {};
-        if (may_forget_request(AlterIsrResult::refused)) next.brokers[leader].pending_isr = 0;
+        if (may_clear_pending_isr(AlterIsrResult::refused)) next.brokers[leader].pending_isr = 0;
       });
       return;
     }
@@ -332,7 +332,7 @@ class World {
         advance(next, b);
       });
     }
-    if (leader.pending_isr != 0 && may_forget_request(AlterIsrResult::none)) {
+    if (leader.pending_isr != 0 && may_clear_pending_isr(AlterIsrResult::none)) {
       can({"%d stops waiting for a response", b}, [&](State& next) {
         next.brokers[b].pending_isr = 0;
         advance(next, b);
