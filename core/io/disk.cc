@@ -20,7 +20,7 @@ std::string_view parent_path(std::string_view path) {
   return slash == std::string_view::npos ? std::string_view() : path.substr(0, slash);
 }
 
-std::string_view last_name(std::string_view path) {
+std::string_view base_name(std::string_view path) {
   OTTLA_ASSERT(!path.empty());
   const size_t slash = path.rfind('/');
   return slash == std::string_view::npos ? path : path.substr(slash + 1);

@@ -123,6 +123,6 @@ class Disk {
 [[nodiscard]] bool is_disk_path(std::string_view path);
 // "t-0/a.log" is in "t-0", and "t-0" is in "". `path` must not be "".
 [[nodiscard]] std::string_view parent_path(std::string_view path);
-[[nodiscard]] std::string_view last_name(std::string_view path);
+[[nodiscard]] std::string_view base_name(std::string_view path);
 
 }  // namespace ottla

@@ -100,7 +100,7 @@ IoResult<std::shared_ptr<SimDirectory>> SimDisk::directory_at(std::string_view p
 IoResult<SimNode> SimDisk::node_at(std::string_view path, IoOperation operation) {
   if (path.empty()) return SimNode{.file = nullptr, .directory = root_};
   OTTLA_TRY(const auto parent, directory_at(parent_path(path), operation));
-  const SimNode* node = parent->find(last_name(path));
+  const SimNode* node = parent->find(base_name(path));
   if (node == nullptr) return fail(IoError::not_found, operation);
   return *node;
 }
@@ -115,10 +115,10 @@ IoResult<FilePtr> SimDisk::create(std::string_view path) {
   constexpr auto kOperation = IoOperation::create;
   OTTLA_TRY_DONE(begin(kOperation, path));
   OTTLA_TRY(const auto parent, directory_at(parent_path(path), kOperation));
-  if (parent->find(last_name(path)) != nullptr) return fail(IoError::exists, kOperation);
+  if (parent->find(base_name(path)) != nullptr) return fail(IoError::exists, kOperation);
   auto file = std::make_shared<SimFile>(space_);
   OTTLA_TRY(FilePtr opened, open_node(file, path, Access::read_write, kOperation));
-  parent->add(last_name(path), {.file = std::move(file), .directory = nullptr});
+  parent->add(base_name(path), {.file = std::move(file), .directory = nullptr});
   OTTLA_TRY_DONE(end(kOperation));
   return opened;
 }
@@ -137,14 +137,14 @@ IoResult<> SimDisk::rename(std::string_view from, std::string_view to) {
   OTTLA_ASSERT(is_disk_path(from) && parent_path(from) == parent_path(to), from, to);
   OTTLA_TRY_DONE(begin(kOperation, to));
   OTTLA_TRY(const auto parent, directory_at(parent_path(from), kOperation));
-  const SimNode* node = parent->find(last_name(from));
+  const SimNode* node = parent->find(base_name(from));
   if (node == nullptr) return fail(IoError::not_found, kOperation);
   if (from == to) return end(kOperation);
-  if (const SimNode* there = parent->find(last_name(to)); there != nullptr) {
+  if (const SimNode* there = parent->find(base_name(to)); there != nullptr) {
     if (node->is_directory()) return fail(IoError::exists, kOperation);
     if (there->is_directory()) return fail(IoError::wrong_kind, kOperation);
   }
-  parent->rename(last_name(from), last_name(to));
+  parent->rename(base_name(from), base_name(to));
   return end(kOperation);
 }
 
@@ -152,10 +152,10 @@ IoResult<> SimDisk::unlink(std::string_view path) {
   constexpr auto kOperation = IoOperation::unlink;
   OTTLA_TRY_DONE(begin(kOperation, path));
   OTTLA_TRY(const auto parent, directory_at(parent_path(path), kOperation));
-  const SimNode* node = parent->find(last_name(path));
+  const SimNode* node = parent->find(base_name(path));
   if (node == nullptr) return fail(IoError::not_found, kOperation);
   if (node->is_directory()) return fail(IoError::wrong_kind, kOperation);
-  parent->remove(last_name(path));
+  parent->remove(base_name(path));
   return end(kOperation);
 }
 
@@ -163,8 +163,8 @@ IoResult<> SimDisk::make_directory(std::string_view path) {
   constexpr auto kOperation = IoOperation::make_directory;
   OTTLA_TRY_DONE(begin(kOperation, path));
   OTTLA_TRY(const auto parent, directory_at(parent_path(path), kOperation));
-  if (parent->find(last_name(path)) != nullptr) return fail(IoError::exists, kOperation);
-  parent->add(last_name(path), {.file = nullptr, .directory = std::make_shared<SimDirectory>()});
+  if (parent->find(base_name(path)) != nullptr) return fail(IoError::exists, kOperation);
+  parent->add(base_name(path), {.file = nullptr, .directory = std::make_shared<SimDirectory>()});
   return end(kOperation);
 }
 
@@ -172,11 +172,11 @@ IoResult<> SimDisk::remove_directory(std::string_view path) {
   constexpr auto kOperation = IoOperation::remove_directory;
   OTTLA_TRY_DONE(begin(kOperation, path));
   OTTLA_TRY(const auto parent, directory_at(parent_path(path), kOperation));
-  const SimNode* node = parent->find(last_name(path));
+  const SimNode* node = parent->find(base_name(path));
   if (node == nullptr) return fail(IoError::not_found, kOperation);
   if (!node->is_directory()) return fail(IoError::wrong_kind, kOperation);
   if (!node->directory->names().empty()) return fail(IoError::not_empty, kOperation);
-  parent->remove(last_name(path));
+  parent->remove(base_name(path));
   return end(kOperation);
 }
 

@@ -56,7 +56,7 @@ IoResult<WriteBackDisk::Directory*> WriteBackDisk::directory_at(std::string_view
 IoResult<WriteBackDisk::Entry> WriteBackDisk::entry_at(std::string_view path, IoOperation operation) {
   OTTLA_ASSERT(is_disk_path(path), path);
   OTTLA_TRY(Directory * folder, directory_at(parent_path(path), operation));
-  const auto at = folder->entries.find(last_name(path));
+  const auto at = folder->entries.find(base_name(path));
   if (at == folder->entries.end()) return Failure(IoError(IoError::not_found, operation));
   return at->second;
 }
@@ -64,7 +64,7 @@ IoResult<WriteBackDisk::Entry> WriteBackDisk::entry_at(std::string_view path, Io
 IoResult<WriteBackDisk::Directory*> WriteBackDisk::parent_for_new_entry(std::string_view path, IoOperation operation) {
   OTTLA_ASSERT(is_disk_path(path) && !path.empty(), path);
   OTTLA_TRY(Directory * folder, directory_at(parent_path(path), operation));
-  if (folder->entries.contains(last_name(path))) return Failure(IoError(IoError::exists, operation));
+  if (folder->entries.contains(base_name(path))) return Failure(IoError(IoError::exists, operation));
   return folder;
 }
 
@@ -74,7 +74,7 @@ IoResult<FilePtr> WriteBackDisk::create(std::string_view path) {
   auto content = std::make_shared<Content>(staging_name());
   OTTLA_TRY(FilePtr file, base_->create(folder->base_path(content->base_name)));
   content->open_new(std::move(file));
-  const std::string name(last_name(path));
+  const std::string name(base_name(path));
   folder->entries[name].file = content;
   folder->changes.push_back({Change::Kind::add, {content, nullptr}, name});
   return FilePtr(std::make_shared<WriteBackFile>(std::move(content), path, Access::read_write));
@@ -96,7 +96,7 @@ IoResult<> WriteBackDisk::make_directory(std::string_view path) {
   made->parent = folder;
   made->base_name = staging_name();
   OTTLA_TRY_DONE(base_->make_directory(made->base_path()));
-  const std::string name(last_name(path));
+  const std::string name(base_name(path));
   folder->entries[name].folder = made;
   folder->changes.push_back({Change::Kind::add, {nullptr, made}, name});
   return {};
@@ -108,13 +108,13 @@ IoResult<> WriteBackDisk::rename(std::string_view from, std::string_view to) {
   OTTLA_TRY(const Entry entry, entry_at(from, IoOperation::rename));
   if (from == to) return {};
   OTTLA_TRY(Directory * folder, directory_at(parent_path(from), IoOperation::rename));
-  const std::string new_name(last_name(to));
+  const std::string new_name(base_name(to));
   const auto there = folder->entries.find(new_name);
   if (there != folder->entries.end()) {
     if (entry.folder != nullptr) return Failure(IoError(IoError::exists, IoOperation::rename));
     if (there->second.folder != nullptr) return Failure(IoError(IoError::wrong_kind, IoOperation::rename));
   }
-  folder->entries.erase(std::string(last_name(from)));
+  folder->entries.erase(std::string(base_name(from)));
   folder->entries[new_name] = entry;
   folder->changes.push_back({Change::Kind::rename, entry, new_name});
   return {};
@@ -137,7 +137,7 @@ IoResult<> WriteBackDisk::remove_directory(std::string_view path) {
 
 IoResult<> WriteBackDisk::remove(std::string_view path, IoOperation operation) {
   OTTLA_TRY(Directory * folder, directory_at(parent_path(path), operation));
-  const auto at = folder->entries.find(last_name(path));
+  const auto at = folder->entries.find(base_name(path));
   folder->changes.push_back({Change::Kind::remove, at->second, at->first});
   folder->entries.erase(at);
   return {};

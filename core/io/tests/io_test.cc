@@ -42,8 +42,8 @@ TEST(Paths, cannot_leave_the_data_directory) {
 TEST(Paths, have_a_parent_and_a_name) {
   EXPECT_EQ(parent_path("a/b/c"), "a/b");
   EXPECT_EQ(parent_path("a"), "");
-  EXPECT_EQ(last_name("a/b/c"), "c");
-  EXPECT_EQ(last_name("a"), "a");
+  EXPECT_EQ(base_name("a/b/c"), "c");
+  EXPECT_EQ(base_name("a"), "a");
 }
 
 TEST(FileSlice, can_be_sliced_like_bytes) {
