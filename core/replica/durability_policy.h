@@ -40,7 +40,7 @@ class DurabilityPolicies {
  private:
   [[nodiscard]] DurabilityPolicy read(const ConfigMap* configs) const;
 
-  SettingValues shared_;
+  SettingValues cluster_wide_;
   DurabilityPolicy default_;  // of topics that set nothing
 };
 

@@ -35,12 +35,12 @@ Duration LogMaintenance::compaction_interval() const {
   return std::max(Duration::from_ms(node_.get(settings::kLogCleanerBackoffMs)), kStep);
 }
 
-void LogMaintenance::tick(Finder& finder, ReplicaContext& context, const InUse& replicas, Instant now, Timestamp wall) {
+void LogMaintenance::tick(ReplicaLookup& lookup, ReplicaContext& context, const ReplicaMap& replicas, Instant now, Timestamp wall) {
   if (stopping_) return;
   if (now >= next_retention_) {
-    if (!walk_.has_value()) walk_ = Place{};
-    walk(finder, context, now, wall);
-    next_retention_ = now + (walk_.has_value() ? kStep : retention_interval());
+    if (!scan_.has_value()) scan_ = Place{};
+    scan_logs(lookup, context, now, wall);
+    next_retention_ = now + (scan_.has_value() ? kStep : retention_interval());
   }
   if (now >= next_compaction_) {
     next_compaction_ = now + compaction_interval();
@@ -60,7 +60,7 @@ Instant LogMaintenance::next_deadline() const {
 }
 
 // Makes a step of the round. A log that has to be loaded first gets its turn when it is, and the round waits for it.
-void LogMaintenance::walk(Finder& finder, ReplicaContext& context, Instant now, Timestamp wall) {
+void LogMaintenance::scan_logs(ReplicaLookup& lookup, ReplicaContext& context, Instant now, Timestamp wall) {
   const auto waits = [&](const TopicPartition& partition) {
     Log* log = nullptr;
     for (LogDirectory* directory : directories_) {
@@ -68,30 +68,30 @@ void LogMaintenance::walk(Finder& finder, ReplicaContext& context, Instant now, 
     }
     if (log == nullptr) return false;
     if (log->state() == LogState::loading) return true;
-    if (Replica* replica = log->state() == LogState::ready ? finder.replica_of(*log) : nullptr) {
-      retain(*replica, context, now, wall);
+    if (Replica* replica = log->state() == LogState::ready ? lookup.replica_of(*log) : nullptr) {
+      enforce_retention(*replica, context, now, wall);
     }
     return false;
   };
   std::erase_if(loading_, [&](const TopicPartition& partition) { return !waits(partition); });
 
   for (size_t count = 0; count < kLogsPerStepMax && loading_.size() < kLoadingMax;) {
-    if (walk_->directory == directories_.size()) {
-      if (loading_.empty()) walk_.reset();
+    if (scan_->directory == directories_.size()) {
+      if (loading_.empty()) scan_.reset();
       return;
     }
-    Log* log = directories_[walk_->directory]->next_after(walk_->after);
+    Log* log = directories_[scan_->directory]->next_after(scan_->after);
     if (log == nullptr) {
-      *walk_ = Place{.directory = walk_->directory + 1};
+      *scan_ = Place{.directory = scan_->directory + 1};
       continue;
     }
-    walk_->after = log->partition();
+    scan_->after = log->partition();
     ++count;
     if (can_skip(*log, wall)) continue;
-    Replica* replica = finder.replica_of(*log);
+    Replica* replica = lookup.replica_of(*log);
     if (replica == nullptr) continue;
     if (log->state() == LogState::ready) {
-      retain(*replica, context, now, wall);
+      enforce_retention(*replica, context, now, wall);
     } else {
       loading_.push_back(log->partition());
     }
@@ -116,10 +116,10 @@ bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall
   return log.settings().compacts && compactors_[directory_of(log.number())]->wants(log, high_watermark, wall);
 }
 
-void LogMaintenance::retain(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
+void LogMaintenance::enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
   LogDirectory& directory = *directories_[directory_of(replica.number())];
   const Offset start_before = replica.log_start();
-  const auto gone = replica.retain(wall, now, directory.marks);
+  const auto gone = replica.enforce_retention(wall, now, directory.marks);
   // Even if the files could not be removed: after a crash readers must not see again what retention has taken.
   if (replica.log_start() > start_before) context.log_starts.push_back(replica.number());
   if (!gone.ok()) {
@@ -146,19 +146,19 @@ void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {
   }
 }
 
-void LogMaintenance::compact(const InUse& replicas, Instant now, Timestamp wall) {
-  std::vector<std::vector<Compactor::Candidate>> subjects(directories_.size());
+void LogMaintenance::compact(const ReplicaMap& replicas, Instant now, Timestamp wall) {
+  std::vector<std::vector<Compactor::Candidate>> candidates(directories_.size());
   for (const auto& [number, replica] : replicas) {
     if (!replica->ready() || !replica->log().settings().compacts) continue;
-    subjects[directory_of(number)].push_back({.partition = replica->partition(),
+    candidates[directory_of(number)].push_back({.partition = replica->partition(),
                                               .high_watermark = replica->high_watermark(),
                                               .read_from = replica->read_from()});
   }
   for (size_t index = 0; index < directories_.size(); ++index) {
-    if (subjects[index].empty()) continue;
+    if (candidates[index].empty()) continue;
     compactors_[index]->resume(node_.get(settings::kLogCleanerIoMaxBytesPerSecond),
                                now);  // sets the limit for a new pass
-    compactors_[index]->tick(subjects[index], wall, now);
+    compactors_[index]->tick(candidates[index], wall, now);
   }
 }
 

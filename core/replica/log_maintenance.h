@@ -24,12 +24,12 @@ namespace ottla {
 class LogMaintenance {
  public:
   // Finds the replica of a log, or makes it. Null: the log belongs to no partition of this broker.
-  class Finder {
+  class ReplicaLookup {
    public:
-    virtual ~Finder() = default;
+    virtual ~ReplicaLookup() = default;
     virtual Replica* replica_of(Log& log) = 0;
   };
-  using InUse = std::map<LogNumber, std::unique_ptr<Replica>>;
+  using ReplicaMap = std::map<LogNumber, std::unique_ptr<Replica>>;
 
   LogMaintenance(const SettingValues& node, std::vector<LogDirectory*> directories, Jobs& jobs, Entropy& entropy)
       : node_(node), directories_(std::move(directories)), jobs_(jobs), entropy_(entropy) {}
@@ -38,7 +38,7 @@ class LogMaintenance {
   // Nothing happens before this: the caller must know first which partitions are its own.
   void begin(Instant now);
 
-  void tick(Finder& finder, ReplicaContext& context, const InUse& replicas, Instant now, Timestamp wall);
+  void tick(ReplicaLookup& lookup, ReplicaContext& context, const ReplicaMap& replicas, Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   // Whether this ready log will be worked on soon, so that it should stay in memory.
   [[nodiscard]] bool needs(const Log& log, Offset high_watermark, Timestamp wall);
@@ -63,17 +63,17 @@ class LogMaintenance {
   [[nodiscard]] Duration initial_delay() const;
   [[nodiscard]] Duration retention_interval() const;
   [[nodiscard]] Duration compaction_interval() const;
-  void walk(Finder& finder, ReplicaContext& context, Instant now, Timestamp wall);
-  void retain(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall);
+  void scan_logs(ReplicaLookup& lookup, ReplicaContext& context, Instant now, Timestamp wall);
+  void enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall);
   void write_log_starts(ReplicaContext& context, Instant now);
-  void compact(const InUse& replicas, Instant now, Timestamp wall);
+  void compact(const ReplicaMap& replicas, Instant now, Timestamp wall);
 
   const SettingValues& node_;
   std::vector<LogDirectory*> directories_;
   Jobs& jobs_;
   Entropy& entropy_;
   std::vector<std::unique_ptr<Compactor>> compactors_;  // one for each directory; none before begin()
-  std::optional<Place> walk_;                           // how far the round of retention has come, if one runs
+  std::optional<Place> scan_;                           // how far the round of retention has come, if one runs
   std::vector<TopicPartition> loading_;                 // the logs that the round waits for
   Instant next_retention_ = Instant::never();
   Instant next_compaction_ = Instant::never();

@@ -78,7 +78,7 @@ LogResult<> Replica::delete_records(Offset offset) {
   return {};
 }
 
-LogResult<size_t> Replica::retain(Timestamp wall, Instant now, Marks& marks) {
+LogResult<size_t> Replica::enforce_retention(Timestamp wall, Instant now, Marks& marks) {
   if (!ready()) return size_t{0};
   // A follower's log starts where its leader's does. Otherwise the leader would send consumers here for records that
   // are gone, and they would be sent back and forth.

@@ -142,7 +142,7 @@ class Replica {
   // Requests an ISR change if one is due, and schedules the next poll.
   void poll();
   // Returns how many segments left the log.
-  LogResult<size_t> retain(Timestamp wall, Instant now, Marks& marks);
+  LogResult<size_t> enforce_retention(Timestamp wall, Instant now, Marks& marks);
 
   // --- Called by ReplicationTraffic
   [[nodiscard]] PartitionLeader::LocalState local_state() const;
@@ -175,7 +175,7 @@ class Replica {
   Offset epoch_start_;           // where the log ended when this broker began to lead
   bool epoch_begun_ = false;     // the log is ready for leader_epoch_, and knows that it began if this broker leads
   bool changed_ = false;         // is listed in context_.changed
-  std::optional<Instant> used_;  // when a request last asked for it; empty if only maintenance did
+  std::optional<Instant> last_used_;  // when a request last asked for it; empty if only maintenance did
 
   std::unique_ptr<ReplicaLog> replicated_;
 };

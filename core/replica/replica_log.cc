@@ -30,7 +30,7 @@ LogResult<ReplicatedLog::Appended> ReplicaLog::append_marker(LeaderEpoch expecte
 
 LogResult<std::optional<ReplicatedLog::Records>> ReplicaLog::read(Offset offset, size_t size_max) {
   if (replica_.state() == ReplicaState::loading) {
-    unready_read_ = offset;
+    deferred_read_ = offset;
     return std::optional<Records>();
   }
   return reader_.read(replica_.log(), offset, replica_.high_watermark(), size_max);
@@ -48,7 +48,7 @@ void ReplicaLog::observe(Observer* observer) {
   notified_epoch_.reset();
   notified_committed_ = Offset(0);
   notified_failure_ = false;
-  unready_read_.reset();
+  deferred_read_.reset();
   replica_.mark_changed();
 }
 
@@ -73,8 +73,8 @@ void ReplicaLog::notify_observer() {
     notified_committed_ = replica_.high_watermark();
     observer_->committed(notified_committed_);
   }
-  if (observer_ != nullptr && unready_read_.has_value() && replica_.state() != ReplicaState::loading) {
-    observer_->readable(*std::exchange(unready_read_, std::nullopt));
+  if (observer_ != nullptr && deferred_read_.has_value() && replica_.state() != ReplicaState::loading) {
+    observer_->readable(*std::exchange(deferred_read_, std::nullopt));
   }
   for (const Offset offset : reader_.take_readable()) {
     if (observer_ != nullptr) observer_->readable(offset);

@@ -42,7 +42,7 @@ class ReplicaLog final : public ReplicatedLog {
   std::optional<LeaderEpoch> notified_epoch_;
   Offset notified_committed_;
   bool notified_failure_ = false;
-  std::optional<Offset> unready_read_;  // a read that came while the log was not ready
+  std::optional<Offset> deferred_read_;  // a read that came while the log was not ready
   RecordsReader reader_;
 };
 

@@ -55,7 +55,7 @@ ReplicaManager::~ReplicaManager() = default;
 size_t ReplicaManager::directory_of(LogNumber number) const { return ottla::directory_of(number); }
 
 // A log that no checkpoint knew has no topic id until it is loaded. Until then its name is trusted.
-ReplicaManager::Place ReplicaManager::place_of(const TopicImage& topic, PartitionIndex partition) const {
+ReplicaManager::Place ReplicaManager::locate(const TopicImage& topic, PartitionIndex partition) const {
   for (size_t index = 0; index < directories_.size(); ++index) {
     Log* log = directories_[index].logs->find({topic.name, partition});
     if (log != nullptr && (log->topic_id() == topic.id || log->topic_id().is_zero())) {
@@ -66,18 +66,18 @@ ReplicaManager::Place ReplicaManager::place_of(const TopicImage& topic, Partitio
 }
 
 Replica* ReplicaManager::find(const TopicImage& topic, PartitionIndex partition) {
-  Replica* replica = obtain(topic, partition);
-  if (replica != nullptr) replica->used_ = now_;
+  Replica* replica = get_or_create(topic, partition);
+  if (replica != nullptr) replica->last_used_ = now_;
   return replica;
 }
 
-Replica* ReplicaManager::obtain(const TopicImage& topic, PartitionIndex partition) {
+Replica* ReplicaManager::get_or_create(const TopicImage& topic, PartitionIndex partition) {
   if (Replica** known = by_partition_.find({topic.id, partition})) return *known;
   // The caller's image may be an older one.
   const TopicImage* now = image_->find_topic(topic.id);
   const PartitionImage* image = now == nullptr ? nullptr : now->find(partition);
   if (image == nullptr || !image->has_replica(options_.self) || stopping_) return nullptr;
-  Place place = place_of(*now, partition);
+  Place place = locate(*now, partition);
   if (place.log == nullptr) place = create_log(*now, partition);
   if (place.log == nullptr) return nullptr;
 
@@ -96,12 +96,12 @@ Replica* ReplicaManager::find(LogNumber number) {
 }
 
 const Log* ReplicaManager::find_log(const TopicImage& topic, PartitionIndex partition) const {
-  return place_of(topic, partition).log;
+  return locate(topic, partition).log;
 }
 
 Replica* ReplicaManager::replica_of(Log& log) {
   const TopicImage* topic = image_->find_topic(log.topic_id());
-  return topic == nullptr ? nullptr : obtain(*topic, log.partition().partition);
+  return topic == nullptr ? nullptr : get_or_create(*topic, log.partition().partition);
 }
 
 void ReplicaManager::tick(Instant now, Timestamp wall) {
@@ -144,13 +144,13 @@ bool ReplicaManager::completed(JobId id, JobResult&& result) {
   for (const Directory& directory : directories_) {
     ours = ours || directory.logs->completed(id, std::move(result));
   }
-  if (ours) collect(id);
+  if (ours) dispatch_log_notices(id);
   continue_stopping();
   return ours;
 }
 
 // Replicas get the directories' notices at once, so that none of them lags behind its log.
-void ReplicaManager::collect(std::optional<JobId> job) {
+void ReplicaManager::dispatch_log_notices(std::optional<JobId> job) {
   for (const Directory& directory : directories_) {
     for (const LogChangeEvent& notice : directory.logs->take_change_events()) {
       Replica* replica = find(notice.log);
@@ -167,7 +167,7 @@ void ReplicaManager::collect(std::optional<JobId> job) {
 }
 
 std::span<const ReplicaNotice> ReplicaManager::take_change_events() {
-  collect(std::nullopt);
+  dispatch_log_notices(std::nullopt);
   notices_.clear();
   for (const LogNumber number : context_.changed) notices_.push_back({number});
   context_.changed.clear();
@@ -243,7 +243,7 @@ void ReplicaManager::warn_of_missing_directories(const MetadataDelta& delta) {
     if (change.after == nullptr) continue;
     for (const PartitionIndex index : change.partitions) {
       const PartitionImage& image = *change.after->find(index);
-      if (choose_directory(image).has_value() || place_of(*change.after, index).log != nullptr) continue;
+      if (choose_directory(image).has_value() || locate(*change.after, index).log != nullptr) continue;
       Missing& lost = missing[*image.directory_of(options_.self)];
       if (lost.count++ == 0) lost.first = TopicPartition{change.after->name, index}.text();
     }
@@ -257,22 +257,22 @@ void ReplicaManager::warn_of_missing_directories(const MetadataDelta& delta) {
 }
 
 void ReplicaManager::on_first_image() {
-  adopt_logs();
+  reconcile_logs();
   maintenance_.begin(now_);
   next_idle_scan_ = now_;
 }
 
 // Compares the logs that lie in the directories with the first image.
-void ReplicaManager::adopt_logs() {
+void ReplicaManager::reconcile_logs() {
   for (size_t directory = 0; directory < directories_.size(); ++directory) {
     for (const TopicPartition& partition : directories_[directory].logs->partitions()) {
       if (partition.topic == kMetadataTopic) continue;
-      adopt(directory, *directories_[directory].logs->find(partition));
+      reconcile_log(directory, *directories_[directory].logs->find(partition));
     }
   }
 }
 
-void ReplicaManager::adopt(size_t directory, Log& log) {
+void ReplicaManager::reconcile_log(size_t directory, Log& log) {
   // mark_stray() destroys the log.
   const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
   const TopicImage* topic = image_->find_topic(partition.topic);
@@ -282,7 +282,7 @@ void ReplicaManager::adopt(size_t directory, Log& log) {
   if (belongs_to_other_topic(directory, log, topic->id))
     return mark_stray(directory, log, "another topic of that name");
   log.expect_topic(topic->id);
-  if (place_of(*topic, partition.partition).log != &log) return mark_stray(directory, log, "in two data directories");
+  if (locate(*topic, partition.partition).log != &log) return mark_stray(directory, log, "in two data directories");
   log.set_settings(settings_of(*topic)->log);
 }
 
@@ -304,12 +304,12 @@ bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const To
 void ReplicaManager::mark_stray(size_t directory, Log& log, std::string_view why) {
   // mark_stray() destroys the log.
   const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
-  const auto aside = directories_[directory].logs->mark_stray(partition);
-  if (aside.ok()) {
-    sink_.warn("set a stray partition aside", {{"partition", partition.text()}, {"why", why}, {"folder", *aside}});
+  const auto stray_path = directories_[directory].logs->mark_stray(partition);
+  if (stray_path.ok()) {
+    sink_.warn("set a stray partition aside", {{"partition", partition.text()}, {"why", why}, {"folder", *stray_path}});
   } else {
     sink_.error("left a stray partition in place",
-                {{"partition", partition.text()}, {"why", why}, {"error", text(aside.error().code())}});
+                {{"partition", partition.text()}, {"why", why}, {"error", text(stray_path.error().code())}});
   }
 }
 
@@ -325,7 +325,7 @@ void ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex ind
     apply_image(**known, topic, image);
     return;
   }
-  if (place_of(topic, index).log == nullptr) {
+  if (locate(topic, index).log == nullptr) {
     // Only the next image of the partition can change that, so there is no retry.
     if (!choose_directory(image).has_value()) return;
     if (created_in_turn_ == kCreationsPerTurnMax) {
@@ -348,7 +348,7 @@ void ReplicaManager::apply_image(Replica& replica, const TopicImage& topic, cons
 
 // Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other
 // work, and each new partition keeps a file open until then. A partition that is looked up earlier is made at once
-// (obtain()).
+// (get_or_create()).
 void ReplicaManager::create_pending_logs() {
   created_in_turn_ = 0;
   const bool busy = std::any_of(directories_.begin(), directories_.end(),
@@ -365,7 +365,7 @@ void ReplicaManager::create_pending_logs() {
 void ReplicaManager::remove(const TopicImage& topic, PartitionIndex index) {
   leaderless_.erase({topic.id, index});
   const TopicPartition partition{topic.name, index};
-  const Place place = place_of(topic, index);
+  const Place place = locate(topic, index);
   if (place.log == nullptr || place.log->topic_id() != topic.id) return;
   forget(place.log->number());
   if (const auto removed = directories_[place.directory].logs->remove(partition); !removed.ok()) {
@@ -453,7 +453,7 @@ void ReplicaManager::apply_topic_settings(const TopicImage& topic) {
     const PartitionIndex partition(static_cast<int32_t>(index));
     if (Replica** known = by_partition_.find({topic.id, partition})) {
       (*known)->apply_settings(*settings);
-    } else if (Log* log = place_of(topic, partition).log) {
+    } else if (Log* log = locate(topic, partition).log) {
       log->set_settings(settings->log);
     }
   }
@@ -464,7 +464,7 @@ void ReplicaManager::apply_topic_settings(const TopicImage& topic) {
 // A replica of a replicated partition is always in use: a follower must not wait until a request looks it up.
 
 void ReplicaManager::start_replication(const TopicImage& topic, PartitionIndex index) {
-  if (obtain(topic, index) != nullptr || stopping_) return;
+  if (get_or_create(topic, index) != nullptr || stopping_) return;
   to_replicate_.emplace_back(topic.id, index);
   load_retry_at_ = std::min(load_retry_at_, now_ + kReplicationRetryAfter);
 }
@@ -566,7 +566,7 @@ bool ReplicaManager::is_idle(const Log& log, Timestamp wall) {
   const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
   if (replica->has_other_replicas() || leaderless_.contains({replica->topic_id(), log.partition().partition}))
     return false;
-  if (replica->replicated_ != nullptr || (replica->used_.has_value() && now_ - *replica->used_ < idle)) return false;
+  if (replica->replicated_ != nullptr || (replica->last_used_.has_value() && now_ - *replica->last_used_ < idle)) return false;
   return !maintenance_.needs(log, replica->high_watermark(), wall);
 }
 

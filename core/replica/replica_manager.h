@@ -42,7 +42,7 @@ struct ReplicaNotice {
   LogNumber number;
 };
 
-class ReplicaManager final : private LogMaintenance::Finder, private ReplicationTraffic::Finder {
+class ReplicaManager final : private LogMaintenance::ReplicaLookup, private ReplicationTraffic::ReplicaLookup {
  public:
   // A data directory that was started (LogDirectory::start) with a range of log numbers of its own, and its
   // directory.id. It outlives the replicas.
@@ -133,8 +133,8 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
 
   // --- Metadata
   void on_first_image();
-  void adopt_logs();
-  void adopt(size_t directory, Log& log);
+  void reconcile_logs();
+  void reconcile_log(size_t directory, Log& log);
   void mark_stray(size_t directory, Log& log, std::string_view why);
   [[nodiscard]] bool belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic);
   void warn_of_missing_directories(const MetadataDelta& delta);
@@ -159,12 +159,12 @@ class ReplicaManager final : private LogMaintenance::Finder, private Replication
   void unload_idle_logs(Timestamp wall);
   [[nodiscard]] bool is_idle(const Log& log, Timestamp wall);
 
-  Replica* obtain(const TopicImage& topic, PartitionIndex partition);
+  Replica* get_or_create(const TopicImage& topic, PartitionIndex partition);
   // Empty if the log of that name belongs to another topic.
-  [[nodiscard]] Place place_of(const TopicImage& topic, PartitionIndex partition) const;
+  [[nodiscard]] Place locate(const TopicImage& topic, PartitionIndex partition) const;
   Replica* replica_of(Log& log) override;
   void forget(LogNumber number);
-  void collect(std::optional<JobId> job);
+  void dispatch_log_notices(std::optional<JobId> job);
   void continue_stopping();
 
   static constexpr size_t kCreationsPerTurnMax = 256;

@@ -15,15 +15,15 @@ namespace ottla {
 
 class ReplicationTraffic {
  public:
-  class Finder {
+  class ReplicaLookup {
    public:
-    virtual ~Finder() = default;
+    virtual ~ReplicaLookup() = default;
     virtual Replica* find(LogNumber number) = 0;
     // Only if it is in use.
     virtual Replica* find(const TopicId& topic, PartitionIndex index) = 0;
   };
 
-  ReplicationTraffic(Finder& replicas, ReplicaContext& context) : replicas_(replicas), context_(context) {}
+  ReplicationTraffic(ReplicaLookup& replicas, ReplicaContext& context) : replicas_(replicas), context_(context) {}
 
   // The replica has changed, so it may have messages to send at the end of the turn.
   void changed(LogNumber number) { changed_.push_back(number); }
@@ -60,7 +60,7 @@ class ReplicationTraffic {
   void gather(Replica& replica);
   void send_batches(BrokerId to, Peer& peer, ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
 
-  Finder& replicas_;
+  ReplicaLookup& replicas_;
   ReplicaContext& context_;
   std::map<BrokerId, Peer> peers_;
   std::vector<LogNumber> changed_;

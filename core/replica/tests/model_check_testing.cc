@@ -134,10 +134,10 @@ class World {
     emit_(text, normalize(next, options_));
   }
 
-  [[nodiscard]] Set living() const {
-    Set living = 0;
-    for (int b = 0; b < kBrokers; ++b) living |= now_.brokers[b].incarnation == up ? only(b) : 0;
-    return living;
+  [[nodiscard]] Set alive() const {
+    Set alive = 0;
+    for (int b = 0; b < kBrokers; ++b) alive |= now_.brokers[b].incarnation == up ? only(b) : 0;
+    return alive;
   }
 
   // If the change leaves no leader, each electable replica is elected in a successor state of its own, as if no other
@@ -148,7 +148,7 @@ class World {
     bool elected = false;
     for (int b = 0; b < kBrokers && !changed.has_leader; ++b) {
       BrokerId chosen = kNoBroker;
-      const Partition led = after(changed, (living() | changed.in_sync) & only(b), b, [&](LeaderAndIsr& partition) {
+      const Partition led = after(changed, (alive() | changed.in_sync) & only(b), b, [&](LeaderAndIsr& partition) {
         chosen = choose_leader(partition);
         if (chosen != kNoBroker) ottla::lead(partition, chosen);
       });
@@ -166,7 +166,7 @@ class World {
     });
   }
 
-  Partition changed(auto change) { return after(latest(now_), living(), 0, change); }
+  Partition changed(auto change) { return after(latest(now_), alive(), 0, change); }
 
   void controller() {
     const Partition& partition = latest(now_);
@@ -188,7 +188,7 @@ class World {
     if (!options_.min_changes) return;
     Partition next = partition;
     next.min_isr = static_cast<uint8_t>(3 - partition.min_isr);
-    next = after(next, living(), 0, [&](auto& state) { update_min_isr(state, needed(next)); });
+    next = after(next, alive(), 0, [&](auto& state) { update_min_isr(state, needed(next)); });
     decides({"min.insync.replicas becomes %d", next.min_isr - 1}, next);
   }
 

@@ -31,7 +31,7 @@ struct Record {
   uint8_t epoch : 4, id : 4;  // id 0: there is none
   friend bool operator==(Record a, Record b) { return a.epoch == b.epoch && a.id == b.id; }
 };
-using ToyLog = Record[kRecordsMax];
+using ModelLog = Record[kRecordsMax];
 
 struct Ends {
   uint8_t log_end : 4, synced_end : 4;
@@ -47,7 +47,7 @@ struct Partition {
 enum Liveness : uint8_t { up, killed, power_lost, disk_lost };
 
 struct Broker {
-  ToyLog log;
+  ModelLog log;
   Ends reported[kBrokers];  // to this leader, in its epoch; by itself too
   uint8_t synced_end : 2, high_watermark : 2, incarnation : 2,
       follows : 2;                      // follows: its log agrees with its leader's
@@ -87,12 +87,12 @@ inline bool leads(const State& s, int b) {
 
 // --- The model in the types of the rules
 
-inline int log_end(const ToyLog& log) {
+inline int log_end(const ModelLog& log) {
   return static_cast<int>(std::find_if(log, log + kRecordsMax, [](Record one) { return one.id == 0; }) - log);
 }
 
 // As LeaderEpochs::end_of(). There is no epoch 0 in a log.
-inline EpochEnd end_of(const ToyLog& log, int epoch) {
+inline EpochEnd end_of(const ModelLog& log, int epoch) {
   int end = log_end(log);
   while (end > 0 && log[end - 1].epoch > epoch) --end;
   return {.epoch = LeaderEpoch(end > 0 ? log[end - 1].epoch : 0), .end_offset = Offset(end)};
@@ -124,9 +124,9 @@ inline std::array<KnownReplica, kBrokers> known(const Broker& leader, const Part
 
 inline BrokerId id(int broker) { return BrokerId(broker + 1); }
 
-// What becomes of the partition by a change(LeaderAndIsr&). `living`: whom the controller takes to be alive. The
+// What becomes of the partition by a change(LeaderAndIsr&). `alive`: whom the controller takes to be alive. The
 // broker `first` is preferred as leader.
-inline Partition after(const Partition& before, Set living, int first, auto change) {
+inline Partition after(const Partition& before, Set alive, int first, auto change) {
   std::array<ReplicaStatus, kBrokers> replicas;
   size_t count = 0;
   for (int i = 0; i < kBrokers; ++i) {
@@ -135,7 +135,7 @@ inline Partition after(const Partition& before, Set living, int first, auto chan
     replicas[count++] = {.broker = id(b),
                          .in_sync = has(before.in_sync, b),
                          .eligible = has(before.eligible, b),
-                         .available = has(living, b)};
+                         .available = has(alive, b)};
   }
   LeaderAndIsr state{.replicas = std::span(replicas).first(count),
                      .leader = before.has_leader ? id(before.leader) : kNoBroker,

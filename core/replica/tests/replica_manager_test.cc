@@ -91,11 +91,11 @@ TEST(ReplicaManager, sets_aside_partitions_that_the_metadata_does_not_know) {
   world.image = nothing;
   world.restart();
   ASSERT_EQ(folders(world.disk()).size(), 1U);
-  const std::string aside = folders(world.disk())[0];
-  EXPECT_TRUE(aside.starts_with("t-0.") && aside.ends_with("-stray")) << aside;
+  const std::string stray_path = folders(world.disk())[0];
+  EXPECT_TRUE(stray_path.starts_with("t-0.") && stray_path.ends_with("-stray")) << stray_path;
   EXPECT_EQ(world.lines.count_of("set a stray partition aside"), 1U);
   // Its files are unchanged.
-  EXPECT_TRUE(world.disk().status(aside + "/00000000000000000000.log").ok());
+  EXPECT_TRUE(world.disk().status(stray_path + "/00000000000000000000.log").ok());
   world.settle();
   world.restart();
   EXPECT_EQ(folders(world.disk()).size(), 1U);

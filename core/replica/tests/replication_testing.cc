@@ -138,7 +138,7 @@ bool ReplicationWorld::tolerates_loss(size_t broker, bool disk) const {
   return static_cast<size_t>(std::ranges::count_if(lost_, counts)) + 1 < kMinIsr;
 }
 
-bool ReplicationWorld::cut_power(size_t broker) {
+bool ReplicationWorld::lose_power(size_t broker) {
   if (!tolerates_loss(broker, false)) return false;
   brokers_[broker].last_shutdown = ShutdownKind::power_lost;
   lost_[broker].epoch = brokers_[broker].epoch;
@@ -165,7 +165,7 @@ void ReplicationWorld::drop_link(size_t one, size_t other) {
   }
 }
 
-void ReplicationWorld::fence_falsely(size_t broker) {
+void ReplicationWorld::fence_live_broker(size_t broker) {
   commit(std::move(fence(context(), id(broker)).records));
   // The broker learns of that, and its next heartbeat unfences it.
 }
@@ -258,9 +258,9 @@ std::string run_replication(uint64_t seed, ReplicationCounts& counts) {
     }
     switch (world.prng.below(changes ? 7 : 5)) {
       case 0: world.kill(broker); break;
-      case 1: counts.power_cuts += world.cut_power(broker) ? 1 : 0; break;
+      case 1: counts.power_cuts += world.lose_power(broker) ? 1 : 0; break;
       case 2: world.drop_link(broker, (broker + 1) % ReplicationWorld::kBrokers); break;
-      case 3: world.fence_falsely(broker); break;
+      case 3: world.fence_live_broker(broker); break;
       case 4: counts.disks_lost += world.lose_disk(broker) ? 1 : 0; break;
       default: counts.durability_changes += world.change_durability() ? 1 : 0; break;
     }
@@ -318,7 +318,7 @@ void ReplicationWorld::forget_recovered_brokers() {
   });
 }
 
-AlterIsrResult ReplicationWorld::decide(BrokerId leader, const AlterIsrRequest& request) {
+AlterIsrResult ReplicationWorld::alter_isr(BrokerId leader, const AlterIsrRequest& request) {
   std::vector<AlterPartition::Replica> members;
   for (const AlterIsrRequest::Member& one : request.members) members.push_back({one.id, one.broker_epoch});
   AlterPartition alter{.id = leader, .epoch = latest_->find_broker(leader)->epoch, .partitions = {}};
@@ -345,7 +345,7 @@ void ReplicationWorld::deliver_alter_isr() {
     }
     const bool is_lost = !faults_off_ && prng.chance(1, 10);
     if (!call.result.has_value()) {
-      call.result = is_lost ? AlterIsrResult::none : decide(id(call.broker), call.request);
+      call.result = is_lost ? AlterIsrResult::none : alter_isr(id(call.broker), call.request);
       call.arrives = now_ + delay();
       alter_isr_calls_.push_back(std::move(call));
       continue;

@@ -43,12 +43,12 @@ class ReplicationWorld {
   // --- Faults
   void kill(size_t broker);
   // These return false, and do nothing, if an acknowledged record might be lost by it.
-  bool cut_power(size_t broker);
+  bool lose_power(size_t broker);
   bool lose_disk(size_t broker);
   bool change_durability();
   void start(size_t broker);
   void drop_link(size_t one, size_t other);
-  void fence_falsely(size_t broker);  // the controller fences it, though it is alive
+  void fence_live_broker(size_t broker);  // the controller fences it, though it is alive
   void damage_log(size_t broker);
 
   // --- Time
@@ -131,7 +131,7 @@ class ReplicationWorld {
   ControllerResponse call_controller(const ControllerRequest& request);
   void commit(RecordList records);
   void deliver_alter_isr();
-  AlterIsrResult decide(BrokerId leader, const AlterIsrRequest& request);
+  AlterIsrResult alter_isr(BrokerId leader, const AlterIsrRequest& request);
 
   const PartitionImage& partition(const MetadataImage& image, int32_t index) const;
   [[nodiscard]] Duration delay() { return Duration::from_ms(prng.chance(1, 50) ? 100 : prng.between(1, 4)); }
