@@ -58,7 +58,7 @@ Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options,
 }
 
 IoResult<std::unique_ptr<Disk>> open_without_syncs(const std::string& directory) {
-  OTTLA_TRY(std::unique_ptr<Disk> disk, PosixDisk::open_or_create(directory, PosixDisk::Syncs::not_at_all));
+  OTTLA_TRY(std::unique_ptr<Disk> disk, PosixDisk::open_or_create(directory, PosixDisk::SyncMode::disabled));
   return disk;
 }
 

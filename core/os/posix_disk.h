@@ -16,14 +16,14 @@ namespace ottla {
 
 class PosixDisk final : public Disk {
  public:
-  // not_at_all is for a temporary directory, which is deleted with its owner: every sync succeeds at once and does
+  // disabled is for a temporary directory, which is deleted with its owner: every sync succeeds at once and does
   // nothing.
-  enum class Syncs : uint8_t { to_disk, not_at_all };
+  enum class SyncMode : uint8_t { enabled, disabled };
 
   // Opens `directory`, a path as people give it. It must exist.
-  static IoResult<std::unique_ptr<PosixDisk>> open(std::string directory, Syncs syncs = Syncs::to_disk);
+  static IoResult<std::unique_ptr<PosixDisk>> open(std::string directory, SyncMode syncs = SyncMode::enabled);
   // Like open(), but creates the directory durably if its parent exists.
-  static IoResult<std::unique_ptr<PosixDisk>> open_or_create(std::string directory, Syncs syncs = Syncs::to_disk);
+  static IoResult<std::unique_ptr<PosixDisk>> open_or_create(std::string directory, SyncMode syncs = SyncMode::enabled);
 
   IoResult<FilePtr> create(std::string_view path) override;
   IoResult<FilePtr> open(std::string_view path, Access access) override;
@@ -47,11 +47,11 @@ class PosixDisk final : public Disk {
   [[nodiscard]] std::string_view name() const override { return name_; }
 
  private:
-  PosixDisk(FileDescriptor root, std::string name, Syncs syncs);
+  PosixDisk(FileDescriptor root, std::string name, SyncMode syncs);
 
   FileDescriptor root_;
   std::string name_;
-  Syncs syncs_;
+  SyncMode syncs_;
   std::unique_ptr<DirectoryLock> claim_;
 };
 
