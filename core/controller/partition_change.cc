@@ -70,7 +70,7 @@ LiveBrokers live_brokers(const Operation& operation) {
   return live;
 }
 
-PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live, size_t needed)
+PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live, size_t min_isr_size)
     : before_(partition) {
   replicas_.reserve(partition.replicas().size());
   for (const BrokerId id : partition.replicas()) {
@@ -78,10 +78,10 @@ PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, 
     replicas_.push_back(
         {.broker = id,
          .in_sync = contains(partition.isr(), id),
-         .eligible = contains(partition.elr(), id),
+         .in_elr = contains(partition.elr(), id),
          .available = found != live.end() && found->id == id && has_replica_directory(partition, *found)});
   }
-  now_ = {.replicas = replicas_, .leader = partition.leader, .on_disk = partition.on_disk, .needed = needed};
+  now_ = {.replicas = replicas_, .leader = partition.leader, .on_disk = partition.on_disk, .min_isr_size = min_isr_size};
   if (!partition.last_known_elr().empty()) now_.last_leader = partition.last_known_elr().front();
 }
 
@@ -108,7 +108,7 @@ std::optional<PartitionChange> PartitionChangeBuilder::change() const {
   std::vector<BrokerId> elr;
   for (const ReplicaStatus& replica : replicas_) {
     if (replica.in_sync) isr.push_back(replica.broker);
-    if (replica.eligible) elr.push_back(replica.broker);
+    if (replica.in_elr) elr.push_back(replica.broker);
   }
   std::vector<BrokerId> last_leader;
   if (now_.leader == kNoBroker && now_.last_leader != kNoBroker) last_leader.push_back(now_.last_leader);
@@ -127,7 +127,7 @@ ElectionPolicy policy_of(const Operation& operation, const TopicImage& topic, co
   const DurabilityPolicy policy = operation.policy_of(topic);
   // A new controller does not elect uncleanly while a complete replica may only be slow to send its first heartbeat.
   const auto awaits_first_heartbeat = [&](BrokerId id) { return operation.sessions.awaits_first_heartbeat(id); };
-  return {.needed = effective_min_isr(policy.min_isr, partition.replicas().size(), partition.adding().size()),
+  return {.min_isr_size = effective_min_isr(policy.min_isr, partition.replicas().size(), partition.adding().size()),
           .allow_unclean = policy.unclean_election && std::ranges::none_of(partition.isr(), awaits_first_heartbeat) &&
                            std::ranges::none_of(partition.elr(), awaits_first_heartbeat)};
 }
@@ -141,7 +141,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
                         contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
   if (!is_election && !is_involved) return std::nullopt;
 
-  PartitionChangeBuilder builder(partition, live, policy.needed);
+  PartitionChangeBuilder builder(partition, live, policy.min_isr_size);
   LeaderAndIsr& now = builder.now();
   ReplicaStatus* replica = find_replica(now, broker);
   if (replica != nullptr)

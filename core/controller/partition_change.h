@@ -77,7 +77,7 @@ struct PartitionChange {
 // arguments.
 class PartitionChangeBuilder {
  public:
-  PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live, size_t needed);
+  PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live, size_t min_isr_size);
   PartitionChangeBuilder(const PartitionChangeBuilder&) = delete;
   PartitionChangeBuilder& operator=(const PartitionChangeBuilder&) = delete;
 
@@ -96,7 +96,7 @@ class PartitionChangeBuilder {
 
 // What decides the elections of a partition.
 struct ElectionPolicy {
-  size_t needed = 1;           // the effective min ISR, the same as the leader's
+  size_t min_isr_size = 1;           // the effective min ISR, the same as the leader's
   bool allow_unclean = false;  // unclean.leader.election.enable
   BrokerId best = kNoBroker;   // the most complete replica, if known (unclean_recovery.h)
 };

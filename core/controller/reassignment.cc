@@ -15,7 +15,7 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
   for (const BrokerId id : wanted) {
     if (!partition.has_replica(id) || contains(partition.adding(), id)) now.adding.push_back(id);
   }
-  PartitionChangeBuilder builder(partition, {}, policy_of(operation, topic, partition).needed);
+  PartitionChangeBuilder builder(partition, {}, policy_of(operation, topic, partition).min_isr_size);
   for (const BrokerId id : partition.replicas()) {
     if (contains(wanted, id)) continue;
     // A replica that was still being added would count as an original one, and hold producers back. But it stays if

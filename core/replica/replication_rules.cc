@@ -12,12 +12,12 @@ namespace {
 // acknowledged records.
 void update_elr(LeaderAndIsr& partition) {
   const auto in_sync = std::ranges::count_if(partition.replicas, &ReplicaStatus::in_sync);
-  const bool acknowledges = partition.leader != kNoBroker && static_cast<size_t>(in_sync) >= partition.needed;
-  for (ReplicaStatus& replica : partition.replicas) replica.eligible &= !replica.in_sync && !acknowledges;
+  const bool acknowledges = partition.leader != kNoBroker && static_cast<size_t>(in_sync) >= partition.min_isr_size;
+  for (ReplicaStatus& replica : partition.replicas) replica.in_elr &= !replica.in_sync && !acknowledges;
 }
 
 void set_in_sync(ReplicaStatus& replica, bool in_sync) {
-  replica.eligible |= replica.in_sync;
+  replica.in_elr |= replica.in_sync;
   replica.in_sync = in_sync;
 }
 
@@ -55,14 +55,14 @@ size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
 
 // Only the committed ISR counts. Before the controller adds a pending replica, it may elect one from the ELR that lacks
 // the record.
-bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed) {
-  return static_cast<size_t>(std::ranges::count_if(replicas, &KnownReplica::in_sync)) >= needed;
+bool has_min_isr(std::span<const KnownReplica> replicas, size_t min_isr_size) {
+  return static_cast<size_t>(std::ranges::count_if(replicas, &KnownReplica::in_sync)) >= min_isr_size;
 }
 
 // The maximal ISR counts: the controller may have added a pending replica, and may elect it, before the leader learns
 // of that.
-Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t needed, bool persisted) {
-  if (!has_min_isr(replicas, needed)) return now;
+Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t min_isr_size, bool persisted) {
+  if (!has_min_isr(replicas, min_isr_size)) return now;
   Offset least(INT64_MAX);
   for (const KnownReplica& one : replicas) {
     if (one.in_sync || one.in_pending_isr) least = std::min(least, effective_end(one.ends, persisted));
@@ -96,8 +96,8 @@ void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members) {
   update_elr(partition);
 }
 
-void update_min_isr(LeaderAndIsr& partition, size_t needed) {
-  partition.needed = needed;
+void update_min_isr(LeaderAndIsr& partition, size_t min_isr_size) {
+  partition.min_isr_size = min_isr_size;
   update_elr(partition);
 }
 
@@ -119,11 +119,11 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
   const bool is_complete = last == ShutdownKind::killed || (last == ShutdownKind::power_lost && partition.on_disk);
-  if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible &= is_complete;
+  if (ReplicaStatus* replica = find_replica(partition, broker)) replica->in_elr &= is_complete;
 }
 
 BrokerId choose_leader(const LeaderAndIsr& partition) {
-  for (const auto fits : {&ReplicaStatus::in_sync, &ReplicaStatus::eligible}) {
+  for (const auto fits : {&ReplicaStatus::in_sync, &ReplicaStatus::in_elr}) {
     for (const ReplicaStatus& replica : partition.replicas) {
       if (replica.*fits && replica.available) return replica.broker;
     }
@@ -138,7 +138,7 @@ void lead(LeaderAndIsr& partition, BrokerId broker) {
   OTTLA_ASSERT(replica != nullptr, broker);
   set_in_sync(*replica, true);
   update_elr(partition);
-  OTTLA_ASSERT(replica->in_sync && !replica->eligible, broker);
+  OTTLA_ASSERT(replica->in_sync && !replica->in_elr, broker);
 }
 
 // A replica whose broker has started again may have lost its tail since its last report.
@@ -149,14 +149,14 @@ bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {
   size_t in_sync = 0;
   for (const ReplicaStatus& replica : partition.replicas)
     in_sync += replica.in_sync && replica.broker != broker ? 1 : 0;
-  return in_sync >= partition.needed;
+  return in_sync >= partition.min_isr_size;
 }
 
 // A new leader epoch begins. Otherwise the leader would apply the reported offsets of a deleted replica to a new one on
 // the same broker.
 void remove_replica(LeaderAndIsr& partition, BrokerId broker) {
   remove_from_isr(partition, broker);
-  if (ReplicaStatus* replica = find_replica(partition, broker)) replica->eligible = false;
+  if (ReplicaStatus* replica = find_replica(partition, broker)) replica->in_elr = false;
   partition.new_epoch = true;
 }
 

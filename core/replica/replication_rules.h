@@ -59,9 +59,9 @@ ReplicaEnds ends_in_new_epoch(const ReplicaEnds& reported);
 // How many replicas must be in sync so that records are acknowledged. `adding` of the replicas are only being added:
 // until they are there, a partition needs no more than it had before.
 size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding);
-bool has_min_isr(std::span<const KnownReplica> replicas, size_t needed);
+bool has_min_isr(std::span<const KnownReplica> replicas, size_t min_isr_size);
 // The high watermark after an end offset or the ISR has changed. It never goes back.
-Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t needed, bool persisted);
+Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t min_isr_size, bool persisted);
 // Whether the leader may add this replica to the ISR. `epoch_start` is where the leader's log ended when
 // its epoch began.
 bool may_join_isr(const ReplicaEnds& reported, Offset high_watermark, Offset epoch_start, bool persisted);
@@ -80,7 +80,7 @@ bool may_clear_pending_isr(AlterIsrResult result);
 struct ReplicaStatus {
   BrokerId broker = kNoBroker;
   bool in_sync = false;
-  bool eligible = false;   // in the ELR: not in the ISR, but it has every acknowledged record
+  bool in_elr = false;   // in the ELR: not in the ISR, but it has every acknowledged record
   bool available = false;  // its broker may lead, and has the directory with this replica
 };
 
@@ -91,7 +91,7 @@ struct LeaderAndIsr {
   BrokerId last_leader = kNoBroker;  // while there is none
   bool new_epoch = false;            // a leader epoch begins
   bool on_disk = false;              // the ISR and the ELR have all acknowledged records on their disks
-  size_t needed = 1;                 // see effective_min_isr()
+  size_t min_isr_size = 1;                 // see effective_min_isr()
 };
 
 // How the previous incarnation of a broker ended.
@@ -104,7 +104,7 @@ enum class ShutdownKind : uint8_t {
 ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker);
 // Set the ISR or the effective min ISR, and update the ELR. The leader must be among the `members`.
 void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members);
-void update_min_isr(LeaderAndIsr& partition, size_t needed);
+void update_min_isr(LeaderAndIsr& partition, size_t min_isr_size);
 // The broker is fenced, shuts down, or has restarted.
 void remove_from_isr(LeaderAndIsr& partition, BrokerId broker);
 // The broker has registered a new incarnation, which ends the previous one even if that was never fenced.

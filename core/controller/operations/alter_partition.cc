@@ -18,7 +18,7 @@ bool may_join(const MetadataImage& image, const AlterPartition::Replica& replica
 // The leader's log has failed. It may lack anything, so it counts as lost until it has caught up.
 ErrorCode replace_leader(Operation& operation, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  PartitionChangeBuilder builder(partition, live_brokers(operation), policy_of(operation, topic, partition).needed);
+  PartitionChangeBuilder builder(partition, live_brokers(operation), policy_of(operation, topic, partition).min_isr_size);
   find_replica(builder.now(), partition.leader)->available = false;
   on_broker_restart(builder.now(), partition.leader, ShutdownKind::disk_lost);
   builder.elect(false);
@@ -44,7 +44,7 @@ ErrorCode alter_isr(Operation& operation, BrokerId leader, const AlterPartition:
     members.push_back(replica.id);
   }
   if (!contains(members, leader)) return replace_leader(operation, *topic, requested.index);
-  PartitionChangeBuilder builder(*partition, {}, policy_of(operation, *topic, *partition).needed);
+  PartitionChangeBuilder builder(*partition, {}, policy_of(operation, *topic, *partition).min_isr_size);
   set_isr(builder.now(), members);
   builder.now().on_disk |= requested.on_disk && operation.policy_of(*topic).persisted;
   auto changed = builder.change();

@@ -81,11 +81,11 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
                  .adding = list(partition.adding()),
                  .removing = list(partition.removing()),
                  .directories = {partition.directories().begin(), partition.directories().end()}};
-  PartitionChangeBuilder builder(partition, live, policy_of(operation, topic, partition).needed);
+  PartitionChangeBuilder builder(partition, live, policy_of(operation, topic, partition).min_isr_size);
   for (const LiveBroker& broker : live) {
     ReplicaStatus* replica = find_replica(builder.now(), broker.id);
     if (replica == nullptr || replica->in_sync || has_replica_directory(partition, broker)) continue;
-    replica->eligible = false;
+    replica->in_elr = false;
     now.directories[static_cast<size_t>(replica - builder.now().replicas.data())] = placer.choose_directory(broker.id);
   }
   if (std::ranges::equal(now.directories, partition.directories())) return false;

@@ -21,7 +21,7 @@ struct Row {
   What what;
   int32_t broker;
   const char* becomes;  // only what changes
-  Ids eligible = {};
+  Ids in_elr = {};
   Ids last_leader = {};
 };
 
@@ -79,7 +79,7 @@ PartitionImage partition_of(const Row& row) {
   add(row.in_sync, ReplicaSets::isr);
   add({}, ReplicaSets::adding);
   add({}, ReplicaSets::removing);
-  add(row.eligible, ReplicaSets::elr);
+  add(row.in_elr, ReplicaSets::elr);
   add(row.last_leader, ReplicaSets::last_known_elr);
   PartitionImage partition;
   partition.leader = BrokerId(row.leader);
@@ -107,15 +107,15 @@ TEST(PartitionChange, follows_the_table) {
     SCOPED_TRACE(row.scenario);
     LiveBrokers live;
     for (const int32_t id : row.live) live.push_back({BrokerId(id)});
-    EXPECT_EQ(text(change(partition_of(row), live, {.needed = 2}, {row.what, {BrokerId(row.broker)}})), row.becomes);
+    EXPECT_EQ(text(change(partition_of(row), live, {.min_isr_size = 2}, {row.what, {BrokerId(row.broker)}})), row.becomes);
   }
 }
 
 TEST(PartitionChange, elects_uncleanly_only_where_that_is_enabled) {
   const PartitionImage partition = partition_of({"", {2}, kNone, {}, What::active, kNone, ""});
   const LiveBrokers live{{BrokerId(3)}};
-  EXPECT_FALSE(change(partition, live, {.needed = 2}, {What::election}).has_value());
-  const auto elected = change(partition, live, {.needed = 2, .allow_unclean = true}, {What::election});
+  EXPECT_FALSE(change(partition, live, {.min_isr_size = 2}, {What::election}).has_value());
+  const auto elected = change(partition, live, {.min_isr_size = 2, .allow_unclean = true}, {What::election});
   ASSERT_TRUE(elected.has_value());
   EXPECT_EQ(elected->leader, BrokerId(3));
   EXPECT_EQ(elected->recovering, true);
@@ -125,7 +125,7 @@ TEST(PartitionChange, elects_the_most_complete_replica_if_that_is_known) {
   const PartitionImage partition = partition_of({"", {}, kNone, {}, What::active, kNone, ""});
   const LiveBrokers live{{BrokerId(1)}, {BrokerId(3)}};
   const auto leader = [&](int32_t best) {
-    return change(partition, live, {.needed = 2, .allow_unclean = true, .best = BrokerId(best)}, {What::election})
+    return change(partition, live, {.min_isr_size = 2, .allow_unclean = true, .best = BrokerId(best)}, {What::election})
         ->leader;
   };
   EXPECT_EQ(leader(3), BrokerId(3));
@@ -148,7 +148,7 @@ TEST(PartitionChange, elects_no_broker_without_the_directory_that_has_its_replic
   const Uuid third[] = {directory(13)};
   const LiveBrokers live{{BrokerId(1), first}, {BrokerId(2), second}, {BrokerId(3), third}};
   const auto becomes = [&](const Ids& in_sync, int32_t leader, PartitionEvent event) {
-    return text(change(partition(in_sync, leader), live, {.needed = 2}, event));
+    return text(change(partition(in_sync, leader), live, {.min_isr_size = 2}, event));
   };
   EXPECT_EQ(becomes({1, 2, 3}, 1, {What::gone, live[0]}), "leader 3, ISR 2 3");
   EXPECT_EQ(becomes({1, 2, 3}, kNone, {What::election}), "leader 1");
@@ -168,7 +168,7 @@ TEST(PartitionChange, keeps_a_replica_in_the_elr_after_a_power_loss_if_it_is_on_
     const Uuid directories[] = {Uuid{{has}}};
     const Uuid leaders[] = {Uuid{{11}}};
     const LiveBrokers live{{BrokerId(1), leaders}};
-    return text(change(partition, live, {.needed = 2}, {What::restarted, {BrokerId(2), directories}, last_shutdown}));
+    return text(change(partition, live, {.min_isr_size = 2}, {What::restarted, {BrokerId(2), directories}, last_shutdown}));
   };
   EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 12), "ISR 1, ELR 2");
   EXPECT_EQ(becomes(false, ShutdownKind::power_lost, 12), "ISR 1");
@@ -195,7 +195,7 @@ TEST(PartitionChange, keeps_a_single_replica_in_the_isr) {
     partition.leader = BrokerId(leader);
     partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
     const Uuid directories[] = {directory(has)};
-    return text(change(partition, {}, {.needed = 1}, {what, {BrokerId(1), directories}}));
+    return text(change(partition, {}, {.min_isr_size = 1}, {what, {BrokerId(1), directories}}));
   };
   EXPECT_EQ(becomes(1, What::restarted, 11), "leader 1");
   EXPECT_EQ(becomes(1, What::restarted, 22), "leader -1");
@@ -230,7 +230,7 @@ TEST(PartitionChange, keeps_its_leader_in_sync) {
             LiveBrokers living;
             for (const int32_t id : row.live) living.push_back({BrokerId(id)});
             const PartitionImage partition = partition_of(row);
-            const auto changed = change(partition, living, {.needed = 2}, {what, {BrokerId(broker)}});
+            const auto changed = change(partition, living, {.min_isr_size = 2}, {what, {BrokerId(broker)}});
             if (!changed) continue;
             const std::vector<BrokerId> after =
                 changed->isr.value_or(std::vector(partition.isr().begin(), partition.isr().end()));

@@ -28,7 +28,7 @@ void cut(Broker& broker, int end) {
 int high_watermark(int now, const State& s, int b) {
   const Partition& partition = image(s, b);
   return static_cast<int>(
-      next_high_watermark(Offset(now), known(s.brokers[b], partition), needed(partition), partition.persisted).value());
+      next_high_watermark(Offset(now), known(s.brokers[b], partition), min_isr_size(partition), partition.persisted).value());
 }
 
 // After any change here: the high watermark may rise, and producers get their responses.
@@ -188,14 +188,14 @@ class World {
     if (!options_.min_changes) return;
     Partition next = partition;
     next.min_isr = static_cast<uint8_t>(3 - partition.min_isr);
-    next = after(next, alive(), 0, [&](auto& state) { update_min_isr(state, needed(next)); });
+    next = after(next, alive(), 0, [&](auto& state) { update_min_isr(state, min_isr_size(next)); });
     decides({"min.insync.replicas becomes %d", next.min_isr - 1}, next);
   }
 
   // Unclean recovery: when all replicas have reported where their logs end, the most complete one leads.
   void recover() {
     const Partition& partition = latest(now_);
-    if ((partition.in_sync | partition.eligible) != 0) return;
+    if ((partition.in_sync | partition.in_elr) != 0) return;
     const auto log_info = [&](int b) {
       const int end = log_end(now_.brokers[b].log);
       return ReplicaLogInfo{.topic = {},
@@ -351,7 +351,7 @@ class World {
     };
     Set may = partition.in_sync;
     // With min ISR the ELR is empty, so only the ISR has to report.
-    bool synced = partition.persisted && has_min_isr(known(leader, partition), needed(partition));
+    bool synced = partition.persisted && has_min_isr(known(leader, partition), min_isr_size(partition));
     for (int f = 0; f < kBrokers; ++f) {
       if (has(partition.in_sync, f)) synced &= may_join(f, true);
       const bool follows = has(leader.followers & partition.assigned, f) && !(fault_free_ && has(leader.outdated, f));
@@ -473,7 +473,7 @@ explore_testing::SearchResult check_model(const ModelOptions& options, uint64_t 
                        .leader_epoch = 1,
                        .persisted = options.persisted,
                        .in_sync = kAllBrokers,
-                       .eligible = 0,
+                       .in_elr = 0,
                        .min_isr = 2,
                        .assigned = kAllBrokers,
                        .on_disk = options.persisted};

@@ -24,7 +24,7 @@ State normalize(State s, const ModelOptions& options) {
   for (int v = 0; v < s.latest; ++v) {
     Partition& partition = s.versions[v];
     const Broker& leader = s.brokers[partition.leader];
-    partition.eligible = 0;
+    partition.in_elr = 0;
     if (!partition.has_leader || leader.image > v || leader.incarnation != up) partition.in_sync = 0;
   }
   std::rotate(s.versions, s.versions + oldest, s.versions + kVersionsMax);
@@ -72,7 +72,7 @@ State renamed(const State& s, const Names& to) {
     Partition& one = next.versions[v];
     one.leader = static_cast<uint8_t>(to[one.leader]);
     one.in_sync = set(one.in_sync);
-    one.eligible = set(one.eligible);
+    one.in_elr = set(one.in_elr);
     one.assigned = set(one.assigned);
   }
   next.request.in_sync = set(next.request.in_sync);

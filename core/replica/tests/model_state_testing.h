@@ -40,7 +40,7 @@ struct Ends {
 // As the metadata log has it. Each change is a new version: a partition epoch.
 struct Partition {
   uint8_t leader : 2, has_leader : 1, leader_epoch : 4, persisted : 1;  // has_leader 0: `leader` was the last
-  uint8_t in_sync : 3, eligible : 3, min_isr : 2;
+  uint8_t in_sync : 3, in_elr : 3, min_isr : 2;
   uint8_t assigned : 3, on_disk : 5;
 };
 
@@ -108,7 +108,7 @@ inline ReplicaEnds ends(const Broker& broker) {
   return {.log_end = Offset(log_end(broker.log)), .synced_end = Offset(broker.synced_end)};
 }
 
-inline size_t needed(const Partition& partition) {
+inline size_t min_isr_size(const Partition& partition) {
   return effective_min_isr(partition.min_isr, static_cast<size_t>(size(partition.assigned)), 0);
 }
 
@@ -134,21 +134,21 @@ inline Partition after(const Partition& before, Set alive, int first, auto chang
     if (!has(before.assigned, b)) continue;
     replicas[count++] = {.broker = id(b),
                          .in_sync = has(before.in_sync, b),
-                         .eligible = has(before.eligible, b),
+                         .in_elr = has(before.in_elr, b),
                          .available = has(alive, b)};
   }
   LeaderAndIsr state{.replicas = std::span(replicas).first(count),
                      .leader = before.has_leader ? id(before.leader) : kNoBroker,
                      .last_leader = before.has_leader ? kNoBroker : id(before.leader),
                      .on_disk = before.on_disk != 0,
-                     .needed = needed(before)};
+                     .min_isr_size = min_isr_size(before)};
   change(state);
   Partition after = before;
-  after.in_sync = after.eligible = 0;
+  after.in_sync = after.in_elr = 0;
   for (const ReplicaStatus& replica : state.replicas) {
     const Set one = only(replica.broker.value() - 1);
     after.in_sync |= replica.in_sync ? one : 0;
-    after.eligible |= replica.eligible ? one : 0;
+    after.in_elr |= replica.in_elr ? one : 0;
   }
   after.has_leader = state.leader != kNoBroker;
   after.leader = static_cast<uint8_t>((after.has_leader ? state.leader : state.last_leader).value() - 1);
