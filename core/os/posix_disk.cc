@@ -87,18 +87,18 @@ struct CloseDirectory {
 
 }  // namespace
 
-PosixDisk::PosixDisk(FileDescriptor root, std::string name, SyncMode syncs)
-    : root_(std::move(root)), name_(std::move(name)), syncs_(syncs) {}
+PosixDisk::PosixDisk(FileDescriptor root, std::string name, SyncMode sync_mode)
+    : root_(std::move(root)), name_(std::move(name)), sync_mode_(sync_mode) {}
 
-IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open(std::string directory, SyncMode syncs) {
+IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open(std::string directory, SyncMode sync_mode) {
   OTTLA_TRY(FileDescriptor root, open_at(AT_FDCWD, directory.c_str(), O_RDONLY | O_DIRECTORY, IoOperation::open));
-  return std::unique_ptr<PosixDisk>(new PosixDisk(std::move(root), std::move(directory), syncs));
+  return std::unique_ptr<PosixDisk>(new PosixDisk(std::move(root), std::move(directory), sync_mode));
 }
 
-IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open_or_create(std::string directory, SyncMode syncs) {
+IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open_or_create(std::string directory, SyncMode sync_mode) {
   const bool made = ::mkdir(directory.c_str(), kDirectoryMode) == 0;
   if (!made && errno != EEXIST) return last_os_failure(IoOperation::make_directory);
-  if (syncs == SyncMode::disabled) return open(std::move(directory), syncs);
+  if (sync_mode == SyncMode::disabled) return open(std::move(directory), sync_mode);
   // Syncs the parent even if the directory existed: we may have created it and died before this line. If others created
   // it, we may not be allowed to read its parent.
   const auto synced = sync_directory_at(AT_FDCWD, (directory + "/..").c_str());
@@ -109,7 +109,7 @@ IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open_or_create(std::string direc
 IoResult<FilePtr> PosixDisk::create(std::string_view path) {
   const std::string at = os_path(path);
   OTTLA_TRY(FileDescriptor file, open_at(root_.number(), at.c_str(), O_RDWR | O_CREAT | O_EXCL, IoOperation::create));
-  return FilePtr(std::make_shared<PosixFile>(std::move(file), path, Access::read_write, syncs_ == SyncMode::enabled));
+  return FilePtr(std::make_shared<PosixFile>(std::move(file), path, Access::read_write, sync_mode_ == SyncMode::enabled));
 }
 
 IoResult<FilePtr> PosixDisk::open(std::string_view path, Access access) {
@@ -120,7 +120,7 @@ IoResult<FilePtr> PosixDisk::open(std::string_view path, Access access) {
   if (::fstat(file.number(), &status) < 0) return last_os_failure(IoOperation::open);
   // open() succeeds for directories that are only read.
   if (!S_ISREG(status.st_mode)) return Failure(IoError(IoError::wrong_kind, IoOperation::open));
-  return FilePtr(std::make_shared<PosixFile>(std::move(file), path, access, syncs_ == SyncMode::enabled));
+  return FilePtr(std::make_shared<PosixFile>(std::move(file), path, access, sync_mode_ == SyncMode::enabled));
 }
 
 IoResult<> PosixDisk::rename(std::string_view from, std::string_view to) {
@@ -187,12 +187,12 @@ IoResult<FileStatus> PosixDisk::status(std::string_view path) {
 }
 
 IoResult<> PosixDisk::sync_directory(std::string_view path) {
-  if (syncs_ == SyncMode::disabled) return {};
+  if (sync_mode_ == SyncMode::disabled) return {};
   return sync_directory_at(root_.number(), os_path(path).c_str());
 }
 
 IoResult<> PosixDisk::sync_all() {
-  if (syncs_ == SyncMode::disabled) return {};
+  if (sync_mode_ == SyncMode::disabled) return {};
   if (!syncfs_reports_errors()) return Failure(IoError(IoError::unsupported, IoOperation::sync_all));
   if (retry_interrupted([&] { return ::syncfs(root_.number()); }) < 0) return last_os_failure(IoOperation::sync_all);
   return {};

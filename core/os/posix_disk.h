@@ -21,9 +21,9 @@ class PosixDisk final : public Disk {
   enum class SyncMode : uint8_t { enabled, disabled };
 
   // Opens `directory`, a path as people give it. It must exist.
-  static IoResult<std::unique_ptr<PosixDisk>> open(std::string directory, SyncMode syncs = SyncMode::enabled);
+  static IoResult<std::unique_ptr<PosixDisk>> open(std::string directory, SyncMode sync_mode = SyncMode::enabled);
   // Like open(), but creates the directory durably if its parent exists.
-  static IoResult<std::unique_ptr<PosixDisk>> open_or_create(std::string directory, SyncMode syncs = SyncMode::enabled);
+  static IoResult<std::unique_ptr<PosixDisk>> open_or_create(std::string directory, SyncMode sync_mode = SyncMode::enabled);
 
   IoResult<FilePtr> create(std::string_view path) override;
   IoResult<FilePtr> open(std::string_view path, Access access) override;
@@ -47,11 +47,11 @@ class PosixDisk final : public Disk {
   [[nodiscard]] std::string_view name() const override { return name_; }
 
  private:
-  PosixDisk(FileDescriptor root, std::string name, SyncMode syncs);
+  PosixDisk(FileDescriptor root, std::string name, SyncMode sync_mode);
 
   FileDescriptor root_;
   std::string name_;
-  SyncMode syncs_;
+  SyncMode sync_mode_;
   std::unique_ptr<DirectoryLock> claim_;
 };
 
