@@ -37,9 +37,9 @@ class Parser {
     while (skip_to_property()) {
       if (properties.size() == limits::kPropertiesCountMax) return fail(line_, "the file has too many settings");
       Property property{{}, {}, line_};
-      if (!read_part(property.name, Part::name)) return fail(fault_line_, fault_);
+      if (!read_part(property.name, Part::name)) return fail(error_line_, error_);
       skip_separator();
-      if (!read_part(property.value, Part::value)) return fail(fault_line_, fault_);
+      if (!read_part(property.value, Part::value)) return fail(error_line_, error_);
       if (property.name.empty()) return fail(property.line, "a value without a name");
       if (property.name.size() > limits::kSettingNameSizeMax) return fail(property.line, "the name is too long");
       if (property.value.size() > limits::kSettingValueSizeMax) return fail(property.line, "the value is too long");
@@ -56,8 +56,8 @@ class Parser {
     return Failure(PropertiesError{line, std::move(text)});
   }
   bool stop(std::string why) {
-    fault_line_ = line_;
-    fault_ = std::move(why);
+    error_line_ = line_;
+    error_ = std::move(why);
     return false;
   }
 
@@ -191,8 +191,8 @@ class Parser {
   std::string_view text_;
   size_t at_ = 0;
   int line_ = 1;
-  int fault_line_ = 0;
-  std::string fault_;
+  int error_line_ = 0;
+  std::string error_;
 };
 
 }  // namespace

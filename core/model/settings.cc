@@ -19,21 +19,21 @@ bool equals_ignore_case(std::string_view a, std::string_view b) {
 }
 
 // Whether `value` is one of `words`, which are separated by spaces.
-bool among(std::string_view value, std::string_view words, bool any_case) {
+bool is_one_of(std::string_view value, std::string_view words, bool ignore_case) {
   while (!words.empty()) {
     const std::string_view word = words.substr(0, words.find(' '));
-    if (any_case ? equals_ignore_case(word, value) : word == value) return true;
+    if (ignore_case ? equals_ignore_case(word, value) : word == value) return true;
     words.remove_prefix(std::min(words.size(), word.size() + 1));
   }
   return false;
 }
 
 // Whether the value, or each element of a list value, is one of `words`.
-bool all_among(const Setting& setting, std::string_view value, std::string_view words) {
-  if (setting.type != SettingType::list) return among(value, words, setting.any_case);
+bool are_all_one_of(const Setting& setting, std::string_view value, std::string_view words) {
+  if (setting.type != SettingType::list) return is_one_of(value, words, setting.ignore_case);
   SettingList list(value);
   while (const auto part = list.next()) {
-    if (!among(*part, words, setting.any_case)) return false;
+    if (!is_one_of(*part, words, setting.ignore_case)) return false;
   }
   return true;
 }
@@ -48,33 +48,33 @@ bool is_well_formed_list(const Setting& setting, std::string_view value) {
   while (const auto part = list.next()) {
     if (part->empty() || ++count > limits::kSettingListMax) return false;
   }
-  return setting.words.empty() || all_among(setting, value, setting.words);
+  return setting.words.empty() || are_all_one_of(setting, value, setting.words);
 }
 
 bool is_valid(const Setting& setting, std::string_view value) {
   if (value.size() > limits::kSettingValueSizeMax) return false;
-  if (setting.type == SettingType::boolean) return read_boolean(value).has_value();
+  if (setting.type == SettingType::boolean) return parse_boolean(value).has_value();
   if (is_integer(setting.type)) {
     const auto number = read_integer(value);
     if (!number || *number < setting.minimum || *number > setting.maximum) return false;
   } else if (setting.type == SettingType::float64) {
-    const auto number = read_double(value);
+    const auto number = parse_double_value(value);
     if (!number || *number < setting.lowest || *number > setting.highest) return false;
   } else if (setting.type == SettingType::list) {
     if (!is_well_formed_list(setting, value)) return false;
-  } else if (!setting.words.empty() && !among(trim_whitespace(value), setting.words, setting.any_case)) {
+  } else if (!setting.words.empty() && !is_one_of(trim_whitespace(value), setting.words, setting.ignore_case)) {
     return false;
   }
-  return setting.rule == nullptr || setting.rule->holds(value);
+  return setting.rule == nullptr || setting.rule->is_valid(value);
 }
 
 // Whether the value asks for what Kafka does by default. Nobody relies on the setting then, so old files that have it
 // keep working.
 bool is_kafka_default(const Setting& setting, std::string_view value) {
   const std::string_view text = setting.kafka_default.text().value_or("");
-  if (setting.type == SettingType::boolean) return read_boolean(value) == read_boolean(text);
+  if (setting.type == SettingType::boolean) return parse_boolean(value) == parse_boolean(text);
   if (is_integer(setting.type)) return read_integer(value) == read_integer(text);
-  if (setting.type == SettingType::float64) return read_double(value) == read_double(text);
+  if (setting.type == SettingType::float64) return parse_double_value(value) == parse_double_value(text);
   return trim_whitespace(value) == text;
 }
 
@@ -126,7 +126,7 @@ std::optional<std::string_view> SettingList::next() {
   return part;
 }
 
-std::optional<bool> read_boolean(std::string_view text) {
+std::optional<bool> parse_boolean(std::string_view text) {
   text = trim_whitespace(text);
   if (equals_ignore_case(text, "true")) return true;
   if (equals_ignore_case(text, "false")) return false;
@@ -142,7 +142,7 @@ std::optional<int64_t> read_integer(std::string_view text) {
   return number;
 }
 
-std::optional<double> read_double(std::string_view text) {
+std::optional<double> parse_double_value(std::string_view text) {
   text = trim_whitespace(text);
   double number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -186,7 +186,7 @@ Result<void, SettingError> check_setting(const Setting& setting, std::string_vie
   }
   // An empty value is fine where the default is empty, too.
   const bool is_none = trim_whitespace(value).empty() && setting.kafka_default.text() == "";
-  if (!setting.allowed.empty() && !is_none && !all_among(setting, trim_whitespace(value), setting.allowed)) {
+  if (!setting.allowed.empty() && !is_none && !are_all_one_of(setting, trim_whitespace(value), setting.allowed)) {
     return Failure(SettingError{ErrorCode::unsupported_setting, std::string(name) + ": " + shown + " is refused: " +
                                                                     std::string(setting.allowed_reason) +
                                                                     "; allowed: " + comma_separated(setting.allowed)});

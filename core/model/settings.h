@@ -82,7 +82,7 @@ class SettingDefault {
 
 // A check for values that a list of words or a range cannot describe.
 struct SettingValidator {
-  bool (*holds)(std::string_view value);
+  bool (*is_valid)(std::string_view value);
   std::string_view expects;  // what a good value is: completes the sentence "expects ..."
 };
 
@@ -107,7 +107,7 @@ struct Setting {
   double lowest = std::numeric_limits<double>::lowest();
   double highest = std::numeric_limits<double>::max();
   std::string_view words = {};  // the legal values, or legal elements of a list, separated by spaces
-  bool any_case = false;        // whether words match in upper and lower case alike
+  bool ignore_case = false;        // whether words match in upper and lower case alike
   const SettingValidator* rule = nullptr;
 
   // Node settings that apply when this one is not set, separated by spaces; the first that is set wins.
@@ -122,7 +122,7 @@ struct Setting {
     return (scopes & (1U << static_cast<unsigned>(scope))) != 0;
   }
   [[nodiscard]] constexpr bool is_sensitive() const { return type == SettingType::password; }
-  [[nodiscard]] constexpr bool is_ours() const { return name.starts_with("ottla."); }
+  [[nodiscard]] constexpr bool is_ottla_specific() const { return name.starts_with("ottla."); }
   [[nodiscard]] constexpr const SettingDefault& default_for(SettingProfile profile) const {
     if (profile == SettingProfile::kafka) return kafka_default;
     return profile == SettingProfile::node ? node_default : embedded_default;
@@ -176,9 +176,9 @@ class SettingList {
 };
 
 // Parse a value; blanks around it are ignored. Nothing when the text is not a value of the type.
-std::optional<bool> read_boolean(std::string_view text);
+std::optional<bool> parse_boolean(std::string_view text);
 std::optional<int64_t> read_integer(std::string_view text);
-std::optional<double> read_double(std::string_view text);
+std::optional<double> parse_double_value(std::string_view text);
 std::string_view trim_whitespace(std::string_view text);
 
 // Describes the legal values: "a whole number of milliseconds, at least 1". For errors and SETTINGS.md.

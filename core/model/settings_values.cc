@@ -34,7 +34,7 @@ bool is_dynamic(ConfigSource source) {
   return source == ConfigSource::dynamic_broker || source == ConfigSource::dynamic_default_broker;
 }
 
-std::optional<std::string_view> why_not(const Setting& setting, ConfigSource source) {
+std::optional<std::string_view> immutability_reason(const Setting& setting, ConfigSource source) {
   if (!is_dynamic(source)) return std::nullopt;
   if (setting.mutability == SettingMutability::read_only) return "it can only be changed by a restart";
   if (setting.mutability == SettingMutability::per_broker && source == ConfigSource::dynamic_default_broker) {
@@ -66,13 +66,13 @@ std::map<std::string, std::string, std::less<>> SettingValues::values_from(Confi
   return given;
 }
 
-std::vector<SettingValues::Entry>::const_iterator SettingValues::first_of(std::string_view name) const {
+std::vector<SettingValues::Entry>::const_iterator SettingValues::first_entry_for(std::string_view name) const {
   return std::lower_bound(entries_.begin(), entries_.end(), name,
                           [](const Entry& entry, std::string_view n) { return entry.name < n; });
 }
 
 const SettingValues::Entry* SettingValues::entry_of(std::string_view name) const {
-  const auto at = first_of(name);
+  const auto at = first_entry_for(name);
   return at != entries_.end() && at->name == name ? &*at : nullptr;
 }
 
@@ -102,14 +102,14 @@ Result<const Setting*, SettingError> SettingValues::set(std::string_view name, s
                                                         ConfigSource source) {
   OTTLA_TRY(const SettingName read_name, read_setting_name(scope_, name));
   const Setting& setting = *read_name.setting;
-  if (const auto why = why_not(setting, source)) {
+  if (const auto why = immutability_reason(setting, source)) {
     return Failure(SettingError{ErrorCode::bad_setting, std::string(name) + ": " + std::string(*why)});
   }
   OTTLA_TRY_DONE(check_setting(setting, name, value));
   OTTLA_TRY_DONE(check_limits(setting, name, value));
   if (setting.type != SettingType::password) value = trim_whitespace(value);
 
-  auto at = entries_.begin() + (first_of(name) - entries_.begin());
+  auto at = entries_.begin() + (first_entry_for(name) - entries_.begin());
   while (at != entries_.end() && at->name == name && at->source < source) ++at;
   if (at != entries_.end() && at->name == name && at->source == source) {
     if (*at->value != value) at->value = std::make_shared<const std::string>(value);
@@ -123,7 +123,7 @@ std::optional<int64_t> SettingValues::limit(std::string_view node_setting) const
   if (node_setting.empty()) return std::nullopt;
   const Setting* row = find_setting(SettingScope::node, node_setting);
   OTTLA_ASSERT(row != nullptr, node_setting);
-  const std::optional<Found> found = node_ == nullptr ? look_up_default(*row) : node_->look_up(*row, {});
+  const std::optional<ResolvedValue> found = node_ == nullptr ? resolve_default(*row) : node_->resolve(*row, {});
   return found ? read<int64_t>(*found) : std::nullopt;
 }
 
@@ -149,42 +149,42 @@ bool SettingValues::unset(std::string_view name, ConfigSource source) {
   return true;
 }
 
-std::optional<SettingValues::Found> SettingValues::look_up_default(const Setting& setting) const {
+std::optional<SettingValues::ResolvedValue> SettingValues::resolve_default(const Setting& setting) const {
   if (const auto text = setting.default_for(profile_).text()) {
-    return Found{setting.name, *text, 1, ConfigSource::default_config};
+    return ResolvedValue{setting.name, *text, 1, ConfigSource::default_config};
   }
   Names names(setting.fallbacks);
   for (std::string_view name = names.next(); !name.empty(); name = names.next()) {
     const Setting* row = find_setting(SettingScope::node, name);
     OTTLA_ASSERT(row != nullptr, name, setting.name);
     if (const auto text = row->default_for(profile_).text()) {
-      return Found{row->name, *text, factor_between(row->name, setting.name), ConfigSource::default_config};
+      return ResolvedValue{row->name, *text, factor_between(row->name, setting.name), ConfigSource::default_config};
     }
   }
   return std::nullopt;
 }
 
-std::optional<SettingValues::Found> SettingValues::look_up(const Setting& setting, std::string_view listener) const {
+std::optional<SettingValues::ResolvedValue> SettingValues::resolve(const Setting& setting, std::string_view listener) const {
   if (!listener.empty()) {
     if (const Entry* entry = listener_entry_of(listener, setting.name)) {
-      return Found{entry->name, *entry->value, 1, entry->source};
+      return ResolvedValue{entry->name, *entry->value, 1, entry->source};
     }
   }
-  if (const Entry* entry = entry_of(setting.name)) return Found{setting.name, *entry->value, 1, entry->source};
+  if (const Entry* entry = entry_of(setting.name)) return ResolvedValue{setting.name, *entry->value, 1, entry->source};
   const SettingValues* node = scope_ == SettingScope::node ? this : node_;
   if (node != nullptr) {
     Names names(setting.fallbacks);
     for (std::string_view name = names.next(); !name.empty(); name = names.next()) {
       if (const Entry* entry = node->entry_of(name)) {
-        return Found{entry->name, *entry->value, factor_between(name, setting.name), entry->source};
+        return ResolvedValue{entry->name, *entry->value, factor_between(name, setting.name), entry->source};
       }
     }
   }
-  return look_up_default(setting);
+  return resolve_default(setting);
 }
 
 ConfigSource SettingValues::source(std::string_view name) const {
-  const std::optional<Found> found = look_up(row_of(scope_, name), {});
+  const std::optional<ResolvedValue> found = resolve(row_of(scope_, name), {});
   return found ? found->source : ConfigSource::default_config;
 }
 
@@ -192,7 +192,7 @@ void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSyno
   const auto shown = [&](std::string_view value) {
     return setting.is_sensitive() ? std::nullopt : std::optional(std::string(value));
   };
-  for (auto at = first_of(setting.name); at != entries_.end() && at->name == setting.name; ++at) {
+  for (auto at = first_entry_for(setting.name); at != entries_.end() && at->name == setting.name; ++at) {
     into.push_back({at->name, shown(*at->value), at->source});
   }
 }
@@ -200,7 +200,7 @@ void SettingValues::add_synonyms(const Setting& setting, std::vector<SettingSyno
 SettingDescription SettingValues::describe(const Setting& setting) const {
   SettingDescription result{&setting, std::string(setting.name), std::nullopt, ConfigSource::default_config, false};
   result.read_only = setting.mutability == SettingMutability::read_only;
-  if (const std::optional<Found> found = look_up(setting, {})) {
+  if (const std::optional<ResolvedValue> found = resolve(setting, {})) {
     result.source = found->source;
     if (!setting.is_sensitive()) {
       result.value = found->factor == 1 ? std::string(found->text) : std::to_string(*read<int64_t>(*found));
@@ -211,9 +211,9 @@ SettingDescription SettingValues::describe(const Setting& setting) const {
   // with a setting of ours. Nor may they copy the defaults that a cluster of several nodes stores for all brokers.
   const bool is_stored_default =
       result.source == ConfigSource::dynamic_default_broker && result.value == setting.default_for(profile_).text();
-  if (setting.is_ours() && result.source == ConfigSource::dynamic_topic) {
+  if (setting.is_ottla_specific() && result.source == ConfigSource::dynamic_topic) {
     result.read_only = true;
-  } else if (setting.is_ours() || is_stored_default) {
+  } else if (setting.is_ottla_specific() || is_stored_default) {
     result.source = ConfigSource::default_config;
   }
   return result;
@@ -227,7 +227,7 @@ std::vector<SettingSynonym> SettingValues::synonyms(const Setting& setting) cons
   for (std::string_view name = names.next(); !name.empty() && node != nullptr; name = names.next()) {
     node->add_synonyms(*find_setting(SettingScope::node, name), result);
   }
-  if (const std::optional<Found> last = look_up_default(setting)) {
+  if (const std::optional<ResolvedValue> last = resolve_default(setting)) {
     result.push_back({std::string(last->name),
                       setting.is_sensitive() ? std::nullopt : std::optional(std::string(last->text)),
                       ConfigSource::default_config});
@@ -246,33 +246,33 @@ std::vector<const Setting*> SettingValues::missing() const {
 }
 
 template <>
-std::optional<bool> SettingValues::read<bool>(const Found& found) {
-  const auto value = read_boolean(found.text);
+std::optional<bool> SettingValues::read<bool>(const ResolvedValue& found) {
+  const auto value = parse_boolean(found.text);
   OTTLA_ASSERT(value.has_value(), found.name);
   return value;
 }
 
 template <>
-std::optional<int64_t> SettingValues::read<int64_t>(const Found& found) {
+std::optional<int64_t> SettingValues::read<int64_t>(const ResolvedValue& found) {
   const auto value = read_integer(found.text);
   OTTLA_ASSERT(value.has_value(), found.name);
   return converted(*value, found.factor);
 }
 
 template <>
-std::optional<double> SettingValues::read<double>(const Found& found) {
-  const auto value = read_double(found.text);
+std::optional<double> SettingValues::read<double>(const ResolvedValue& found) {
+  const auto value = parse_double_value(found.text);
   OTTLA_ASSERT(value.has_value(), found.name);
   return value;
 }
 
 template <>
-std::optional<std::string_view> SettingValues::read<std::string_view>(const Found& found) {
+std::optional<std::string_view> SettingValues::read<std::string_view>(const ResolvedValue& found) {
   return found.text;
 }
 
 template <>
-std::optional<SettingList> SettingValues::read<SettingList>(const Found& found) {
+std::optional<SettingList> SettingValues::read<SettingList>(const ResolvedValue& found) {
   return SettingList(found.text);
 }
 

@@ -85,7 +85,7 @@ class SettingValues {
   }
   template <class T>
   [[nodiscard]] std::optional<T> find(const SettingHandle<T>& handle, std::string_view listener = {}) const {
-    const std::optional<Found> found = look_up(row_of(handle.scope, handle.name), listener);
+    const std::optional<ResolvedValue> found = resolve(row_of(handle.scope, handle.name), listener);
     return found ? read<T>(*found) : std::nullopt;
   }
 
@@ -111,26 +111,26 @@ class SettingValues {
     std::shared_ptr<const std::string> value;  // on the heap, so that views of it stay valid when entries move
   };
   // A value, and the factor that converts it to the unit of the setting that was asked for (hours to milliseconds).
-  struct Found {
+  struct ResolvedValue {
     std::string_view name;
     std::string_view text;
     int64_t factor;
     ConfigSource source;
   };
 
-  [[nodiscard]] std::vector<Entry>::const_iterator first_of(std::string_view name) const;
+  [[nodiscard]] std::vector<Entry>::const_iterator first_entry_for(std::string_view name) const;
   [[nodiscard]] const Entry* entry_of(std::string_view name) const;
   [[nodiscard]] const Entry* listener_entry_of(std::string_view listener, std::string_view name) const;
   [[nodiscard]] const Setting& row_of(SettingScope scope, std::string_view name) const;
-  [[nodiscard]] std::optional<Found> look_up(const Setting& setting, std::string_view listener) const;
-  [[nodiscard]] std::optional<Found> look_up_default(const Setting& setting) const;
+  [[nodiscard]] std::optional<ResolvedValue> resolve(const Setting& setting, std::string_view listener) const;
+  [[nodiscard]] std::optional<ResolvedValue> resolve_default(const Setting& setting) const;
   // The value of a row's lower_limit or upper_limit; nothing when the row has none.
   [[nodiscard]] std::optional<int64_t> limit(std::string_view node_setting) const;
   [[nodiscard]] Result<void, SettingError> check_limits(const Setting& setting, std::string_view name,
                                                         std::string_view value) const;
   void add_synonyms(const Setting& setting, std::vector<SettingSynonym>& into) const;
   template <class T>
-  static std::optional<T> read(const Found& found);
+  static std::optional<T> read(const ResolvedValue& found);
 
   SettingScope scope_;
   SettingProfile profile_;
@@ -139,14 +139,14 @@ class SettingValues {
 };
 
 template <>
-std::optional<bool> SettingValues::read<bool>(const Found& found);
+std::optional<bool> SettingValues::read<bool>(const ResolvedValue& found);
 template <>
-std::optional<int64_t> SettingValues::read<int64_t>(const Found& found);
+std::optional<int64_t> SettingValues::read<int64_t>(const ResolvedValue& found);
 template <>
-std::optional<double> SettingValues::read<double>(const Found& found);
+std::optional<double> SettingValues::read<double>(const ResolvedValue& found);
 template <>
-std::optional<std::string_view> SettingValues::read<std::string_view>(const Found& found);
+std::optional<std::string_view> SettingValues::read<std::string_view>(const ResolvedValue& found);
 template <>
-std::optional<SettingList> SettingValues::read<SettingList>(const Found& found);
+std::optional<SettingList> SettingValues::read<SettingList>(const ResolvedValue& found);
 
 }  // namespace ottla

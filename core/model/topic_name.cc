@@ -15,8 +15,8 @@ std::optional<TopicNameError> validate_topic_name(std::string_view name) {
   return std::nullopt;
 }
 
-std::string_view topic_name_error_message(TopicNameError fault) {
-  switch (fault) {
+std::string_view topic_name_error_message(TopicNameError error) {
+  switch (error) {
     case TopicNameError::empty: return "is empty";
     case TopicNameError::too_long: return "is longer than 249 characters";
     case TopicNameError::only_dots: return "is '.' or '..', which name folders of their own";

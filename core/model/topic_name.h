@@ -13,7 +13,7 @@ enum class TopicNameError : uint8_t { empty, too_long, only_dots, illegal_charac
 std::optional<TopicNameError> validate_topic_name(std::string_view name);
 
 // A message for a person, to be put after the name.
-std::string_view topic_name_error_message(TopicNameError fault);
+std::string_view topic_name_error_message(TopicNameError error);
 
 constexpr bool is_topic_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';

@@ -61,7 +61,7 @@ struct Row : Setting {
   }
   constexpr Row one_of_ignore_case(std::string_view list_of) const {
     Row r = one_of(list_of);
-    r.any_case = true;
+    r.ignore_case = true;
     return r;
   }
   constexpr Row follows(const SettingValidator& text_rule) const {

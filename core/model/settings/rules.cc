@@ -20,10 +20,10 @@ std::optional<Number> number_of(std::string_view text) {
 }
 
 template <class Holds>
-bool each(std::string_view value, Holds holds) {
+bool each(std::string_view value, Holds is_valid) {
   SettingList list(value);
   while (const auto part = list.next()) {
-    if (!holds(*part)) return false;
+    if (!is_valid(*part)) return false;
   }
   return true;
 }

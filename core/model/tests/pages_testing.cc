@@ -28,9 +28,9 @@ std::string defaults(const Setting& setting) {
   const std::string kafka = default_text(setting.kafka_default);
   const std::string node = default_text(setting.node_default);
   const std::string embedded = default_text(setting.embedded_default);
-  if (!setting.is_ours() && node == kafka && embedded == kafka) return kafka;
-  std::string text = setting.is_ours() ? "" : kafka + " in Kafka, ";
-  if (node == embedded) return text + (setting.is_ours() ? node : node + " here");
+  if (!setting.is_ottla_specific() && node == kafka && embedded == kafka) return kafka;
+  std::string text = setting.is_ottla_specific() ? "" : kafka + " in Kafka, ";
+  if (node == embedded) return text + (setting.is_ottla_specific() ? node : node + " here");
   return text + node + " on a node, " + embedded + " embedded";
 }
 

@@ -69,21 +69,21 @@ TEST(Properties, javas_escapes_are_understood) {
 }
 
 TEST(Properties, errors_name_the_line) {
-  const auto fault = [](std::string_view text) {
+  const auto error = [](std::string_view text) {
     const auto properties = parse_properties(text);
     return properties ? "none" : std::to_string(properties.error().line) + ": " + properties.error().text;
   };
-  EXPECT_EQ(fault("a=1\n\nb=2\na=3"), "4: \"a\" is set in line 1 and again in line 4");
-  EXPECT_EQ(fault("a=1\\\n2\nb = \\u12g4"), "3: \\u needs four hex digits");
-  EXPECT_EQ(fault("b=\\u12"), "1: \\u needs four hex digits");
-  EXPECT_EQ(fault("b=\\u-123"), "1: \\u needs four hex digits");
-  EXPECT_EQ(fault("b=\\ud83d"), "1: \\u has half of a surrogate pair");
-  EXPECT_EQ(fault("b=\\ude00\\ud83d"), "1: \\u has half of a surrogate pair");
-  EXPECT_EQ(fault("b=\\ud83d\\u0041"), "1: \\u has half of a surrogate pair");
-  EXPECT_EQ(fault("\n = value"), "2: a value without a name");
-  EXPECT_EQ(fault("b=\\u0000"), "1: a zero byte");
-  EXPECT_EQ(fault(std::string_view("a=1\nb=\0", 7)), "2: a zero byte");
-  EXPECT_EQ(fault("a=1\r\nb=2\rc=3\n=x"), "4: a value without a name") << "each kind of line end counts as one";
+  EXPECT_EQ(error("a=1\n\nb=2\na=3"), "4: \"a\" is set in line 1 and again in line 4");
+  EXPECT_EQ(error("a=1\\\n2\nb = \\u12g4"), "3: \\u needs four hex digits");
+  EXPECT_EQ(error("b=\\u12"), "1: \\u needs four hex digits");
+  EXPECT_EQ(error("b=\\u-123"), "1: \\u needs four hex digits");
+  EXPECT_EQ(error("b=\\ud83d"), "1: \\u has half of a surrogate pair");
+  EXPECT_EQ(error("b=\\ude00\\ud83d"), "1: \\u has half of a surrogate pair");
+  EXPECT_EQ(error("b=\\ud83d\\u0041"), "1: \\u has half of a surrogate pair");
+  EXPECT_EQ(error("\n = value"), "2: a value without a name");
+  EXPECT_EQ(error("b=\\u0000"), "1: a zero byte");
+  EXPECT_EQ(error(std::string_view("a=1\nb=\0", 7)), "2: a zero byte");
+  EXPECT_EQ(error("a=1\r\nb=2\rc=3\n=x"), "4: a value without a name") << "each kind of line end counts as one";
 }
 
 TEST(Properties, errors_never_contain_a_value) {

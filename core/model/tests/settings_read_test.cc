@@ -41,8 +41,8 @@ std::vector<Handle> read_handles(const std::string& header) {
 }
 
 std::vector<Handle> all_handles() {
-  const std::string folder = std::string(OTTLA_SOURCE_DIR) + "/core/model/";
-  return read_handles(read_file(folder + "settings_handles.h") + read_file(folder + "client_settings_handles.h"));
+  const std::string directory = std::string(OTTLA_SOURCE_DIR) + "/core/model/";
+  return read_handles(read_file(directory + "settings_handles.h") + read_file(directory + "client_settings_handles.h"));
 }
 
 const Setting* row_of(const Handle& handle) {
@@ -55,9 +55,9 @@ const Setting* row_of(const Handle& handle) {
 // The sources of the libraries and the program; tests do not count as readers.
 std::string library_text() {
   std::string text;
-  for (const char* folder : {"core", "cluster", "capi"}) {
+  for (const char* directory : {"core", "cluster", "capi"}) {
     for (const auto& entry :
-         std::filesystem::recursive_directory_iterator(std::string(OTTLA_SOURCE_DIR) + "/" + folder)) {
+         std::filesystem::recursive_directory_iterator(std::string(OTTLA_SOURCE_DIR) + "/" + directory)) {
       const std::string name = entry.path().filename().string();
       const bool is_source = name.ends_with(".cc") || name.ends_with(".h");
       const std::string stem = entry.path().stem().string();

@@ -79,7 +79,7 @@ TEST(Settings, rows_that_kafka_does_not_define_are_known) {
   std::set<std::string> beyond;
   for (const Setting& setting : all_settings()) {
     for (const SettingScope scope : kSettingScopes) {
-      if (setting.in(scope) && !setting.is_ours() && !known.contains({scope, setting.name})) {
+      if (setting.in(scope) && !setting.is_ottla_specific() && !known.contains({scope, setting.name})) {
         beyond.emplace(setting.name);
       }
     }
