@@ -4,7 +4,7 @@
 //   clock.after(Duration::from_ms(5), [&] { broker.tick(clock.now(), wall.at(clock.now())); });
 //   clock.run_until(clock.now() + Duration::from_s(60));
 //
-// Events run in the order of their instants, and events of the same instant in the order in which they were planned.
+// Events run in the order of their instants, and events of the same instant in the order in which they were scheduled.
 // Nothing else in the simulator decides what comes first.
 #pragma once
 
@@ -18,7 +18,7 @@
 
 namespace ottla::sim {
 
-// Names a planned event, so that it can be cancelled.
+// Names a scheduled event, so that it can be cancelled.
 struct EventId {
   Instant at;
   uint64_t sequence = 0;
@@ -32,14 +32,14 @@ class SimClock {
 
   [[nodiscard]] Instant now() const { return now_; }
 
-  // An instant in the past means now, behind the events already planned for now. An event at never() does not run.
+  // An instant in the past means now, behind the events already scheduled for now. An event at never() does not run.
   EventId at(Instant instant, Event event);
   EventId after(Duration delay, Event event) { return at(now_ + delay, std::move(event)); }
   // Returns false if the event has run, is running, or was cancelled before.
   bool cancel(EventId id) { return events_.erase(id) > 0; }
 
-  // Moves to the next event and runs it. Returns false if there is none up to and including `limit`. An event may plan
-  // and cancel other events, but must not run the clock.
+  // Moves to the next event and runs it. Returns false if there is none up to and including `limit`. An event may
+  // schedule and cancel other events, but must not run the clock.
   bool run_next(Instant limit = Instant::never());
   // Runs all events up to and including `limit`, and then sets the time to `limit`.
   void run_until(Instant limit);

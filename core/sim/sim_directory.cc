@@ -13,15 +13,15 @@ void SimDirectory::apply(Names& names, const Change& change) {
   if (!change.to.empty()) names.insert_or_assign(change.to, change.node);
 }
 
-void SimDirectory::give_name(const SimNode& node, bool has_name) {
+void SimDirectory::set_linked(const SimNode& node, bool is_linked) {
   if (node.file == nullptr) return;
-  node.file->has_name = has_name;
-  node.file->account();
+  node.file->is_linked = is_linked;
+  node.file->update_used_space();
 }
 
 void SimDirectory::add(std::string_view name, SimNode node) {
   OTTLA_ASSERT(find(name) == nullptr, name);
-  give_name(node, true);
+  set_linked(node, true);
   changes_.push_back({.from = {}, .to = std::string(name), .node = std::move(node)});
   apply(names_, changes_.back());
 }
@@ -29,7 +29,7 @@ void SimDirectory::add(std::string_view name, SimNode node) {
 void SimDirectory::remove(std::string_view name) {
   const SimNode* node = find(name);
   OTTLA_ASSERT(node != nullptr, name);
-  give_name(*node, false);
+  set_linked(*node, false);
   changes_.push_back({.from = std::string(name), .to = {}, .node = *node});
   apply(names_, changes_.back());
 }
@@ -37,7 +37,7 @@ void SimDirectory::remove(std::string_view name) {
 void SimDirectory::rename(std::string_view from, std::string_view to) {
   const SimNode* node = find(from);
   OTTLA_ASSERT(node != nullptr && from != to, from);
-  if (const SimNode* replaced = find(to); replaced != nullptr) give_name(*replaced, false);
+  if (const SimNode* replaced = find(to); replaced != nullptr) set_linked(*replaced, false);
   changes_.push_back({.from = std::string(from), .to = std::string(to), .node = *node});
   apply(names_, changes_.back());
 }
@@ -54,7 +54,7 @@ void SimDirectory::sync_tree() {
   }
 }
 
-void SimDirectory::crash_names(CrashOdds odds, Prng& prng, CrashReport& report) {
+void SimDirectory::crash_entries(CrashProbabilities probabilities, Prng& prng, CrashReport& report) {
   std::set<std::string_view> lost_names;
   std::vector<const SimNode*> lost_nodes;
   const auto depends_on_lost = [&](const Change& change) {
@@ -63,7 +63,7 @@ void SimDirectory::crash_names(CrashOdds odds, Prng& prng, CrashReport& report) 
            std::any_of(lost_nodes.begin(), lost_nodes.end(), [&](const SimNode* lost) { return *lost == change.node; });
   };
   for (const Change& change : changes_) {
-    if (!depends_on_lost(change) && prng.chance(odds.keep_per_mille, 1000)) {
+    if (!depends_on_lost(change) && prng.chance(probabilities.keep_per_mille, 1000)) {
       ++report.names_kept;
       apply(durable_, change);
       continue;
@@ -78,7 +78,7 @@ void SimDirectory::crash_names(CrashOdds odds, Prng& prng, CrashReport& report) 
 }
 
 void SimDirectory::crash(const CrashProfile& profile, Prng& prng, CrashReport& report) {
-  crash_names(profile.names, prng, report);
+  crash_entries(profile.names, prng, report);
   for (const auto& [name, node] : names_) {
     if (node.is_directory()) {
       node.directory->crash(profile, prng, report);
@@ -86,11 +86,11 @@ void SimDirectory::crash(const CrashProfile& profile, Prng& prng, CrashReport& r
     }
     SimFile& file = *node.file;
     file.pages.crash(profile, prng, report);
-    file.has_name = true;
+    file.is_linked = true;
     file.open_count = 0;
     file.reserved = 0;
     file.write_errors = 0;
-    file.account();
+    file.update_used_space();
   }
 }
 

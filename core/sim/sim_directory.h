@@ -32,18 +32,18 @@ class SimFile {
   ~SimFile() { space_.used -= accounted_; }
 
   SimPages pages;
-  bool has_name = false;
+  bool is_linked = false;
   uint32_t open_count = 0;
   int64_t reserved = 0;       // preallocated: up to this size it grows without taking more space
   uint32_t write_errors = 0;  // writes that did not reach the medium; each open file reports a new one at its next sync
 
   // The additional space that the file needs to have `size` bytes.
-  [[nodiscard]] int64_t growth_to(int64_t size) const { return size > accounted_ ? size - accounted_ : 0; }
+  [[nodiscard]] int64_t extra_space_for(int64_t size) const { return size > accounted_ ? size - accounted_ : 0; }
   // Updates the space in use. Called after every change of the size, the reservation, the name or the open count. A
   // file that has no name and is not open takes no space, although a crash may bring it back.
-  void account() {
+  void update_used_space() {
     const int64_t extent = reserved > pages.size() ? reserved : pages.size();
-    const int64_t now = has_name || open_count > 0 ? extent : 0;
+    const int64_t now = is_linked || open_count > 0 ? extent : 0;
     space_.used += now - accounted_;
     accounted_ = now;
   }
@@ -107,9 +107,9 @@ class SimDirectory {
     std::string to;
     SimNode node;
   };
-  static void give_name(const SimNode& node, bool has_name);
+  static void set_linked(const SimNode& node, bool is_linked);
   static void apply(Names& names, const Change& change);
-  void crash_names(CrashOdds odds, Prng& prng, CrashReport& report);
+  void crash_entries(CrashProbabilities probabilities, Prng& prng, CrashReport& report);
 
   Names names_;
   Names durable_;

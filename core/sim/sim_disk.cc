@@ -12,11 +12,11 @@ class SimLock final : public DirectoryLock {
  public:
   explicit SimLock(SimDisk& disk) : disk_(disk), boot_(disk.boot_) {
     disk_.locked_ = true;
-    ++disk_.holders_;
+    ++disk_.handle_count_;
   }
   ~SimLock() override {
     if (boot_ == disk_.boot_) disk_.locked_ = false;
-    --disk_.holders_;
+    --disk_.handle_count_;
   }
 
  private:
@@ -33,7 +33,7 @@ SimDisk::SimDisk(uint64_t seed, SimDiskOptions options)
   OTTLA_ASSERT(options.history_max > 0);
 }
 
-SimDisk::~SimDisk() { OTTLA_ASSERT(holders_ == 0, holders_); }
+SimDisk::~SimDisk() { OTTLA_ASSERT(handle_count_ == 0, handle_count_); }
 
 bool SimDisk::changes(IoOperation operation) {
   switch (operation) {
@@ -52,7 +52,7 @@ bool SimDisk::changes(IoOperation operation) {
   }
 }
 
-bool SimDisk::fails_on_its_own(IoOperation operation) {
+bool SimDisk::checks_own_faults(IoOperation operation) {
   return operation == IoOperation::write || operation == IoOperation::sync || operation == IoOperation::sync_all;
 }
 
@@ -68,7 +68,7 @@ IoResult<> SimDisk::begin(IoOperation operation, std::string_view path, int64_t 
     }
     ++change_count_;
   }
-  if (!fails_on_its_own(operation)) {
+  if (!checks_own_faults(operation)) {
     if (const auto code = faults_.check(operation, path)) return fail(*code, operation);
   }
   return {};
@@ -221,7 +221,7 @@ std::vector<SimFile*> SimDisk::all_files() const {
   root_->for_each_file([&](SimFile& file) { files.push_back(&file); });
   const size_t named_count = files.size();
   for (SimFile* file : files_open_) {
-    if (file->has_name) continue;
+    if (file->is_linked) continue;
     if (std::find(files.begin() + static_cast<ptrdiff_t>(named_count), files.end(), file) == files.end()) {
       files.push_back(file);
     }
@@ -260,15 +260,15 @@ CrashReport SimDisk::crash() {
   powered_ = true;
   changes_left_.reset();
   sync_all_errors_unseen_ = 0;
-  history_.note("crash: pages kept " + std::to_string(report.pages_kept) + " lost " +
-                std::to_string(report.pages_lost) + " torn " + std::to_string(report.pages_torn) + ", sizes kept " +
-                std::to_string(report.sizes_kept) + " lost " + std::to_string(report.sizes_lost) + " between " +
-                std::to_string(report.sizes_between) + ", names kept " + std::to_string(report.names_kept) + " lost " +
-                std::to_string(report.names_lost));
+  history_.record_event(
+      "crash: pages kept " + std::to_string(report.pages_kept) + " lost " + std::to_string(report.pages_lost) +
+      " torn " + std::to_string(report.pages_torn) + ", sizes kept " + std::to_string(report.sizes_kept) + " lost " +
+      std::to_string(report.sizes_lost) + " between " + std::to_string(report.sizes_between) + ", names kept " +
+      std::to_string(report.names_kept) + " lost " + std::to_string(report.names_lost));
   return report;
 }
 
-std::shared_ptr<SimFile> SimDisk::file_named(std::string_view path) {
+std::shared_ptr<SimFile> SimDisk::find_file(std::string_view path) {
   OTTLA_ASSERT(is_disk_path(path) && !path.empty(), path);
   std::shared_ptr<SimDirectory> at = root_;
   while (true) {
@@ -283,9 +283,9 @@ std::shared_ptr<SimFile> SimDisk::file_named(std::string_view path) {
 }
 
 bool SimDisk::fail_write_back(std::string_view path) {
-  const auto file = file_named(path);
+  const auto file = find_file(path);
   if (file == nullptr) return false;
-  history_.note("write-back fails");
+  history_.record_event("write-back fails");
   file->pages.fail_sync(prng_);
   ++file->write_errors;
   ++sync_all_errors_unseen_;
@@ -293,21 +293,21 @@ bool SimDisk::fail_write_back(std::string_view path) {
 }
 
 bool SimDisk::flip_bit(std::string_view path, int64_t position, unsigned bit) {
-  const auto file = file_named(path);
+  const auto file = find_file(path);
   if (file == nullptr || !file->pages.flip_bit(position, bit)) return false;
-  history_.note("bit flips");
+  history_.record_event("bit flips");
   return true;
 }
 
 bool SimDisk::zero_page(std::string_view path, int64_t position) {
-  const auto file = file_named(path);
+  const auto file = find_file(path);
   if (file == nullptr || !file->pages.zero_page(position)) return false;
-  history_.note("page is zeroed");
+  history_.record_event("page is zeroed");
   return true;
 }
 
 void SimDisk::drop_cache() {
-  history_.note("cache dropped");
+  history_.record_event("cache dropped");
   for (SimFile* file : all_files()) file->pages.drop_cache();
 }
 

@@ -86,17 +86,17 @@ class SimDisk final : public Disk {
   friend class SimLock;
 
   // Every operation starts with begin(), which counts it and may refuse it. It ends with fail(), or with end() if it
-  // changed something; there a planned power cut takes effect.
+  // changed something; there a scheduled power cut takes effect.
   IoResult<> begin(IoOperation operation, std::string_view path, int64_t position = 0, int64_t size = 0);
   IoResult<> end(IoOperation operation);
   Failure<IoError> fail(IoError::Code code, IoOperation operation);
   static bool changes(IoOperation operation);
   // Operations that leave traces even when they fail. They check for faults themselves.
-  static bool fails_on_its_own(IoOperation operation);
+  static bool checks_own_faults(IoOperation operation);
 
   IoResult<std::shared_ptr<SimDirectory>> directory_at(std::string_view path, IoOperation operation);
   IoResult<SimNode> node_at(std::string_view path, IoOperation operation);
-  std::shared_ptr<SimFile> file_named(std::string_view path);
+  std::shared_ptr<SimFile> find_file(std::string_view path);
   // All files of the disk: those with a name, in order, and then those that are only open.
   [[nodiscard]] std::vector<SimFile*> all_files() const;
   IoResult<FilePtr> open_node(std::shared_ptr<SimFile> file, std::string_view path, Access access,
@@ -111,7 +111,7 @@ class SimDisk final : public Disk {
   std::optional<uint64_t> changes_left_;
   uint64_t change_count_ = 0;
   uint64_t boot_ = 1;                 // rises with each crash; files that were opened in an earlier boot fail
-  uint32_t holders_ = 0;              // Files and locks that refer to this disk, those of earlier boots included
+  uint32_t handle_count_ = 0;         // Files and locks that refer to this disk, those of earlier boots included
   std::vector<SimFile*> files_open_;  // once for each File since the last crash, in the order of opening
   uint64_t sync_all_errors_unseen_ = 0;
   bool powered_ = true;

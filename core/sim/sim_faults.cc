@@ -13,7 +13,7 @@ void SimFaults::add(FaultRule rule) {
 
 std::optional<IoError::Code> SimFaults::check(IoOperation operation, std::string_view path) {
   std::optional<IoError::Code> decided;
-  for (Armed& armed : rules_) {
+  for (ActiveRule& armed : rules_) {
     const FaultRule& rule = armed.rule;
     if (rule.operation != operation || path.find(rule.path_contains) == std::string_view::npos) continue;
     ++armed.seen;

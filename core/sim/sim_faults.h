@@ -17,7 +17,7 @@ struct FaultRule {
   IoOperation operation = IoOperation::none;
   uint64_t nth = 1;                  // which operation fails, counted from when the rule was added; 1 is the next
   IoError::Code code = IoError::io;  // what the caller gets
-  bool permanent = false;             // later ones fail too
+  bool permanent = false;            // later ones fail too
   std::string path_contains{};       // counts only operations on such paths; empty: all. For a rename, `to` counts.
 };
 
@@ -33,11 +33,11 @@ class SimFaults {
   std::optional<IoError::Code> check(IoOperation operation, std::string_view path);
 
  private:
-  struct Armed {
+  struct ActiveRule {
     FaultRule rule;
     uint64_t seen = 0;
   };
-  std::vector<Armed> rules_;
+  std::vector<ActiveRule> rules_;
   uint64_t hit_count_ = 0;
 };
 

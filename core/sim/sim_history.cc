@@ -35,7 +35,7 @@ void SimHistory::fail(IoError::Code code) {
   hash_.add(static_cast<int>(code));
 }
 
-void SimHistory::note(std::string_view what) {
+void SimHistory::record_event(std::string_view what) {
   Entry& entry = next_entry();
   entry.operation = IoOperation::none;
   entry.path = what;

@@ -34,7 +34,7 @@ class SimHistory {
   // The last operation has failed.
   void fail(IoError::Code code);
   // Notes an event that no caller asked for, such as a crash.
-  void note(std::string_view what);
+  void record_event(std::string_view what);
 
   [[nodiscard]] const SimCounters& counters() const { return counters_; }
   SimCounters& counters() { return counters_; }

@@ -35,7 +35,7 @@ void SimJobs::drop_all() {
 }
 
 Duration SimJobs::draw_delay() {
-  const Duration delay = Duration::from_ns(prng_.between(delays_.least.ns(), delays_.most.ns()));
+  const Duration delay = Duration::from_ns(prng_.between(delays_.min.ns(), delays_.max.ns()));
   return delays_.slow_one_in > 0 && prng_.chance(1, delays_.slow_one_in) ? delay * 100 : delay;
 }
 

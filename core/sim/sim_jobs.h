@@ -18,10 +18,10 @@ class SimJobs final : public Jobs {
  public:
   using Completed = std::function<void(JobId, JobResult)>;
 
-  // A step takes between `least` and `most`. One step in `slow_one_in` takes a hundred times as long (0: none does).
+  // A step takes between `min` and `max`. One step in `slow_one_in` takes a hundred times as long (0: none does).
   struct Delays {
-    Duration least = Duration::from_us(20);
-    Duration most = Duration::from_ms(2);
+    Duration min = Duration::from_us(20);
+    Duration max = Duration::from_ms(2);
     uint32_t slow_one_in = 50;
   };
 

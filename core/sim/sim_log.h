@@ -23,12 +23,12 @@ class SimLog final : public LogSink {
       : now_(std::move(now)), lines_max_(lines_max) {}
 
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
-  [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= least_; }
+  [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= min_level_; }
 
   std::function<void(std::string_view)> on_line;  // gets each line without its time
 
   // Lines below this level are neither kept nor hashed.
-  void set_min_level(LogLevel level) { least_ = level; }
+  void set_min_level(LogLevel level) { min_level_ = level; }
 
   [[nodiscard]] const std::deque<std::string>& lines() const { return lines_; }
   [[nodiscard]] std::string text() const;  // the lines that are kept
@@ -40,7 +40,7 @@ class SimLog final : public LogSink {
  private:
   std::function<Instant()> now_;
   size_t lines_max_;
-  LogLevel least_ = LogLevel::debug;
+  LogLevel min_level_ = LogLevel::debug;
   std::deque<std::string> lines_;
   uint64_t line_count_ = 0;
   TraceHash hash_;

@@ -13,17 +13,17 @@ SimOpenFile::SimOpenFile(SimDisk& disk, std::shared_ptr<SimFile> file, std::stri
       boot_(disk.boot_),
       errors_seen_(file_->write_errors) {
   disk_.files_open_.push_back(file_.get());
-  ++disk_.holders_;
+  ++disk_.handle_count_;
   ++file_->open_count;
 }
 
 SimOpenFile::~SimOpenFile() {
-  --disk_.holders_;
+  --disk_.handle_count_;
   if (boot_ != disk_.boot_) return;
   std::vector<SimFile*>& open = disk_.files_open_;
   open.erase(std::find(open.begin(), open.end(), file_.get()));
   --file_->open_count;
-  file_->account();
+  file_->update_used_space();
 }
 
 IoResult<> SimOpenFile::begin(IoOperation operation, int64_t position, int64_t size) const {
@@ -66,7 +66,7 @@ void SimOpenFile::write_first(int64_t position, std::span<const BytesView> parts
     size -= count;
     if (size == 0) break;
   }
-  file_->account();
+  file_->update_used_space();
 }
 
 IoResult<> SimOpenFile::write(int64_t position, std::span<const BytesView> parts) {
@@ -80,7 +80,7 @@ IoResult<> SimOpenFile::write(int64_t position, std::span<const BytesView> parts
     write_first(position, parts, disk_.prng_.between(0, total));
     return disk_.fail(*code, IoOperation::write);
   }
-  const int64_t missing = file_->growth_to(position + total) - disk_.space_.available();
+  const int64_t missing = file_->extra_space_for(position + total) - disk_.space_.available();
   if (missing > 0 && total > 0) {
     write_first(position, parts, total - missing);
     return disk_.fail(IoError::no_space, IoOperation::write);
@@ -96,7 +96,7 @@ IoResult<> SimOpenFile::truncate(int64_t size) {
   OTTLA_ASSERT(size <= file_->pages.size(), size, file_->pages.size());
   file_->pages.truncate(size);
   file_->reserved = 0;
-  file_->account();
+  file_->update_used_space();
   return disk_.end(IoOperation::truncate);
 }
 
@@ -104,9 +104,9 @@ IoResult<> SimOpenFile::preallocate(int64_t size) {
   constexpr auto kOperation = IoOperation::preallocate;
   OTTLA_ASSERT(access_ == Access::read_write);
   OTTLA_TRY_DONE(begin(kOperation, 0, size));
-  if (file_->growth_to(size) > disk_.space_.available()) return disk_.fail(IoError::no_space, kOperation);
+  if (file_->extra_space_for(size) > disk_.space_.available()) return disk_.fail(IoError::no_space, kOperation);
   file_->reserved = std::max(file_->reserved, size);
-  file_->account();
+  file_->update_used_space();
   return disk_.end(kOperation);
 }
 

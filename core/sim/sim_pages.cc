@@ -7,7 +7,7 @@
 
 namespace ottla::sim {
 
-CrashOdds CrashOdds::draw(Prng& prng) {
+CrashProbabilities CrashProbabilities::draw(Prng& prng) {
   switch (prng.below(4)) {
     case 0: return {.keep_per_mille = 0, .tear_per_mille = 0};
     case 1: return {.keep_per_mille = 1000, .tear_per_mille = 0};
@@ -19,13 +19,13 @@ CrashOdds CrashOdds::draw(Prng& prng) {
 
 CrashProfile CrashProfile::draw(Prng& prng) {
   CrashProfile profile;
-  profile.names = CrashOdds::draw(prng);
-  profile.pages = CrashOdds::draw(prng);
-  profile.sizes = CrashOdds::draw(prng);
+  profile.names = CrashProbabilities::draw(prng);
+  profile.pages = CrashProbabilities::draw(prng);
+  profile.sizes = CrashProbabilities::draw(prng);
   return profile;
 }
 
-SimPages::PageBytes& SimPages::own(PagePtr& page) {
+SimPages::PageBytes& SimPages::make_writable(PagePtr& page) {
   if (page == nullptr) {
     page = std::make_shared<PageBytes>();
     page->fill(0);
@@ -37,7 +37,7 @@ SimPages::PageBytes& SimPages::own(PagePtr& page) {
 
 void SimPages::zero_from(PagePtr& page, size_t from) {
   if (page == nullptr || from == kPageSize) return;
-  PageBytes& bytes = own(page);
+  PageBytes& bytes = make_writable(page);
   std::fill(bytes.begin() + static_cast<ptrdiff_t>(from), bytes.end(), uint8_t{0});
 }
 
@@ -92,7 +92,7 @@ void SimPages::write(int64_t position, BytesView bytes) {
     load(page);
     const size_t within = at % kPageSize;
     const size_t count = std::min(bytes.size(), kPageSize - within);
-    std::memcpy(own(page.cached).data() + within, bytes.data(), count);
+    std::memcpy(make_writable(page.cached).data() + within, bytes.data(), count);
     page.dirty = true;
     at += count;
     bytes = bytes.from(count);
@@ -161,13 +161,13 @@ void SimPages::drop_cache() {
   }
 }
 
-int64_t SimPages::draw_size(CrashOdds odds, Prng& prng, CrashReport& report) const {
+int64_t SimPages::draw_size(CrashProbabilities probabilities, Prng& prng, CrashReport& report) const {
   if (size_ == medium_size_ && smallest_size_ == size_) return size_;
-  if (prng.chance(odds.tear_per_mille, 1000)) {
+  if (prng.chance(probabilities.tear_per_mille, 1000)) {
     ++report.sizes_between;
     return prng.between(smallest_size_, size_);
   }
-  if (prng.chance(odds.keep_per_mille, 1000)) {
+  if (prng.chance(probabilities.keep_per_mille, 1000)) {
     ++report.sizes_kept;
     return size_;
   }
@@ -175,9 +175,9 @@ int64_t SimPages::draw_size(CrashOdds odds, Prng& prng, CrashReport& report) con
   return medium_size_;
 }
 
-void SimPages::mix(Page& page, CrashOdds odds, Prng& prng, CrashReport& report) {
-  if (!prng.chance(odds.tear_per_mille, 1000)) {
-    if (prng.chance(odds.keep_per_mille, 1000)) {
+void SimPages::crash_page(Page& page, CrashProbabilities probabilities, Prng& prng, CrashReport& report) {
+  if (!prng.chance(probabilities.tear_per_mille, 1000)) {
+    if (prng.chance(probabilities.keep_per_mille, 1000)) {
       ++report.pages_kept;
       page.medium = page.cached;
     } else {
@@ -186,7 +186,7 @@ void SimPages::mix(Page& page, CrashOdds odds, Prng& prng, CrashReport& report) 
     return;
   }
   ++report.pages_torn;
-  PageBytes& bytes = own(page.medium);
+  PageBytes& bytes = make_writable(page.medium);
   const auto keep = [&](size_t begin, size_t end) {
     if (page.cached == nullptr) {
       std::memset(bytes.data() + begin, 0, end - begin);
@@ -210,7 +210,7 @@ void SimPages::mix(Page& page, CrashOdds odds, Prng& prng, CrashReport& report) 
 
 void SimPages::crash(const CrashProfile& profile, Prng& prng, CrashReport& report) {
   for (Page& page : pages_) {
-    if (page.dirty) mix(page, profile.pages, prng, report);
+    if (page.dirty) crash_page(page, profile.pages, prng, report);
     page.cached = nullptr;
     page.in_cache = false;
     page.dirty = false;
@@ -225,8 +225,8 @@ void SimPages::crash(const CrashProfile& profile, Prng& prng, CrashReport& repor
 bool SimPages::flip_bit(int64_t position, unsigned bit) {
   OTTLA_ASSERT(position >= 0 && bit < 8, position, bit);
   if (position >= medium_size_) return false;
-  // If the cache shares the page, own() leaves it the old memory, so it still shows the right byte.
-  own(pages_[static_cast<size_t>(position) / kPageSize].medium)[static_cast<size_t>(position) % kPageSize] ^=
+  // If the cache shares the page, make_writable() leaves it the old memory, so it still shows the right byte.
+  make_writable(pages_[static_cast<size_t>(position) / kPageSize].medium)[static_cast<size_t>(position) % kPageSize] ^=
       static_cast<uint8_t>(1u << bit);
   return true;
 }

@@ -24,18 +24,18 @@ static_assert(kPageSize % kSectorSize == 0);
 
 // How a crash treats unsynced data. It is drawn for each crash: sometimes all is lost, sometimes nothing, mostly some.
 // (With a coin for each page the first two would hardly ever happen, and they catch the most common bugs.)
-struct CrashOdds {
+struct CrashProbabilities {
   uint32_t keep_per_mille = 0;  // how often a dirty page, a new size or a change of name survives
   uint32_t tear_per_mille = 0;  // how often a dirty page is torn (at or within a sector), or a size is in between
 
-  static CrashOdds draw(Prng& prng);
+  static CrashProbabilities draw(Prng& prng);
 };
 
 // Names, pages and sizes are treated independently: a crash may keep one kind and lose another.
 struct CrashProfile {
-  CrashOdds names;
-  CrashOdds pages;
-  CrashOdds sizes;
+  CrashProbabilities names;
+  CrashProbabilities pages;
+  CrashProbabilities sizes;
 
   static CrashProfile draw(Prng& prng);
 };
@@ -94,11 +94,11 @@ class SimPages {
   };
 
   static size_t pages_for(int64_t size) { return (static_cast<size_t>(size) + kPageSize - 1) / kPageSize; }
-  static PageBytes& own(PagePtr& page);  // makes the page's memory its own, so that it can be changed
+  static PageBytes& make_writable(PagePtr& page);  // makes the page's memory its own, so that it can be changed
   static void zero_from(PagePtr& page, size_t from);
   static void load(Page& page);
-  void mix(Page& page, CrashOdds odds, Prng& prng, CrashReport& report);
-  int64_t draw_size(CrashOdds odds, Prng& prng, CrashReport& report) const;
+  void crash_page(Page& page, CrashProbabilities probabilities, Prng& prng, CrashReport& report);
+  int64_t draw_size(CrashProbabilities probabilities, Prng& prng, CrashReport& report) const;
 
   std::vector<Page> pages_;
   int64_t size_ = 0;

@@ -15,7 +15,7 @@ std::string node_name(BrokerId node) { return "node " + std::to_string(node.valu
 std::string listed_nodes(const LabWorld& world, const std::vector<BrokerId>& nodes, const char* last) {
   std::vector<std::string> names;
   for (const BrokerId node : nodes) names.push_back(world.describe(node));
-  return listed(names, last);
+  return join_list(names, last);
 }
 
 // Only members of the ISR and the ELR may be elected: they have every acknowledged record.
@@ -38,7 +38,7 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
   if (!leader.has_min_isr()) {
     std::vector<std::string> names;
     for (const BrokerId node : image.isr()) names.push_back(node_name(node));
-    return begin + ": only " + listed(names) + (names.size() == 1 ? " is" : " are") +
+    return begin + ": only " + join_list(names) + (names.size() == 1 ? " is" : " are") +
            " in the ISR, and that is too few (min.insync.replicas).";
   }
   const bool persisted = leader.log().settings().persisted;
@@ -49,20 +49,20 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
     std::string who = world.describe(node) + (runs ? "" : ",");
     if (is_cut) who += ", which " + node_name(image.leader) + " cannot reach,";
     const bool is_there = world.machine(node).running();
-    const Replica* its = is_there ? BrokerView(world.machine(node).broker()).replica(partition) : nullptr;
-    if (its == nullptr || !its->ready()) {
+    const Replica* replica = is_there ? BrokerView(world.machine(node).broker()).replica(partition) : nullptr;
+    if (replica == nullptr || !replica->ready()) {
       reasons.push_back(who + " is in the ISR and does not respond");
       continue;
     }
-    const Offset end = persisted ? its->log().synced_end() : its->log_end();
-    const std::string has = "has " + std::to_string(end.value()) + (its->log_end() > end ? " on its disk" : "");
+    const Offset end = persisted ? replica->log().synced_end() : replica->log_end();
+    const std::string has = "has " + std::to_string(end.value()) + (replica->log_end() > end ? " on its disk" : "");
     if (end <= now) {
       reasons.push_back(who + " is in the ISR and " + has);
     } else if (is_cut || !runs) {
       reasons.push_back(who + " is in the ISR and cannot report that it " + has);
     }  // otherwise its progress report is in flight
   }
-  if (!reasons.empty()) return begin + ": " + listed(reasons) + ".";
+  if (!reasons.empty()) return begin + ": " + join_list(reasons) + ".";
   return begin + " and is about to rise: all replicas in the ISR have more, and their progress reports are in flight.";
 }
 
@@ -171,14 +171,14 @@ std::string explain_group(LabWorld& world, const GroupHistory& group) {
   std::string text;
   for (const TopicPartition& partition : group.partitions()) {
     const LabMember* owner = group.owner(partition);
-    const GroupHistory::Ownership assignment_id = group.assignment_id(partition);
+    const GroupHistory::Ownership ownership = group.ownership(partition);
     if (!text.empty()) text += "\n";
     if (owner != nullptr) {
-      text += owner->name() + " reads " + partition.text() + " since " + for_ms(assignment_id.since) + ".";
+      text += owner->name() + " reads " + partition.text() + " since " + for_ms(ownership.since) + ".";
       continue;
     }
-    text += "Nobody reads " + partition.text() + " since " + for_ms(assignment_id.since);
-    const LabMember* before = assignment_id.before;
+    text += "Nobody reads " + partition.text() + " since " + for_ms(ownership.since);
+    const LabMember* before = ownership.before;
     if (before == nullptr || before->state() == State::running) {
       text += ": the group is about to assign it.";
     } else {

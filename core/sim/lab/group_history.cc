@@ -51,15 +51,15 @@ std::vector<std::string> GroupHistory::members() const {
   return found;
 }
 
-GroupHistory::Ownership GroupHistory::assignment_id(const TopicPartition& partition) const {
-  Ownership assignment_id;
+GroupHistory::Ownership GroupHistory::ownership(const TopicPartition& partition) const {
+  Ownership ownership;
   const LabMember* member = nullptr;
   for (const Row& row : rows_) {
     if (row.partition != partition || row.state.member == member) continue;
-    assignment_id = {row.at, member};
+    ownership = {row.at, member};
     member = row.state.member;
   }
-  return assignment_id;
+  return ownership;
 }
 
 std::optional<Offset> GroupHistory::committed(const TopicPartition& partition) const {

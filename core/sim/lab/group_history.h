@@ -36,7 +36,7 @@ class GroupHistory {
     Duration since{};
     const LabMember* before = nullptr;
   };
-  [[nodiscard]] Ownership assignment_id(const TopicPartition& partition) const;
+  [[nodiscard]] Ownership ownership(const TopicPartition& partition) const;
 
  private:
   struct State {

@@ -25,8 +25,8 @@ LabResult<Reply> dispatch(Lab& lab, const auto& entries, std::string_view line) 
     if (entry.name == step.command()) return (lab.*(entry.function))(step);
     names.emplace_back(entry.name);
   }
-  return Failure(
-      LabError{ErrorCode::invalid_argument, "there is no \"" + step.command() + "\" here; there is " + listed(names)});
+  return Failure(LabError{ErrorCode::invalid_argument,
+                          "there is no \"" + step.command() + "\" here; there is " + join_list(names)});
 }
 
 }  // namespace
@@ -103,26 +103,26 @@ LabResult<std::unique_ptr<Lab>> Lab::rewind(Duration to) const {
 
 LabResult<std::unique_ptr<Lab>> Lab::replay(const LabOptions& options, Duration to,
                                             const std::function<void(const Lab&)>& opened) const {
-  OTTLA_TRY(std::unique_ptr<Lab> then, open(options));
-  if (opened) opened(*then);
-  for (const Taken& step : taken_) {
-    if (!step.before_begin && step.at >= to) break;
-    if (!step.before_begin) {
-      then->run_to(step.at);
-      then->world_.stop_at(to);
+  OTTLA_TRY(std::unique_ptr<Lab> lab, open(options));
+  if (opened) opened(*lab);
+  for (const RecordedStep& step : recorded_steps_) {
+    if (!step.before_start && step.at >= to) break;
+    if (!step.before_start) {
+      lab->run_to(step.at);
+      lab->world_.stop_at(to);
     }
-    (void)then->execute(step.line);  // one that failed fails again
+    (void)lab->execute(step.line);  // one that failed fails again
   }
-  if (world_.has_begun()) then->run_to(to);
-  then->world_.stop_at(std::nullopt);
-  return then;
+  if (world_.has_begun()) lab->run_to(to);
+  lab->world_.stop_at(std::nullopt);
+  return lab;
 }
 
 BrokerId Lab::node(Step& step) {
   if (const std::string topic = step.text("leader", ""); !topic.empty()) {
     const PartitionImage* image = world_.find(step, {topic, PartitionIndex(0)});
     if (image != nullptr && image->leader != kNoBroker) return image->leader;
-    step.refuse("topic " + topic + " has no leader at this moment", ErrorCode::leader_not_available);
+    step.reject("topic " + topic + " has no leader at this moment", ErrorCode::leader_not_available);
     return BrokerId(1);
   }
   const std::string word = step.word("the number of a node");
@@ -130,7 +130,7 @@ BrokerId Lab::node(Step& step) {
   for (size_t i = 1; i <= count; ++i) {
     if (word == std::to_string(i)) return BrokerId(static_cast<int32_t>(i));
   }
-  step.refuse("there is no node " + word + "; " +
+  step.reject("there is no node " + word + "; " +
               (count == 1 ? std::string("the only one is node 1") : "the nodes are 1 to " + std::to_string(count)));
   return BrokerId(1);
 }
@@ -150,7 +150,7 @@ LabWriter* Lab::writer(Step& step) {
     if (writer.name() == word) return &writer;
     names.push_back(writer.name());
   }
-  step.refuse("there is no writer " + word + (names.empty() ? "" : "; there is " + listed(names)));
+  step.reject("there is no writer " + word + (names.empty() ? "" : "; there is " + join_list(names)));
   return nullptr;
 }
 
@@ -165,8 +165,8 @@ GroupHistory* Lab::group(Step& step, const std::string& name) {
     if (group.group() == name) return &group;
     names.push_back(group.group());
   }
-  step.refuse("there is no group " + name +
-              (names.empty() ? std::string("; a reader makes one") : "; there is " + listed(names)));
+  step.reject("there is no group " + name +
+              (names.empty() ? std::string("; a reader makes one") : "; there is " + join_list(names)));
   return nullptr;
 }
 
@@ -176,20 +176,20 @@ TransactionHistory* Lab::transaction(Step& step, const std::string& id) {
     if (transaction.id() == id) return &transaction;
     names.push_back(transaction.id());
   }
-  step.refuse("there is no transactional id " + id +
-              (names.empty() ? std::string("; a worker with exactly_once has one") : "; there is " + listed(names)));
+  step.reject("there is no transactional id " + id +
+              (names.empty() ? std::string("; a worker with exactly_once has one") : "; there is " + join_list(names)));
   return nullptr;
 }
 
 // --- Steps: commands that change the simulation
 
-LabResult<> Lab::take(Step& step) {
+LabResult<> Lab::record_step(Step& step) {
   OTTLA_TRY_DONE(step.end());
-  taken_.push_back({world_.now(), !world_.has_begun(), step.line()});
+  recorded_steps_.push_back({world_.now(), !world_.has_begun(), step.line()});
   return {};
 }
 
-void Lab::note_nodes() {
+void Lab::sample_histories() {
   for (TopicHistory& history : histories_) history.sample_all();
   for (GroupHistory& group : groups_) group.sample();
 }
@@ -197,7 +197,7 @@ void Lab::note_nodes() {
 void Lab::run_to(Duration time) {
   if (!world_.has_begun()) {
     world_.begin();
-    note_nodes();
+    sample_histories();
     for (LabWriter& writer : writers_) writer.begin();
     for (const auto& member : members_) member->begin();
   }
@@ -207,7 +207,7 @@ void Lab::run_to(Duration time) {
 LabResult<std::string> Lab::run(Step& step) {
   const std::string word = step.word("milliseconds");
   const auto time = Step::parse_ms(word);
-  if (!time) step.refuse("expects milliseconds from 0 on, with up to three digits behind the point, not " + word);
+  if (!time) step.reject("expects milliseconds from 0 on, with up to three digits behind the point, not " + word);
   OTTLA_TRY_DONE(step.end());
   run_to(world_.now() + *time);
   return std::string();
@@ -218,7 +218,7 @@ LabResult<std::string> Lab::create_topic(Step& step) {
   topic.partition_count = static_cast<int32_t>(step.integer("partitions", 1, 1, 100));
   topic.replication_factor = static_cast<int16_t>(step.integer("replication_factor", -1, 1, INT16_MAX));
   topic.settings = step.settings();
-  OTTLA_TRY_DONE(take(step));
+  OTTLA_TRY_DONE(record_step(step));
   const auto outcome =
       std::make_shared<std::optional<TopicOutcome>>();  // the response may come after a rewind has stopped
   const std::string name = topic.name;
@@ -226,7 +226,7 @@ LabResult<std::string> Lab::create_topic(Step& step) {
   admin().client().admin().create_topic(std::move(topic), Duration::from_s(60),
                                         [outcome](const TopicOutcome& result) { *outcome = result; });
   admin().changed();
-  const bool is_there = world_.wait([&] {
+  const bool is_ready = world_.wait([&] {
     if (!outcome->has_value()) return false;
     if ((*outcome)->error != ErrorCode::none) return true;
     const TopicImage* image = world_.image()->find_topic(name);
@@ -240,7 +240,7 @@ LabResult<std::string> Lab::create_topic(Step& step) {
   for (int32_t i = 0; i < partition_count; ++i) {
     histories_.emplace_back(world_, TopicPartition{name, PartitionIndex(i)}).sample_all();
   }
-  if (!is_there) return Failure(LabError{ErrorCode::timed_out, "not all replicas of the topic are in sync"});
+  if (!is_ready) return Failure(LabError{ErrorCode::timed_out, "not all replicas of the topic are in sync"});
   return std::string();
 }
 
@@ -249,15 +249,15 @@ LabResult<std::string> Lab::add_writer(Step& step) {
   (void)world_.find(step, first);
   LabWriter::Options options{.topic = first.topic};
   options.every = step.ms("every_ms", Duration::from_ms(1));
-  if (options.every == Duration()) step.refuse("every_ms must be above 0");
+  if (options.every == Duration()) step.reject("every_ms must be above 0");
   options.records = step.integer("records", 1, 1, 10'000);
   const std::string acks = step.choice("acks", {"all", "1", "0"});
   options.producer.acks = acks == "all" ? int16_t{-1} : acks == "1" ? int16_t{1} : int16_t{0};
   options.producer.idempotent = step.boolean("idempotent", acks == "all");
   options.producer.linger = step.ms("linger_ms", Duration());
   options.producer.retries = step.boolean("retries", true);
-  if (options.producer.idempotent && acks != "all") step.refuse("idempotent=true needs acks=all");
-  OTTLA_TRY_DONE(take(step));
+  if (options.producer.idempotent && acks != "all") step.reject("idempotent=true needs acks=all");
+  OTTLA_TRY_DONE(record_step(step));
   options.partition_count = static_cast<int32_t>(world_.image()->find_topic(options.topic)->partitions.size());
   LabWriter& writer = writers_.emplace_back(world_, writers_.size() + 1, std::move(options));
   if (world_.has_begun()) writer.begin();
@@ -275,8 +275,8 @@ LabMember::Membership Lab::membership(Step& step) {
 }
 
 std::string Lab::next_name(const std::string& group) {
-  const auto is_its = [&](const auto& one) { return one->membership().group == group; };
-  return group + "-" + std::to_string(std::ranges::count_if(members_, is_its) + 1);
+  const auto is_in_group = [&](const auto& one) { return one->membership().group == group; };
+  return group + "-" + std::to_string(std::ranges::count_if(members_, is_in_group) + 1);
 }
 
 SimClient& Lab::admin() {
@@ -284,15 +284,16 @@ SimClient& Lab::admin() {
   return *admin_;
 }
 
-void Lab::make_coordinators() {
-  for (const auto& [type, topic] : {std::pair(int8_t{0}, kOffsetsTopic), std::pair(int8_t{1}, kTransactionStateTopic)}) {
-    const auto is_there = std::make_shared<bool>(false);  // the response may come after a rewind has stopped
+void Lab::create_coordinator_topics() {
+  for (const auto& [type, topic] :
+       {std::pair(int8_t{0}, kOffsetsTopic), std::pair(int8_t{1}, kTransactionStateTopic)}) {
+    const auto is_ready = std::make_shared<bool>(false);  // the response may come after a rewind has stopped
     const auto in_flight = std::make_shared<bool>(false);
     (void)world_.wait([&, type = type, topic = topic] {
       const TopicImage* image = world_.image()->find_topic(topic);
-      const bool is_made =
+      const bool is_fully_replicated =
           image != nullptr && image->partitions[0].isr().size() == image->partitions[0].replicas().size();
-      if (*is_there && is_made) return true;
+      if (*is_ready && is_fully_replicated) return true;
       if (std::exchange(*in_flight, true)) return false;
       admin().client().admin().call<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
           Duration::from_s(10),
@@ -302,9 +303,9 @@ void Lab::make_coordinators() {
             request.coordinator_keys = keys;
             request.key_type = type;
           },
-          [is_there, in_flight](ErrorCode error, const wire::FindCoordinatorResponse& response) {
-            *is_there = error == ErrorCode::none && response.coordinators[0].error_code == 0;
-            *in_flight = *is_there;
+          [is_ready, in_flight](ErrorCode error, const wire::FindCoordinatorResponse& response) {
+            *is_ready = error == ErrorCode::none && response.coordinators[0].error_code == 0;
+            *in_flight = *is_ready;
           });
       admin().changed();
       return false;
@@ -312,39 +313,39 @@ void Lab::make_coordinators() {
   }
 }
 
-std::string Lab::add_member(std::unique_ptr<LabMember> made) {
-  LabMember& member = *members_.emplace_back(std::move(made));
+std::string Lab::add_member(std::unique_ptr<LabMember> new_member) {
+  LabMember& member = *members_.emplace_back(std::move(new_member));
   const std::string& group = member.membership().group;
   auto history = std::ranges::find(groups_, group, &GroupHistory::group);
   if (history == groups_.end()) history = groups_.emplace(groups_.end(), world_, members_, group);
   member.on_turn = [history] { history->sample(); };
   if (world_.has_begun()) member.begin();
-  note_nodes();
+  sample_histories();
   return member.name();
 }
 
 LabResult<std::string> Lab::add_reader(Step& step) {
-  LabMember::Membership its = membership(step);
+  LabMember::Membership config = membership(step);
   const Duration each = step.ms("record_ms", Duration());
-  OTTLA_TRY_DONE(take(step));
-  if (members_.empty()) make_coordinators();
-  std::string name = next_name(its.group);
-  return add_member(std::make_unique<LabReader>(world_, std::move(name), std::move(its), each));
+  OTTLA_TRY_DONE(record_step(step));
+  if (members_.empty()) create_coordinator_topics();
+  std::string name = next_name(config.group);
+  return add_member(std::make_unique<LabReader>(world_, std::move(name), std::move(config), each));
 }
 
 LabResult<std::string> Lab::add_worker(Step& step) {
-  LabMember::Membership its = membership(step);
+  LabMember::Membership config = membership(step);
   LabWorker::Options options{.target = step.word("a topic to write to")};
   (void)world_.find(step, {options.target, PartitionIndex(0)});
   options.exactly_once = step.boolean("exactly_once", true);
   options.batch = static_cast<size_t>(step.integer("batch", 5, 1, 1'000));
   options.every = step.ms("every_ms", Duration::from_ms(5));
-  OTTLA_TRY_DONE(take(step));
-  if (members_.empty()) make_coordinators();
+  OTTLA_TRY_DONE(record_step(step));
+  if (members_.empty()) create_coordinator_topics();
   options.partition_count = static_cast<int32_t>(world_.image()->find_topic(options.target)->partitions.size());
-  std::string name = next_name(its.group);
+  std::string name = next_name(config.group);
   if (options.exactly_once) transactions_.emplace_back(world_, name, options.target);
-  return add_member(std::make_unique<LabWorker>(world_, std::move(name), std::move(its), std::move(options)));
+  return add_member(std::make_unique<LabWorker>(world_, std::move(name), std::move(config), std::move(options)));
 }
 
 // A paused worker can be replaced. Its former process resumes later, as a zombie.
@@ -359,16 +360,16 @@ LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::Node
                                                  : runs || is_paused;
   const std::string before = state == NodeState::killed ? step.text("before", "") : "";
   if (member.state() == LabMember::State::not_started) {
-    step.refuse(member.name() + " begins with the first run");
+    step.reject(member.name() + " begins with the first run");
   } else if (!before.empty() && !member.has_step(before)) {
-    step.refuse("before expects a step of a worker: read, write or commit");
+    step.reject("before expects a step of a worker: read, write or commit");
   } else if (!fits) {
-    step.refuse(member.name() + (runs        ? " runs"
+    step.reject(member.name() + (runs        ? " runs"
                                  : is_paused ? " is paused"
                                              : " does not run"),
                 ErrorCode::invalid_state);
   }
-  OTTLA_TRY_DONE(take(step));
+  OTTLA_TRY_DONE(record_step(step));
   if (state == NodeState::running) {
     wakes ? member.resume() : member.begin();
   } else if (state == NodeState::paused) {
@@ -376,19 +377,19 @@ LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::Node
   } else {
     before.empty() ? member.kill() : member.kill_before(before);
   }
-  note_nodes();
+  sample_histories();
   return std::string();
 }
 
 LabResult<std::string> Lab::change(Step& step, LabWorld::NodeState state) {
-  if (LabMember* its = member(step.next_word())) {
+  if (LabMember* target = member(step.peek_word())) {
     (void)step.word("a client");
-    return change(step, *its, state);
+    return change(step, *target, state);
   }
   const BrokerId which = node(step);
-  OTTLA_TRY_DONE(take(step));
+  OTTLA_TRY_DONE(record_step(step));
   OTTLA_TRY_DONE(world_.change(which, state));
-  note_nodes();
+  sample_histories();
   return std::string();
 }
 
@@ -398,30 +399,31 @@ LabResult<std::string> Lab::resume(Step& step) { return change(step, LabWorld::N
 LabResult<std::string> Lab::cut(Step& step, bool is_cut) {
   const BrokerId one = node(step);
   const BrokerId other = node(step);
-  if (one == other) step.refuse("expects two nodes, not node " + std::to_string(one.value()) + " twice");
-  OTTLA_TRY_DONE(take(step));
+  if (one == other) step.reject("expects two nodes, not node " + std::to_string(one.value()) + " twice");
+  OTTLA_TRY_DONE(record_step(step));
   world_.cut(one, other, is_cut);
   return std::string();
 }
 
 LabResult<std::string> Lab::stop(Step& step) {
-  if (LabMember* its = member(step.next_word())) {
+  if (LabMember* target = member(step.peek_word())) {
     (void)step.word("a client");
-    if (its->state() != LabMember::State::running) step.refuse(its->name() + " does not run", ErrorCode::invalid_state);
-    OTTLA_TRY_DONE(take(step));
-    its->leave();
-    note_nodes();
+    if (target->state() != LabMember::State::running)
+      step.reject(target->name() + " does not run", ErrorCode::invalid_state);
+    OTTLA_TRY_DONE(record_step(step));
+    target->leave();
+    sample_histories();
     return std::string();
   }
   LabWriter* which = writer(step);
-  OTTLA_TRY_DONE(take(step));
+  OTTLA_TRY_DONE(record_step(step));
   which->stop();
   return std::string();
 }
 
 LabResult<std::string> Lab::drop(Step& step) {
   LabWriter* which = writer(step);
-  OTTLA_TRY_DONE(take(step));
+  OTTLA_TRY_DONE(record_step(step));
   which->client().drop_connections();
   return std::string();
 }
@@ -448,17 +450,18 @@ LabResult<std::string> Lab::explain(Step& step) {
     OTTLA_TRY_DONE(step.end());
     return explain_group(world_, *which);
   }
-  const std::string about = step.word("a topic or a client");
+  const std::string subject = step.word("a topic or a client");
   for (const LabWriter& writer : writers_) {
-    if (writer.name() != about) continue;
+    if (writer.name() != subject) continue;
     OTTLA_TRY_DONE(step.end());
     return explain_writer(world_, writer);
   }
-  if (const LabMember* its = member(about)) {
+  if (const LabMember* target = member(subject)) {
     OTTLA_TRY_DONE(step.end());
-    return explain_member(world_, *its, *std::ranges::find(groups_, its->membership().group, &GroupHistory::group));
+    return explain_member(world_, *target,
+                          *std::ranges::find(groups_, target->membership().group, &GroupHistory::group));
   }
-  const TopicPartition which{about, PartitionIndex(static_cast<int32_t>(step.integer("partition", 0, 0, INT32_MAX)))};
+  const TopicPartition which{subject, PartitionIndex(static_cast<int32_t>(step.integer("partition", 0, 0, INT32_MAX)))};
   const PartitionImage* image = world_.find(step, which);
   OTTLA_TRY_DONE(step.end());
   return explain_partition(world_, which, *image);
@@ -506,7 +509,7 @@ LabResult<Table> Lab::clients(Step& step) {
 LabResult<std::string> Lab::last_error(Step& step) {
   const std::string name = step.word("a worker");
   const LabMember* which = member(name);
-  if (which == nullptr) step.refuse("there is no client " + name);
+  if (which == nullptr) step.reject("there is no client " + name);
   OTTLA_TRY_DONE(step.end());
   return which->last_error() == ErrorCode::none ? std::string() : std::string(error_name(which->last_error()));
 }
@@ -514,7 +517,7 @@ LabResult<std::string> Lab::last_error(Step& step) {
 LabResult<Table> Lab::handled(Step& step) {
   const std::string name = step.word("a reader");
   const LabMember* which = member(name);
-  if (which == nullptr) step.refuse("there is no reader " + name);
+  if (which == nullptr) step.reject("there is no reader " + name);
   OTTLA_TRY_DONE(step.end());
   return which->handled();
 }
@@ -565,7 +568,7 @@ LabResult<Table> Lab::log(Step& step) {
 
 std::vector<TopicPartition> Lab::partitions(Step& step) {
   std::vector<TopicPartition> found;
-  const auto topic = step.word_if_any();
+  const auto topic = step.optional_word();
   if (topic) (void)world_.find(step, {*topic, PartitionIndex(0)});
   for (const TopicHistory& history : histories_) {
     if (!topic || history.partition().topic == *topic) found.push_back(history.partition());
@@ -582,9 +585,9 @@ LabResult<Table> Lab::lost(Step& step) {
                {"offset", Kind::integer},
                {"acknowledged_ms", Kind::decimal}});
   for (const TopicPartition& partition : where) {
-    std::set<std::string> there;
+    std::set<std::string> stored_values;
     for (StoredRecord& one : read_stored_log(world_.machine(serving_node(partition)), partition)) {
-      there.insert(std::move(one.value));
+      stored_values.insert(std::move(one.value));
     }
     for (const LabWriter& writer : writers_) {
       for (size_t i = 0; i < writer.records().size(); ++i) {
@@ -592,7 +595,7 @@ LabResult<Table> Lab::lost(Step& step) {
         if (record.partition != partition || !record.completed || record.error != ErrorCode::none) continue;
         const bool is_in_flight = writer.options().producer.acks == 0 && record.sent + kInFlightTime > world_.now();
         const std::string value = writer.value(i);
-        if (is_in_flight || there.contains(value)) continue;
+        if (is_in_flight || stored_values.contains(value)) continue;
         table.add(value, partition.topic, partition.partition,
                   record.offset >= Offset(0) ? std::optional(record.offset.value()) : std::nullopt,
                   ms_of(*record.completed));
@@ -624,7 +627,7 @@ LabResult<Table> Lab::duplicates(Step& step) {
 LabResult<Table> Lab::steps(Step& step) {
   OTTLA_TRY_DONE(step.end());
   Table table({{"ms", Kind::decimal}, {"step", Kind::text}});
-  for (const Taken& one : taken_) table.add(ms_of(one.at), one.line);
+  for (const RecordedStep& one : recorded_steps_) table.add(ms_of(one.at), one.line);
   return table;
 }
 
@@ -639,7 +642,7 @@ LabResult<std::string> Lab::run_workload(Step& step) {
   if (run_workload == nullptr) {
     std::vector<std::string> names;
     for (const Workload& one : all_workloads()) names.emplace_back(one.name);
-    step.refuse("there is no workload " + workload.name + "; there is " + listed(names));
+    step.reject("there is no workload " + workload.name + "; there is " + join_list(names));
   }
   OTTLA_TRY_DONE(step.end());
   const RunOutcome outcome = run_workload(
@@ -656,11 +659,11 @@ LabResult<Table> Lab::events(Step& step) {
   OTTLA_TRY_DONE(step.end());
   Table table({{"ms", Table::Kind::decimal}, {"who", Table::Kind::text}, {"what", Table::Kind::text}});
   LabOptions options = options_;
-  const Lab* again = nullptr;
-  bool is_over = false;
+  const Lab* replayed = nullptr;
+  bool is_finished = false;
   options.trace = [&](const TraceLine& line) {
-    if (is_over || (!all && is_message(line))) return;
-    const Duration at = workload_run_ ? line.at - Instant() : again == nullptr ? Duration() : again->now();
+    if (is_finished || (!all && is_message(line))) return;
+    const Duration at = workload_run_ ? line.at - Instant() : replayed == nullptr ? Duration() : replayed->now();
     table.add(ms_of(at), line.who, line.what);
   };
   if (workload_run_) {
@@ -669,12 +672,12 @@ LabResult<Table> Lab::events(Step& step) {
                                                             .trace = options.trace});
     return table;
   }
-  const auto then = replay(options, now(), [&](const Lab& opened) { again = &opened; });
-  OTTLA_ASSERT(then.ok());
-  for (const Taken& taken : taken_) {  // replay() stops before the steps of this very moment
-    if (!taken.before_begin && taken.at == now()) (void)(*then)->execute(taken.line);
+  const auto result = replay(options, now(), [&](const Lab& opened) { replayed = &opened; });
+  OTTLA_ASSERT(result.ok());
+  for (const RecordedStep& taken : recorded_steps_) {  // replay() stops before the steps of this very moment
+    if (!taken.before_start && taken.at == now()) (void)(*result)->execute(taken.line);
   }
-  is_over = true;  // the other lab traces its own destruction
+  is_finished = true;  // the other lab traces its own destruction
   return table;
 }
 

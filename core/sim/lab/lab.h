@@ -62,10 +62,10 @@ class Lab {
   LabResult<std::string> add_writer(Step& step);
   LabResult<std::string> add_reader(Step& step);
   LabResult<std::string> add_worker(Step& step);
-  std::string add_member(std::unique_ptr<LabMember> made);
+  std::string add_member(std::unique_ptr<LabMember> new_member);
   // The first FindCoordinator request creates the coordinator's topic, which takes a while. So this sends one
   // beforehand.
-  void make_coordinators();
+  void create_coordinator_topics();
   SimClient& admin();
   std::string next_name(const std::string& group);
   LabMember::Membership membership(Step& step);
@@ -83,8 +83,8 @@ class Lab {
   LabResult<std::string> drop(Step& step);
   void run_to(Duration time);
   // Fails if the step is not in order. From here on it counts as taken, whatever comes of it.
-  LabResult<> take(Step& step);
-  void note_nodes();
+  LabResult<> record_step(Step& step);
+  void sample_histories();
 
   // --- Queries
   LabResult<std::string> explain(Step& step);
@@ -120,9 +120,9 @@ class Lab {
   GroupHistory* group(Step& step, const std::string& name);
   TransactionHistory* transaction(Step& step, const std::string& id);
 
-  struct Taken {
+  struct RecordedStep {
     Duration at;
-    bool before_begin;
+    bool before_start;
     std::string line;
   };
 
@@ -134,7 +134,7 @@ class Lab {
   const LabOptions options_;
   std::optional<WorkloadRun> workload_run_;  // a run of the simulator's tests, which took place in another world
   LabWorld world_;
-  std::vector<Taken> taken_;
+  std::vector<RecordedStep> recorded_steps_;
   SimClient* admin_ = nullptr;
   std::list<TopicHistory> histories_;
   std::list<LabWriter> writers_;

@@ -17,8 +17,8 @@ GroupConsumerOptions LabMember::next_options() {
   return options;
 }
 
-std::vector<LabMember::Handled> LabMember::records_of(const Fetched& fetched, DecompressionScratch& scratch) {
-  std::vector<Handled> records;
+std::vector<LabMember::ProcessedRecord> LabMember::records_of(const Fetched& fetched, DecompressionScratch& scratch) {
+  std::vector<ProcessedRecord> records;
   const auto read = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {
     records.push_back({.partition = fetched.partition,
                        .offset = record.offset(),
@@ -31,7 +31,8 @@ std::vector<LabMember::Handled> LabMember::records_of(const Fetched& fetched, De
 Table LabMember::handled() const {
   using Kind = Table::Kind;
   Table table({{"ms", Kind::decimal}, {"record", Kind::text}, {"partition", Kind::integer}, {"offset", Kind::integer}});
-  for (const Handled& one : handled_) table.add(ms_of(one.at), one.value, one.partition.partition, one.offset);
+  for (const ProcessedRecord& one : processed_)
+    table.add(ms_of(one.at), one.value, one.partition.partition, one.offset);
   return table;
 }
 

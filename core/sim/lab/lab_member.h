@@ -20,7 +20,7 @@ class LabMember {
     Duration poll{};       // the longest that it may take between two records
   };
   enum class State : uint8_t { not_started, running, paused, killed, has_left };
-  struct Handled {
+  struct ProcessedRecord {
     Duration at{};
     TopicPartition partition;
     Offset offset{};
@@ -62,17 +62,17 @@ class LabMember {
   LabMember(LabWorld& world, std::string name, Membership membership)
       : world_(world), name_(std::move(name)), membership_(std::move(membership)) {}
 
-  void become(State state) {
+  void set_state(State state) {
     state_ = state;
     since_ = world_.now();
   }
   // For the next process of this member.
   GroupConsumerOptions next_options();
   // The records that were fetched.
-  static std::vector<Handled> records_of(const Fetched& fetched, DecompressionScratch& scratch);
+  static std::vector<ProcessedRecord> records_of(const Fetched& fetched, DecompressionScratch& scratch);
 
   LabWorld& world_;
-  std::vector<Handled> handled_;
+  std::vector<ProcessedRecord> processed_;
   DecompressionScratch scratch_;
 
  private:

@@ -4,9 +4,9 @@
 
 namespace ottla::sim {
 
-LabReader::LabReader(LabWorld& world, std::string its_name, Membership membership, Duration each)
+LabReader::LabReader(LabWorld& world, std::string its_name, Membership membership, Duration processing_time)
     : LabMember(world, std::move(its_name), std::move(membership)),
-      each_(each),
+      processing_time_(processing_time),
       client_(world.world().add_client(name())) {
   client_.on_turn = [this] {
     if (consumer_ != nullptr) poll();
@@ -16,39 +16,39 @@ LabReader::LabReader(LabWorld& world, std::string its_name, Membership membershi
 
 void LabReader::begin() {
   consumer_ = &client_.client().add_consumer(next_options());
-  become(State::running);
+  set_state(State::running);
   client_.changed();
 }
 
-void LabReader::drop_work() {
-  world_.world().clock().cancel(finishes_);
+void LabReader::discard_pending() {
+  world_.world().clock().cancel(finish_event_);
   pending_.clear();
   is_processing_ = has_finished_ = false;
 }
 
 void LabReader::kill() {
-  drop_work();
+  discard_pending();
   client_.client().remove(*std::exchange(consumer_, nullptr));
   client_.resume();
   client_.drop_connections();
-  become(State::killed);
+  set_state(State::killed);
 }
 
 void LabReader::leave() {
-  drop_work();
+  discard_pending();
   consumer_->leave();
-  become(State::has_left);
+  set_state(State::has_left);
   client_.changed();
 }
 
 void LabReader::pause() {
   client_.pause(kUntilResumed);
-  become(State::paused);
+  set_state(State::paused);
 }
 
 void LabReader::resume() {
   client_.resume();
-  become(State::running);
+  set_state(State::running);
 }
 
 void LabReader::poll() {
@@ -57,37 +57,37 @@ void LabReader::poll() {
     return;
   }
   if (std::exchange(has_finished_, false)) finish();
-  GroupConsumer::Taken taken;
+  GroupConsumer::RecordedStep taken;
   while (pending_.empty() && consumer_->poll(taken)) {
     std::vector<int64_t> offsets;
-    for (Handled& record : records_of(taken.fetched, scratch_)) {
+    for (ProcessedRecord& record : records_of(taken.fetched, scratch_)) {
       offsets.push_back(record.offset.value());
       pending_.push_back(std::move(record));
     }
     if (!consumer_->deliver(offsets)) pending_.clear();
-    while (!pending_.empty() && each_ == Duration()) finish();
+    while (!pending_.empty() && processing_time_ == Duration()) finish();
   }
   if (pending_.empty() || std::exchange(is_processing_, true)) return;
-  finishes_ = world_.world().clock().after(each_, [this] {
+  finish_event_ = world_.world().clock().after(processing_time_, [this] {
     has_finished_ = true;
     client_.changed();
   });
 }
 
 void LabReader::finish() {
-  Handled done = std::move(pending_.front());
+  ProcessedRecord done = std::move(pending_.front());
   pending_.pop_front();
   is_processing_ = false;
   done.at = world_.now();
   consumer_->ack(done.partition, done.offset);
-  handled_.push_back(std::move(done));
+  processed_.push_back(std::move(done));
 }
 
 std::string LabReader::activity() const {
   if (pending_.empty()) return {};
-  const Handled& work = pending_.front();
+  const ProcessedRecord& work = pending_.front();
   return name() + " is processing \"" + work.value + "\" from " + work.partition.text() + ", and takes " +
-         Step::text_of(each_) + " ms for each record.";
+         Step::text_of(processing_time_) + " ms for each record.";
 }
 
 }  // namespace ottla::sim

@@ -10,8 +10,8 @@ namespace ottla::sim {
 
 class LabReader final : public LabMember {
  public:
-  // It takes `each` for a record.
-  LabReader(LabWorld& world, std::string name, Membership membership, Duration each);
+  // It takes `processing_time` for a record.
+  LabReader(LabWorld& world, std::string name, Membership membership, Duration processing_time);
 
   [[nodiscard]] const char* kind() const override { return "reader"; }
   [[nodiscard]] const GroupConsumer* consumer() const override { return consumer_; }
@@ -25,13 +25,13 @@ class LabReader final : public LabMember {
  private:
   void poll();
   void finish();
-  void drop_work();
+  void discard_pending();
 
-  const Duration each_;
+  const Duration processing_time_;
   SimClient& client_;
   GroupConsumer* consumer_ = nullptr;
-  std::deque<Handled> pending_;
-  EventId finishes_{};
+  std::deque<ProcessedRecord> pending_;
+  EventId finish_event_{};
   bool is_processing_ = false;  // the first pending record
   bool has_finished_ = false;   // that record; it reports that in its next turn
 };

@@ -16,36 +16,36 @@ LabWorker::LabWorker(LabWorld& world, std::string its_name, Membership membershi
     : LabMember(world, std::move(its_name), std::move(membership)), options_(std::move(options)) {}
 
 LabWorker::Process* LabWorker::now() {
-  return processes_.empty() || processes_.back().is_over ? nullptr : &processes_.back();
+  return processes_.empty() || processes_.back().is_finished ? nullptr : &processes_.back();
 }
 
 const GroupConsumer* LabWorker::consumer() const {
-  return processes_.empty() || processes_.back().is_over ? nullptr : processes_.back().consumer;
+  return processes_.empty() || processes_.back().is_finished ? nullptr : processes_.back().consumer;
 }
 
 void LabWorker::begin() {
   const std::string suffix = processes_.empty() ? "" : "'" + std::to_string(processes_.size());
   Process& process = processes_.emplace_back();
   process.client = &world_.world().add_client(name() + suffix);
-  process.writer = &world_.world().add_client(name() + suffix + "-writes");
-  process.writer->client().metadata().want(options_.target);
+  process.producer_client = &world_.world().add_client(name() + suffix + "-writes");
+  process.producer_client->client().metadata().want(options_.target);
   process.consumer = &process.client->client().add_consumer(next_options());
   ProducerOptions options;
   if (options_.exactly_once) options.transactions = {.id = name()};
-  process.producer = &process.writer->client().add_producer(options);
-  process.client->on_turn = process.writer->on_turn = [this, &process] {
-    if (!process.is_over) poll(process);
+  process.producer = &process.producer_client->client().add_producer(options);
+  process.client->on_turn = process.producer_client->on_turn = [this, &process] {
+    if (!process.is_finished) poll(process);
     if (on_turn) on_turn();
   };
-  become(State::running);
+  set_state(State::running);
   wake(process);
 }
 
 void LabWorker::end(Process& process) {
-  process.is_over = true;
+  process.is_finished = true;
   process.client->client().remove(*process.consumer);
-  process.writer->client().remove(*process.producer);
-  for (SimClient* client : {process.client, process.writer}) {
+  process.producer_client->client().remove(*process.producer);
+  for (SimClient* client : {process.client, process.producer_client}) {
     client->resume();
     client->drop_connections();
   }
@@ -53,40 +53,40 @@ void LabWorker::end(Process& process) {
 
 void LabWorker::kill() {
   end(*now());
-  become(State::killed);
+  set_state(State::killed);
 }
 
 bool LabWorker::has_step(std::string_view step) const { return std::ranges::find(kSteps, step) != std::end(kSteps); }
 
 void LabWorker::kill_before(std::string_view step) {
-  ends_before_ = static_cast<Work>(std::ranges::find(kSteps, step) - std::begin(kSteps));
+  kill_before_ = static_cast<Phase>(std::ranges::find(kSteps, step) - std::begin(kSteps));
 }
 
 bool LabWorker::has_zombie() const {
   return std::ranges::any_of(processes_,
-                             [this](const Process& one) { return !one.is_over && &one != &processes_.back(); });
+                             [this](const Process& one) { return !one.is_finished && &one != &processes_.back(); });
 }
 
 void LabWorker::leave() {
   now()->consumer->leave();
-  become(State::has_left);
+  set_state(State::has_left);
   wake(*now());
 }
 
 void LabWorker::pause() {
   now()->client->pause(kUntilResumed);
-  now()->writer->pause(kUntilResumed);
-  become(State::paused);
+  now()->producer_client->pause(kUntilResumed);
+  set_state(State::paused);
 }
 
 // Wakes its former processes, too.
 void LabWorker::resume() {
   for (Process& process : processes_) {
-    if (process.is_over) continue;
+    if (process.is_finished) continue;
     process.client->resume();
-    process.writer->resume();
+    process.producer_client->resume();
   }
-  become(State::running);
+  set_state(State::running);
 }
 
 void LabWorker::poll(Process& process) {
@@ -101,19 +101,19 @@ void LabWorker::poll(Process& process) {
 }
 
 void LabWorker::take_step(Process& process) {
-  if (ends_before_ == process.next && &process == now() &&
-      (process.next != Work::read || process.consumer->is_readable())) {
-    ends_before_.reset();
+  if (kill_before_ == process.next && &process == now() &&
+      (process.next != Phase::read || process.consumer->is_readable())) {
+    kill_before_.reset();
     return kill();
   }
   switch (process.next) {
-    case Work::read: return read(process);
-    case Work::write: return write(process);
-    case Work::commit: return commit(process);
+    case Phase::read: return read(process);
+    case Phase::write: return write(process);
+    case Phase::commit: return commit(process);
   }
 }
 
-void LabWorker::schedule(Process& process, Work next) {
+void LabWorker::schedule(Process& process, Phase next) {
   process.next = next;
   process.is_busy = true;
   world_.world().clock().after(options_.every, [&process] {
@@ -123,13 +123,13 @@ void LabWorker::schedule(Process& process, Work next) {
 }
 
 void LabWorker::read(Process& process) {
-  std::deque<Handled>& waiting = process.waiting;
+  std::deque<ProcessedRecord>& waiting = process.waiting;
   if (!waiting.empty() && !has_partition(*process.consumer, waiting.front().partition)) waiting.clear();
-  GroupConsumer::Taken taken;
+  GroupConsumer::RecordedStep taken;
   while (waiting.empty()) {
     if (!process.consumer->poll(taken)) return;
     std::vector<int64_t> offsets;
-    for (Handled& one : records_of(taken.fetched, scratch_)) {
+    for (ProcessedRecord& one : records_of(taken.fetched, scratch_)) {
       offsets.push_back(one.offset.value());
       waiting.push_back(std::move(one));
     }
@@ -139,7 +139,7 @@ void LabWorker::read(Process& process) {
     process.pending.push_back(std::move(waiting.front()));
     waiting.pop_front();
   }
-  schedule(process, Work::write);
+  schedule(process, Phase::write);
 }
 
 void LabWorker::write(Process& process) {
@@ -148,9 +148,9 @@ void LabWorker::write(Process& process) {
     if (!process.producer->is_ready()) return;  // it looks again when the coordinator has responded
     (void)process.producer->begin_transaction();
   }
-  for (Handled& one : process.pending) {
+  for (ProcessedRecord& one : process.pending) {
     one.at = world_.now();
-    handled_.push_back(one);
+    processed_.push_back(one);
     const std::string text = "invoice for " + one.value;
     const auto index = static_cast<int32_t>(one.offset.value() % options_.partition_count);
     const ErrorCode error =
@@ -160,7 +160,7 @@ void LabWorker::write(Process& process) {
     ++process.unacknowledged;
   }
   wake(process);
-  schedule(process, Work::commit);
+  schedule(process, Phase::commit);
 }
 
 void LabWorker::commit(Process& process) {
@@ -168,7 +168,7 @@ void LabWorker::commit(Process& process) {
   wake(process);
   const auto done = [&process](ErrorCode error) {
     process.outcome = error;  // the client is in the middle of something, so its next turn deals with that
-    if (!process.is_over) wake(process);
+    if (!process.is_finished) wake(process);
   };
   const TopicPartition& partition = process.pending.front().partition;
   const Offset next = process.pending.back().offset + 1;
@@ -190,14 +190,14 @@ void LabWorker::committed(Process& process, ErrorCode error) {
     last_error_ = error;
     const bool is_now = &process == now();
     end(process);
-    if (is_now) become(State::killed);
+    if (is_now) set_state(State::killed);
     return;
   }
   if (options_.exactly_once) {
     process.consumer->mark_committed(process.pending.front().partition, process.pending.back().offset + 1);
   }
   process.pending.clear();
-  schedule(process, Work::read);
+  schedule(process, Phase::read);
 }
 
 std::string LabWorker::activity() const {
@@ -206,8 +206,8 @@ std::string LabWorker::activity() const {
   const std::string what =
       "\"" + process.pending.front().value + "\"" +
       (process.pending.size() > 1 ? " and " + std::to_string(process.pending.size() - 1) + " more" : std::string());
-  const char* const doing = process.next == Work::write ? " has read " : " has written what it makes of ";
-  return name() + doing + what + (process.next == Work::write ? "." : ", and is about to commit that.");
+  const char* const doing = process.next == Phase::write ? " has read " : " has written what it makes of ";
+  return name() + doing + what + (process.next == Phase::write ? "." : ", and is about to commit that.");
 }
 
 }  // namespace ottla::sim

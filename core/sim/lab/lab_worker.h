@@ -25,7 +25,7 @@ class LabWorker final : public LabMember {
     Duration every{};  // between two of its steps
   };
   // What it does, again and again.
-  enum class Work : uint8_t { read, write, commit };
+  enum class Phase : uint8_t { read, write, commit };
 
   LabWorker(LabWorld& world, std::string name, Membership membership, Options options);
 
@@ -48,16 +48,16 @@ class LabWorker final : public LabMember {
   struct Process {
     // With one client, what it writes would wait on the same connections for the responses to its fetches.
     SimClient* client = nullptr;
-    SimClient* writer = nullptr;
+    SimClient* producer_client = nullptr;
     GroupConsumer* consumer = nullptr;
     Producer* producer = nullptr;
-    Work next = Work::read;
-    std::deque<Handled> waiting{};  // of one partition: read, and not dealt with yet
-    std::vector<Handled> pending{};
+    Phase next = Phase::read;
+    std::deque<ProcessedRecord> waiting{};  // of one partition: read, and not dealt with yet
+    std::vector<ProcessedRecord> pending{};
     size_t unacknowledged = 0;           // records that it has written, and that have no delivery report yet
     std::optional<ErrorCode> outcome{};  // of the last commit
     bool is_busy = false;                // with a commit, or with a pause between two steps
-    bool is_over = false;
+    bool is_finished = false;
   };
   void poll(Process& process);
   void take_step(Process& process);
@@ -65,17 +65,17 @@ class LabWorker final : public LabMember {
   void write(Process& process);
   void commit(Process& process);
   void committed(Process& process, ErrorCode error);
-  void schedule(Process& process, Work next);
+  void schedule(Process& process, Phase next);
   void end(Process& process);
   static void wake(const Process& process) {
     process.client->changed();
-    process.writer->changed();
+    process.producer_client->changed();
   }
   [[nodiscard]] Process* now();
 
   const Options options_;
   std::list<Process> processes_;  // the newest is the last one
-  std::optional<Work> ends_before_;
+  std::optional<Phase> kill_before_;
   ErrorCode last_error_ = ErrorCode::none;
   std::vector<Delivery> deliveries_;  // reused
 };

@@ -77,33 +77,33 @@ bool LabWorld::wait(const std::function<bool()>& done) {
 
 LabResult<> LabWorld::change(BrokerId node, NodeState next) {
   Node& one = nodes_[index(node)];
-  SimMachine& its = machine(node);
-  const auto refuse = [&](const char* why) {
+  SimMachine& host = machine(node);
+  const auto reject = [&](const char* why) {
     return Failure(LabError{ErrorCode::invalid_state, "node " + std::to_string(node.value()) + " " + why});
   };
   const bool is_dead = one.state == NodeState::killed || one.state == NodeState::lost_power;
   switch (next) {
     case NodeState::running:
-      if (one.state == NodeState::running) return refuse("runs already");
+      if (one.state == NodeState::running) return reject("runs already");
       if (one.state == NodeState::paused) {
-        its.resume();
-      } else if (!its.start()) {
-        return Failure(LabError{ErrorCode::invalid_state, "the node does not start: " + its.start_error()});
+        host.resume();
+      } else if (!host.start()) {
+        return Failure(LabError{ErrorCode::invalid_state, "the node does not start: " + host.start_error()});
       }
       break;
     case NodeState::paused:
-      if (is_dead) return refuse("does not run, so it cannot be paused; restart it first");
-      if (one.state == next) return refuse("is paused already");
-      its.pause(kUntilResumed);
+      if (is_dead) return reject("does not run, so it cannot be paused; restart it first");
+      if (one.state == next) return reject("is paused already");
+      host.pause(kUntilResumed);
       break;
     case NodeState::killed:
-      if (is_dead) return refuse("does not run already");
-      its.kill();
+      if (is_dead) return reject("does not run already");
+      host.kill();
       break;
     case NodeState::lost_power:
-      if (is_dead) return refuse("does not run already");
-      its.cut_power();
-      for (SimClient& client : world_.clients()) client.drop_connections_to(its);
+      if (is_dead) return reject("does not run already");
+      host.cut_power();
+      for (SimClient& client : world_.clients()) client.drop_connections_to(host);
       break;
   }
   one = {.state = next, .since = now()};
@@ -136,8 +136,8 @@ std::string LabWorld::describe(BrokerId node) const {
 const ImagePtr& LabWorld::image() {
   for (size_t i = 0; i < node_count(); ++i) {
     if (!world_.machine(i).ready()) continue;
-    const ImagePtr& its = world_.machine(i).broker().image();
-    if (image_ == nullptr || its->end() > image_->end()) image_ = its;
+    const ImagePtr& candidate = world_.machine(i).broker().image();
+    if (image_ == nullptr || candidate->end() > image_->end()) image_ = candidate;
   }
   return image_;
 }
@@ -150,7 +150,7 @@ const Broker* LabWorld::leader_of(const TopicPartition& partition) {
 }
 
 const PartitionImage* LabWorld::find(Step& step, const TopicPartition& partition) {
-  if (step.is_refused()) return nullptr;
+  if (step.has_error()) return nullptr;
   std::vector<std::string> names;
   const TopicImage* topic = image()->find_topic(partition.topic);
   if (topic == nullptr) {
@@ -158,14 +158,14 @@ const PartitionImage* LabWorld::find(Step& step, const TopicPartition& partition
       if (!one.name.starts_with("__")) names.push_back(one.name);
       return true;
     });
-    step.refuse("there is no topic " + partition.topic + "; " +
-                    (names.empty() ? std::string("create one first") : "there is " + listed(names)),
+    step.reject("there is no topic " + partition.topic + "; " +
+                    (names.empty() ? std::string("create one first") : "there is " + join_list(names)),
                 ErrorCode::unknown_topic_or_partition);
     return nullptr;
   }
   const PartitionImage* found = topic->find(partition.partition);
   if (found == nullptr) {
-    step.refuse("topic " + partition.topic + " has no partition " + std::to_string(partition.partition.value()) +
+    step.reject("topic " + partition.topic + " has no partition " + std::to_string(partition.partition.value()) +
                     "; the last one is " + std::to_string(topic->partitions.size() - 1),
                 ErrorCode::unknown_topic_or_partition);
   }

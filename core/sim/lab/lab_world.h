@@ -19,7 +19,7 @@ struct LabOptions {
   uint64_t seed = 1;
   size_t node_count = 3;
   std::map<std::string, std::string> settings{};
-  PrintLine trace = nullptr;
+  TraceSink trace = nullptr;
 };
 
 class LabWorld {

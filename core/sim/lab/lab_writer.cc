@@ -23,16 +23,16 @@ std::string LabWriter::value(size_t index) const {
 
 void LabWriter::begin() {
   begun_ = world_.world().clock().now();
-  plan();
+  schedule_next();
 }
 
 // Each write comes at a random moment of its interval. Otherwise what a person does after whole milliseconds would
 // always find the writer in the same state.
-void LabWriter::plan() {
+void LabWriter::schedule_next() {
   const Instant interval = begun_ + options_.every * static_cast<int64_t>(writes_++);
   const Duration late = Duration::from_ns(prng_.between(0, options_.every.ns() - 1));
   next_ = world_.world().clock().at(interval + late, [this] {
-    plan();
+    schedule_next();
     write();
   });
 }

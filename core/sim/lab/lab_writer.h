@@ -44,7 +44,7 @@ class LabWriter {
   [[nodiscard]] Table deliveries() const;
 
  private:
-  void plan();
+  void schedule_next();
   void write();
   void poll();
 

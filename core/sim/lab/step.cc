@@ -10,7 +10,7 @@ std::string capitalized(std::string text) {
   return text;
 }
 
-std::string listed(const std::vector<std::string>& items, const char* last) {
+std::string join_list(const std::vector<std::string>& items, const char* last) {
   std::string text;
   for (size_t i = 0; i < items.size(); ++i) {
     if (i > 0) text += i + 1 == items.size() ? std::string(" ") + last + " " : std::string(", ");
@@ -31,22 +31,22 @@ Step::Step(std::string_view line) : line_(line) {
     } else if (equals == std::string_view::npos) {
       words_.emplace_back(part);
     } else if (!named_.emplace(part.substr(0, equals), part.substr(equals + 1)).second) {
-      refuse(std::string(part.substr(0, equals)) + " is given twice");
+      reject(std::string(part.substr(0, equals)) + " is given twice");
     }
   }
 }
 
-void Step::refuse(std::string why, ErrorCode code) {
+void Step::reject(std::string why, ErrorCode code) {
   if (!error_.has_value()) error_ = LabError{code, command_ + ": " + std::move(why)};
 }
 
 std::string Step::word(const char* what) {
   if (next_word_ < words_.size()) return words_[next_word_++];
-  refuse(std::string("expects ") + what);
+  reject(std::string("expects ") + what);
   return {};
 }
 
-std::optional<std::string> Step::word_if_any() {
+std::optional<std::string> Step::optional_word() {
   if (next_word_ == words_.size()) return std::nullopt;
   return words_[next_word_++];
 }
@@ -60,16 +60,16 @@ std::optional<std::string> Step::take(const char* name) {
   return value;
 }
 
-int64_t Step::integer(const char* name, int64_t otherwise, int64_t least, int64_t most) {
+int64_t Step::integer(const char* name, int64_t default_value, int64_t min, int64_t max) {
   const auto given = take(name);
-  if (!given) return otherwise;
+  if (!given) return default_value;
   int64_t value = 0;
   const char* const end = given->data() + given->size();
   const auto [rest, error] = std::from_chars(given->data(), end, value);
-  if (error == std::errc() && rest == end && value >= least && value <= most) return value;
-  const std::string bound = most == INT64_MAX ? " on" : " to " + std::to_string(most);
-  refuse(std::string(name) + " expects a whole number from " + std::to_string(least) + bound + ", not " + *given);
-  return otherwise;
+  if (error == std::errc() && rest == end && value >= min && value <= max) return value;
+  const std::string bound = max == INT64_MAX ? " on" : " to " + std::to_string(max);
+  reject(std::string(name) + " expects a whole number from " + std::to_string(min) + bound + ", not " + *given);
+  return default_value;
 }
 
 std::optional<Duration> Step::parse_ms(std::string_view text) {
@@ -92,31 +92,33 @@ std::string Step::text_of(Duration time) {
   return text.substr(0, text.find_last_not_of('0') + 1);
 }
 
-Duration Step::ms(const char* name, Duration otherwise) {
+Duration Step::ms(const char* name, Duration default_value) {
   const auto given = take(name);
-  if (!given) return otherwise;
+  if (!given) return default_value;
   if (const auto value = parse_ms(*given)) return *value;
-  refuse(std::string(name) + " expects milliseconds from 0 on, with up to three digits behind the point, not " +
+  reject(std::string(name) + " expects milliseconds from 0 on, with up to three digits behind the point, not " +
          *given);
-  return otherwise;
+  return default_value;
 }
 
-bool Step::boolean(const char* name, bool otherwise) {
+bool Step::boolean(const char* name, bool default_value) {
   const auto given = take(name);
-  if (!given || *given == "true" || *given == "false") return given ? *given == "true" : otherwise;
-  refuse(std::string(name) + " expects true or false, not " + *given);
-  return otherwise;
+  if (!given || *given == "true" || *given == "false") return given ? *given == "true" : default_value;
+  reject(std::string(name) + " expects true or false, not " + *given);
+  return default_value;
 }
 
 std::string Step::choice(const char* name, const std::vector<std::string>& choices) {
   const auto given = take(name);
   if (!given) return choices.front();
   if (std::ranges::find(choices, *given) != choices.end()) return *given;
-  refuse(std::string(name) + " expects " + listed(choices, "or") + ", not " + *given);
+  reject(std::string(name) + " expects " + join_list(choices, "or") + ", not " + *given);
   return choices.front();
 }
 
-std::string Step::text(const char* name, std::string otherwise) { return take(name).value_or(std::move(otherwise)); }
+std::string Step::text(const char* name, std::string default_value) {
+  return take(name).value_or(std::move(default_value));
+}
 
 std::map<std::string, std::string> Step::settings() {
   std::map<std::string, std::string> found;
@@ -128,10 +130,10 @@ std::map<std::string, std::string> Step::settings() {
 }
 
 LabResult<> Step::end() {
-  if (!error_ && next_word_ < words_.size()) refuse("does not expect " + words_[next_word_]);
+  if (!error_ && next_word_ < words_.size()) reject("does not expect " + words_[next_word_]);
   if (!error_ && !named_.empty()) {
-    refuse("there is no " + named_.begin()->first + " here" +
-           (known_.empty() ? std::string() : "; it knows " + listed(known_)));
+    reject("there is no " + named_.begin()->first + " here" +
+           (known_.empty() ? std::string() : "; it knows " + join_list(known_)));
   }
   if (error_) return Failure(*error_);
   return {};

@@ -37,21 +37,21 @@ class Step {
   [[nodiscard]] const std::string& command() const { return command_; }
   // The next word that has no name. `what` tells a person what is missing.
   std::string word(const char* what);
-  std::optional<std::string> word_if_any();
+  std::optional<std::string> optional_word();
   // The same word that the next call returns; empty if there is none.
-  [[nodiscard]] std::string next_word() const { return next_word_ < words_.size() ? words_[next_word_] : ""; }
-  // Named values, or `otherwise` if they are not given.
-  int64_t integer(const char* name, int64_t otherwise, int64_t least, int64_t most = INT64_MAX);
-  Duration ms(const char* name, Duration otherwise);
-  bool boolean(const char* name, bool otherwise);
+  [[nodiscard]] std::string peek_word() const { return next_word_ < words_.size() ? words_[next_word_] : ""; }
+  // Named values, or `default_value` if they are not given.
+  int64_t integer(const char* name, int64_t default_value, int64_t min, int64_t max = INT64_MAX);
+  Duration ms(const char* name, Duration default_value);
+  bool boolean(const char* name, bool default_value);
   // One of these texts.
   std::string choice(const char* name, const std::vector<std::string>& choices);
-  std::string text(const char* name, std::string otherwise);
+  std::string text(const char* name, std::string default_value);
   // All names with a point are settings.
   std::map<std::string, std::string> settings();
 
-  void refuse(std::string why, ErrorCode code = ErrorCode::invalid_argument);
-  [[nodiscard]] bool is_refused() const { return error_.has_value(); }
+  void reject(std::string why, ErrorCode code = ErrorCode::invalid_argument);
+  [[nodiscard]] bool has_error() const { return error_.has_value(); }
   // Everything must have been read by now.
   LabResult<> end();
 
@@ -74,6 +74,6 @@ class Step {
 
 std::string capitalized(std::string text);
 // "1, 2 and 3"
-std::string listed(const std::vector<std::string>& items, const char* last = "and");
+std::string join_list(const std::vector<std::string>& items, const char* last = "and");
 
 }  // namespace ottla::sim

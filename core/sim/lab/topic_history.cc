@@ -25,14 +25,14 @@ void TopicHistory::trace_change(const PartitionImage& image) const {
   for (const BrokerId node : image.isr()) isr.push_back(std::to_string(node.value()));
   const std::string leader =
       image.leader == kNoBroker ? "has no leader" : "is led by node " + std::to_string(image.leader.value());
-  world_.world().trace().record(
-      partition_.text(), leader + " in epoch " + std::to_string(image.leader_epoch.value()) + "; ISR: " + listed(isr));
+  world_.world().trace().record(partition_.text(), leader + " in epoch " + std::to_string(image.leader_epoch.value()) +
+                                                       "; ISR: " + join_list(isr));
 }
 
 void TopicHistory::sample(BrokerId node) {
   if (!world_.has_begun()) return;
   if (world_.image() != image_) return sample_all();
-  note(node);
+  record_state(node);
 }
 
 void TopicHistory::sample_all() {
@@ -42,11 +42,11 @@ void TopicHistory::sample_all() {
   const ImagePtr kept = std::exchange(image_, world_.image());
   const PartitionImage* now = find();
   if (world_.world().trace().on() && now != nullptr && now->partition_epoch != known) trace_change(*now);
-  for (size_t i = 1; i <= world_.node_count(); ++i) note(BrokerId(static_cast<int32_t>(i)));
+  for (size_t i = 1; i <= world_.node_count(); ++i) record_state(BrokerId(static_cast<int32_t>(i)));
 }
 
 // What lies on the disk of a node that does not run stays as it was.
-void TopicHistory::note(BrokerId node) {
+void TopicHistory::record_state(BrokerId node) {
   const PartitionImage* image = find();
   const auto before = last_.find(node);
   if (before == last_.end() && (image == nullptr || !image->has_replica(node))) return;

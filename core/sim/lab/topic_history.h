@@ -40,7 +40,7 @@ class TopicHistory {
   };
   static const char* text(Role role);
   static void add(Table& table, const Row& row);
-  void note(BrokerId node);
+  void record_state(BrokerId node);
   [[nodiscard]] const PartitionImage* find() const;  // null: it is not there any more
   void trace_change(const PartitionImage& image) const;
 

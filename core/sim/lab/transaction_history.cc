@@ -41,7 +41,7 @@ void TransactionHistory::sample() {
       now.first = producer ? producer->transaction_first_offset.value_or(Offset(-1)) : Offset(-1);
       now.log_end = replica->log_end();
       now.high_watermark = replica->high_watermark();
-      now.stable_end = replica->stable_end();
+      now.last_stable_offset = replica->last_stable_offset();
     }
     if (before != last_.end() && before->second == now) continue;
     last_[partition.partition] = now;
@@ -53,7 +53,7 @@ void TransactionHistory::add(Table& table, const Row& row) const {
   const State& state = row.state;
   table.add(ms_of(row.at), text(state.status), target_, row.partition,
             state.first >= Offset(0) ? std::optional(state.first.value()) : std::nullopt, state.log_end,
-            state.high_watermark, state.stable_end);
+            state.high_watermark, state.last_stable_offset);
 }
 
 Table TransactionHistory::table() const {
@@ -81,7 +81,7 @@ std::string TransactionHistory::explain() {
     if (state.first < Offset(0)) continue;
     explanation += " In " + TopicPartition{target_, partition}.text() + " it begins at " +
                    std::to_string(state.first.value()) + ", so read_committed consumers stop at " +
-                   std::to_string(state.stable_end.value()) + " (the last stable offset).";
+                   std::to_string(state.last_stable_offset.value()) + " (the last stable offset).";
   }
   return explanation;
 }

@@ -30,7 +30,7 @@ class TransactionHistory {
     Offset first{-1};  // of the transaction that is open there; -1: none is
     Offset log_end{0};
     Offset high_watermark{0};
-    Offset stable_end{0};
+    Offset last_stable_offset{0};
     friend bool operator==(const State&, const State&) = default;
   };
   struct Row {

@@ -307,14 +307,14 @@ TEST(Crash, leaves_for_each_byte_a_value_that_it_had_since_the_last_sync) {
     const FilePtr file = create(disk, "a", "");
     RC_ASSERT(disk.sync_all().ok());
     std::string now;
-    std::vector<std::set<char>> may_be;  // by position; the file only grows
-    size_t size_least = 0;
-    size_t size_most = 0;
+    std::vector<std::set<char>> possible_bytes;  // by position; the file only grows
+    size_t size_min = 0;
+    size_t size_max = 0;
     char stamp = 'a';
     const auto synced = [&] {
-      may_be.clear();
-      for (const char c : now) may_be.push_back({c});
-      size_least = size_most = now.size();
+      possible_bytes.clear();
+      for (const char c : now) possible_bytes.push_back({c});
+      size_min = size_max = now.size();
     };
     const int steps = *rc::gen::inRange(1, 40);
     for (int i = 0; i < steps; ++i) {
@@ -325,23 +325,23 @@ TEST(Crash, leaves_for_each_byte_a_value_that_it_had_since_the_last_sync) {
       } else if (kind == 1) {
         now.resize(prng.below(now.size() + 1));
         RC_ASSERT(file->truncate(static_cast<int64_t>(now.size())).ok());
-        for (size_t at = now.size(); at < may_be.size(); ++at) may_be[at].insert('\0');
+        for (size_t at = now.size(); at < possible_bytes.size(); ++at) possible_bytes[at].insert('\0');
       } else {
         const size_t position = prng.chance(3, 4) ? now.size() : prng.below(now.size() + 1);
         const std::string text(1 + prng.below(6'000), stamp++);
         RC_ASSERT(file->write(static_cast<int64_t>(position), BytesView::of(text)).ok());
         now.replace(position, text.size(), text);
-        if (may_be.size() < now.size()) may_be.resize(now.size(), {'\0'});
-        for (size_t at = position; at < position + text.size(); ++at) may_be[at].insert(now[at]);
+        if (possible_bytes.size() < now.size()) possible_bytes.resize(now.size(), {'\0'});
+        for (size_t at = position; at < position + text.size(); ++at) possible_bytes[at].insert(now[at]);
       }
-      size_least = std::min(size_least, now.size());
-      size_most = std::max(size_most, now.size());
+      size_min = std::min(size_min, now.size());
+      size_max = std::max(size_max, now.size());
     }
     disk.crash();
     const std::string found = content(disk, "a");
-    RC_ASSERT(found.size() >= size_least);
-    RC_ASSERT(found.size() <= size_most);
-    for (size_t at = 0; at < found.size(); ++at) RC_ASSERT(may_be[at].contains(found[at]));
+    RC_ASSERT(found.size() >= size_min);
+    RC_ASSERT(found.size() <= size_max);
+    for (size_t at = 0; at < found.size(); ++at) RC_ASSERT(possible_bytes[at].contains(found[at]));
   }));
 }
 

@@ -182,7 +182,7 @@ TEST(SimJobs, are_dropped_by_a_crash_between_two_steps) {
     SimClock clock;
     std::string trace;
     SimJobs jobs(clock, seed, [](JobId, JobResult) {});
-    jobs.set_delays({.least = ms(1), .most = ms(10), .slow_one_in = 0});
+    jobs.set_delays({.min = ms(1), .max = ms(10), .slow_one_in = 0});
     jobs.start(std::make_unique<FourSteps>(disk, "a", trace));
     clock.run_until(at_ms(15));
     jobs.drop_all();

@@ -14,9 +14,9 @@ namespace ottla::sim {
 namespace {
 
 // Several incarnations of a log on one disk, each ended by a crash, with what a user of the log knows.
-class Trial {
+class CrashRun {
  public:
-  Trial(uint64_t seed, ToyBug bug) : prng_(seed), disk_(prng_.next()), bug_(bug) {}
+  CrashRun(uint64_t seed, ToyBug bug) : prng_(seed), disk_(prng_.next()), bug_(bug) {}
 
   // Returns the first violated invariant, or nothing.
   std::string run() {
@@ -97,16 +97,16 @@ class Trial {
 
 TEST(ToyLog, loses_nothing_in_5000_seeds_when_it_is_correct) {
   for (uint64_t seed = 1; seed <= 5'000; ++seed) {
-    const std::string violation = Trial(seed, ToyBug::none).run();
+    const std::string violation = CrashRun(seed, ToyBug::none).run();
     ASSERT_EQ(violation, "") << "seed " << seed;
   }
 }
 
 TEST(ToyLog, does_the_same_to_the_last_byte_for_the_same_seed) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
-    Trial first(seed, ToyBug::none);
-    Trial second(seed, ToyBug::none);
-    Trial other(seed + 1'000, ToyBug::none);
+    CrashRun first(seed, ToyBug::none);
+    CrashRun second(seed, ToyBug::none);
+    CrashRun other(seed + 1'000, ToyBug::none);
     (void)first.run();
     (void)second.run();
     (void)other.run();
@@ -129,7 +129,7 @@ TEST_P(ToyLogMutant, is_caught) {
   uint64_t first = 0;
   std::string how;
   for (uint64_t seed = 1; seed <= GetParam().seeds_max; ++seed) {
-    const std::string violation = Trial(seed, GetParam().bug).run();
+    const std::string violation = CrashRun(seed, GetParam().bug).run();
     if (violation.empty()) continue;
     if (caught++ == 0) {
       first = seed;

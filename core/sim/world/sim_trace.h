@@ -28,11 +28,11 @@ struct TraceLine {
 bool is_message(const TraceLine& line);
 // In the format shown above.
 std::string text_of(const TraceLine& line);
-using PrintLine = std::function<void(const TraceLine& line)>;
+using TraceSink = std::function<void(const TraceLine& line)>;
 
 class SimTrace {
  public:
-  SimTrace(const SimClock& clock, PrintLine print) : clock_(clock), print_(std::move(print)) {}
+  SimTrace(const SimClock& clock, TraceSink print) : clock_(clock), print_(std::move(print)) {}
 
   // Callers check this before they format a line.
   [[nodiscard]] bool on() const { return print_ != nullptr; }
@@ -47,7 +47,7 @@ class SimTrace {
 
  private:
   const SimClock& clock_;
-  const PrintLine print_;
+  const TraceSink print_;
 };
 
 }  // namespace ottla::sim

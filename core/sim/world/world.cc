@@ -103,13 +103,13 @@ uint64_t World::trace_hash() const {
   return hash.value();
 }
 
-SimLinkPtr World::connect(const ClientEndpoint& to) {
+SimConnectionPtr World::connect(const ClientEndpoint& to) {
   const auto found = std::ranges::find_if(machines_, [&](const auto& machine) {
     return to == ClientEndpoint{machine->options().host, machine->options().port};
   });
   if (found == machines_.end()) return nullptr;
-  auto link = std::make_shared<SimLink>(clock_, prng_, options_.network);
-  return (*found)->accept(link) ? link : nullptr;
+  auto socket = std::make_shared<SimConnection>(clock_, prng_, options_.network);
+  return (*found)->accept(socket) ? socket : nullptr;
 }
 
 SimClient::SimClient(World& world, uint64_t seed, const std::string& name, std::vector<ClientEndpoint> bootstrap)
@@ -161,10 +161,10 @@ void SimClient::drop_connections(const std::function<bool(const Connection&)>& w
   connections_.remove_if([&](Connection& connection) {
     if (!which(connection)) return false;
     if (world_.trace().on()) world_.trace().record(name_, "loses its connection to " + connection.to.host);
-    connection.link->lost = true;
-    connection.link->down.on_arrival = nullptr;
-    connection.link->up.on_writable = nullptr;
-    if (connection.link->up.on_arrival) connection.link->up.on_arrival();
+    connection.socket->lost = true;
+    connection.socket->to_client.on_arrival = nullptr;
+    connection.socket->to_broker.on_writable = nullptr;
+    if (connection.socket->to_broker.on_arrival) connection.socket->to_broker.on_arrival();
     refused_.push_back(connection.id);
     return true;
   });
@@ -172,22 +172,22 @@ void SimClient::drop_connections(const std::function<bool(const Connection&)>& w
 }
 
 void SimClient::connect(ClientConnectionId id, const ClientEndpoint& to) {
-  const SimLinkPtr link = world_.connect(to);
-  if (link == nullptr) {
+  const SimConnectionPtr socket = world_.connect(to);
+  if (socket == nullptr) {
     refused_.push_back(id);
     return changed();
   }
-  connections_.push_back({id, link, to});
+  connections_.push_back({id, socket, to});
   ++connected_count_;
-  link->down.on_arrival = [this] { changed(); };
-  link->up.on_writable = [this] { changed(); };
+  socket->to_client.on_arrival = [this] { changed(); };
+  socket->to_broker.on_writable = [this] { changed(); };
   connected_.push_back(id);
   changed();
 }
 
 void SimClient::take(Connection& connection) {
-  const Bytes bytes = Bytes::copy_of(connection.link->down.readable());
-  connection.link->down.consume(bytes.size());
+  const Bytes bytes = Bytes::copy_of(connection.socket->to_client.readable());
+  connection.socket->to_client.consume(bytes.size());
   if (!bytes.empty()) client_.network().received(connection.id, bytes);
 }
 
@@ -198,14 +198,14 @@ void SimClient::turn() {
   for (const ClientConnectionId id : std::exchange(connected_, {})) client_.network().connected(id);
   for (auto at = connections_.begin(); at != connections_.end();) {
     take(*at);
-    if (!at->link->down.at_end() && !at->link->lost) {
+    if (!at->socket->to_client.at_end() && !at->socket->lost) {
       ++at;
       continue;
     }
     const ClientConnectionId id = at->id;
-    at->link->down.on_arrival = nullptr;
-    at->link->up.on_writable = nullptr;
-    at->link->up.end();
+    at->socket->to_client.on_arrival = nullptr;
+    at->socket->to_broker.on_writable = nullptr;
+    at->socket->to_broker.end();
     at = connections_.erase(at);
     client_.network().disconnected(id);
   }
@@ -224,14 +224,14 @@ void SimClient::turn() {
   for (const ClientConnectionId id : effects_.close) {
     connections_.remove_if([&](Connection& connection) {
       if (connection.id != id) return false;
-      connection.link->down.on_arrival = nullptr;
-      connection.link->up.on_writable = nullptr;
-      connection.link->up.end();
+      connection.socket->to_client.on_arrival = nullptr;
+      connection.socket->to_broker.on_writable = nullptr;
+      connection.socket->to_broker.end();
       return true;
     });
   }
   for (Connection& connection : connections_) {
-    connection.unsent.erase(0, connection.link->up.write(BytesView::of(connection.unsent)));
+    connection.unsent.erase(0, connection.socket->to_broker.write(BytesView::of(connection.unsent)));
   }
   world_.clock().cancel(timer_);
   const Instant next = client_.next_deadline();

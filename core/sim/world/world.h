@@ -51,7 +51,7 @@ class SimClient {
  private:
   struct Connection {
     ClientConnectionId id;
-    SimLinkPtr link;
+    SimConnectionPtr socket;
     ClientEndpoint to;
     std::string unsent{};
   };
@@ -80,7 +80,7 @@ struct WorldOptions {
   SimPipe::Options network{};  // between clients and machines
   // Several machines bootstrap a cluster together, and all vote in its metadata quorum.
   size_t machine_count = 1;
-  PrintLine trace = nullptr;  // gets one line for each event
+  TraceSink trace = nullptr;  // gets one line for each event
 };
 
 class World {
@@ -115,7 +115,7 @@ class World {
   // Where clients find the machines.
   [[nodiscard]] std::vector<ClientEndpoint> addresses() const;
   // Connects to the machine with this address. Null if there is none, or if its broker does not listen.
-  SimLinkPtr connect(const ClientEndpoint& to);
+  SimConnectionPtr connect(const ClientEndpoint& to);
 
  private:
   void make_cluster(bool serves_closest_replica);

@@ -22,7 +22,7 @@ void ClusterInvariants::observe_image(BrokerId node, const MetadataImage& image)
                    std::to_string(image.end().value()) + " than node " + std::to_string(known->second.second.value()));
 }
 
-void ClusterInvariants::check_at_the_end(const MetadataImage& image) {
+void ClusterInvariants::check_final_state(const MetadataImage& image) {
   for (const std::string& topic : existing_) {
     if (image.find_topic(topic) == nullptr) report_violation("topic " + topic + " was created and is lost");
   }

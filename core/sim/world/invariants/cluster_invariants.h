@@ -26,7 +26,7 @@ class ClusterInvariants {
   void created(const std::string& topic) { existing_.insert(topic); }
   void delete_requested(const std::string& topic) { existing_.erase(topic); }
   void deleted(const std::string& topic) { deleted_.insert(topic); }
-  void check_at_the_end(const MetadataImage& image);
+  void check_final_state(const MetadataImage& image);
 
   void report_violation(std::string what) { invariants_.report_violation(std::move(what)); }
   [[nodiscard]] size_t election_count() const { return leaders_.size(); }

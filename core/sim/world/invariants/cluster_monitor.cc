@@ -37,12 +37,12 @@ bool ClusterMonitor::observe(size_t node) {
   const Broker& broker = machine.broker();
   const QuorumView quorum = broker.quorum();
   invariants_.observe_quorum(id, quorum);
-  Seen& seen = seen_[node];
+  NodeSnapshot& seen = snapshots_[node];
   if (broker.image() != seen.image) {
     seen.image = broker.image();
     invariants_.observe_image(id, *seen.image);
     if (newest_ == nullptr || seen.image->end() > newest_->end()) {
-      count_changes(*seen.image);
+      count_partition_changes(*seen.image);
       newest_ = seen.image;
       forget_recovered_nodes();
     }
@@ -54,7 +54,7 @@ bool ClusterMonitor::observe(size_t node) {
     for (const auto& [fragment, what] : kCounted) {
       if (line.find(fragment) != std::string::npos) ++log_counts_[what];
     }
-    if (line.find("set a stray partition aside") != std::string::npos) check_stray(id, line);
+    if (line.find("set a stray partition aside") != std::string::npos) check_stray_replica(id, line);
   }
   seen.lines = count;
   return std::exchange(seen.epoch, quorum.epoch) != quorum.epoch;
@@ -62,7 +62,7 @@ bool ClusterMonitor::observe(size_t node) {
 
 // A node that has a replica has seen its topic in the metadata. If it starts with older metadata, the replica looks
 // like that of a deleted topic. No topic gets the name of an earlier one here.
-void ClusterMonitor::check_stray(BrokerId node, std::string_view line) {
+void ClusterMonitor::check_stray_replica(BrokerId node, std::string_view line) {
   constexpr std::string_view kName = "partition=";
   if (newest_ == nullptr || line.find("no such partition") == std::string_view::npos) return;
   const std::string_view name = line.substr(line.find(kName) + kName.size());
@@ -108,12 +108,12 @@ const PartitionImage* ClusterMonitor::find(const TopicPartition& partition) cons
   return topic == nullptr ? nullptr : topic->find(partition.partition);
 }
 
-bool ClusterMonitor::is_on(size_t node, const TopicPartition& partition) const {
+bool ClusterMonitor::has_replica_on(size_t node, const TopicPartition& partition) const {
   const PartitionImage* found = find(partition);
   return found != nullptr && found->has_replica(world_.machine(node).options().node);
 }
 
-void ClusterMonitor::count_changes(const MetadataImage& image) {
+void ClusterMonitor::count_partition_changes(const MetadataImage& image) {
   if (newest_ == nullptr) return;
   image.for_each_topic([&](const TopicImage& topic) {
     const TopicImage* before = newest_->find_topic(topic.id);
@@ -136,7 +136,7 @@ void ClusterMonitor::count_changes(const MetadataImage& image) {
 void ClusterMonitor::lost_power(size_t node) {
   // The power may have gone in the middle of a turn. Nobody saw the metadata that the node had then, so its last lines
   // cannot be checked.
-  seen_[node].lines = world_.machine(node).log().line_count();
+  snapshots_[node].lines = world_.machine(node).log().line_count();
   const BrokerId id = world_.machine(node).options().node;
   const BrokerImage* broker = newest_ == nullptr ? nullptr : newest_->find_broker(id);
   if (broker == nullptr) return;

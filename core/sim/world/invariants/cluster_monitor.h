@@ -17,7 +17,7 @@ namespace ottla::sim {
 class ClusterMonitor {
  public:
   ClusterMonitor(World& world, Invariants& invariants)
-      : world_(world), invariants_(invariants), seen_(world.machine_count()) {}
+      : world_(world), invariants_(invariants), snapshots_(world.machine_count()) {}
 
   ClusterInvariants& invariants() { return invariants_; }
   // Called after a turn of the node. Returns whether the node has come to another epoch of the quorum.
@@ -25,7 +25,7 @@ class ClusterMonitor {
   // Why the nodes are not one cluster at the moment; empty if they are.
   [[nodiscard]] std::string disagreement();
   // Whether the partition has a replica on this node, by the newest metadata that any node had.
-  [[nodiscard]] bool is_on(size_t node, const TopicPartition& partition) const;
+  [[nodiscard]] bool has_replica_on(size_t node, const TopicPartition& partition) const;
 
   // The leader of a partition that has just got another leader, or a larger ISR. kNoBroker: none has since the
   // last call.
@@ -47,19 +47,19 @@ class ClusterMonitor {
 
  private:
   // What was last seen of a node.
-  struct Seen {
+  struct NodeSnapshot {
     ImagePtr image;
     LeaderEpoch epoch = kNoLeaderEpoch;
     uint64_t lines = 0;
   };
 
-  void count_changes(const MetadataImage& image);
-  void check_stray(BrokerId node, std::string_view line);
+  void count_partition_changes(const MetadataImage& image);
+  void check_stray_replica(BrokerId node, std::string_view line);
   void forget_recovered_nodes();
 
   World& world_;
   ClusterInvariants invariants_;
-  std::vector<Seen> seen_;
+  std::vector<NodeSnapshot> snapshots_;
   ImagePtr newest_;
   std::map<std::string, uint64_t> log_counts_;  // by the counter's name
   // The nodes that count as lost, with the registration that has ended.

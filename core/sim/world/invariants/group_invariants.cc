@@ -30,7 +30,7 @@ void GroupInvariants::left_group(const std::string& group, const std::string& ow
   }
 }
 
-void GroupInvariants::is_member_until(const std::string& group, const std::string& owner, Instant until) {
+void GroupInvariants::extend_session(const std::string& group, const std::string& owner, Instant until) {
   Instant& known = members_[{group, owner}];
   known = std::max(known, until);
 }
@@ -40,20 +40,21 @@ Offset GroupInvariants::acknowledged(const std::string& group, const TopicPartit
 }
 
 void GroupInvariants::commit_acknowledged(const std::string& group, const TopicPartition& partition, Offset offset,
-                                          Offset least) {
+                                          Offset min_offset) {
   const Key key(group, partition);
-  if (offset < least)
+  if (offset < min_offset)
     invariants_.report_violation(text(key) + ": a zombie's commit was accepted: of " + std::to_string(offset.value()) +
-                                 " behind " + std::to_string(least.value()));
+                                 " behind " + std::to_string(min_offset.value()));
   Progress& progress = partitions_[key];
   progress.acknowledged = std::max(progress.acknowledged, offset);
 }
 
-void GroupInvariants::found(const std::string& group, const TopicPartition& partition, Offset offset, Offset least) {
+void GroupInvariants::offset_fetched(const std::string& group, const TopicPartition& partition, Offset offset,
+                                     Offset min_offset) {
   const Key key(group, partition);
-  if (offset < least)
+  if (offset < min_offset)
     invariants_.report_violation(text(key) + ": the committed offset regressed to " + std::to_string(offset.value()) +
-                                 " from " + std::to_string(least.value()));
+                                 " from " + std::to_string(min_offset.value()));
   if (offset > partitions_[key].read)
     invariants_.report_violation(text(key) + ": records are skipped, from " +
                                  std::to_string(partitions_[key].read.value()) + " to " +
@@ -65,7 +66,7 @@ void GroupInvariants::read(const std::string& group, const TopicPartition& parti
   progress.read = std::max(progress.read, end);
 }
 
-void GroupInvariants::is_in_generation(const MemberIdentity& identity) {
+void GroupInvariants::record_generation(const MemberIdentity& identity) {
   int32_t& latest = generations_[identity.group];
   latest = std::max(latest, identity.epoch);
   in_generations_.push_back(identity);

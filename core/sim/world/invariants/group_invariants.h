@@ -39,13 +39,13 @@ class GroupInvariants {
   // The owner has no partitions any more, and knows it.
   void left_group(const std::string& group, const std::string& owner);
   // The owner is a member at least until then, even if it sends no more heartbeats.
-  void is_member_until(const std::string& group, const std::string& owner, Instant until);
+  void extend_session(const std::string& group, const std::string& owner, Instant until);
 
   // --- Committed offsets
   // A lookup or a commit that is sent now must find at least this offset.
   [[nodiscard]] Offset acknowledged(const std::string& group, const TopicPartition& partition);
-  void commit_acknowledged(const std::string& group, const TopicPartition& partition, Offset offset, Offset least);
-  void found(const std::string& group, const TopicPartition& partition, Offset offset, Offset least);
+  void commit_acknowledged(const std::string& group, const TopicPartition& partition, Offset offset, Offset min_offset);
+  void offset_fetched(const std::string& group, const TopicPartition& partition, Offset offset, Offset min_offset);
   void read(const std::string& group, const TopicPartition& partition, Offset end);
 
   // --- Stale identities
@@ -53,7 +53,7 @@ class GroupInvariants {
   void mark_stale(MemberIdentity identity) { stale_.push_back(std::move(identity)); }
   // The member has joined anew and got an epoch that it had before: when a group without members changes its protocol,
   // its epochs begin again, as in Kafka.
-  void is_in_epoch(const MemberIdentity& identity) { std::erase(stale_, identity); }
+  void mark_current(const MemberIdentity& identity) { std::erase(stale_, identity); }
   // The member joins such a group again. The coordinator may give it any of its earlier epochs before the member gets
   // the response.
   void may_reuse_epochs(const std::string& group, const std::string& member) {
@@ -63,7 +63,7 @@ class GroupInvariants {
   }
   [[nodiscard]] bool is_stale(const MemberIdentity& identity) const;
   // A member of the classic protocol got its assignment in this generation. Earlier generations of the group are stale.
-  void is_in_generation(const MemberIdentity& identity);
+  void record_generation(const MemberIdentity& identity);
   [[nodiscard]] std::optional<MemberIdentity> pick_stale(Prng& prng) const;
 
  private:

@@ -35,12 +35,12 @@ std::string Invariants::payload(RecordNumber number) const {
 }
 
 Invariants::Partition& Invariants::partition(const TopicPartition& name) {
-  const auto [at, made] = partitions_.try_emplace(name);
-  if (made) {
-    at->second.name = name;
-    at->second.policy = policies_.at(name.topic);
+  const auto [it, inserted] = partitions_.try_emplace(name);
+  if (inserted) {
+    it->second.name = name;
+    it->second.policy = policies_.at(name.topic);
   }
-  return at->second;
+  return it->second;
 }
 
 std::string Invariants::key_of(const TopicPolicy& policy, RecordNumber number) {
@@ -50,17 +50,17 @@ std::string Invariants::key_of(const TopicPolicy& policy, RecordNumber number) {
 
 std::vector<TopicPartition> Invariants::partitions() const {
   std::vector<TopicPartition> names;
-  for (const auto& [name, at] : partitions_) {
-    if (!at.gone) names.push_back(name);
+  for (const auto& [name, state] : partitions_) {
+    if (!state.deleted) names.push_back(name);
   }
   return names;
 }
 
-RecordNumber Invariants::write(uint32_t writer, const TopicPartition& name, RecordToAppend& record) {
+RecordNumber Invariants::write(uint32_t producer, const TopicPartition& name, RecordToAppend& record) {
   const RecordNumber number = records_.size();
-  const Partition& at = partition(name);
-  records_.push_back({&at.name, writer});
-  key_ = key_of(at.policy, number);
+  const Partition& state = partition(name);
+  records_.push_back({&state.name, producer});
+  key_ = key_of(state.policy, number);
   value_ = payload(number);
   record.timestamp = time_of(number);
   record.key = key_.empty() ? std::nullopt : std::optional(BytesView::of(key_));
@@ -68,8 +68,8 @@ RecordNumber Invariants::write(uint32_t writer, const TopicPartition& name, Reco
   return number;
 }
 
-RecordNumber Invariants::write(uint32_t writer, const std::string& topic, const Choose& choose, RecordToAppend& record,
-                               TopicPartition& chosen) {
+RecordNumber Invariants::write(uint32_t producer, const std::string& topic, const ChoosePartition& choose,
+                               RecordToAppend& record, TopicPartition& chosen) {
   const std::string key = key_of(policies_.at(topic), records_.size());
   chosen = {topic, choose(key.empty() ? std::nullopt : std::optional(BytesView::of(key)))};
   if (!key.empty()) {
@@ -78,22 +78,23 @@ RecordNumber Invariants::write(uint32_t writer, const std::string& topic, const 
       report_violation(chosen.text() + ": key " + key + " comes here, and went to partition " +
                        std::to_string(before.value()));
   }
-  return write(writer, chosen, record);
+  return write(producer, chosen, record);
 }
 
-void Invariants::settle(Partition& at, Offset offset, RecordNumber number, const char* how) {
-  const auto [settled, fresh] = at.settled.try_emplace(offset, number);
-  if (settled->second != number) {
-    return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was " + how +
-                            " where record " + std::to_string(settled->second) + " was before");
+void Invariants::record_observed(Partition& state, Offset offset, RecordNumber number, const char* how) {
+  const auto [observed, inserted] = state.observed.try_emplace(offset, number);
+  if (observed->second != number) {
+    return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +
+                            " where record " + std::to_string(observed->second) + " was before");
   }
   Record& record = records_[number];
   // The record may be stored twice if its first occurrence was deleted before it was acknowledged. The broker then
-  // knows nothing of its writer any more.
-  const bool forgettable = record.status != Status::acknowledged &&
-                           (at.policy.expires || record.offset < at.requested_start) && record.offset < offset;
-  if (record.offset.value() >= 0 && record.offset != offset && !forgettable) {
-    return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was " + how +
+  // knows nothing of its producer any more.
+  const bool may_be_duplicated = record.status != Status::acknowledged &&
+                                 (state.policy.expires || record.offset < state.delete_records_offset) &&
+                                 record.offset < offset;
+  if (record.offset.value() >= 0 && record.offset != offset && !may_be_duplicated) {
+    return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +
                             " here and before at " + std::to_string(record.offset.value()));
   }
   record.offset = offset;
@@ -101,51 +102,51 @@ void Invariants::settle(Partition& at, Offset offset, RecordNumber number, const
 
 void Invariants::delivered(const Delivery& delivery) {
   Record& record = records_.at(delivery.token);
-  Partition& at = partition(*record.partition);
+  Partition& state = partition(*record.partition);
   if (delivery.error == ErrorCode::none) {
     ++acknowledged_;
-    if (delivery.offset.value() >= 0) settle(at, delivery.offset, delivery.token, "acknowledged");
+    if (delivery.offset.value() >= 0) record_observed(state, delivery.offset, delivery.token, "acknowledged");
     record.status = Status::acknowledged;
     return;
   }
   record.status = Status::uncertain;
-  const bool forgotten = delivery.error == ErrorCode::out_of_order_sequence_number ||
-                         delivery.error == ErrorCode::unknown_producer_id ||
-                         delivery.error == ErrorCode::invalid_producer_epoch;
-  const bool may_be_forgotten =
-      (at.kills > 0 && may_have_left(at, record)) || (at.cut && !at.policy.persisted && !at.policy.compacted);
-  if (forgotten && !may_be_forgotten)
+  const bool is_producer_state_error = delivery.error == ErrorCode::out_of_order_sequence_number ||
+                                       delivery.error == ErrorCode::unknown_producer_id ||
+                                       delivery.error == ErrorCode::invalid_producer_epoch;
+  const bool producer_error_allowed = (state.kills > 0 && producer_state_may_be_lost(state, record)) ||
+                                      (state.had_power_cut && !state.policy.persisted && !state.policy.compacted);
+  if (is_producer_state_error && !producer_error_allowed)
     report_violation(record.partition->text() + ": record " + std::to_string(delivery.token) + " was refused, " +
                      std::string(error_name(delivery.error)) + ", though nothing before it was lost");
 }
 
-// Whether the log may have lost the batches by which it would recognize this record's writer. A log that is loaded
-// knows only writers of batches that it still has. Compaction keeps the last batch of a writer, which need not be the
-// one that it sends again. Retention and deletions take the first batches; as long as an acknowledged batch of the
-// writer is there, so are the later ones that it may send again.
-bool Invariants::may_have_left(const Partition& at, const Record& record) const {
-  if (at.policy.compacted || at.policy.expires) return true;
-  for (auto known = at.settled.rbegin(); known != at.settled.rend() && known->first + 1 >= at.requested_start;
-       ++known) {
+// Whether the log may have lost the batches by which it would recognize this record's producer. A log that is loaded
+// knows only producers of batches that it still has. Compaction keeps the last batch of a producer, which need not be
+// the one that it sends again. Retention and deletions take the first batches; as long as an acknowledged batch of the
+// producer is there, so are the later ones that it may send again.
+bool Invariants::producer_state_may_be_lost(const Partition& state, const Record& record) const {
+  if (state.policy.compacted || state.policy.expires) return true;
+  for (auto known = state.observed.rbegin();
+       known != state.observed.rend() && known->first + 1 >= state.delete_records_offset; ++known) {
     const Record& other = records_[known->second];
-    if (other.writer == record.writer && other.status == Status::acknowledged) return false;
+    if (other.producer == record.producer && other.status == Status::acknowledged) return false;
   }
-  return at.requested_start > Offset(0);
+  return state.delete_records_offset > Offset(0);
 }
 
-std::optional<RecordNumber> Invariants::recognize(const Partition& at, const RecordView& record) {
+std::optional<RecordNumber> Invariants::identify_record(const Partition& state, const RecordView& record) {
   const BytesView value = record.value().value_or(BytesView());
-  const std::string where = at_text(at.name, record.offset());
+  const std::string where = at_text(state.name, record.offset());
   if (value.size() < kNumberSize) {
     report_violation(where + ": a record that nobody wrote");
     return std::nullopt;
   }
   const auto number = load_be<RecordNumber>(value.data());
-  if (number >= records_.size() || *records_[number].partition != at.name) {
+  if (number >= records_.size() || *records_[number].partition != state.name) {
     report_violation(where + ": a record that nobody wrote there");
     return std::nullopt;
   }
-  const std::string key = key_of(at.policy, number);
+  const std::string key = key_of(state.policy, number);
   const bool same_key = record.has_key() ? record.key()->text() == key && !key.empty() : key.empty();
   if (value.text() != payload(number) || !same_key || record.timestamp() != time_of(number)) {
     report_violation(where + ": record " + std::to_string(number) + " was altered");
@@ -155,85 +156,86 @@ std::optional<RecordNumber> Invariants::recognize(const Partition& at, const Rec
 }
 
 void Invariants::read(const Fetched& fetched, Content& content) {
-  Partition& at = partition(fetched.partition);
+  Partition& state = partition(fetched.partition);
   const auto done = for_each_record(fetched, scratch_, [&](const BatchView&, const RecordView& record) {
     ++seen_;
-    if (const auto number = recognize(at, record)) content[record.offset()] = *number;
+    if (const auto number = identify_record(state, record)) content[record.offset()] = *number;
   });
   if (!done.ok())
     report_violation(fetched.partition.text() +
-                     ": a torn batch was served: " + std::string(batch_error_message(done.error().flaw)));
+                     ": a torn batch was served: " + std::string(batch_error_message(done.error().kind)));
 }
 
 Invariants::Content Invariants::observe(const Fetched& fetched) {
   Content content;
   if (fetched.error != ErrorCode::none) return content;
-  Partition& at = partition(fetched.partition);
+  Partition& state = partition(fetched.partition);
   read(fetched, content);
   if (fetched.log_start > fetched.position && !content.empty())
-    report_violation(at_text(at.name, fetched.position) + ": a record was served, though the log starts at " +
+    report_violation(at_text(state.name, fetched.position) + ": a record was served, though the log starts at " +
                      std::to_string(fetched.log_start.value()));
   for (const auto& [offset, number] : content) {
     if (offset >= fetched.high_watermark)
-      report_violation(at_text(at.name, offset) + ": a record was served at or above the high watermark");
-    settle(at, offset, number, "read");
+      report_violation(at_text(state.name, offset) + ": a record was served at or above the high watermark");
+    record_observed(state, offset, number, "read");
   }
   return content;
 }
 
 void Invariants::process_was_killed(Instant now, const PartitionFilter& affected) {
-  for (auto& [name, at] : partitions_) {
+  for (auto& [name, state] : partitions_) {
     if (!affected(name)) continue;
-    ++at.kills;
-    std::erase_if(at.started, [&](const auto& reported) { return reported.first + kDeletionKept > now; });
+    ++state.kills;
+    std::erase_if(state.reported_log_start_offsets,
+                  [&](const auto& reported) { return reported.first + kDeleteRecordsDurableAfter > now; });
   }
 }
 
 void Invariants::power_was_cut(Instant now, const PartitionFilter& affected) {
   process_was_killed(now, affected);
-  for (auto& [name, at] : partitions_) {
+  for (auto& [name, state] : partitions_) {
     if (!affected(name)) continue;
-    at.cut = true;
-    if (at.policy.persisted) continue;
-    at.started.clear();  // the record of a deletion may be lost too
-    // A record that was read but not acknowledged may be lost, and stored at another offset when its writer retries.
-    auto& before = at.at_risk.emplace_back();
-    for (const auto& [offset, number] : at.settled) {
+    state.had_power_cut = true;
+    if (state.policy.persisted) continue;
+    state.reported_log_start_offsets.clear();  // the record of a deletion may be lost too
+    // A record that was read but not acknowledged may be lost, and stored at another offset when its producer retries.
+    auto& before = state.at_risk.emplace_back();
+    for (const auto& [offset, number] : state.observed) {
       Record& record = records_[number];
-      before.emplace(offset, Partition::Before{number, record.status == Status::acknowledged});
+      before.emplace(offset, Partition::PreCrashRecord{number, record.status == Status::acknowledged});
       record.offset = Offset(-1);
       if (record.status == Status::acknowledged) record.status = Status::at_risk;
     }
-    at.settled.clear();
+    state.observed.clear();
   }
 }
 
 void Invariants::delete_requested(const TopicPartition& name, Offset end) {
-  Partition& at = partition(name);
-  at.requested_start = std::max(at.requested_start, end);
+  Partition& state = partition(name);
+  state.delete_records_offset = std::max(state.delete_records_offset, end);
 }
 
-void Invariants::log_starts_at(const TopicPartition& name, Offset start, Instant now) {
-  partition(name).started.emplace_back(now, start);
+void Invariants::log_start_reported(const TopicPartition& name, Offset start, Instant now) {
+  partition(name).reported_log_start_offsets.emplace_back(now, start);
 }
 
-Offset Invariants::known_end(const TopicPartition& name) const {
-  const auto at = partitions_.find(name);
-  return at == partitions_.end() || at->second.settled.empty() ? Offset(0) : at->second.settled.rbegin()->first + 1;
+Offset Invariants::observed_end_offset(const TopicPartition& name) const {
+  const auto it = partitions_.find(name);
+  return it == partitions_.end() || it->second.observed.empty() ? Offset(0) : it->second.observed.rbegin()->first + 1;
 }
 
 uint64_t Invariants::kill_count(const TopicPartition& name) const {
-  const auto at = partitions_.find(name);
-  return at == partitions_.end() ? 0 : at->second.kills;
+  const auto it = partitions_.find(name);
+  return it == partitions_.end() ? 0 : it->second.kills;
 }
 
 size_t Invariants::loss_count(const TopicPartition& name) const {
-  const auto at = partitions_.find(name);
-  return at == partitions_.end() ? 0 : at->second.at_risk.size();
+  const auto it = partitions_.find(name);
+  return it == partitions_.end() ? 0 : it->second.at_risk.size();
 }
 
-void Invariants::topic_is_gone(const std::string& topic) {
-  for (auto& [name, at] : partitions_) at.gone |= name.topic == topic;
+void Invariants::topic_deleted(const std::string& topic) {
+  for (auto& [name, state] : partitions_) state.deleted |= name.topic == topic;
 }
 
 namespace {
@@ -245,82 +247,83 @@ bool is_at(const Invariants::Content& content, Offset offset, RecordNumber numbe
 
 }  // namespace
 
-void Invariants::check_at_the_end(const TopicPartition& name, Offset start, Offset end, const Content& content) {
-  const Partition& at = partition(name);
-  check_start(at, start);
-  check_settled(at, start, end, content);
-  check_cuts(at, start, content);
-  check_order(at, start, end, content);
+void Invariants::check_final_state(const TopicPartition& name, Offset start, Offset end, const Content& content) {
+  const Partition& state = partition(name);
+  check_log_start(state, start);
+  check_observed(state, start, end, content);
+  check_power_cuts(state, start, content);
+  check_order(state, start, end, content);
 }
 
-void Invariants::check_start(const Partition& at, Offset start) {
-  if (start > at.requested_start && !at.policy.expires)
-    report_violation(at.name.text() + ": the log starts at " + std::to_string(start.value()) +
+void Invariants::check_log_start(const Partition& state, Offset start) {
+  if (start > state.delete_records_offset && !state.policy.expires)
+    report_violation(state.name.text() + ": the log starts at " + std::to_string(start.value()) +
                      ", though nobody requested that");
-  for (const auto& [when, reported] : at.started) {
+  for (const auto& [when, reported] : state.reported_log_start_offsets) {
     if (start < reported)
-      report_violation(at.name.text() + ": the log starts at " + std::to_string(start.value()) +
+      report_violation(state.name.text() + ": the log starts at " + std::to_string(start.value()) +
                        ", though everything below " + std::to_string(reported.value()) + " was deleted");
   }
 }
 
-void Invariants::check_settled(const Partition& at, Offset start, Offset end, const Content& content) {
+void Invariants::check_observed(const Partition& state, Offset start, Offset end, const Content& content) {
   std::map<std::string, Offset> newest;  // by key
-  if (at.policy.compacted) {
-    for (const auto& [offset, number] : content) newest[key_of(at.policy, number)] = offset;
+  if (state.policy.compacted) {
+    for (const auto& [offset, number] : content) newest[key_of(state.policy, number)] = offset;
   }
-  for (const auto& [offset, number] : at.settled) {
+  for (const auto& [offset, number] : state.observed) {
     if (offset < start || is_at(content, offset, number)) continue;
     const bool replaced =
-        at.policy.compacted && !content.contains(offset) && newest[key_of(at.policy, number)] > offset;
+        state.policy.compacted && !content.contains(offset) && newest[key_of(state.policy, number)] > offset;
     if (replaced) continue;
-    return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " was there and is lost" +
+    return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) +
+                            " was there and is lost" +
                             (offset >= end ? "; the log ends at " + std::to_string(end.value()) : ""));
   }
 }
 
 // A power cut may take only the last records of those that were there, so none may survive behind a lost one. Each cut
 // is checked by itself, against what was acknowledged or read since the one before.
-void Invariants::check_cuts(const Partition& at, Offset start, const Content& content) {
-  for (const auto& before_cut : at.at_risk) {
+void Invariants::check_power_cuts(const Partition& state, Offset start, const Content& content) {
+  for (const auto& before_cut : state.at_risk) {
     bool lost = false;
     for (const auto& [offset, record] : before_cut) {
       if (offset < start) continue;
       if (!is_at(content, offset, record.number)) lost = true;
       if (lost && record.acknowledged && is_at(content, offset, record.number))
-        return report_violation(at_text(at.name, offset) + ": record " + std::to_string(record.number) +
+        return report_violation(at_text(state.name, offset) + ": record " + std::to_string(record.number) +
                                 " is there, though one before it is lost");
     }
   }
 }
 
-void Invariants::check_order(const Partition& at, Offset start, Offset end, const Content& content) {
+void Invariants::check_order(const Partition& state, Offset start, Offset end, const Content& content) {
   Offset next = start;
-  std::map<uint32_t, RecordNumber> last;  // by writer
+  std::map<uint32_t, RecordNumber> last;  // by producer
   std::set<RecordNumber> once;
   for (const auto& [offset, number] : content) {
-    if (offset != next && !at.policy.compacted && !at.policy.transactional)
-      return report_violation(at_text(at.name, next) + ": there is a gap up to " + std::to_string(offset.value()));
+    if (offset != next && !state.policy.compacted && !state.policy.transactional)
+      return report_violation(at_text(state.name, next) + ": there is a gap up to " + std::to_string(offset.value()));
     next = offset + 1;
     if (!once.insert(number).second)
-      return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) +
+      return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) +
                               " is there a second time");
-    const auto [before, first] = last.try_emplace(records_[number].writer, number);
+    const auto [before, first] = last.try_emplace(records_[number].producer, number);
     if (!first && before->second > number)
-      return report_violation(at_text(at.name, offset) + ": record " + std::to_string(number) + " comes behind " +
+      return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " comes behind " +
                               std::to_string(before->second) + " of the same writer");
     before->second = number;
   }
   // The newest segment is never compacted, so the last record is there in any case.
-  if (next != end && !at.policy.transactional)
-    return report_violation(at.name.text() + ": the records end at " + std::to_string(next.value()) +
+  if (next != end && !state.policy.transactional)
+    return report_violation(state.name.text() + ": the records end at " + std::to_string(next.value()) +
                             ", but the high watermark is " + std::to_string(end.value()));
-  if (start.value() > 0 || at.policy.compacted) return;
+  if (start.value() > 0 || state.policy.compacted) return;
   for (RecordNumber number = 0; number < records_.size(); ++number) {
     const Record& record = records_[number];
-    if (*record.partition != at.name) continue;
+    if (*record.partition != state.name) continue;
     if (record.status == Status::acknowledged && record.offset.value() < 0 && !once.contains(number))
-      return report_violation(at.name.text() + ": record " + std::to_string(number) +
+      return report_violation(state.name.text() + ": record " + std::to_string(number) +
                               " was acknowledged, but is nowhere");
   }
 }

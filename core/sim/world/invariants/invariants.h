@@ -4,10 +4,10 @@
 // Every record has a number in its value. So a record that is read tells which one it is, whether it is whole, and
 // where it belongs. What must hold:
 //
-//   * a reader gets only records that were written to that partition, with unaltered value, key and timestamp;
+//   * a consumer gets only records that were written to that partition, with unaltered value, key and timestamp;
 //   * a record that was read or acknowledged at an offset stays there: no other record comes to that offset, and the
 //     same record comes to no other one;
-//   * the records of each writer are in the order of writing;
+//   * the records of each producer are in the order of writing;
 //   * a client puts all records with the same key into the same partition of a topic, so they are in that order, too;
 //   * in the end every acknowledged record is there, and the offsets have no gap.
 //
@@ -16,8 +16,8 @@
 //
 // A log starts at most at the offset up to which a client requested a deletion; if it expires, anywhere. Nothing
 // below its start is served, and everything above is there. If the process ends, it may undo an acknowledged deletion
-// that is younger than kDeletionKept. A compacted partition has the newest record of each key, and lacks a record only
-// if there is a newer one of its key.
+// that is younger than kDeleteRecordsDurableAfter. A compacted partition has the newest record of each key, and lacks a
+// record only if there is a newer one of its key.
 //
 // Only the first violation is kept, because later ones may be its consequences.
 #pragma once
@@ -55,14 +55,14 @@ class Invariants {
 
   using Content = std::map<Offset, RecordNumber>;
 
-  // Fills in the next record of a writer. Its bytes stay valid until the next call.
-  RecordNumber write(uint32_t writer, const TopicPartition& partition, RecordToAppend& record);
+  // Fills in the next record of a producer. Its bytes stay valid until the next call.
+  RecordNumber write(uint32_t producer, const TopicPartition& partition, RecordToAppend& record);
   // The same where the client chooses the partition. choose(key) is called once.
-  using Choose = std::function<PartitionIndex(std::optional<BytesView> key)>;
-  RecordNumber write(uint32_t writer, const std::string& topic, const Choose& choose, RecordToAppend& record,
+  using ChoosePartition = std::function<PartitionIndex(std::optional<BytesView> key)>;
+  RecordNumber write(uint32_t producer, const std::string& topic, const ChoosePartition& choose, RecordToAppend& record,
                      TopicPartition& chosen);
   void delivered(const Delivery& delivery);
-  // Checks what a reader got, and returns which records that were.
+  // Checks what a consumer got, and returns which records that were.
   Content observe(const Fetched& fetched);
   // What happened to a machine concerns the partitions that are on it.
   using PartitionFilter = std::function<bool(const TopicPartition&)>;
@@ -71,17 +71,17 @@ class Invariants {
   // How often the process of this partition was killed; power cuts are included.
   [[nodiscard]] uint64_t kill_count(const TopicPartition& partition) const;
   // A client requests the deletion of all records below `end`; the response reports that the log starts at `start`.
-  static constexpr Duration kDeletionKept = Duration::from_s(5);
+  static constexpr Duration kDeleteRecordsDurableAfter = Duration::from_s(5);
   void delete_requested(const TopicPartition& partition, Offset end);
-  void log_starts_at(const TopicPartition& partition, Offset start, Instant now);
+  void log_start_reported(const TopicPartition& partition, Offset start, Instant now);
   // The end of the last record that is known to be there. A deletion up to here must not be refused.
-  [[nodiscard]] Offset known_end(const TopicPartition& partition) const;
+  [[nodiscard]] Offset observed_end_offset(const TopicPartition& partition) const;
   // How many power cuts may have taken records that were there.
   [[nodiscard]] size_t loss_count(const TopicPartition& partition) const;
-  void topic_is_gone(const std::string& topic);
+  void topic_deleted(const std::string& topic);
 
   // Checks the whole partition as it is in the end, from `start` to `end`.
-  void check_at_the_end(const TopicPartition& partition, Offset start, Offset end, const Content& content);
+  void check_final_state(const TopicPartition& partition, Offset start, Offset end, const Content& content);
   // Adds the fetched records to `content`, and checks each record by itself.
   void read(const Fetched& fetched, Content& content);
 
@@ -98,36 +98,37 @@ class Invariants {
   enum class Status : uint8_t { open, acknowledged, uncertain, at_risk };
   struct Record {
     const TopicPartition* partition;
-    uint32_t writer;
+    uint32_t producer;
     Status status = Status::open;
     Offset offset{-1};
   };
   struct Partition {
     TopicPartition name;
     TopicPolicy policy;
-    bool gone = false;
-    uint64_t kills = 0;  // of its process, since the topic was created
-    bool cut = false;    // there was a power cut since
-    Content settled;     // read or acknowledged
-    struct Before {
+    bool deleted = false;
+    uint64_t kills = 0;          // of its process, since the topic was created
+    bool had_power_cut = false;  // there was a power cut since
+    Content observed;            // read or acknowledged
+    struct PreCrashRecord {
       RecordNumber number;
       bool acknowledged;  // so it was not sent again: if it is there now, it survived the power cut
     };
-    std::vector<std::map<Offset, Before>> at_risk;    // for each power cut, what was settled before it
-    Offset requested_start{0};                        // the highest offset up to which a deletion was requested
-    std::vector<std::pair<Instant, Offset>> started;  // the log starts that responses reported, and when
+    std::vector<std::map<Offset, PreCrashRecord>> at_risk;  // for each power cut, what was observed before it
+    Offset delete_records_offset{0};                        // the highest offset up to which a deletion was requested
+    std::vector<std::pair<Instant, Offset>>
+        reported_log_start_offsets;  // the log starts that responses reported, and when
   };
 
   Partition& partition(const TopicPartition& name);
   std::string payload(RecordNumber number) const;
-  void settle(Partition& at, Offset offset, RecordNumber number, const char* how);
+  void record_observed(Partition& state, Offset offset, RecordNumber number, const char* how);
   [[nodiscard]] static std::string key_of(const TopicPolicy& policy, RecordNumber number);
-  [[nodiscard]] bool may_have_left(const Partition& at, const Record& record) const;
-  void check_start(const Partition& at, Offset start);
-  void check_settled(const Partition& at, Offset start, Offset end, const Content& content);
-  void check_cuts(const Partition& at, Offset start, const Content& content);
-  void check_order(const Partition& at, Offset start, Offset end, const Content& content);
-  std::optional<RecordNumber> recognize(const Partition& at, const RecordView& record);
+  [[nodiscard]] bool producer_state_may_be_lost(const Partition& state, const Record& record) const;
+  void check_log_start(const Partition& state, Offset start);
+  void check_observed(const Partition& state, Offset start, Offset end, const Content& content);
+  void check_power_cuts(const Partition& state, Offset start, const Content& content);
+  void check_order(const Partition& state, Offset start, Offset end, const Content& content);
+  std::optional<RecordNumber> identify_record(const Partition& state, const RecordView& record);
 
   uint64_t seed_;
   std::map<std::string, TopicPolicy> policies_;

@@ -9,12 +9,13 @@ TransactionNumber TransactionInvariants::begin(uint32_t producer, Offset input) 
   return transactions_.size() - 1;
 }
 
-void TransactionInvariants::writes(TransactionNumber transaction, RecordNumber record, std::optional<Offset> input) {
+void TransactionInvariants::record_write(TransactionNumber transaction, RecordNumber record,
+                                         std::optional<Offset> input) {
   transactions_[transaction].records.push_back(record);
   records_[record] = {transaction, input};
 }
 
-void TransactionInvariants::settle(TransactionNumber number, Status status, const std::string& how) {
+void TransactionInvariants::record_outcome(TransactionNumber number, Status status, const std::string& how) {
   Transaction& transaction = transactions_[number];
   if (transaction.status == Status::open) transaction.status = status;
   if (transaction.status != status) {
@@ -28,23 +29,23 @@ void TransactionInvariants::settle(TransactionNumber number, Status status, cons
 }
 
 void TransactionInvariants::ended(TransactionNumber transaction, bool commit) {
-  settle(transaction, commit ? Status::committed : Status::aborted,
-         commit ? "its commit was acknowledged" : "its abort was acknowledged");
+  record_outcome(transaction, commit ? Status::committed : Status::aborted,
+                 commit ? "its commit was acknowledged" : "its abort was acknowledged");
 }
 
 void TransactionInvariants::abandoned(TransactionNumber transaction) {
   if (!transactions_[transaction].commit_requested)
-    settle(transaction, Status::aborted, "its producer crashed without requesting a commit");
+    record_outcome(transaction, Status::aborted, "its producer crashed without requesting a commit");
 }
 
-void TransactionInvariants::found_offset(uint32_t producer, Offset input) {
+void TransactionInvariants::offset_fetched(uint32_t producer, Offset input) {
   // Only the last transaction can be in doubt, because each process begins with this call.
   for (TransactionNumber number = transactions_.size(); number-- > 0;) {
     const Transaction& transaction = transactions_[number];
     if (transaction.producer != producer) continue;
     if (transaction.status != Status::open || transaction.input_end == transaction.input) break;
     const bool committed = input == transaction.input_end;
-    settle(number, committed ? Status::committed : Status::aborted, "its offsets are not");
+    record_outcome(number, committed ? Status::committed : Status::aborted, "its offsets are not");
     break;
   }
   if (inputs_[producer] != input) {
@@ -75,11 +76,11 @@ void TransactionInvariants::observe_committed(const TopicPartition& partition, c
     if (!transactions_[transaction].commit_requested)
       return invariants_.report_violation(what + ": nobody had asked to commit transaction " +
                                           std::to_string(transaction));
-    settle(transaction, Status::committed, what);
+    record_outcome(transaction, Status::committed, what);
   }
 }
 
-void TransactionInvariants::check_at_the_end(const TopicPartition& partition, const Invariants::Content& content) {
+void TransactionInvariants::check_final_state(const TopicPartition& partition, const Invariants::Content& content) {
   observe_committed(partition, content);
   for (const auto& [offset, number] : content) {
     const auto record = records_.find(number);

@@ -29,10 +29,12 @@ class TransactionInvariants {
   // A producer begins its next transaction. `input` is its offset in its input partition.
   TransactionNumber begin(uint32_t producer, Offset input);
   // Called before the record is sent. `input` is the offset of the record that it was made of.
-  void writes(TransactionNumber transaction, RecordNumber record, std::optional<Offset> input);
+  void record_write(TransactionNumber transaction, RecordNumber record, std::optional<Offset> input);
   // A record of a producer that was replaced already.
-  void writes_too_late(RecordNumber record) { records_[record] = {}; }
-  void stages(TransactionNumber transaction, Offset input_end) { transactions_[transaction].input_end = input_end; }
+  void record_zombie_write(RecordNumber record) { records_[record] = {}; }
+  void record_pending_offset(TransactionNumber transaction, Offset input_end) {
+    transactions_[transaction].input_end = input_end;
+  }
   [[nodiscard]] Offset input_end(TransactionNumber transaction) const { return transactions_[transaction].input_end; }
   void request_commit(TransactionNumber transaction) { transactions_[transaction].commit_requested = true; }
   void ended(TransactionNumber transaction, bool commit);
@@ -40,13 +42,13 @@ class TransactionInvariants {
   void abandoned(TransactionNumber transaction);
 
   // The offset that the group of a new process has. No open transaction may change it any more.
-  void found_offset(uint32_t producer, Offset input);
-  // What a reader of all records got, and a reader of committed ones.
+  void offset_fetched(uint32_t producer, Offset input);
+  // What a read_uncommitted consumer got, and a read_committed one.
   void observe(const TopicPartition& partition, const Invariants::Content& content);
   void observe_committed(const TopicPartition& partition, const Invariants::Content& content);
-  // The whole partition, as a reader of committed records gets it. check_output() follows once every partition was
+  // The whole partition, as a read_committed consumer gets it. check_output() follows once every partition was
   // given.
-  void check_at_the_end(const TopicPartition& partition, const Invariants::Content& content);
+  void check_final_state(const TopicPartition& partition, const Invariants::Content& content);
   void check_output();
 
   [[nodiscard]] uint64_t committed_count() const { return count(Status::committed); }
@@ -68,7 +70,7 @@ class TransactionInvariants {
   };
 
   [[nodiscard]] uint64_t count(Status status) const;
-  void settle(TransactionNumber number, Status status, const std::string& how);
+  void record_outcome(TransactionNumber number, Status status, const std::string& how);
 
   Invariants& invariants_;
   std::vector<Transaction> transactions_;

@@ -112,9 +112,9 @@ std::string text_of(const PeerMessage& message) {
 
 }  // namespace
 
-SimLinks::Pair& SimLinks::pair_of(BrokerId one, BrokerId other) {
+SimLinks::NodePair& SimLinks::pair_of(BrokerId one, BrokerId other) {
   OTTLA_ASSERT(one != other && machines_.contains(one) && machines_.contains(other), one.value(), other.value());
-  Pair& pair = pairs_[std::minmax(one, other)];
+  NodePair& pair = pairs_[std::minmax(one, other)];
   pair.ends[0].node = std::min(one, other);
   pair.ends[1].node = std::max(one, other);
   return pair;
@@ -126,9 +126,9 @@ Duration SimLinks::delay() {
 }
 
 void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
-  Pair& pair = pair_of(from, envelope.to);
-  End& end = end_of(pair, from);
-  if (end.link == 0 && pair.opens == nullptr) open(pair, end);
+  NodePair& pair = pair_of(from, envelope.to);
+  Endpoint& end = end_of(pair, from);
+  if (end.link == 0 && pair.initiator == nullptr) open(pair, end);
   Instant arrives = clock_.now() + delay();
   if (!end.sent.empty()) arrives = std::max(arrives, end.sent.back().arrives);
   end.sent.push_back(
@@ -136,39 +136,40 @@ void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
   if (end.link != 0) deliver_later(pair, end);
 }
 
-void SimLinks::open(Pair& pair, End& from) {
+void SimLinks::open(NodePair& pair, Endpoint& from) {
   const uint64_t link = ++pair.link;
-  pair.opens = &from;
-  pair.opens_since = clock_.now();
+  pair.initiator = &from;
+  pair.connecting_since = clock_.now();
   clock_.after(delay(), [this, &pair, link] { try_connect(pair, link); });
 }
 
-void SimLinks::try_connect(Pair& pair, uint64_t link) {
-  if (pair.link != link || pair.opens == nullptr) return;
-  End& from = *pair.opens;
-  End& to = pair.other(from);
+void SimLinks::try_connect(NodePair& pair, uint64_t link) {
+  if (pair.link != link || pair.initiator == nullptr) return;
+  Endpoint& from = *pair.initiator;
+  Endpoint& to = pair.other(from);
   if (is_cut(from, to) || is_cut(to, from) || !machine(to).has_power()) {
-    if (clock_.now() < pair.opens_since + kConnectTimeout) {
-      clock_.after(pause(), [this, &pair, link] { try_connect(pair, link); });
+    if (clock_.now() < pair.connecting_since + kConnectTimeout) {
+      clock_.after(retry_delay(), [this, &pair, link] { try_connect(pair, link); });
       return;
     }
-    pair.opens = nullptr;
-    forget(from, link);
+    pair.initiator = nullptr;
+    discard_packets(from, link);
     trace_.record(from.node, to.node, "no link can be opened");
-    give_up_waiting(pair, to);
+    time_out(pair, to);
     return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::link); });
   }
-  pair.opens = nullptr;
+  pair.initiator = nullptr;
   if (!machine(to).running() || refusing_.contains(to.node)) {
-    forget(from, link);
+    discard_packets(from, link);
     trace_.record(from.node, to.node, "the link is refused");
-    give_up_waiting(pair, to);
-    return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::process); });
+    time_out(pair, to);
+    return machine(from).notify(
+        [peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::process); });
   }
   trace_.record(from.node, to.node, "a link is open");
-  for (End& end : pair.ends) {
+  for (Endpoint& end : pair.ends) {
     if (end.link != 0) close(pair, end, false);
-    forget(end, link - 1);
+    discard_packets(end, link - 1);
     end.link = link;
     const BrokerId peer = pair.other(end).node;
     machine(end).notify([peer, incarnation = machine(pair.other(end)).broker().incarnation()](Broker& broker) {
@@ -179,12 +180,13 @@ void SimLinks::try_connect(Pair& pair, uint64_t link) {
 }
 
 // This end waited for the link that the other one could not open.
-void SimLinks::give_up_waiting(Pair& pair, End& end) {
-  if (!forget(end, pair.link)) return;
-  machine(end).notify([peer = pair.other(end).node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::link); });
+void SimLinks::time_out(NodePair& pair, Endpoint& end) {
+  if (!discard_packets(end, pair.link)) return;
+  machine(end).notify(
+      [peer = pair.other(end).node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::link); });
 }
 
-void SimLinks::deliver_later(Pair& pair, End& from) {
+void SimLinks::deliver_later(NodePair& pair, Endpoint& from) {
   if (from.sent.empty() || std::exchange(from.delivering, true)) return;
   clock_.at(from.sent.front().arrives, [this, &pair, &from] {
     from.delivering = false;
@@ -192,28 +194,28 @@ void SimLinks::deliver_later(Pair& pair, End& from) {
   });
 }
 
-void SimLinks::deliver(Pair& pair, End& from) {
+void SimLinks::deliver(NodePair& pair, Endpoint& from) {
   if (from.sent.empty()) return;
   Packet& packet = from.sent.front();
-  End& to = pair.other(from);
-  if (pair.opens != nullptr && packet.link == pair.link) return;  // it waits for the link that is being opened
+  Endpoint& to = pair.other(from);
+  if (pair.initiator != nullptr && packet.link == pair.link) return;  // it waits for the link that is being opened
   if (is_cut(from, to) || !machine(to).has_power()) {
-    from.stuck_since = std::min(from.stuck_since, clock_.now());
-    if (clock_.now() < from.stuck_since + kSendTimeout) {
-      packet.arrives = clock_.now() + pause();
+    from.blocked_since = std::min(from.blocked_since, clock_.now());
+    if (clock_.now() < from.blocked_since + kSendTimeout) {
+      packet.arrives = clock_.now() + retry_delay();
       return deliver_later(pair, from);
     }
     const uint64_t link = packet.link;
-    from.stuck_since = Instant::never();
-    forget(from, link);
+    from.blocked_since = Instant::never();
+    discard_packets(from, link);
     if (from.link == link) close(pair, from, false);
     if (to.link == link) time_out_later(pair, to);
     return deliver_later(pair, from);
   }
-  from.stuck_since = Instant::never();
+  from.blocked_since = Instant::never();
   if (packet.link != to.link) {  // the process that had this link is gone, or has another one
     const uint64_t link = packet.link;
-    forget(from, link);
+    discard_packets(from, link);
     if (from.link == link) close(pair, from, true);
     return deliver_later(pair, from);
   }
@@ -231,22 +233,22 @@ void SimLinks::deliver(Pair& pair, End& from) {
   deliver_later(pair, from);
 }
 
-void SimLinks::close(Pair& pair, End& end, bool opens_another) {
-  forget(end, end.link);
+void SimLinks::close(NodePair& pair, Endpoint& end, bool reconnects) {
+  discard_packets(end, end.link);
   end.link = 0;
   if (!machine(end).running()) return;
   const BrokerId peer = pair.other(end).node;
   machine(end).notify([peer](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::link); });
-  if (opens_another && pair.opens == nullptr) open(pair, end);
+  if (reconnects && pair.initiator == nullptr) open(pair, end);
 }
 
-void SimLinks::time_out_later(Pair& pair, End& end) {
+void SimLinks::time_out_later(NodePair& pair, Endpoint& end) {
   clock_.after(kSendTimeout, [this, &pair, &end, link = end.link] {
     if (end.link == link) close(pair, end, true);
   });
 }
 
-bool SimLinks::forget(End& end, uint64_t up_to) {
+bool SimLinks::discard_packets(Endpoint& end, uint64_t up_to) {
   return std::erase_if(end.sent, [&](const Packet& packet) { return packet.link <= up_to; }) > 0;
 }
 
@@ -273,8 +275,8 @@ void SimLinks::heal_all() {
 
 void SimLinks::drop(BrokerId one, BrokerId other) {
   trace_.record(one, other, "the link is dropped");
-  Pair& pair = pair_of(one, other);
-  for (End& end : pair.ends) {
+  NodePair& pair = pair_of(one, other);
+  for (Endpoint& end : pair.ends) {
     if (end.link != 0) close(pair, end, true);
   }
 }
@@ -282,12 +284,12 @@ void SimLinks::drop(BrokerId one, BrokerId other) {
 void SimLinks::process_ended(BrokerId node, bool closes_links) {
   for (auto& [nodes, pair] : pairs_) {
     if (nodes.first != node && nodes.second != node) continue;
-    End& end = end_of(pair, node);
-    End& other = pair.other(end);
-    if (pair.opens == &end) {
-      pair.opens = nullptr;
-      forget(end, pair.link);
-      give_up_waiting(pair, other);
+    Endpoint& end = end_of(pair, node);
+    Endpoint& other = pair.other(end);
+    if (pair.initiator == &end) {
+      pair.initiator = nullptr;
+      discard_packets(end, pair.link);
+      time_out(pair, other);
     }
     if (!closes_links && other.link != 0 && other.link == end.link) time_out_later(pair, other);
     if (end.link != 0 && closes_links) {

@@ -57,46 +57,50 @@ class SimLinks {
     Instant arrives;
     std::optional<PeerMessage> message;  // none: the end of the link
   };
-  struct End {
+  struct Endpoint {
     BrokerId node = kNoBroker;
     uint64_t link = 0;  // that its process has; 0: none
     std::deque<Packet> sent;
-    Instant stuck_since = Instant::never();
-    bool delivering = false;  // an event is planned
+    Instant blocked_since = Instant::never();
+    bool delivering = false;  // an event is scheduled
   };
-  struct Pair {
+  struct NodePair {
     uint64_t link = 0;  // the latest
-    End* opens = nullptr;
-    Instant opens_since;
-    std::array<End, 2> ends;
-    End& other(const End& end) { return &end == ends.data() ? ends[1] : ends[0]; }
+    Endpoint* initiator = nullptr;
+    Instant connecting_since;
+    std::array<Endpoint, 2> ends;
+    Endpoint& other(const Endpoint& end) { return &end == ends.data() ? ends[1] : ends[0]; }
   };
 
-  Pair& pair_of(BrokerId one, BrokerId other);
-  static End& end_of(Pair& pair, BrokerId node) { return pair.ends[0].node == node ? pair.ends[0] : pair.ends[1]; }
-  SimMachine& machine(const End& end) { return *machines_.at(end.node); }
+  NodePair& pair_of(BrokerId one, BrokerId other);
+  static Endpoint& end_of(NodePair& pair, BrokerId node) {
+    return pair.ends[0].node == node ? pair.ends[0] : pair.ends[1];
+  }
+  SimMachine& machine(const Endpoint& end) { return *machines_.at(end.node); }
   Duration delay();
-  Duration pause() { return Duration::from_ms(prng_.between(10, 100)); }  // before something is sent again
-  [[nodiscard]] bool is_cut(const End& from, const End& to) const { return cuts_.contains({from.node, to.node}); }
+  Duration retry_delay() { return Duration::from_ms(prng_.between(10, 100)); }  // before something is sent again
+  [[nodiscard]] bool is_cut(const Endpoint& from, const Endpoint& to) const {
+    return cuts_.contains({from.node, to.node});
+  }
 
-  void open(Pair& pair, End& from);
-  void try_connect(Pair& pair, uint64_t link);
-  void deliver_later(Pair& pair, End& from);
-  void deliver(Pair& pair, End& from);
+  void open(NodePair& pair, Endpoint& from);
+  void try_connect(NodePair& pair, uint64_t link);
+  void deliver_later(NodePair& pair, Endpoint& from);
+  void deliver(NodePair& pair, Endpoint& from);
   // The process at this end loses its link. Then it tries to open another one, to learn whether the peer is alive.
-  void close(Pair& pair, End& end, bool opens_another);
-  void give_up_waiting(Pair& pair, End& end);
+  void close(NodePair& pair, Endpoint& end, bool reconnects);
+  void time_out(NodePair& pair, Endpoint& end);
   // The other process has lost this link without closing it. A link carries heartbeats, so this end times out, even if
   // it has nothing to send.
-  void time_out_later(Pair& pair, End& end);
+  void time_out_later(NodePair& pair, Endpoint& end);
   // Returns whether there was anything to forget.
-  static bool forget(End& end, uint64_t up_to);
+  static bool discard_packets(Endpoint& end, uint64_t up_to);
 
   SimClock& clock_;
   Prng prng_;
   const SimTrace& trace_;
   std::map<BrokerId, SimMachine*> machines_;
-  std::map<std::pair<BrokerId, BrokerId>, Pair> pairs_;
+  std::map<std::pair<BrokerId, BrokerId>, NodePair> pairs_;
   std::set<std::pair<BrokerId, BrokerId>> cuts_;  // from, to
   std::set<BrokerId> refusing_;
   uint64_t delivered_ = 0;

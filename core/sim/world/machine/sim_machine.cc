@@ -75,7 +75,7 @@ void SimMachine::cut_power_after(uint64_t change_count, size_t disk) {
 }
 
 // Checked before anything leaves the machine: a broker's reaction to a disk without power must not be visible outside.
-bool SimMachine::power_is_gone() {
+bool SimMachine::detect_power_loss() {
   if (std::all_of(disks_.begin(), disks_.end(), [](const auto& disk) { return disk->has_power(); })) return false;
   if (!std::exchange(power_loss_reported_, true)) {
     clock_.after(Duration(), [this] {
@@ -142,9 +142,9 @@ void SimMachine::end_process() {
   completed_.clear();
   effects_.clear();
   for (auto& [id, connection] : connections_) {
-    connection.link->up.on_arrival = nullptr;
-    connection.link->down.on_writable = nullptr;
-    connection.link->down.end();
+    connection.socket->to_broker.on_arrival = nullptr;
+    connection.socket->to_client.on_writable = nullptr;
+    connection.socket->to_client.end();
   }
   connections_.clear();
   if (turn_event_) clock_.cancel(*turn_event_);
@@ -164,13 +164,13 @@ uint64_t SimMachine::trace_hash() const {
   return all.value();
 }
 
-bool SimMachine::accept(const SimLinkPtr& link) {
+bool SimMachine::accept(const SimConnectionPtr& socket) {
   if (broker_ == nullptr || stopping_) return false;
   const ConnectionId id(next_connection_++);
   Connection& connection = connections_[id];
-  connection.link = link;
-  link->up.on_arrival = [this] { wake(); };
-  link->down.on_writable = [this] { wake(); };
+  connection.socket = socket;
+  socket->to_broker.on_arrival = [this] { wake(); };
+  socket->to_client.on_writable = [this] { wake(); };
   broker_->client_opened(id, ListenerId(0), {.text = "127.0.0.1", .port = static_cast<uint16_t>(id.value() & 0xffff)});
   wake();
   return true;
@@ -178,13 +178,13 @@ bool SimMachine::accept(const SimLinkPtr& link) {
 
 void SimMachine::wake() {
   if (turn_event_ || broker_ == nullptr) return;
-  const Duration delay = Duration::from_ns(prng_.between(options_.turn_least.ns(), options_.turn_most.ns()));
+  const Duration delay = Duration::from_ns(prng_.between(options_.turn_delay_min.ns(), options_.turn_delay_max.ns()));
   turn_event_ = clock_.at(std::max(paused_until_, clock_.now() + delay), [this] { turn(); });
 }
 
 void SimMachine::turn() {
   turn_event_.reset();
-  if (power_is_gone()) return;
+  if (detect_power_loss()) return;
   ++turns_;
   hash_.add(clock_.now().ns());
   broker_->tick(now(), wall_.at(clock_.now()));
@@ -200,7 +200,7 @@ void SimMachine::turn() {
     broker_->completed(theirs, std::move(result));
   }
   broker_->take_effects(effects_);
-  if (power_is_gone()) return;
+  if (detect_power_loss()) return;
   take_effects();
   if (stopping_ && broker_->stopped()) {
     trace("has stopped");
@@ -217,27 +217,27 @@ void SimMachine::turn() {
 void SimMachine::deliver_bytes() {
   std::vector<ConnectionId> gone;
   for (auto& [id, connection] : connections_) {
-    SimLink& link = *connection.link;
+    SimConnection& socket = *connection.socket;
     if (connection.unreported_size > 0) broker_->client_sent(id, std::exchange(connection.unreported_size, 0));
-    if (link.lost) {
+    if (socket.lost) {
       gone.push_back(id);
       continue;
     }
-    while (connection.reading && !connection.closing && !link.up.readable().empty()) {
+    while (connection.reading && !connection.closing && !socket.to_broker.readable().empty()) {
       const std::span<uint8_t> buffer = broker_->receive_buffer(id);
       if (buffer.empty()) break;
-      const BytesView bytes = link.up.readable();
+      const BytesView bytes = socket.to_broker.readable();
       const size_t size = std::min(buffer.size(), bytes.size());
       std::copy(bytes.begin(), bytes.begin() + size, buffer.begin());
       hash_.add(bytes.first(size).text());
-      link.up.consume(size);
+      socket.to_broker.consume(size);
       broker_->client_received(id, size);
     }
-    if (!connection.closing && link.up.at_end()) gone.push_back(id);
+    if (!connection.closing && socket.to_broker.at_end()) gone.push_back(id);
   }
   for (const ConnectionId id : gone) {
     if (!connections_.at(id).closing) broker_->client_closed(id);
-    forget(id);
+    remove_connection(id);
   }
 }
 
@@ -250,7 +250,7 @@ void SimMachine::take_effects() {
     const auto found = connections_.find(id);
     if (found == connections_.end()) continue;
     found->second.reading = change == ReadingChange::resume;
-    if (found->second.reading && !found->second.link->up.readable().empty()) wake();
+    if (found->second.reading && !found->second.socket->to_broker.readable().empty()) wake();
   }
   for (const ConnectionId id : effects_.close) {
     const auto found = connections_.find(id);
@@ -262,31 +262,31 @@ void SimMachine::take_effects() {
   std::vector<ConnectionId> finished;
   for (auto& [id, connection] : connections_) {
     flush(connection);
-    if (connection.closing && (connection.outputs.empty() || connection.link->lost)) finished.push_back(id);
+    if (connection.closing && (connection.outputs.empty() || connection.socket->lost)) finished.push_back(id);
   }
-  for (const ConnectionId id : finished) forget(id);
+  for (const ConnectionId id : finished) remove_connection(id);
 }
 
 // Sends as much as the network takes. Slices of files are read only now, as sendfile does.
 void SimMachine::flush(Connection& connection) {
-  SimPipe& down = connection.link->down;
-  while (!connection.outputs.empty() && down.free_space() > 0) {
+  SimPipe& to_client = connection.socket->to_client;
+  while (!connection.outputs.empty() && to_client.free_space() > 0) {
     Output& output = connection.outputs.front();
     size_t sent = 0;
     if (output.slice.file != nullptr) {
-      std::vector<uint8_t> bytes(std::min(down.free_space(), output.size()));
+      std::vector<uint8_t> bytes(std::min(to_client.free_space(), output.size()));
       if (!read_exactly(*output.slice.file, output.slice.position, bytes).ok()) {
-        connection.link->lost = true;  // a node closes the connection too when sendfile fails
+        connection.socket->lost = true;  // a node closes the connection too when sendfile fails
         connection.outputs.clear();
         return wake();
       }
       hash_.add(BytesView(bytes).text());
-      sent = down.write(BytesView(bytes));
+      sent = to_client.write(BytesView(bytes));
       output.slice = output.slice.from(static_cast<int64_t>(sent));
     } else {
-      const Bytes part = output.bytes.slice(0, std::min(down.free_space(), output.bytes.size()));
+      const Bytes part = output.bytes.slice(0, std::min(to_client.free_space(), output.bytes.size()));
       hash_.add(part.view().text());
-      sent = down.write(part.view());
+      sent = to_client.write(part.view());
       output.bytes = output.bytes.slice(sent, output.bytes.size() - sent);
     }
     connection.unreported_size += sent;
@@ -295,12 +295,12 @@ void SimMachine::flush(Connection& connection) {
   }
 }
 
-void SimMachine::forget(ConnectionId id) {
+void SimMachine::remove_connection(ConnectionId id) {
   const auto found = connections_.find(id);
-  SimLink& link = *found->second.link;
-  link.up.on_arrival = nullptr;
-  link.down.on_writable = nullptr;
-  link.down.end();
+  SimConnection& socket = *found->second.socket;
+  socket.to_broker.on_arrival = nullptr;
+  socket.to_client.on_writable = nullptr;
+  socket.to_client.end();
   connections_.erase(found);
 }
 

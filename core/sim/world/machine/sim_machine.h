@@ -39,14 +39,14 @@ inline std::string pause_text(Duration duration) {
 }
 
 // A connection between a client and a broker. It exists until both sides have released it.
-struct SimLink {
-  SimLink(SimClock& clock, Prng& prng, const SimPipe::Options& options)
-      : up(clock, prng.next(), options), down(clock, prng.next(), options) {}
-  SimPipe up;         // to the broker
-  SimPipe down;       // to the client
+struct SimConnection {
+  SimConnection(SimClock& clock, Prng& prng, const SimPipe::Options& options)
+      : to_broker(clock, prng.next(), options), to_client(clock, prng.next(), options) {}
+  SimPipe to_broker;  // to the broker
+  SimPipe to_client;  // to the client
   bool lost = false;  // neither side gets anything any more
 };
-using SimLinkPtr = std::shared_ptr<SimLink>;
+using SimConnectionPtr = std::shared_ptr<SimConnection>;
 
 class SimMachine {
  public:
@@ -62,8 +62,8 @@ class SimMachine {
     size_t replication_window_size = BrokerOptions().replication_window_size;
     Duration clock_ahead{};  // by how much its monotonic clock differs from the world's
     // The time between an event and the broker's next turn.
-    Duration turn_least = Duration::from_us(1);
-    Duration turn_most = Duration::from_us(50);
+    Duration turn_delay_min = Duration::from_us(1);
+    Duration turn_delay_max = Duration::from_us(50);
     const SimTrace* trace = nullptr;  // outlives the machine
   };
 
@@ -104,14 +104,14 @@ class SimMachine {
   [[nodiscard]] uint64_t trace_hash() const;
 
   // A client connects. Returns false if the broker does not listen.
-  bool accept(const SimLinkPtr& link);
+  bool accept(const SimConnectionPtr& socket);
   // Queues an event from another node. The broker gets it in its next turn.
   void notify(std::function<void(Broker&)> event);
   std::function<void()> on_turn;  // after each turn, while the broker runs
 
  private:
   struct Connection {
-    SimLinkPtr link;
+    SimConnectionPtr socket;
     std::deque<Output> outputs;
     size_t unreported_size = 0;  // bytes sent since the last turn
     bool reading = true;
@@ -126,10 +126,10 @@ class SimMachine {
   void deliver_bytes();
   void take_effects();
   void flush(Connection& connection);
-  void forget(ConnectionId id);
+  void remove_connection(ConnectionId id);
   void end_process();
   [[nodiscard]] Instant now() const { return clock_.now() + options_.clock_ahead; }  // as the broker sees it
-  [[nodiscard]] bool power_is_gone();
+  [[nodiscard]] bool detect_power_loss();
 
   SimClock& clock_;
   SimLinks* links_;

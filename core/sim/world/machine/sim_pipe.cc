@@ -7,33 +7,33 @@ namespace ottla::sim {
 size_t SimPipe::write(BytesView bytes) {
   const size_t size = std::min(bytes.size(), free_space());
   bytes_.append(bytes.first(size).text());
-  plan();
+  schedule_arrival();
   return size;
 }
 
 void SimPipe::end() {
   ended_ = true;
-  plan();
+  schedule_arrival();
 }
 
-void SimPipe::plan() {
-  if (planned_ || (arrived_ == bytes_.size() && (!ended_ || arrived_end_))) return;
-  Duration delay = Duration::from_ns(prng_.between(options_.delay_least.ns(), options_.delay_most.ns()));
+void SimPipe::schedule_arrival() {
+  if (scheduled_ || (arrived_ == bytes_.size() && (!ended_ || eof_arrived_))) return;
+  Duration delay = Duration::from_ns(prng_.between(options_.delay_min.ns(), options_.delay_max.ns()));
   if (options_.slow_one_in > 0 && prng_.chance(1, options_.slow_one_in)) delay = delay * 100;
-  planned_ = true;
+  scheduled_ = true;
   arrival_ = clock_.after(delay, [this] { arrive(); });
 }
 
 void SimPipe::arrive() {
-  planned_ = false;
+  scheduled_ = false;
   const size_t in_flight = bytes_.size() - arrived_;
   if (options_.split_one_in > 0 && in_flight > 0 && prng_.chance(1, options_.split_one_in)) {
     arrived_ += prng_.below(in_flight) + 1;
   } else {
     arrived_ = bytes_.size();
-    arrived_end_ = ended_;
+    eof_arrived_ = ended_;
   }
-  plan();
+  schedule_arrival();
   if (on_arrival) on_arrival();
 }
 
@@ -48,7 +48,7 @@ void SimPipe::consume(size_t size) {
   }
   if (!was_full || size == 0) return;
   clock_.cancel(writable_event_);
-  writable_event_ = clock_.after(options_.delay_least, [this] {
+  writable_event_ = clock_.after(options_.delay_min, [this] {
     if (on_writable) on_writable();
   });
 }

@@ -17,8 +17,8 @@ namespace ottla::sim {
 class SimPipe {
  public:
   struct Options {
-    Duration delay_least = Duration::from_us(20);
-    Duration delay_most = Duration::from_us(500);
+    Duration delay_min = Duration::from_us(20);
+    Duration delay_max = Duration::from_us(500);
     uint32_t split_one_in = 6;   // one arrival in so many brings only a part; 0: none does
     uint32_t slow_one_in = 100;  // one arrival in so many takes a hundred times as long; 0: none does
     size_t capacity = size_t{128} * 1024;
@@ -47,10 +47,10 @@ class SimPipe {
     return {reinterpret_cast<const uint8_t*>(bytes_.data()) + read_, arrived_ - read_};
   }
   void consume(size_t size);
-  [[nodiscard]] bool at_end() const { return ended_ && arrived_end_ && read_ == bytes_.size(); }
+  [[nodiscard]] bool at_end() const { return ended_ && eof_arrived_ && read_ == bytes_.size(); }
 
  private:
-  void plan();
+  void schedule_arrival();
   void arrive();
 
   SimClock& clock_;
@@ -60,10 +60,10 @@ class SimPipe {
   size_t read_ = 0;
   size_t arrived_ = 0;
   bool ended_ = false;
-  bool arrived_end_ = false;
+  bool eof_arrived_ = false;
   EventId arrival_{};
   EventId writable_event_{};
-  bool planned_ = false;
+  bool scheduled_ = false;
 };
 
 }  // namespace ottla::sim

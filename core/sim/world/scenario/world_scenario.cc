@@ -9,42 +9,44 @@ constexpr Duration kScenarioTimeout = Duration::from_s(60);
 }  // namespace
 
 bool WorldScenarioHost::connect(int connection) {
-  SimLinkPtr link = world_.connect(world_.addresses().front());
-  if (link == nullptr) return false;
-  links_[connection] = std::move(link);
+  SimConnectionPtr socket = world_.connect(world_.addresses().front());
+  if (socket == nullptr) return false;
+  sockets_[connection] = std::move(socket);
   return true;
 }
 
 bool WorldScenarioHost::send(int connection, BytesView bytes) {
-  const SimLinkPtr link = links_.at(connection);
+  const SimConnectionPtr socket = sockets_.at(connection);
   while (!bytes.empty()) {
-    const size_t size = link->up.write(bytes);
+    const size_t size = socket->to_broker.write(bytes);
     bytes = bytes.from(size);
     if (bytes.empty()) break;
-    if (!world_.run_until([&] { return link->up.free_space() > 0 || link->down.at_end(); }, kScenarioTimeout))
+    if (!world_.run_until([&] { return socket->to_broker.free_space() > 0 || socket->to_client.at_end(); },
+                          kScenarioTimeout))
       return false;
-    if (link->up.free_space() == 0) return false;
+    if (socket->to_broker.free_space() == 0) return false;
   }
   return true;
 }
 
 std::string WorldScenarioHost::receive(int connection) {
-  const SimLinkPtr link = links_.at(connection);
-  world_.run_until([&] { return !link->down.readable().empty() || link->down.at_end(); }, kScenarioTimeout);
-  std::string bytes(link->down.readable().text());
-  link->down.consume(bytes.size());
+  const SimConnectionPtr socket = sockets_.at(connection);
+  world_.run_until([&] { return !socket->to_client.readable().empty() || socket->to_client.at_end(); },
+                   kScenarioTimeout);
+  std::string bytes(socket->to_client.readable().text());
+  socket->to_client.consume(bytes.size());
   return bytes;
 }
 
 void WorldScenarioHost::close(int connection) {
-  const auto found = links_.find(connection);
-  if (found == links_.end()) return;
-  found->second->up.end();
-  links_.erase(found);
+  const auto found = sockets_.find(connection);
+  if (found == sockets_.end()) return;
+  found->second->to_broker.end();
+  sockets_.erase(found);
 }
 
 bool WorldScenarioHost::restart(Restart how) {
-  links_.clear();
+  sockets_.clear();
   SimMachine& machine = world_.machine();
   if (how == Restart::kill) {
     machine.kill();

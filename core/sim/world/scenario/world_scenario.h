@@ -20,7 +20,7 @@ class WorldScenarioHost final : public ScenarioHost {
 
  private:
   World& world_;
-  std::map<int, SimLinkPtr> links_;
+  std::map<int, SimConnectionPtr> sockets_;
 };
 
 }  // namespace ottla::sim

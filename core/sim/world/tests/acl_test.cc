@@ -40,8 +40,8 @@ void expect_everywhere(World& world, const std::string& topic) {
   for (const auto& [id, broker] : newest->brokers()) {
     SimMachine& machine = world.machine(static_cast<size_t>(id.value()) - 1);
     if (broker->fenced || !machine.ready()) continue;
-    const auto is_it = [&](const StandardAcl& rule) { return rule.resource.name == topic; };
-    EXPECT_TRUE(std::ranges::any_of(read_acls(*machine.broker().image()), is_it))
+    const auto is_for_topic = [&](const StandardAcl& rule) { return rule.resource.name == topic; };
+    EXPECT_TRUE(std::ranges::any_of(read_acls(*machine.broker().image()), is_for_topic))
         << "node " << id.value() << " lacks " << topic;
   }
 }

@@ -51,7 +51,7 @@ class ThreeNodes : public testing::Test {
     EXPECT_TRUE(until([&] { return result.has_value(); }, Duration::from_s(30)));
     return result.value_or(ErrorCode::timed_out);
   }
-  bool knows(size_t node, const std::string& topic) {
+  bool has_topic(size_t node, const std::string& topic) {
     return machine(node).running() && machine(node).broker().image()->find_topic(topic) != nullptr;
   }
 
@@ -61,7 +61,8 @@ class ThreeNodes : public testing::Test {
 TEST_F(ThreeNodes, share_their_metadata) {
   begin(1);
   ASSERT_EQ(create("t"), ErrorCode::none);
-  EXPECT_TRUE(until([&] { return knows(0, "t") && knows(1, "t") && knows(2, "t"); }, Duration::from_ms(500)));
+  EXPECT_TRUE(
+      until([&] { return has_topic(0, "t") && has_topic(1, "t") && has_topic(2, "t"); }, Duration::from_ms(500)));
   EXPECT_EQ(machine(0).broker().image()->brokers().size(), 3U);
 }
 
@@ -105,7 +106,7 @@ TEST_F(ThreeNodes, replace_a_leader_whose_messages_are_lost) {
   ASSERT_TRUE(until([&] { return leader() < 3 && leader() != old; }, Duration::from_s(5)));
   world_->links().heal_all();
   ASSERT_EQ(create("t"), ErrorCode::none);
-  EXPECT_TRUE(until([&] { return knows(old, "t"); }));
+  EXPECT_TRUE(until([&] { return has_topic(old, "t"); }));
 }
 
 TEST_F(ThreeNodes, keep_a_running_leader_that_refuses_a_new_link) {
@@ -195,7 +196,7 @@ TEST_F(ThreeNodes, have_all_metadata_after_a_power_cut_for_all) {
     ASSERT_EQ(create("t"), ErrorCode::none);
     for (size_t node = 0; node < 3; ++node) machine(node).cut_power();
     for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).start());
-    EXPECT_TRUE(until([&] { return knows(0, "t") && knows(1, "t") && knows(2, "t"); })) << "seed " << seed;
+    EXPECT_TRUE(until([&] { return has_topic(0, "t") && has_topic(1, "t") && has_topic(2, "t"); })) << "seed " << seed;
   }
 }
 

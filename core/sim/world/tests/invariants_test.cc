@@ -6,12 +6,12 @@
 namespace ottla::sim {
 namespace {
 
-const TopicPartition kKept{"kept", PartitionIndex(0)};    // persisted
-const TopicPartition kLoose{"loose", PartitionIndex(0)};  // replicated
-const TopicPartition kShort{"short", PartitionIndex(0)};  // expires
-const TopicPartition kKeyed{"keyed", PartitionIndex(0)};  // compacted
+const TopicPartition kPersistedPartition{"kept", PartitionIndex(0)};    // persisted
+const TopicPartition kReplicatedPartition{"loose", PartitionIndex(0)};  // replicated
+const TopicPartition kExpiringPartition{"short", PartitionIndex(0)};    // expires
+const TopicPartition kKeyed{"keyed", PartitionIndex(0)};                // compacted
 constexpr Instant kEarly = Instant::from_ns(0);
-constexpr Instant kLate = kEarly + Invariants::kDeletionKept;
+constexpr Instant kLate = kEarly + Invariants::kDeleteRecordsDurableAfter;
 
 class InvariantsTest : public testing::Test {
  protected:
@@ -27,9 +27,9 @@ class InvariantsTest : public testing::Test {
     std::string value;
     Timestamp timestamp;
   };
-  Written write(const TopicPartition& partition, uint32_t writer = 0) {
+  Written write(const TopicPartition& partition, uint32_t producer = 0) {
     RecordToAppend record;
-    const RecordNumber number = invariants_.write(writer, partition, record);
+    const RecordNumber number = invariants_.write(producer, partition, record);
     return {number, record.key ? std::string(record.key->text()) : "", std::string(record.value->text()),
             record.timestamp};
   }
@@ -54,11 +54,11 @@ class InvariantsTest : public testing::Test {
   // The first violation, if the log starts at `start` and has `content`.
   std::string end(const TopicPartition& partition, int64_t start, const Invariants::Content& content) {
     const Offset last = content.empty() ? Offset(start) : content.rbegin()->first + 1;
-    invariants_.check_at_the_end(partition, Offset(start), last, content);
+    invariants_.check_final_state(partition, Offset(start), last, content);
     return invariants_.violation();
   }
   std::string end(const TopicPartition& partition, const Invariants::Content& content) {
-    invariants_.check_at_the_end(partition, Offset(0), Offset(static_cast<int64_t>(content.size())), content);
+    invariants_.check_final_state(partition, Offset(0), Offset(static_cast<int64_t>(content.size())), content);
     return invariants_.violation();
   }
 
@@ -66,78 +66,79 @@ class InvariantsTest : public testing::Test {
 };
 
 TEST_F(InvariantsTest, accept_a_log_that_has_everything) {
-  const Written a = write(kKept);
-  const Written b = write(kKept);
+  const Written a = write(kPersistedPartition);
+  const Written b = write(kPersistedPartition);
   acknowledge(a, 0);
   acknowledge(b, 1);
-  invariants_.observe(fetched(kKept, 0, {a, b}));
+  invariants_.observe(fetched(kPersistedPartition, 0, {a, b}));
   invariants_.power_was_cut(Instant());
-  EXPECT_EQ(end(kKept, {{Offset(0), a.number}, {Offset(1), b.number}}), "");
+  EXPECT_EQ(end(kPersistedPartition, {{Offset(0), a.number}, {Offset(1), b.number}}), "");
   EXPECT_EQ(invariants_.acknowledged_count(), 2U);
   EXPECT_EQ(invariants_.seen_count(), 2U);
 }
 
 TEST_F(InvariantsTest, notice_a_lost_record_that_was_acknowledged) {
-  const Written a = write(kKept);
+  const Written a = write(kPersistedPartition);
   acknowledge(a, 0);
-  EXPECT_NE(end(kKept, {}).find("is lost"), std::string::npos);
+  EXPECT_NE(end(kPersistedPartition, {}).find("is lost"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_lost_record_that_was_read) {
-  const Written a = write(kKept);
-  invariants_.observe(fetched(kKept, 0, {a}));
+  const Written a = write(kPersistedPartition);
+  invariants_.observe(fetched(kPersistedPartition, 0, {a}));
   invariants_.power_was_cut(Instant());
-  EXPECT_NE(end(kKept, {}).find("is lost"), std::string::npos);
+  EXPECT_NE(end(kPersistedPartition, {}).find("is lost"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_another_record_at_the_same_offset) {
-  const Written a = write(kKept);
-  const Written b = write(kKept);
+  const Written a = write(kPersistedPartition);
+  const Written b = write(kPersistedPartition);
   acknowledge(a, 0);
-  invariants_.observe(fetched(kKept, 0, {b}));
+  invariants_.observe(fetched(kPersistedPartition, 0, {b}));
   EXPECT_NE(invariants_.violation().find("was read where"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_record_at_two_offsets) {
-  const Written a = write(kKept);
+  const Written a = write(kPersistedPartition);
   acknowledge(a, 0);
-  invariants_.observe(fetched(kKept, 5, {a}));
+  invariants_.observe(fetched(kPersistedPartition, 5, {a}));
   EXPECT_NE(invariants_.violation().find("and before at 0"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_record_that_is_stored_twice) {
-  const Written a = write(kKept);
-  EXPECT_NE(end(kKept, {{Offset(0), a.number}, {Offset(1), a.number}}).find("a second time"), std::string::npos);
+  const Written a = write(kPersistedPartition);
+  EXPECT_NE(end(kPersistedPartition, {{Offset(0), a.number}, {Offset(1), a.number}}).find("a second time"),
+            std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_records_out_of_order) {
-  const Written a = write(kKept);
-  const Written b = write(kKept);
-  EXPECT_NE(end(kKept, {{Offset(0), b.number}, {Offset(1), a.number}}).find("behind"), std::string::npos);
+  const Written a = write(kPersistedPartition);
+  const Written b = write(kPersistedPartition);
+  EXPECT_NE(end(kPersistedPartition, {{Offset(0), b.number}, {Offset(1), a.number}}).find("behind"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_gap) {
-  const Written a = write(kKept);
-  const Written b = write(kKept);
-  EXPECT_NE(end(kKept, {{Offset(0), a.number}, {Offset(2), b.number}}).find("a gap"), std::string::npos);
+  const Written a = write(kPersistedPartition);
+  const Written b = write(kPersistedPartition);
+  EXPECT_NE(end(kPersistedPartition, {{Offset(0), a.number}, {Offset(2), b.number}}).find("a gap"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_an_altered_record) {
-  Written a = write(kKept);
+  Written a = write(kPersistedPartition);
   a.value.back() = static_cast<char>(a.value.back() ^ 1);
-  invariants_.observe(fetched(kKept, 0, {a}));
+  invariants_.observe(fetched(kPersistedPartition, 0, {a}));
   EXPECT_NE(invariants_.violation().find("altered"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_record_of_another_partition) {
-  const Written a = write(kLoose);
-  invariants_.observe(fetched(kKept, 0, {a}));
+  const Written a = write(kReplicatedPartition);
+  invariants_.observe(fetched(kPersistedPartition, 0, {a}));
   EXPECT_NE(invariants_.violation().find("nobody wrote there"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_torn_batch) {
-  const Written a = write(kKept);
-  Fetched torn = fetched(kKept, 0, {a});
+  const Written a = write(kPersistedPartition);
+  Fetched torn = fetched(kPersistedPartition, 0, {a});
   BytesBuffer bytes;
   bytes.append(torn.records.view());
   bytes.data()[bytes.size() - 1] ^= 1;
@@ -147,53 +148,53 @@ TEST_F(InvariantsTest, notice_a_torn_batch) {
 }
 
 TEST_F(InvariantsTest, notice_records_served_above_the_high_watermark) {
-  const Written a = write(kKept);
-  Fetched early = fetched(kKept, 0, {a});
+  const Written a = write(kPersistedPartition);
+  Fetched early = fetched(kPersistedPartition, 0, {a});
   early.high_watermark = Offset(0);
   invariants_.observe(early);
   EXPECT_NE(invariants_.violation().find("high watermark"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, allow_a_power_cut_to_take_the_last_unsynced_records) {
-  const Written a = write(kLoose);
-  const Written b = write(kLoose);
-  const Written c = write(kLoose);
+  const Written a = write(kReplicatedPartition);
+  const Written b = write(kReplicatedPartition);
+  const Written c = write(kReplicatedPartition);
   acknowledge(a, 0);
   acknowledge(b, 1);
   invariants_.power_was_cut(Instant());
   acknowledge(c, 1);
-  EXPECT_EQ(end(kLoose, {{Offset(0), a.number}, {Offset(1), c.number}}), "");
+  EXPECT_EQ(end(kReplicatedPartition, {{Offset(0), a.number}, {Offset(1), c.number}}), "");
 }
 
 TEST_F(InvariantsTest, notice_a_power_cut_that_took_records_from_the_middle) {
-  const Written a = write(kLoose);
-  const Written b = write(kLoose);
-  const Written c = write(kLoose, 1);
+  const Written a = write(kReplicatedPartition);
+  const Written b = write(kReplicatedPartition);
+  const Written c = write(kReplicatedPartition, 1);
   acknowledge(a, 0);
   acknowledge(b, 1);
   invariants_.power_was_cut(Instant());
-  EXPECT_NE(end(kLoose, {{Offset(0), c.number}, {Offset(1), b.number}}).find("one before it is lost"),
+  EXPECT_NE(end(kReplicatedPartition, {{Offset(0), c.number}, {Offset(1), b.number}}).find("one before it is lost"),
             std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_unsynced_records_that_were_lost_without_a_power_cut) {
-  const Written a = write(kLoose);
+  const Written a = write(kReplicatedPartition);
   acknowledge(a, 0);
-  EXPECT_NE(end(kLoose, {}).find("is lost"), std::string::npos);
+  EXPECT_NE(end(kReplicatedPartition, {}).find("is lost"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_a_broker_that_forgot_a_producer) {
-  const Written a = write(kKept);
+  const Written a = write(kPersistedPartition);
   invariants_.delivered({.token = a.number, .error = ErrorCode::out_of_order_sequence_number});
   EXPECT_NE(invariants_.violation().find("OUT_OF_ORDER"), std::string::npos);
 }
 
 // Its batches were deleted before they were acknowledged, and then the process was killed.
 TEST_F(InvariantsTest, allow_a_broker_to_forget_a_producer_whose_batches_were_deleted) {
-  for (const TopicPartition& partition : {kShort, kKept}) {
+  for (const TopicPartition& partition : {kExpiringPartition, kPersistedPartition}) {
     acknowledge(write(partition), 0);
     const Written lost = write(partition);
-    if (partition == kKept) invariants_.delete_requested(kKept, Offset(2));
+    if (partition == kPersistedPartition) invariants_.delete_requested(kPersistedPartition, Offset(2));
     invariants_.process_was_killed(kEarly);
     invariants_.delivered({.token = lost.number, .error = ErrorCode::out_of_order_sequence_number});
     EXPECT_EQ(invariants_.violation(), "") << partition.text();
@@ -201,59 +202,60 @@ TEST_F(InvariantsTest, allow_a_broker_to_forget_a_producer_whose_batches_were_de
 }
 
 TEST_F(InvariantsTest, notice_a_forgotten_producer_whose_last_batches_are_there) {
-  acknowledge(write(kKept), 0);
-  const Written refused = write(kKept);
-  invariants_.delete_requested(kKept, Offset(1));
+  acknowledge(write(kPersistedPartition), 0);
+  const Written refused = write(kPersistedPartition);
+  invariants_.delete_requested(kPersistedPartition, Offset(1));
   invariants_.process_was_killed(kEarly);
   invariants_.delivered({.token = refused.number, .error = ErrorCode::out_of_order_sequence_number});
   EXPECT_NE(invariants_.violation().find("OUT_OF_ORDER"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_records_that_were_deleted_without_a_request) {
-  const Written a = write(kKept);
-  const Written b = write(kKept);
+  const Written a = write(kPersistedPartition);
+  const Written b = write(kPersistedPartition);
   acknowledge(a, 0);
   acknowledge(b, 1);
-  invariants_.delete_requested(kKept, Offset(1));
-  EXPECT_EQ(end(kKept, 1, {{Offset(1), b.number}}), "");
-  EXPECT_NE(end(kKept, 2, {}).find("nobody requested"), std::string::npos);
+  invariants_.delete_requested(kPersistedPartition, Offset(1));
+  EXPECT_EQ(end(kPersistedPartition, 1, {{Offset(1), b.number}}), "");
+  EXPECT_NE(end(kPersistedPartition, 2, {}).find("nobody requested"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, notice_deleted_records_that_are_back) {
-  const Written a = write(kKept);
+  const Written a = write(kPersistedPartition);
   acknowledge(a, 0);
-  invariants_.delete_requested(kKept, Offset(1));
-  invariants_.log_starts_at(kKept, Offset(1), kEarly);
+  invariants_.delete_requested(kPersistedPartition, Offset(1));
+  invariants_.log_start_reported(kPersistedPartition, Offset(1), kEarly);
   invariants_.process_was_killed(kLate);
-  EXPECT_NE(end(kKept, 0, {{Offset(0), a.number}}).find("was deleted"), std::string::npos);
+  EXPECT_NE(end(kPersistedPartition, 0, {{Offset(0), a.number}}).find("was deleted"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, allow_a_kill_to_undo_a_young_deletion) {
-  const Written a = write(kKept);
+  const Written a = write(kPersistedPartition);
   acknowledge(a, 0);
-  invariants_.delete_requested(kKept, Offset(1));
-  invariants_.log_starts_at(kKept, Offset(1), kEarly + Duration::from_ns(1));
+  invariants_.delete_requested(kPersistedPartition, Offset(1));
+  invariants_.log_start_reported(kPersistedPartition, Offset(1), kEarly + Duration::from_ns(1));
   invariants_.process_was_killed(kLate);
-  EXPECT_EQ(end(kKept, 0, {{Offset(0), a.number}}), "");
+  EXPECT_EQ(end(kPersistedPartition, 0, {{Offset(0), a.number}}), "");
 }
 
 TEST_F(InvariantsTest, notice_records_served_below_the_log_start) {
-  const Written a = write(kKept);
-  Fetched deleted = fetched(kKept, 0, {a});
+  const Written a = write(kPersistedPartition);
+  Fetched deleted = fetched(kPersistedPartition, 0, {a});
   deleted.log_start = Offset(1);
   invariants_.observe(deleted);
   EXPECT_NE(invariants_.violation().find("the log starts at 1"), std::string::npos);
 }
 
 TEST_F(InvariantsTest, allow_retention_to_take_only_the_first_records) {
-  const Written a = write(kShort);
-  const Written b = write(kShort);
-  const Written c = write(kShort);
+  const Written a = write(kExpiringPartition);
+  const Written b = write(kExpiringPartition);
+  const Written c = write(kExpiringPartition);
   acknowledge(a, 0);
   acknowledge(b, 1);
   acknowledge(c, 2);
-  EXPECT_EQ(end(kShort, 1, {{Offset(1), b.number}, {Offset(2), c.number}}), "");
-  EXPECT_NE(end(kShort, 0, {{Offset(0), a.number}, {Offset(2), c.number}}).find("is lost"), std::string::npos);
+  EXPECT_EQ(end(kExpiringPartition, 1, {{Offset(1), b.number}, {Offset(2), c.number}}), "");
+  EXPECT_NE(end(kExpiringPartition, 0, {{Offset(0), a.number}, {Offset(2), c.number}}).find("is lost"),
+            std::string::npos);
 }
 
 TEST_F(InvariantsTest, allow_compaction_to_take_a_record_with_a_newer_one_of_its_key) {
@@ -277,9 +279,9 @@ TEST_F(InvariantsTest, notice_compaction_that_took_the_newest_record_of_a_key) {
 }
 
 TEST_F(InvariantsTest, notice_a_lost_record_that_was_acknowledged_without_an_offset) {
-  const Written a = write(kKept);
+  const Written a = write(kPersistedPartition);
   acknowledge(a, -1);
-  EXPECT_NE(end(kKept, {}).find("nowhere"), std::string::npos);
+  EXPECT_NE(end(kPersistedPartition, {}).find("nowhere"), std::string::npos);
 }
 
 }  // namespace

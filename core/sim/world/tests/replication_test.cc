@@ -18,7 +18,7 @@ namespace {
 class ThreeReplicas : public testing::Test {
  protected:
   void begin(uint64_t seed, const std::string& durability = "persisted") {
-    writer_.reset();
+    producer_.reset();
     invariants_ = std::make_unique<Invariants>(seed);
     WorldOptions options{.machine_count = 3};
     options.machine.settings["min.insync.replicas"] = "2";
@@ -36,7 +36,7 @@ class ThreeReplicas : public testing::Test {
     client.changed();
     ASSERT_TRUE(until([&] { return result.has_value(); }));
     ASSERT_EQ(result, ErrorCode::none);
-    writer_.emplace(*world_, *invariants_, 1, std::vector{kPartition}, ProducerOptions(), Duration::from_ms(1));
+    producer_.emplace(*world_, *invariants_, 1, std::vector{kPartition}, ProducerOptions(), Duration::from_ms(1));
     ASSERT_TRUE(keeps_writing(100));
   }
   void make_persisted() {
@@ -89,19 +89,19 @@ class ThreeReplicas : public testing::Test {
   }
   size_t isr_size() { return partition().isr().size(); }
   void check() {
-    writer_->quiesce();
-    ASSERT_TRUE(until([&] { return writer_->idle(); }, Duration::from_s(150)));
+    producer_->quiesce();
+    ASSERT_TRUE(until([&] { return producer_->idle(); }, Duration::from_s(150)));
     SimClient& client = world_->add_client();
-    const WholePartition whole = read_all(*world_, client, *invariants_, kPartition, Duration::from_s(30));
+    const PartitionContents whole = read_all(*world_, client, *invariants_, kPartition, Duration::from_s(30));
     EXPECT_EQ(whole.error, "");
-    invariants_->check_at_the_end(kPartition, whole.start, whole.end, whole.content);
+    invariants_->check_final_state(kPartition, whole.start, whole.end, whole.content);
     EXPECT_EQ(invariants_->violation(), "");
   }
 
   inline static const TopicPartition kPartition{"t", PartitionIndex(0)};
   std::unique_ptr<Invariants> invariants_;
   std::unique_ptr<World> world_;
-  std::optional<VerifiableProducer> writer_;
+  std::optional<VerifiableProducer> producer_;
 };
 
 TEST_F(ThreeReplicas, are_all_in_sync) {
@@ -161,12 +161,13 @@ TEST_F(ThreeReplicas, fail_over_from_a_paused_node_within_2200_ms) {
     const BrokerId id(static_cast<int32_t>(paused) + 1);
     leading_controllers += leader() == paused && machine(paused).broker().quorum().leader == id;
     machine(paused).pause(Duration::from_s(30));
-    const auto goes_on = [&](size_t node) {
+    const auto makes_progress = [&](size_t node) {
       const PartitionImage& now = *machine(node).broker().image()->find_topic("t")->find(PartitionIndex(0));
       return now.leader != id && now.leader != kNoBroker && std::ranges::count(now.isr(), id) == 0 &&
              now.isr().size() == 2;
     };
-    EXPECT_TRUE(until([&] { return goes_on((paused + 1) % 3) && goes_on((paused + 2) % 3); }, Duration::from_ms(2'200)))
+    EXPECT_TRUE(until([&] { return makes_progress((paused + 1) % 3) && makes_progress((paused + 2) % 3); },
+                      Duration::from_ms(2'200)))
         << "seed " << seed;
   }
   EXPECT_GT(leading_controllers, 0U);
@@ -184,8 +185,8 @@ TEST_F(ThreeReplicas, refuse_records_while_too_few_are_in_sync) {
   check();
 }
 
-// What the reader gets is checked against what was written. It goes on with another replica when its own one dies. Only
-// in worlds of an even seed do brokers send readers to the closest replica.
+// What the consumer gets is checked against what was written. It goes on with another replica when its own one dies.
+// Only in worlds of an even seed do brokers send consumers to the closest replica.
 TEST_F(ThreeReplicas, serve_readers_in_their_rack) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     begin(2 * seed);
@@ -285,13 +286,13 @@ TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_les
     const uint64_t enough = invariants_->acknowledged_count() + 100;
     ASSERT_TRUE(until(
         [&] {
-          writer_->client().drop_connections_to(old);
+          producer_->client().drop_connections_to(old);
           return invariants_->acknowledged_count() >= enough;
         },
         Duration::from_s(60)));
-    outcomes.insert(delete_up_to(invariants_->known_end(kPartition)));
+    outcomes.insert(delete_up_to(invariants_->observed_end_offset(kPartition)));
     world_->links().heal_all();
-    EXPECT_EQ(delete_up_to(invariants_->known_end(kPartition)), ErrorCode::none) << "seed " << seed;
+    EXPECT_EQ(delete_up_to(invariants_->observed_end_offset(kPartition)), ErrorCode::none) << "seed " << seed;
     check();
   }
   EXPECT_EQ(outcomes, (std::set{ErrorCode::none, ErrorCode::not_leader_or_follower}));
@@ -301,16 +302,16 @@ TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_les
 template <class Request, class Response>
 void send_to_coordinator(World& world, SimClient& client, const CoordinatorKey& key, wire::Version highest,
                          std::function<void(Request&, wire::Arena&)> build, std::function<void(const Response&)> read) {
-  bool is_over = false;
+  bool is_finished = false;
   client.client().admin().call<Request, Response>(
       Duration::from_s(10), [&](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
       [&](ErrorCode error, const Response& response) {
         if (error == ErrorCode::none) read(response);
-        is_over = true;
+        is_finished = true;
       },
       highest, key);
   client.changed();
-  EXPECT_TRUE(world.run_until([&] { return is_over; }, Duration::from_s(20)));
+  EXPECT_TRUE(world.run_until([&] { return is_finished; }, Duration::from_s(20)));
 }
 
 // Lets the client look for the coordinator again, at any node but `avoided`, until attempt() succeeds. Returns false if
@@ -334,9 +335,9 @@ class Offsets {
     return succeeds_elsewhere(world_, client, avoided, [&] {
       bool is_done = false;
       send_to_coordinator<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
-          world_, client, kGroup, kOffsetsByName,
+          world_, client, kGroup, kOffsetsByNameMaxVersion,
           [&](wire::OffsetCommitRequest& request, wire::Arena& arena) {
-            describe_commit({.group = "g", .member = "", .epoch = -1}, partition_, offset, request, arena);
+            build_offset_commit({.group = "g", .member = "", .epoch = -1}, partition_, offset, request, arena);
           },
           [&](const wire::OffsetCommitResponse& response) {
             is_done = response.topics[0].partitions[0].error_code == 0;
@@ -347,11 +348,11 @@ class Offsets {
   std::pair<ErrorCode, Offset> look_up(SimClient& client) {
     std::pair<ErrorCode, Offset> result{ErrorCode::timed_out, Offset(-1)};
     send_to_coordinator<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
-        world_, client, kGroup, kOffsetsByName,
+        world_, client, kGroup, kOffsetsByNameMaxVersion,
         [&](wire::OffsetFetchRequest& request, wire::Arena& arena) {
-          describe_lookup("g", partition_, request, arena);
+          build_offset_fetch("g", partition_, request, arena);
         },
-        [&](const wire::OffsetFetchResponse& response) { result = read_lookup(response); });
+        [&](const wire::OffsetFetchResponse& response) { result = parse_offset_fetch(response); });
     return result;
   }
 

@@ -11,11 +11,11 @@ namespace ottla::sim {
 namespace {
 
 constexpr uint64_t kDefaultSeeds = 1'000;
-// So many seeds contain each event of kMustHappen: the rarest ones happen about a hundred times in 1,000 seeds.
+// So many seeds contain each event of kRequiredEvents: the rarest ones happen about a hundred times in 1,000 seeds.
 constexpr uint64_t kCoverageSeeds = 400;
 
 // Events that the runs must cover. Without them a clean result would prove little.
-constexpr const char* kMustHappen[] = {
+constexpr const char* kRequiredEvents[] = {
     "elections",
     "truncations",
     "snapshots sent",
@@ -52,8 +52,8 @@ uint64_t from_environment(const char* name, uint64_t otherwise) {
 TEST(Simulation, violates_no_invariant_in_any_seed) {
   const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
   const uint64_t count = from_environment("OTTLA_SEEDS", kDefaultSeeds);
-  const PrintLine print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
-  const PrintLine trace = from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
+  const TraceSink print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
+  const TraceSink trace = from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
   RunOutcome all;
   const bool only_disks = from_environment("OTTLA_DISKS", 0) != 0;
   uint64_t run_count = 0;
@@ -61,7 +61,7 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
     const RunProfile& profile = profile_of(seed);
     const RunOptions options{
         .machine_count = profile.machine_count, .replication_factor = profile.replication_factor, .trace = trace};
-    if (only_disks && !replaces_disks_in_turn(seed, options)) continue;
+    if (only_disks && !has_rolling_disk_replacement(seed, options)) continue;
     ++run_count;
     const RunOutcome one = profile.run(seed, options);
     SCOPED_TRACE("To repeat it: " + profile.command(seed) + "\nor in Python: " + profile.python(seed));
@@ -72,7 +72,7 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
   }
   std::printf("%lu runs: %s\n", static_cast<unsigned long>(run_count), all.text().c_str());
   if (count < kCoverageSeeds || only_disks || HasFailure()) return;
-  for (const char* what : kMustHappen) EXPECT_GT(all.done[what], 0U) << what;
+  for (const char* what : kRequiredEvents) EXPECT_GT(all.done[what], 0U) << what;
 }
 
 // All nodes lose power just after a deletion. The new leader has the records again, and one replica is empty.

@@ -43,7 +43,7 @@ class OneBroker : public testing::Test {
     }
   }
   // The errors of all records whose delivery was reported.
-  std::vector<ErrorCode> take(Producer& producer) {
+  std::vector<ErrorCode> delivery_errors(Producer& producer) {
     std::vector<Delivery> deliveries;
     producer.take_deliveries(deliveries);
     std::vector<ErrorCode> errors;
@@ -55,9 +55,9 @@ class OneBroker : public testing::Test {
   }
   void check(const TopicPartition& partition) {
     SimClient& reader = world_->add_client("reader");
-    const WholePartition whole = read_all(*world_, reader, *invariants_, partition, Duration::from_s(30));
+    const PartitionContents whole = read_all(*world_, reader, *invariants_, partition, Duration::from_s(30));
     ASSERT_EQ(whole.error, "") << machine().log().text();
-    invariants_->check_at_the_end(partition, whole.start, whole.end, whole.content);
+    invariants_->check_final_state(partition, whole.start, whole.end, whole.content);
     EXPECT_EQ(invariants_->violation(), "");
   }
 
@@ -72,7 +72,7 @@ TEST_F(OneBroker, a_record_is_written_and_read) {
   Producer& producer = client().add_producer({});
   write(producer, {"t", PartitionIndex(0)}, 3);
   ASSERT_TRUE(until([&] { return producer.idle(); }));
-  EXPECT_EQ(take(producer), (std::vector<ErrorCode>(3, ErrorCode::none)));
+  EXPECT_EQ(delivery_errors(producer), (std::vector<ErrorCode>(3, ErrorCode::none)));
   check({"t", PartitionIndex(0)});
 }
 
@@ -83,7 +83,7 @@ TEST_F(OneBroker, persisted_records_survive_a_power_cut) {
     Producer& producer = client().add_producer({});
     write(producer, {"t", PartitionIndex(0)}, 30);
     ASSERT_TRUE(until([&] { return producer.idle(); }));
-    for (const ErrorCode error : take(producer)) ASSERT_EQ(error, ErrorCode::none);
+    for (const ErrorCode error : delivery_errors(producer)) ASSERT_EQ(error, ErrorCode::none);
     machine().cut_power();
     invariants_->power_was_cut(world_->clock().now());
     ASSERT_TRUE(machine().start()) << machine().start_error();
@@ -116,7 +116,7 @@ TEST_F(OneBroker, a_new_topic_is_usable_at_once_in_300_seeds) {
                                     }
                                   });
     ASSERT_TRUE(until([&] { return created && producer.idle(); })) << "seed " << seed;
-    for (const ErrorCode error : take(producer)) ASSERT_EQ(error, ErrorCode::none) << error_name(error);
+    for (const ErrorCode error : delivery_errors(producer)) ASSERT_EQ(error, ErrorCode::none) << error_name(error);
     EXPECT_EQ(producer.failure_count(), 0U) << "seed " << seed;
     EXPECT_EQ(client().metadata().failure_count(), 0U) << "seed " << seed;
     for (int32_t index = 0; index < partitions; ++index) {
@@ -138,25 +138,25 @@ TEST_F(OneBroker, a_full_disk_loses_nothing_and_works_again_when_it_has_space) {
     Producer& producer = client().add_producer({});
     write(producer, partition, 20);
     ASSERT_TRUE(until([&] { return producer.idle(); }));
-    take(producer);
+    delivery_errors(producer);
     const DiskSpace space = machine().disk().space().value();
     machine().disk().set_capacity(space.capacity - space.available);
     // A write that comes now is refused with an error that allows a retry.
-    Producer& hasty = client().add_producer({.idempotent = false, .retries = false});
-    write(hasty, partition, 1);
-    ASSERT_TRUE(until([&] { return hasty.idle(); })) << "seed " << seed;
-    for (const ErrorCode error : take(hasty)) {
+    Producer& no_retries = client().add_producer({.idempotent = false, .retries = false});
+    write(no_retries, partition, 1);
+    ASSERT_TRUE(until([&] { return no_retries.idle(); })) << "seed " << seed;
+    for (const ErrorCode error : delivery_errors(no_retries)) {
       EXPECT_TRUE(is_retriable(error)) << error_name(error) << ", seed " << seed;
       EXPECT_EQ(error, ErrorCode::kafka_storage_error) << error_name(error) << ", seed " << seed;
     }
-    // A producer that retries waits, and readers are served.
+    // A producer that retries waits, and consumers are served.
     write(producer, partition, 20);
     world_->run(Duration::from_s(2));
     check(partition);
     EXPECT_FALSE(producer.idle());
     machine().disk().set_capacity(SimDiskOptions().capacity);
     ASSERT_TRUE(until([&] { return producer.idle(); })) << "seed " << seed << "\n" << machine().log().text();
-    for (const ErrorCode error : take(producer)) EXPECT_EQ(error, ErrorCode::none) << error_name(error);
+    for (const ErrorCode error : delivery_errors(producer)) EXPECT_EQ(error, ErrorCode::none) << error_name(error);
     check(partition);
     machine().cut_power();
     invariants_->power_was_cut(world_->clock().now());
@@ -175,10 +175,10 @@ TEST_F(OneBroker, a_producer_reports_batches_that_it_gave_up) {
   Producer& producer = client().add_producer({.batch_size = 1});
   write(producer, partition);
   ASSERT_TRUE(until([&] { return producer.idle(); }));
-  take(producer);
+  delivery_errors(producer);
   std::vector<ErrorCode> result;
   client_->on_turn = [&] {
-    for (const ErrorCode error : take(producer)) result.push_back(error);
+    for (const ErrorCode error : delivery_errors(producer)) result.push_back(error);
   };
   write(producer, partition, 3);
   client_->changed();
@@ -208,7 +208,7 @@ TEST_F(OneBroker, a_stopped_broker_loses_nothing) {
   Producer& producer = client().add_producer({});
   write(producer, {"t", PartitionIndex(0)}, 50);
   ASSERT_TRUE(until([&] { return producer.idle(); }));
-  take(producer);
+  delivery_errors(producer);
   machine().stop(Duration::from_s(1));
   ASSERT_TRUE(until([&] { return !machine().running(); }));
   ASSERT_TRUE(machine().start());

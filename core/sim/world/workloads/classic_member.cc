@@ -24,7 +24,7 @@ void ClassicMember::begin() {
   next_ = now();
 }
 
-void ClassicMember::start_over(bool keeps_id) {
+void ClassicMember::reset_and_rejoin(bool keeps_id) {
   lose_partitions();
   const std::string id = id_;
   begin();
@@ -73,7 +73,7 @@ void ClassicMember::on_join_response(ErrorCode error, const wire::JoinGroupRespo
   switch (error) {
     case ErrorCode::none: break;
     case ErrorCode::member_id_required: id_ = response.member_id.view(); return;
-    case ErrorCode::unknown_member_id: return start_over(false);
+    case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
     // A static member got a new id while others were still joining, and then the coordinator lost its in-memory state.
     // The last record of the group has the old id, so the new one is fenced, as in Kafka. The process ends, as a
     // client's would.
@@ -82,7 +82,7 @@ void ClassicMember::on_join_response(ErrorCode error, const wire::JoinGroupRespo
   }
   id_ = response.member_id.view();
   epoch_ = response.generation_id;
-  groups_.is_member_until(options_.group, owner(), sent + options_.session);
+  groups_.extend_session(options_.group, owner(), sent + options_.session);
   if (std::exchange(has_leader_, !response.leader.empty()) == response.leader.empty()) ++protocol_changes_;
   assignments_.clear();
   if (response.leader.view() == id_ && !response.skip_assignment) {
@@ -128,12 +128,12 @@ void ClassicMember::on_sync_response(ErrorCode error, const wire::SyncGroupRespo
   switch (error) {
     case ErrorCode::none: break;
     case ErrorCode::rebalance_in_progress: step_ = Step::joins; return;
-    case ErrorCode::illegal_generation: return start_over(true);
-    case ErrorCode::unknown_member_id: return start_over(false);
+    case ErrorCode::illegal_generation: return reset_and_rejoin(true);
+    case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
     case ErrorCode::fenced_instance_id: return crash();  // as in on_join_response()
     default: return on_fatal_error("SyncGroup", error);
   }
-  groups_.is_member_until(options_.group, owner(), sent + options_.session);
+  groups_.extend_session(options_.group, owner(), sent + options_.session);
   confirm();
   assignment_ = decode_assignment(response.assignment.view().text());
   step_ = Step::member;
@@ -144,10 +144,10 @@ void ClassicMember::on_sync_response(ErrorCode error, const wire::SyncGroupRespo
 // In a group of the classic protocol all members have the same generation, so earlier ones are stale for all of them.
 // In one that changes its protocol each member has an epoch of its own, and only its own earlier epochs are stale.
 void ClassicMember::confirm() {
-  if (!options_.mixed) return groups_.is_in_generation(identity());
+  if (!options_.mixed) return groups_.record_generation(identity());
   if (confirmed_ && confirmed_->epoch != epoch_) groups_.mark_stale(*confirmed_);
   confirmed_ = identity();
-  groups_.is_in_epoch(identity());
+  groups_.mark_current(identity());
 }
 
 // A member that had to revoke partitions rejoins afterwards, because only then may others get them.
@@ -161,7 +161,7 @@ void ClassicMember::reconcile() {
   std::set_difference(has.begin(), has.end(), assignment_.begin(), assignment_.end(), std::inserter(lost, lost.end()));
   if (!revoke(lost)) return;
   for (const TopicPartition& partition : assignment_) {
-    if (!has.contains(partition)) take(partition);
+    if (!has.contains(partition)) add_partition(partition);
   }
   assignment_generation_ = epoch_;
   if (lost.empty()) return;
@@ -183,13 +183,13 @@ void ClassicMember::send_heartbeat() {
         next_ = now() + kHeartbeatInterval;
         if (should_retry(error)) return;
         switch (error) {
-          case ErrorCode::none: return groups_.is_member_until(options_.group, owner(), sent + options_.session);
+          case ErrorCode::none: return groups_.extend_session(options_.group, owner(), sent + options_.session);
           case ErrorCode::rebalance_in_progress:
             step_ = Step::joins;
             next_ = now();
             return;
-          case ErrorCode::illegal_generation: return start_over(true);
-          case ErrorCode::unknown_member_id: return start_over(false);
+          case ErrorCode::illegal_generation: return reset_and_rejoin(true);
+          case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
           case ErrorCode::fenced_instance_id: return crash();  // as in on_join_response()
           default: return on_fatal_error("heartbeat", error);
         }

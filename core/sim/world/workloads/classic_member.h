@@ -15,7 +15,7 @@ namespace ottla::sim {
 class ClassicMember final : public GroupMember {
  public:
   using GroupMember::GroupMember;
-  [[nodiscard]] bool settled() const override { return step_ == Step::member && owned() == assignment_; }
+  [[nodiscard]] bool is_stable() const override { return step_ == Step::member && owned() == assignment_; }
 
  private:
   enum class Step : uint8_t { joins, syncs, member };
@@ -29,7 +29,7 @@ class ClassicMember final : public GroupMember {
   void send_heartbeat();
   void confirm();
   void reconcile();
-  void start_over(bool keeps_id);
+  void reset_and_rejoin(bool keeps_id);
 
   Step step_ = Step::joins;  // the next request
   Instant next_;

@@ -38,7 +38,7 @@ void ClusterWorkload::quiesce() {
 void ClusterWorkload::check() {
   if (voter_admin_.has_value() && !wait([&] { return voter_admin_->check(); }, "DescribeQuorum gets no response"))
     return;
-  monitor_.invariants().check_at_the_end(*world_.machine().broker().image());
+  monitor_.invariants().check_final_state(*world_.machine().broker().image());
 }
 
 void ClusterWorkload::add_counts(RunOutcome& outcome) const {

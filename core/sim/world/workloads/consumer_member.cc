@@ -23,7 +23,7 @@ void ConsumerMember::join() {
   if (options_.mixed) groups_.may_reuse_epochs(options_.group, id_);
   epoch_ = 0;
   send_full_request_ = true;
-  wanted_.clear();
+  assignment_.clear();
   next_ = now();
 }
 
@@ -85,17 +85,17 @@ void ConsumerMember::on_heartbeat_response(ErrorCode error, const HeartbeatRespo
       return;
     default: return on_fatal_error("heartbeat", error);
   }
-  groups_.is_member_until(options_.group, owner(), sent + options_.session);
+  groups_.extend_session(options_.group, owner(), sent + options_.session);
   if (response.member_epoch != epoch_) {
     if (epoch_ > 0) groups_.mark_stale(identity());
     epoch_ = response.member_epoch;
-    groups_.is_in_epoch(identity());
+    groups_.mark_current(identity());
   }
   next_ = now() + Duration::from_ms(response.heartbeat_interval_ms);
-  if (response.assignment) take_assignment(*response.assignment);
+  if (response.assignment) apply_assignment(*response.assignment);
 }
 
-void ConsumerMember::take_assignment(const HeartbeatResponse::Assignment& assignment) {
+void ConsumerMember::apply_assignment(const HeartbeatResponse::Assignment& assignment) {
   PartitionSet wanted;
   for (const auto& topic : assignment.topic_partitions) {
     const std::string* name = client_.client().metadata().name_of(topic.topic_id);
@@ -107,19 +107,19 @@ void ConsumerMember::take_assignment(const HeartbeatResponse::Assignment& assign
     }
     for (const int32_t index : topic.partitions) wanted.insert({*name, PartitionIndex(index)});
   }
-  wanted_ = std::move(wanted);
+  assignment_ = std::move(wanted);
   reconcile();
 }
 
 // Revokes partitions that are no longer assigned to it, takes the new ones, and reports that at once.
 void ConsumerMember::reconcile() {
   const PartitionSet has = owned();
-  if (has == wanted_) return;
+  if (has == assignment_) return;
   PartitionSet lost;
-  std::set_difference(has.begin(), has.end(), wanted_.begin(), wanted_.end(), std::inserter(lost, lost.end()));
+  std::set_difference(has.begin(), has.end(), assignment_.begin(), assignment_.end(), std::inserter(lost, lost.end()));
   if (!revoke(lost)) return;
-  for (const TopicPartition& partition : wanted_) {
-    if (!has.contains(partition)) take(partition);
+  for (const TopicPartition& partition : assignment_) {
+    if (!has.contains(partition)) add_partition(partition);
   }
   changed_ = true;
   next_ = now();

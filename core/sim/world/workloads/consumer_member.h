@@ -10,7 +10,7 @@ namespace ottla::sim {
 class ConsumerMember final : public GroupMember {
  public:
   using GroupMember::GroupMember;
-  [[nodiscard]] bool settled() const override { return epoch_ > 0 && !send_full_request_ && owned() == wanted_; }
+  [[nodiscard]] bool is_stable() const override { return epoch_ > 0 && !send_full_request_ && owned() == assignment_; }
 
  private:
   void begin() override;
@@ -18,14 +18,14 @@ class ConsumerMember final : public GroupMember {
   void leave_group() override;
   void send_heartbeat();
   void on_heartbeat_response(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response, Instant sent);
-  void take_assignment(const wire::ConsumerGroupHeartbeatResponse::Assignment& assignment);
+  void apply_assignment(const wire::ConsumerGroupHeartbeatResponse::Assignment& assignment);
   void reconcile();
   void join();
 
   bool send_full_request_ = true;  // the next heartbeat has all fields, because the last one may have been lost
   bool changed_ = false;           // its partitions have changed since the last heartbeat
   Instant next_;
-  PartitionSet wanted_;  // its assignment
+  PartitionSet assignment_;  // its assignment
 };
 
 }  // namespace ottla::sim

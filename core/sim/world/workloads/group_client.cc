@@ -5,10 +5,10 @@
 
 namespace ottla::sim {
 
-// --- HandledRecords
+// --- ProcessedRecords
 
-void HandledRecords::received(const TopicPartition& partition, std::optional<Offset> before,
-                              const std::vector<int64_t>& offsets) {
+void ProcessedRecords::received(const TopicPartition& partition, std::optional<Offset> before,
+                                const std::vector<int64_t>& offsets) {
   if (offsets.empty()) return;
   const Progress& progress = progress_[partition];
   const std::string where = partition.text() + " of " + group_ + ": ";
@@ -25,20 +25,20 @@ void HandledRecords::received(const TopicPartition& partition, std::optional<Off
     violate("records are missing", first);
 }
 
-void HandledRecords::handled(const TopicPartition& partition, Offset offset) {
+void ProcessedRecords::handled(const TopicPartition& partition, Offset offset) {
   Progress& progress = progress_[partition];
   if (offset >= progress.end) progress.ahead.insert(offset);
   while (progress.ahead.erase(progress.end) > 0) progress.end = progress.end + 1;
 }
 
-void HandledRecords::committed(const TopicPartition& partition, Offset end) {
+void ProcessedRecords::committed(const TopicPartition& partition, Offset end) {
   Progress& progress = progress_[partition];
   progress.committed = std::max(progress.committed, end);
 }
 
 // --- GroupClient
 
-GroupClient::GroupClient(World& world, Invariants& invariants, HandledRecords& handled, uint32_t number,
+GroupClient::GroupClient(World& world, Invariants& invariants, ProcessedRecords& handled, uint32_t number,
                          GroupConsumerOptions options)
     : world_(world),
       invariants_(invariants),
@@ -55,11 +55,11 @@ GroupClient::GroupClient(World& world, Invariants& invariants, HandledRecords& h
 
 void GroupClient::act() {
   if (!churn()) return;
-  const bool has_some = std::ranges::any_of(work_, [](const auto& one) { return !one.second.pending.empty(); });
-  if (has_some && prng_.chance(9, 10)) {
+  const bool has_pending = std::ranges::any_of(work_, [](const auto& one) { return !one.second.pending.empty(); });
+  if (has_pending && prng_.chance(9, 10)) {
     work();
   } else {
-    take();
+    poll();
   }
   if (!committing_ && prng_.chance(1, 5)) commit();
   client_.changed();
@@ -83,7 +83,7 @@ bool GroupClient::churn() {
     client_.changed();
     return false;
   }
-  if (consumer_->take_poll_timeout()) ++absences_;
+  if (consumer_->take_poll_timeout()) ++departures_;
   if (quiescing_ || !prng_.chance(1, 200)) return true;
   down_until_ = now + Duration::from_ms(prng_.between(0, 3'000));
   switch (prng_.below(4)) {
@@ -101,7 +101,7 @@ bool GroupClient::churn() {
   return false;
 }
 
-void GroupClient::take() {
+void GroupClient::poll() {
   GroupConsumer::Taken taken;
   client_.client().notice_time(world_.clock().now());
   const bool any = consumer_->poll(taken);
@@ -114,8 +114,8 @@ void GroupClient::take() {
   for (const auto& [offset, number] : invariants_.observe(taken.fetched)) offsets.push_back(offset.value());
   if (!consumer_->deliver(offsets)) return;
   const TopicPartition& partition = taken.fetched.partition;
-  Work& work = work_[partition];
-  if (work.assignment_id != taken.assignment_id) work = Work();
+  PartitionWork& work = work_[partition];
+  if (work.assignment_id != taken.assignment_id) work = PartitionWork();
   work.assignment_id = taken.assignment_id;
   handled_.received(partition, work.last, offsets);
   for (const int64_t offset : offsets) work.pending.emplace_back(offset);

@@ -1,7 +1,7 @@
 // A program that reads as a member of a group with the client of core/client, as applications use it. GroupMember makes
 // its own requests instead, and so tries more than a correct client does.
 //
-// HandledRecords checks the guarantees of such a group:
+// ProcessedRecords checks the guarantees of such a group:
 //
 //   * while a member has a partition, it gets all its records, in order and once;
 //   * whoever gets the partition next begins at or above everything that was committed, so nothing comes again without a
@@ -20,9 +20,9 @@
 namespace ottla::sim {
 
 // The partitions must not have gaps between their offsets.
-class HandledRecords {
+class ProcessedRecords {
  public:
-  HandledRecords(Invariants& invariants, std::string group) : invariants_(invariants), group_(std::move(group)) {}
+  ProcessedRecords(Invariants& invariants, std::string group) : invariants_(invariants), group_(std::move(group)) {}
 
   // A member gets records. `before` is the last one that it got since it got the partition.
   void received(const TopicPartition& partition, std::optional<Offset> before, const std::vector<int64_t>& offsets);
@@ -46,37 +46,37 @@ class HandledRecords {
 
 class GroupClient {
  public:
-  GroupClient(World& world, Invariants& invariants, HandledRecords& handled, uint32_t number,
+  GroupClient(World& world, Invariants& invariants, ProcessedRecords& handled, uint32_t number,
               GroupConsumerOptions options);
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // acknowledged commits
-  [[nodiscard]] uint64_t absence_count() const { return absences_; }
+  [[nodiscard]] uint64_t departure_count() const { return departures_; }
   // It starts, if it does not run, and stays.
   void quiesce() { quiescing_ = true; }
   [[nodiscard]] const std::string& group() const { return handled_.group(); }
 
  private:
   // What it has got of a partition since it has it.
-  struct Work {
+  struct PartitionWork {
     uint64_t assignment_id = 0;
     std::optional<Offset> last;
     std::vector<Offset> pending;
   };
   void act();
   bool churn();
-  void take();
+  void poll();
   void work();
   void commit();
 
   World& world_;
   Invariants& invariants_;
-  HandledRecords& handled_;
+  ProcessedRecords& handled_;
   const uint32_t number_;
   GroupConsumerOptions options_;
   Prng prng_;
   SimClient& client_;
   GroupConsumer* consumer_ = nullptr;
-  std::map<TopicPartition, Work> work_;
+  std::map<TopicPartition, PartitionWork> work_;
   DecompressionScratch scratch_;
   Instant down_until_;
   uint64_t processes_ = 0;
@@ -84,7 +84,7 @@ class GroupClient {
   bool quiescing_ = false;
   bool committing_ = false;
   uint64_t operations_ = 0;
-  uint64_t absences_ = 0;
+  uint64_t departures_ = 0;
   PeriodicTask task_;
 };
 

@@ -7,7 +7,7 @@ namespace ottla::sim {
 
 namespace {
 
-constexpr wire::Version kFetchByName = 12;
+constexpr wire::Version kFetchByNameMaxVersion = 12;
 constexpr int32_t kReadSize = 4'000;
 
 // Errors that a member gets after the group went on without it.
@@ -44,7 +44,8 @@ std::string GroupMember::text() const {
   std::string has;
   for (const auto& [partition, progress] : progress_) has += " " + partition.text();
   return "member " + (id_.empty() ? "without an id" : id_) + " of " + options_.group + " in epoch " +
-         std::to_string(epoch_) + (settled() ? " has" : " has not settled and has") + (has.empty() ? " nothing" : has);
+         std::to_string(epoch_) + (is_stable() ? " has" : " has not settled and has") +
+         (has.empty() ? " nothing" : has);
 }
 
 bool GroupMember::should_retry(ErrorCode error) {
@@ -66,7 +67,7 @@ void GroupMember::act() {
   auto at = progress_.begin();
   std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(progress_.size())));
   const auto& [partition, progress] = *at;
-  if (!progress.next) return look_up(partition);
+  if (!progress.next) return fetch_committed_offset(partition);
   if (*progress.next > progress.committed && prng_.chance(2, 3)) return commit(partition, *progress.next);
   read(partition);
 }
@@ -100,9 +101,9 @@ void GroupMember::crash() {
   progress_.clear();
 }
 
-void GroupMember::take(const TopicPartition& partition) {
+void GroupMember::add_partition(const TopicPartition& partition) {
   groups_.assigned(options_.group, partition, owner(), now());
-  if (!progress_.contains(partition)) progress_[partition].taken = ++taken_;
+  if (!progress_.contains(partition)) progress_[partition].assignment_id = ++last_assignment_id_;
 }
 
 bool GroupMember::revoke(const PartitionSet& partitions) {
@@ -120,28 +121,29 @@ void GroupMember::lose_partitions() {
   groups_.left_group(options_.group, owner());
 }
 
-void GroupMember::look_up(const TopicPartition& partition) {
+void GroupMember::fetch_committed_offset(const TopicPartition& partition) {
   if (reading_) return;
-  auto least = std::make_shared<Offset>();
-  const uint64_t taken = progress_.at(partition).taken;
+  auto min_offset = std::make_shared<Offset>();
+  const uint64_t assignment_id = progress_.at(partition).assignment_id;
   send_request<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       reading_,
-      [this, partition, least](wire::OffsetFetchRequest& request, wire::Arena& arena) {
-        *least = groups_.acknowledged(options_.group, partition);
-        describe_lookup(options_.group, partition, request, arena);
+      [this, partition, min_offset](wire::OffsetFetchRequest& request, wire::Arena& arena) {
+        *min_offset = groups_.acknowledged(options_.group, partition);
+        build_offset_fetch(options_.group, partition, request, arena);
       },
-      [this, partition, least, taken](ErrorCode error, const wire::OffsetFetchResponse& response, Instant) {
+      [this, partition, min_offset, assignment_id](ErrorCode error, const wire::OffsetFetchResponse& response,
+                                                   Instant) {
         if (error != ErrorCode::none) return;
-        const auto [refusal, offset] = read_lookup(response);
+        const auto [refusal, offset] = parse_offset_fetch(response);
         if (should_retry(refusal)) return;
         if (refusal != ErrorCode::none) return on_fatal_error("lookup", refusal);
         const Offset found = std::max(Offset(0), offset);
-        groups_.found(options_.group, partition, found, *least);
+        groups_.offset_fetched(options_.group, partition, found, *min_offset);
         const auto progress = progress_.find(partition);
-        if (progress == progress_.end() || progress->second.taken != taken) return;
+        if (progress == progress_.end() || progress->second.assignment_id != assignment_id) return;
         progress->second.next = progress->second.committed = found;
       },
-      kOffsetsByName);
+      kOffsetsByNameMaxVersion);
 }
 
 void GroupMember::read(const TopicPartition& partition) {
@@ -184,29 +186,29 @@ void GroupMember::read(const TopicPartition& partition) {
         }
         groups_.read(options_.group, partition, *progress->second.next);
       },
-      kFetchByName);
+      kFetchByNameMaxVersion);
 }
 
 void GroupMember::commit(const TopicPartition& partition, Offset offset) {
   if (committing_) return;
-  auto least = std::make_shared<Offset>();
+  auto min_offset = std::make_shared<Offset>();
   send_request<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
       committing_,
-      [this, partition, offset, least, as = identity()](wire::OffsetCommitRequest& request, wire::Arena& arena) {
-        *least = groups_.acknowledged(options_.group, partition);
-        describe_commit(as, partition, offset, request, arena);
+      [this, partition, offset, min_offset, as = identity()](wire::OffsetCommitRequest& request, wire::Arena& arena) {
+        *min_offset = groups_.acknowledged(options_.group, partition);
+        build_offset_commit(as, partition, offset, request, arena);
       },
-      [this, partition, offset, least](ErrorCode error, const wire::OffsetCommitResponse& response, Instant) {
+      [this, partition, offset, min_offset](ErrorCode error, const wire::OffsetCommitResponse& response, Instant) {
         if (error != ErrorCode::none) return;
         error = error_from_wire(response.topics[0].partitions[0].error_code);
         if (should_retry(error) || is_about_membership(error)) return;
         if (error != ErrorCode::none) return on_fatal_error("commit", error);
         ++operations_;
-        groups_.commit_acknowledged(options_.group, partition, offset, *least);
+        groups_.commit_acknowledged(options_.group, partition, offset, *min_offset);
         const auto progress = progress_.find(partition);
         if (progress != progress_.end()) progress->second.committed = std::max(progress->second.committed, offset);
       },
-      kOffsetsByName);
+      kOffsetsByNameMaxVersion);
 }
 
 }  // namespace ottla::sim

@@ -43,7 +43,7 @@ class GroupMember {
   // It starts, if it does not run, and stays.
   void quiesce() { quiescing_ = true; }
   // It has exactly the partitions that it was assigned.
-  [[nodiscard]] virtual bool settled() const = 0;
+  [[nodiscard]] virtual bool is_stable() const = 0;
   [[nodiscard]] const std::string& group() const { return options_.group; }
   [[nodiscard]] PartitionSet owned() const;
   [[nodiscard]] std::string text() const;  // describes its state
@@ -56,7 +56,7 @@ class GroupMember {
   [[nodiscard]] Instant now() const { return world_.clock().now(); }
   [[nodiscard]] std::string owner() const { return options_.instance.value_or(id_); }
   [[nodiscard]] MemberIdentity identity() const { return {options_.group, id_, epoch_, options_.instance}; }
-  void take(const TopicPartition& partition);
+  void add_partition(const TopicPartition& partition);
   // Returns false if that has to wait, because a commit is in flight.
   bool revoke(const PartitionSet& partitions);
   void lose_partitions();
@@ -88,13 +88,14 @@ class GroupMember {
 
  private:
   struct Progress {
-    uint64_t taken = 0;  // a number for each time that it got the partition; it ignores lookups of earlier times
+    uint64_t assignment_id =
+        0;  // a number for each time that it got the partition; it ignores lookups of earlier times
     std::optional<Offset> next;  // the next offset to read; none until the committed one was looked up
     Offset committed{0};
   };
   void act();
   void churn();
-  void look_up(const TopicPartition& partition);
+  void fetch_committed_offset(const TopicPartition& partition);
   void read(const TopicPartition& partition);
   void commit(const TopicPartition& partition, Offset offset);
 
@@ -104,7 +105,7 @@ class GroupMember {
   bool quiescing_ = false;
   Instant down_until_;
   uint64_t process_ = 0;
-  uint64_t taken_ = 0;
+  uint64_t last_assignment_id_ = 0;
   std::map<TopicPartition, Progress> progress_;  // its partitions
   bool reading_ = false;
   bool committing_ = false;

@@ -2,8 +2,8 @@
 
 namespace ottla::sim {
 
-void describe_commit(const MemberIdentity& as, const TopicPartition& partition, Offset offset,
-                     wire::OffsetCommitRequest& request, wire::Arena& arena) {
+void build_offset_commit(const MemberIdentity& as, const TopicPartition& partition, Offset offset,
+                         wire::OffsetCommitRequest& request, wire::Arena& arena) {
   const auto topics = only_topic<wire::OffsetCommitRequest::Topic>(arena, partition.topic);
   const auto partitions = arena.array<wire::OffsetCommitRequest::Partition>(1);
   partitions[0].partition_index = partition.partition.value();
@@ -16,8 +16,8 @@ void describe_commit(const MemberIdentity& as, const TopicPartition& partition, 
   request.topics = topics;
 }
 
-void describe_lookup(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
-                     wire::Arena& arena) {
+void build_offset_fetch(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
+                        wire::Arena& arena) {
   const auto topics = only_topic<wire::OffsetFetchRequest::Topic>(arena, partition.topic);
   const auto indexes = arena.array<int32_t>(1);
   indexes[0] = partition.partition.value();
@@ -29,7 +29,7 @@ void describe_lookup(const std::string& group, const TopicPartition& partition, 
   request.require_stable = true;
 }
 
-std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& response) {
+std::pair<ErrorCode, Offset> parse_offset_fetch(const wire::OffsetFetchResponse& response) {
   const auto& group = response.groups[0];
   if (group.error_code != 0) return {error_from_wire(group.error_code), Offset(-1)};
   const auto& partition = group.topics[0].partitions[0];

@@ -12,7 +12,8 @@
 
 namespace ottla::sim {
 
-inline constexpr wire::Version kOffsetsByName = 9;  // the last version of both that names topics instead of their ids
+inline constexpr wire::Version kOffsetsByNameMaxVersion =
+    9;  // the last version of both that names topics instead of their ids
 
 // The only topic of a request, with its name filled in.
 template <class Topic>
@@ -26,13 +27,13 @@ std::span<Topic> only_topic(wire::Arena& arena, const std::string& name) {
   return topics;
 }
 
-void describe_commit(const MemberIdentity& as, const TopicPartition& partition, Offset offset,
-                     wire::OffsetCommitRequest& request, wire::Arena& arena);
+void build_offset_commit(const MemberIdentity& as, const TopicPartition& partition, Offset offset,
+                         wire::OffsetCommitRequest& request, wire::Arena& arena);
 
 // Requests the committed offset, but not while an open transaction may change it.
-void describe_lookup(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
-                     wire::Arena& arena);
+void build_offset_fetch(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
+                        wire::Arena& arena);
 // The offset is -1 if none is committed.
-std::pair<ErrorCode, Offset> read_lookup(const wire::OffsetFetchResponse& response);
+std::pair<ErrorCode, Offset> parse_offset_fetch(const wire::OffsetFetchResponse& response);
 
 }  // namespace ottla::sim

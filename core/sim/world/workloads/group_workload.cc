@@ -37,21 +37,21 @@ GroupWorkload::GroupWorkload(uint64_t seed, const RunOptions& options)
                     [seed] {
                       Prng prng(seed ^ 0x6709);
                       WorldOptions world = with_groups(world_options(prng), prng);
-                      if (prng.chance(2, 3)) compact_often(world, prng);
+                      if (prng.chance(2, 3)) enable_frequent_compaction(world, prng);
                       return world;
                     }()),
       groups_(invariants_) {}
 
 void GroupWorkload::begin() {
   const std::map<std::string, std::string> persisted = {{"ottla.durability", "persisted"}};
-  make_topics({{.name = "many",
-                .partition_count = static_cast<int32_t>(prng_.between(2, 12)),
-                .policy = {},
-                .settings = persisted},
-               {.name = "few", .partition_count = 2, .policy = {}, .settings = persisted}});
-  if (!violated()) make_coordinators();
+  create_topics({{.name = "many",
+                  .partition_count = static_cast<int32_t>(prng_.between(2, 12)),
+                  .policy = {},
+                  .settings = persisted},
+                 {.name = "few", .partition_count = 2, .policy = {}, .settings = persisted}});
+  if (!violated()) create_coordinator_topics();
   if (violated()) return;
-  writers_.emplace_back(world_, invariants_, 0, partitions_, ProducerOptions(), Duration::from_ms(40));
+  producers_.emplace_back(world_, invariants_, 0, partitions_, ProducerOptions(), Duration::from_ms(40));
   const size_t group_count = 1 + prng_.below(3);
   // Fifty members that come and go hardly ever finish a rebalance, and cluster faults make that
   // even rarer.
@@ -59,7 +59,7 @@ void GroupWorkload::begin() {
   for (size_t group = 0; group < group_count; ++group) {
     add_group("g" + std::to_string(group), std::max<size_t>(2, member_count / group_count));
   }
-  add_own_group();
+  add_group_of_clients();
   zombie_.emplace(world_, invariants_, groups_, partitions_);
   txn_committer_.emplace(world_, invariants_, "exact", partitions_.front());
   if (is_cluster()) probe_.emplace(world_, invariants_, partitions_.front());
@@ -93,7 +93,7 @@ void GroupWorkload::add_group(const std::string& name, size_t member_count) {
 }
 
 // A group whose members use the client of core/client. They use the classic protocol, the consumer protocol, or a mix.
-void GroupWorkload::add_own_group() {
+void GroupWorkload::add_group_of_clients() {
   handled_.emplace(invariants_, "own");
   GroupConsumerOptions options{.member = {.group = "own", .id = {}, .topics = {"many", "few"}}};
   options.member.session_timeout = session();
@@ -112,9 +112,9 @@ void GroupWorkload::add_own_group() {
   }
 }
 
-bool GroupWorkload::have_handled_all() {
+bool GroupWorkload::all_records_processed() {
   return std::ranges::all_of(partitions_, [&](const TopicPartition& partition) {
-    return handled_->end(partition) >= invariants_.known_end(partition);
+    return handled_->end(partition) >= invariants_.observed_end_offset(partition);
   });
 }
 
@@ -126,36 +126,38 @@ uint64_t GroupWorkload::operations() const {
 }
 
 void GroupWorkload::quiesce() {
-  for (VerifiableProducer& writer : writers_) writer.quiesce();
+  for (VerifiableProducer& producer : producers_) producer.quiesce();
   for (const auto& member : members_) member->quiesce();
   for (const auto& client : clients_) client->quiesce();
   txn_committer_->quiesce();
   if (probe_) probe_->quiesce();
-  settle();
-  wait([&] { return txn_committer_->idle() && writers_.front().idle(); }, "some requests get no response");
+  wait_until_stable();
+  wait([&] { return txn_committer_->idle() && producers_.front().idle(); }, "some requests get no response");
 }
 
-// Waits until all members are there, and each partition has one reader.
-void GroupWorkload::settle() {
+// Waits until all members are there, and each partition has one owner.
+void GroupWorkload::wait_until_stable() {
   if (violated()) return;
   std::string what;
-  const auto settled = [&] {
+  const auto is_stable = [&] {
     for (const std::string& name : names_) {
-      what = unsettled(name);
+      what = unstable_reason(name);
       if (!what.empty()) return false;
     }
     return true;
   };
   const Instant begun = world_.clock().now();
-  if (!wait([&] { return settled() || world_.clock().now() - begun > kSettled; }, "the groups do not settle")) return;
-  if (!settled()) invariants_.report_violation("a group does not settle: " + what);
+  if (!wait([&] { return is_stable() || world_.clock().now() - begun > kStabilizeTimeout; },
+            "the groups do not settle"))
+    return;
+  if (!is_stable()) invariants_.report_violation("a group does not settle: " + what);
 }
 
-std::string GroupWorkload::unsettled(const std::string& group) const {
+std::string GroupWorkload::unstable_reason(const std::string& group) const {
   PartitionSet shared;
   for (const auto& member : members_) {
     if (member->group() != group) continue;
-    if (!member->settled()) return member->text();
+    if (!member->is_stable()) return member->text();
     shared.merge(member->owned());
   }
   for (const TopicPartition& partition : partitions_) {
@@ -166,11 +168,11 @@ std::string GroupWorkload::unsettled(const std::string& group) const {
 
 void GroupWorkload::check() {
   compacted_ = compacted_count(kOffsetsTopic) + compacted_count(kTransactionStateTopic);
-  settle();
-  // A group that only seemed to have settled changes again within this time.
+  wait_until_stable();
+  // A group that only seemed stable changes again within this time.
   if (!violated()) world_.run(Duration::from_ms(500));
-  settle();
-  wait([&] { return have_handled_all(); }, "the group of our consumer does not get all records");
+  wait_until_stable();
+  wait([&] { return all_records_processed(); }, "the group of our consumer does not get all records");
 }
 
 void GroupWorkload::add_counts(RunOutcome& outcome) const {
@@ -182,7 +184,7 @@ void GroupWorkload::add_counts(RunOutcome& outcome) const {
   outcome.done["coordinators' partitions compacted"] = compacted_;
   for (const auto& client : clients_) {
     outcome.done["commits of our consumer"] += client->operation_count();
-    outcome.done["poll timeouts of our consumer"] += client->absence_count();
+    outcome.done["poll timeouts of our consumer"] += client->departure_count();
   }
   if (zombie_) outcome.done["zombies' commits refused"] = zombie_->refused_count();
   if (probe_) outcome.done["commits fetched from other nodes"] = probe_->commit_count();

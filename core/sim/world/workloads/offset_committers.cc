@@ -35,7 +35,7 @@ void ZombieCommitter::act() {
         // The member may have got this epoch again while the request waited for a coordinator, and the commit would
         // count.
         if (!groups_.is_stale(sent)) sent.member = "nobody";
-        describe_commit(sent, partition, Offset(0), request, arena);
+        build_offset_commit(sent, partition, Offset(0), request, arena);
       },
       [this, as](ErrorCode error, const wire::OffsetCommitResponse& response) {
         if (error != ErrorCode::none) return;
@@ -49,7 +49,7 @@ void ZombieCommitter::act() {
         invariants_.report_violation("a zombie's commit was accepted: of " + as->member + " of " + as->group + " in " +
                                      std::to_string(as->epoch));
       },
-      kOffsetsByName, CoordinatorKey::of_group(as->group));
+      kOffsetsByNameMaxVersion, CoordinatorKey::of_group(as->group));
   client_.changed();
 }
 
@@ -58,44 +58,44 @@ StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariant
       partition_(std::move(partition)),
       node_count_(static_cast<int32_t>(world.machine_count())),
       prng_(world.prng().fork()),
-      writer_(world.add_client("roaming writer")),
-      reader_(world.add_client("roaming reader")),
+      commit_client_(world.add_client("roaming writer")),
+      fetch_client_(world.add_client("roaming reader")),
       task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(100), [this] { act(); }) {}
 
 void StaleCoordinatorProbe::act() {
   const MemberIdentity as{.group = "roaming-" + std::to_string(++group_count_), .member = {}, .epoch = -1};
   const BrokerId at(static_cast<int32_t>(prng_.between(1, node_count_)));
-  writer_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
+  commit_client_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
       Duration::from_s(1),
       [this, as](wire::OffsetCommitRequest& request, wire::Arena& arena, wire::Version) {
-        describe_commit(as, partition_, Offset(1), request, arena);
+        build_offset_commit(as, partition_, Offset(1), request, arena);
       },
       [this, as, at](ErrorCode error, const wire::OffsetCommitResponse& response) {
         if (error != ErrorCode::none || response.topics[0].partitions[0].error_code != 0) return;
         ++commits_;
         for (int32_t other = 1; other <= node_count_; ++other) {
-          if (other != at.value()) look_up(as.group, BrokerId(other));
+          if (other != at.value()) fetch_offset(as.group, BrokerId(other));
         }
       },
-      kOffsetsByName, at);
-  writer_.changed();
+      kOffsetsByNameMaxVersion, at);
+  commit_client_.changed();
 }
 
-void StaleCoordinatorProbe::look_up(const std::string& group, BrokerId at) {
-  reader_.client().admin().call<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+void StaleCoordinatorProbe::fetch_offset(const std::string& group, BrokerId at) {
+  fetch_client_.client().admin().call<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       Duration::from_s(1),
       [this, group](wire::OffsetFetchRequest& request, wire::Arena& arena, wire::Version) {
-        describe_lookup(group, partition_, request, arena);
+        build_offset_fetch(group, partition_, request, arena);
       },
       [this, group, at](ErrorCode error, const wire::OffsetFetchResponse& response) {
         if (error != ErrorCode::none) return;
-        const auto [refused, offset] = read_lookup(response);
+        const auto [refused, offset] = parse_offset_fetch(response);
         if (refused != ErrorCode::none || offset == Offset(1)) return;
         invariants_.report_violation(group + ": the committed offset regressed to " + std::to_string(offset.value()) +
                                      " at node " + std::to_string(at.value()));
       },
-      kOffsetsByName, at);
-  reader_.changed();
+      kOffsetsByNameMaxVersion, at);
+  fetch_client_.changed();
 }
 
 TxnOffsetCommitter::TxnOffsetCommitter(World& world, Invariants& invariants, std::string name, TopicPartition partition)
@@ -125,9 +125,9 @@ void TxnOffsetCommitter::act() {
   if (in_flight_) return;
   switch (step_) {
     case Step::begins: return begin();
-    case Step::stages: return quiescing_ ? void(step_ = Step::idle) : stage();
+    case Step::stages: return quiescing_ ? void(step_ = Step::idle) : commit_offset();
     case Step::fetches:
-    case Step::waits: return look_up();
+    case Step::waits: return fetch_offset();
     case Step::ends: return end();
     case Step::idle: return;
   }
@@ -150,15 +150,15 @@ void TxnOffsetCommitter::begin() {
       });
 }
 
-void TxnOffsetCommitter::stage() {
-  staged_ = Offset(prng_.between(0, 1'000'000));
+void TxnOffsetCommitter::commit_offset() {
+  pending_offset_ = Offset(prng_.between(0, 1'000'000));
   send_request<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
       CoordinatorKey::of_group(name_),
       [this](wire::TxnOffsetCommitRequest& request, wire::Arena& arena) {
         const auto topics = only_topic<wire::TxnOffsetCommitRequest::Topic>(arena, partition_.topic);
         const auto partitions = arena.array<wire::TxnOffsetCommitRequest::Partition>(1);
         partitions[0].partition_index = partition_.partition.value();
-        partitions[0].committed_offset = staged_.value();
+        partitions[0].committed_offset = pending_offset_.value();
         topics[0].partitions = partitions;
         request.transactional_id = std::string_view(name_);
         request.group_id = std::string_view(name_);
@@ -173,21 +173,21 @@ void TxnOffsetCommitter::stage() {
       kImplicitAddVersion);
 }
 
-void TxnOffsetCommitter::look_up() {
+void TxnOffsetCommitter::fetch_offset() {
   send_request<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       CoordinatorKey::of_group(name_),
       [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
-        describe_lookup(name_, partition_, request, arena);
+        build_offset_fetch(name_, partition_, request, arena);
       },
       [this](ErrorCode error, const wire::OffsetFetchResponse& response) {
         if (error != ErrorCode::none) return;
-        const auto [refused, offset] = read_lookup(response);
-        found(refused, offset);
+        const auto [refused, offset] = parse_offset_fetch(response);
+        on_offset_fetched(refused, offset);
       },
-      kOffsetsByName);
+      kOffsetsByNameMaxVersion);
 }
 
-void TxnOffsetCommitter::found(ErrorCode error, Offset offset) {
+void TxnOffsetCommitter::on_offset_fetched(ErrorCode error, Offset offset) {
   const std::string where = partition_.text() + " of " + name_;
   if (step_ == Step::waits) {
     if (error == ErrorCode::none)
@@ -201,16 +201,16 @@ void TxnOffsetCommitter::found(ErrorCode error, Offset offset) {
   }
   if (error != ErrorCode::none)
     return client_.client().admin().refresh_metadata();  // or some markers are to be written
-  if (!possible_.contains(offset))
+  if (!possible_offsets_.contains(offset))
     invariants_.report_violation(where + ": the committed offset is " + std::to_string(offset.value()) +
-                                 ", not what was committed, " + std::to_string(possible_.begin()->value()));
-  possible_ = {offset};
+                                 ", not what was committed, " + std::to_string(possible_offsets_.begin()->value()));
+  possible_offsets_ = {offset};
   step_ = Step::stages;
 }
 
 void TxnOffsetCommitter::end() {
   const bool commits = prng_.chance(2, 3);
-  if (commits) possible_.insert(staged_);
+  if (commits) possible_offsets_.insert(pending_offset_);
   send_request<wire::EndTxnRequest, wire::EndTxnResponse>(
       CoordinatorKey::of_transactions(name_),
       [this, commits](wire::EndTxnRequest& request, wire::Arena&) {
@@ -223,7 +223,7 @@ void TxnOffsetCommitter::end() {
         step_ = Step::begins;  // if this failed, a lookup after a new start shows what became of it
         if (error != ErrorCode::none || response.error_code != 0) return;
         ++operations_;
-        if (commits) possible_ = {staged_};
+        if (commits) possible_offsets_ = {pending_offset_};
         producer_ = response.producer_id;
         epoch_ = response.producer_epoch;
         step_ = Step::fetches;

@@ -41,14 +41,14 @@ class StaleCoordinatorProbe {
 
  private:
   void act();
-  void look_up(const std::string& group, BrokerId at);
+  void fetch_offset(const std::string& group, BrokerId at);
 
   Invariants& invariants_;
   TopicPartition partition_;
   int32_t node_count_;
   Prng prng_;
-  SimClient& writer_;
-  SimClient& reader_;  // its requests do not wait behind commits
+  SimClient& commit_client_;
+  SimClient& fetch_client_;  // its requests do not wait behind commits
   uint64_t group_count_ = 0;
   uint64_t commits_ = 0;
   PeriodicTask task_;
@@ -67,9 +67,9 @@ class TxnOffsetCommitter {
   enum class Step : uint8_t { begins, fetches, stages, waits, ends, idle };
   void act();
   void begin();
-  void stage();
-  void look_up();
-  void found(ErrorCode error, Offset offset);
+  void commit_offset();
+  void fetch_offset();
+  void on_offset_fetched(ErrorCode error, Offset offset);
   void end();
   template <class Request, class Response>
   void send_request(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
@@ -85,8 +85,8 @@ class TxnOffsetCommitter {
   bool quiescing_ = false;
   int64_t producer_ = -1;
   int16_t epoch_ = -1;
-  std::set<Offset> possible_ = {Offset(-1)};  // the offsets that a lookup may find
-  Offset staged_{0};
+  std::set<Offset> possible_offsets_ = {Offset(-1)};  // the offsets that a lookup may find
+  Offset pending_offset_{0};
   uint64_t operations_ = 0;
   PeriodicTask task_;
 };

@@ -56,7 +56,7 @@ void ReassignmentClient::act() {
   if (in_flight_) return;
   in_flight_ = true;
   const TopicPartition partition = prng_.pick(std::span(partitions_));
-  wanted_.erase(partition);
+  target_replicas_.erase(partition);
   std::vector<int32_t> replicas;  // none: cancels the partition's reassignment
   if (!prng_.chance(1, 5)) {
     std::vector<int32_t> all(machine_count_);
@@ -97,7 +97,7 @@ void ReassignmentClient::on_response(const TopicPartition& partition, const std:
   if (error == ErrorCode::none) {
     ++reassignments_;
     if (!replicas.empty() && !uncertain_.contains(partition)) {
-      for (const int32_t id : replicas) wanted_[partition].emplace_back(id);
+      for (const int32_t id : replicas) target_replicas_[partition].emplace_back(id);
     }
     return;
   }

@@ -45,7 +45,9 @@ class ReassignmentClient {
   void quiesce() { task_.stop(); }
   // Where replicas must be in the end, by the reassignments that were acknowledged last. A request that got no response
   // may be carried out late, so nothing is known of its partition any more.
-  [[nodiscard]] const std::map<TopicPartition, std::vector<BrokerId>>& wanted() const { return wanted_; }
+  [[nodiscard]] const std::map<TopicPartition, std::vector<BrokerId>>& target_replicas() const {
+    return target_replicas_;
+  }
 
  private:
   void act();
@@ -59,7 +61,7 @@ class ReassignmentClient {
   SimClient& client_;
   bool in_flight_ = false;
   uint64_t reassignments_ = 0;
-  std::map<TopicPartition, std::vector<BrokerId>> wanted_;
+  std::map<TopicPartition, std::vector<BrokerId>> target_replicas_;
   std::set<TopicPartition> uncertain_;
   PeriodicTask task_;
 };

@@ -7,7 +7,7 @@
 namespace ottla::sim {
 namespace {
 
-constexpr size_t kFormerMax = 6;  // identities whose late requests are still tried
+constexpr size_t kZombieIdentitiesMax = 6;  // identities whose late requests are still tried
 
 }  // namespace
 
@@ -30,7 +30,7 @@ RawTransactionalProducer::RawTransactionalProducer(World& world, Invariants& inv
 // A transaction that timed out was aborted, and its producer fenced. Such a producer starts again. Nothing else excuses
 // a fatal error: an empty transaction, and the time between two of them, have no timeout.
 void RawTransactionalProducer::on_fatal_error(const char* what, ErrorCode error) {
-  if (!options_.may_time_out || !transaction_ || !touched_) {
+  if (!options_.may_time_out || !transaction_ || !transaction_started_) {
     return invariants_.report_violation(id_ + " made no mistake, and its " + what + " got the fatal error " +
                                         std::string(error_name(error)));
   }
@@ -44,7 +44,8 @@ void RawTransactionalProducer::start() {
   process_ = true;
   ready_ = false;
   find_coordinator(1, [this] {
-    find_identity(std::nullopt, [this] { options_.input ? find_coordinator(0, [this] { find_input(); }) : ready(); });
+    init_producer_id(std::nullopt,
+                     [this] { options_.input ? find_coordinator(0, [this] { fetch_input_offset(); }) : ready(); });
   });
 }
 
@@ -53,7 +54,7 @@ void RawTransactionalProducer::crash() {
   transaction_.reset();
   batches_.clear();
   inputs_.clear();
-  to_stage_.reset();
+  offset_to_commit_.reset();
   process_ = ready_ = writing_ = gave_up_ = false;
   ++process_count_;
 }
@@ -67,7 +68,7 @@ void RawTransactionalProducer::crash_and_restart_later() {
   });
 }
 
-void RawTransactionalProducer::find_coordinator(int8_t type, Then then) {
+void RawTransactionalProducer::find_coordinator(int8_t type, Callback then) {
   send_request<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
       "FindCoordinator", {},
       [this, type](wire::FindCoordinatorRequest& request, wire::Arena&) {
@@ -79,7 +80,7 @@ void RawTransactionalProducer::find_coordinator(int8_t type, Then then) {
 }
 
 // `known`: the producer goes on after an error, as the one that it is (KIP-360).
-void RawTransactionalProducer::find_identity(std::optional<ProducerIdAndEpoch> known, Then then) {
+void RawTransactionalProducer::init_producer_id(std::optional<ProducerIdAndEpoch> known, Callback then) {
   send_request<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
       "InitProducerId", CoordinatorKey::of_transactions(id_),
       [this, known](wire::InitProducerIdRequest& request, wire::Arena&) {
@@ -104,14 +105,14 @@ void RawTransactionalProducer::adopt_identity(const ProducerIdAndEpoch& producer
 }
 
 // Called when the coordinator has accepted the current producer id and epoch. All markers of the last one are written
-// then, so nothing that it sent may be taken any more. Before, it may still get into its own last transaction.
+// then, so nothing that it sent may be accepted any more. Before, it may still get into its own last transaction.
 void RawTransactionalProducer::retire_last_identity() {
   if (!last_identity_) return;
-  former_.push_back(*std::exchange(last_identity_, std::nullopt));
-  if (former_.size() > kFormerMax) former_.pop_front();
+  zombie_identities_.push_back(*std::exchange(last_identity_, std::nullopt));
+  if (zombie_identities_.size() > kZombieIdentitiesMax) zombie_identities_.pop_front();
 }
 
-void RawTransactionalProducer::find_input() {
+void RawTransactionalProducer::fetch_input_offset() {
   send_request<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       "OffsetFetch", CoordinatorKey::of_group(id_),
       [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
@@ -135,7 +136,7 @@ void RawTransactionalProducer::find_input() {
       },
       8,
       [this] {
-        transactions_.found_offset(options_.number, input_);
+        transactions_.offset_fetched(options_.number, input_);
         fetcher_->assign(*options_.input, input_);
         ready();
       });
@@ -179,8 +180,8 @@ constexpr uint32_t kRecordsMax = 6;
 // One transaction of v2 in six is empty. Producers before v2 know that theirs is empty, and send nothing.
 void RawTransactionalProducer::begin() {
   transaction_ = transactions_.begin(options_.number, input_);
-  joined_.clear();
-  group_joined_ = touched_ = false;
+  added_partitions_.clear();
+  group_added_ = transaction_started_ = false;
   const bool is_empty = options_.v2 && prng_.chance(1, 6);
   if (is_empty) {
     ++empty_;
@@ -196,30 +197,31 @@ void RawTransactionalProducer::begin() {
       batch.inputs.push_back(made ? std::optional(inputs_[taken++]) : std::nullopt);
     }
   }
-  if (taken > 0) to_stage_ = input_ + static_cast<int64_t>(taken);
+  if (taken > 0) offset_to_commit_ = input_ + static_cast<int64_t>(taken);
   send_next();
 }
 
 void RawTransactionalProducer::send_next() {
   writing_ = false;
-  if (to_stage_ && (batches_.empty() || prng_.chance(1, 4))) return stage(*std::exchange(to_stage_, std::nullopt));
+  if (offset_to_commit_ && (batches_.empty() || prng_.chance(1, 4)))
+    return commit_offset(*std::exchange(offset_to_commit_, std::nullopt));
   if (batches_.empty()) return end(prng_.chance(3, 4));
   const Batch batch = std::move(batches_.front());
   batches_.pop_front();
-  join(batch.partition, [this, batch] { write(batch); });
+  add_partition(batch.partition, [this, batch] { write(batch); });
 }
 
-void RawTransactionalProducer::join(const TopicPartition& partition, Then then) {
-  if (options_.v2 || !joined_.insert(partition).second) return then();
-  touched_ = true;
+void RawTransactionalProducer::add_partition(const TopicPartition& partition, Callback then) {
+  if (options_.v2 || !added_partitions_.insert(partition).second) return then();
+  transaction_started_ = true;
   TransactionRequestFields fields = request_fields();
   fields.partition = partition;
   send_request<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
-      "AddPartitionsToTxn", std::move(fields), kAddPartitionsOfClients, std::move(then));
+      "AddPartitionsToTxn", std::move(fields), kAddPartitionsClientMaxVersion, std::move(then));
 }
 
 std::string RawTransactionalProducer::batch_of(const Identity& identity, const TopicPartition& partition, size_t count,
-                                               uint32_t writer,
+                                               uint32_t producer_number,
                                                const std::function<void(size_t, RecordNumber)>& written) {
   BatchBuilder builder;
   BytesBuffer out;
@@ -231,7 +233,7 @@ std::string RawTransactionalProducer::batch_of(const Identity& identity, const T
                 out);
   for (size_t i = 0; i < count; ++i) {
     RecordToAppend record;
-    written(i, invariants_.write(writer, partition, record));
+    written(i, invariants_.write(producer_number, partition, record));
     builder.append(record);
   }
   return std::string(builder.finish().text());
@@ -243,11 +245,11 @@ void RawTransactionalProducer::write(const Batch& batch) {
   const RecordNumber first = invariants_.written_count();
   const size_t count = batch.inputs.size();
   fields.batch = batch_of(identity_, batch.partition, count, options_.number, [&](size_t i, RecordNumber number) {
-    transactions_.writes(*transaction_, number, batch.inputs[i]);
+    transactions_.record_write(*transaction_, number, batch.inputs[i]);
   });
   Sequence& next = identity_.sequences.try_emplace(batch.partition, 0).first->second;
   next = sequence_after(next, static_cast<int32_t>(count));
-  touched_ = writing_ = true;
+  transaction_started_ = writing_ = true;
   send_request<wire::ProduceRequest, wire::ProduceResponse>(
       "Produce", std::move(fields), transaction_versions(options_.v2).produce,
       [this] { retire_last_identity(), send_next(); },
@@ -260,16 +262,17 @@ void RawTransactionalProducer::write(const Batch& batch) {
       });
 }
 
-void RawTransactionalProducer::stage(Offset input_end) {
+void RawTransactionalProducer::commit_offset(Offset input_end) {
   TransactionRequestFields fields = request_fields();
-  touched_ = true;
-  if (!options_.v2 && !std::exchange(group_joined_, true)) {
+  transaction_started_ = true;
+  if (!options_.v2 && !std::exchange(group_added_, true)) {
     return send_request<wire::AddOffsetsToTxnRequest, wire::AddOffsetsToTxnResponse>(
-        "AddOffsetsToTxn", std::move(fields), kAddPartitionsOfClients, [this, input_end] { stage(input_end); });
+        "AddOffsetsToTxn", std::move(fields), kAddPartitionsClientMaxVersion,
+        [this, input_end] { commit_offset(input_end); });
   }
   fields.partition = *options_.input;
   fields.offset = input_end;
-  transactions_.stages(*transaction_, input_end);
+  transactions_.record_pending_offset(*transaction_, input_end);
   writing_ = true;
   send_request<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
       "TxnOffsetCommit", std::move(fields), transaction_versions(options_.v2).commit_offsets,
@@ -282,7 +285,7 @@ void RawTransactionalProducer::give_up() {
   writing_ = false;
   gave_up_ = true;
   batches_.clear();
-  to_stage_.reset();
+  offset_to_commit_.reset();
   end(false);
 }
 
@@ -313,7 +316,7 @@ void RawTransactionalProducer::ended(bool commit) {
   // keeps it out. With v2 that is allowed, though nothing needs it.
   if (std::exchange(gave_up_, false) && (!options_.v2 || prng_.chance(1, 3))) {
     ready_ = false;
-    return find_identity(identity_.producer, [this] { ready(); });
+    return init_producer_id(identity_.producer, [this] { ready(); });
   }
   // Often the next transaction begins at once, while markers of this one are still written.
   if (!quiescing_ && prng_.chance(1, 2)) begin();
@@ -323,13 +326,13 @@ void RawTransactionalProducer::ended(bool commit) {
 
 namespace {
 
-constexpr uint32_t kZombieWriters = 1000;  // added to a producer's number as a writer, for records that came too late
+constexpr uint32_t kZombieProducerBase = 1000;  // added to a producer's number for its zombie records
 
 }  // namespace
 
 template <class Request, class Response>
-void RawTransactionalProducer::send_late(const char* what, TransactionRequestFields fields, wire::Version highest,
-                                         bool may_succeed) {
+void RawTransactionalProducer::send_as_zombie(const char* what, TransactionRequestFields fields, wire::Version highest,
+                                              bool may_succeed) {
   const std::string text = id_ + " as " + std::to_string(fields.producer.producer.value()) + " of epoch " +
                            std::to_string(fields.producer.epoch.value()) + " came too late with " + what;
   ClientTarget to = fields.target<Request>();
@@ -340,7 +343,7 @@ void RawTransactionalProducer::send_late(const char* what, TransactionRequestFie
       },
       [this, text, may_succeed](ErrorCode error, const Response& response) {
         if (error != ErrorCode::none) return;  // the request or its response was lost
-        ++late_;
+        ++zombie_responses_;
         const ErrorCode refusal = error_of(response);
         if (is_retriable(refusal)) zombie_.client().admin().refresh_metadata();
         if (refusal == ErrorCode::none && !may_succeed) invariants_.report_violation(text + ", and it was done");
@@ -350,30 +353,31 @@ void RawTransactionalProducer::send_late(const char* what, TransactionRequestFie
 }
 
 void RawTransactionalProducer::send_zombie_request() {
-  if (former_.empty()) return;
-  const Identity& identity = former_[prng_.below(former_.size())];
+  if (zombie_identities_.empty()) return;
+  const Identity& identity = zombie_identities_[prng_.below(zombie_identities_.size())];
   const TransactionVersions versions = transaction_versions(options_.v2);
   TransactionRequestFields fields{.id = id_, .producer = identity.producer, .group = id_};
   fields.partition = prng_.pick(std::span(options_.output));
   switch (prng_.below(5)) {
     case 0:
-      return send_late<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
-          "AddPartitionsToTxn", std::move(fields), kAddPartitionsOfClients);
+      return send_as_zombie<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
+          "AddPartitionsToTxn", std::move(fields), kAddPartitionsClientMaxVersion);
     case 1:
       if (!options_.input) return;
       fields.partition = *options_.input;
       fields.offset = Offset(prng_.between(0, 1'000'000));
-      return send_late<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
+      return send_as_zombie<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
           "TxnOffsetCommit", std::move(fields), versions.commit_offsets);
     case 2:
       // With v2 a repeated EndTxn gets the response of the first, and ends nothing.
       fields.commit = prng_.chance(1, 2);
-      return send_late<wire::EndTxnRequest, wire::EndTxnResponse>("EndTxn", std::move(fields), versions.end,
-                                                                  options_.v2);
+      return send_as_zombie<wire::EndTxnRequest, wire::EndTxnResponse>("EndTxn", std::move(fields), versions.end,
+                                                                       options_.v2);
     default:
-      fields.batch = batch_of(identity, fields.partition, 1 + prng_.below(3), kZombieWriters + options_.number,
-                              [&](size_t, RecordNumber number) { transactions_.writes_too_late(number); });
-      return send_late<wire::ProduceRequest, wire::ProduceResponse>("Produce", std::move(fields), versions.produce);
+      fields.batch = batch_of(identity, fields.partition, 1 + prng_.below(3), kZombieProducerBase + options_.number,
+                              [&](size_t, RecordNumber number) { transactions_.record_zombie_write(number); });
+      return send_as_zombie<wire::ProduceRequest, wire::ProduceResponse>("Produce", std::move(fields),
+                                                                         versions.produce);
   }
 }
 

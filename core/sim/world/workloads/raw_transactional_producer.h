@@ -43,7 +43,9 @@ class RawTransactionalProducer {
 
   // Requests that succeeded.
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
-  [[nodiscard]] uint64_t late_count() const { return late_; }       // zombie requests that got a response
+  [[nodiscard]] uint64_t zombie_response_count() const {
+    return zombie_responses_;
+  }                                                                 // zombie requests that got a response
   [[nodiscard]] uint64_t empty_count() const { return empty_; }     // empty transactions that were aborted
   [[nodiscard]] uint64_t new_id_count() const { return new_ids_; }  // ends after which it had a new producer id
   // It begins no more transactions. It ends the open one, or crashes and leaves that to the timeout.
@@ -60,15 +62,15 @@ class RawTransactionalProducer {
     TopicPartition partition;
     std::vector<std::optional<Offset>> inputs;  // for each record the input that it is made of, if any
   };
-  using Then = std::function<void()>;
+  using Callback = std::function<void()>;
 
   // Repeats a request until it succeeds or gets a fatal error; read(response) returns the response's error.
   // Responses to requests of an earlier process are ignored.
   template <class Request, class Response>
   void send_request(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
-                    std::function<ErrorCode(const Response&)> read, wire::Version highest, Then then);
+                    std::function<ErrorCode(const Response&)> read, wire::Version highest, Callback then);
   template <class Request, class Response>
-  void send_request(const char* what, TransactionRequestFields fields, wire::Version highest, Then then,
+  void send_request(const char* what, TransactionRequestFields fields, wire::Version highest, Callback then,
                     std::function<void(const Response&)> inspect = nullptr);
   void on_fatal_error(const char* what, ErrorCode error);
   [[nodiscard]] TransactionRequestFields request_fields() const {
@@ -80,31 +82,33 @@ class RawTransactionalProducer {
   void start();
   void crash();
   void crash_and_restart_later();
-  void find_coordinator(int8_t type, Then then);
-  void find_identity(std::optional<ProducerIdAndEpoch> known, Then then);
+  void find_coordinator(int8_t type, Callback then);
+  void init_producer_id(std::optional<ProducerIdAndEpoch> known, Callback then);
   void adopt_identity(const ProducerIdAndEpoch& producer);
   void retire_last_identity();
-  void find_input();
+  void fetch_input_offset();
   void ready();
 
   // --- The work within a transaction
   void begin();
   void send_next();
-  void join(const TopicPartition& partition, Then then);
+  void add_partition(const TopicPartition& partition, Callback then);
   void write(const Batch& batch);
-  void stage(Offset input_end);
+  void commit_offset(Offset input_end);
   void end(bool commit);
   void ended(bool commit);
   void give_up();
-  // A batch with `count` new records of `writer`, as that producer would send it next. written(index, number) is called
-  // for each record.
+  // A batch with `count` new records of `producer_number`, as that producer would send it next. written(index, number)
+  // is called for each record.
   [[nodiscard]] std::string batch_of(const Identity& identity, const TopicPartition& partition, size_t count,
-                                     uint32_t writer, const std::function<void(size_t, RecordNumber)>& written);
+                                     uint32_t producer_number,
+                                     const std::function<void(size_t, RecordNumber)>& written);
 
   // --- Zombie requests
   void send_zombie_request();
   template <class Request, class Response>
-  void send_late(const char* what, TransactionRequestFields fields, wire::Version highest, bool may_succeed = false);
+  void send_as_zombie(const char* what, TransactionRequestFields fields, wire::Version highest,
+                      bool may_succeed = false);
 
   World& world_;
   Invariants& invariants_;
@@ -121,22 +125,22 @@ class RawTransactionalProducer {
   bool ready_ = false;    // it knows its identity and its input offset
   bool quiescing_ = false;
   Identity identity_;
-  std::optional<Identity> last_identity_;  // records of it may still be taken
-  std::deque<Identity> former_;            // nothing of these may be taken any more
-  Offset input_{0};                        // the offset that its group has committed
-  std::deque<Offset> inputs_;              // read from there on, and not processed yet
+  std::optional<Identity> last_identity_;   // its records may still be accepted
+  std::deque<Identity> zombie_identities_;  // the broker must reject these
+  Offset input_{0};                         // the offset that its group has committed
+  std::deque<Offset> inputs_;               // read from there on, and not processed yet
 
   std::optional<TransactionNumber> transaction_;
   std::deque<Batch> batches_;  // still to be written
-  std::optional<Offset> to_stage_;
-  std::set<TopicPartition> joined_;
-  bool group_joined_ = false;
-  bool touched_ = false;  // the coordinator may have the transaction as open
-  bool writing_ = false;  // a batch or an offset is in flight
-  bool gave_up_ = false;  // a batch or an offset may still arrive after the abort
+  std::optional<Offset> offset_to_commit_;
+  std::set<TopicPartition> added_partitions_;
+  bool group_added_ = false;
+  bool transaction_started_ = false;  // the coordinator may have the transaction as open
+  bool writing_ = false;              // a batch or an offset is in flight
+  bool gave_up_ = false;              // a batch or an offset may still arrive after the abort
 
   uint64_t operations_ = 0;
-  uint64_t late_ = 0;
+  uint64_t zombie_responses_ = 0;
   uint64_t empty_ = 0;
   uint64_t new_ids_ = 0;
   PeriodicTask task_;
@@ -146,7 +150,7 @@ template <class Request, class Response>
 void RawTransactionalProducer::send_request(const char* what, ClientTarget to,
                                             std::function<void(Request&, wire::Arena&)> build,
                                             std::function<ErrorCode(const Response&)> read, wire::Version highest,
-                                            Then then) {
+                                            Callback then) {
   client_.client().admin().call<Request, Response>(
       Duration::from_s(10), [build](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
       [=, this, process = process_count_](ErrorCode error, const Response& response) {
@@ -171,7 +175,7 @@ void RawTransactionalProducer::send_request(const char* what, ClientTarget to,
 
 template <class Request, class Response>
 void RawTransactionalProducer::send_request(const char* what, TransactionRequestFields fields, wire::Version highest,
-                                            Then then, std::function<void(const Response&)> inspect) {
+                                            Callback then, std::function<void(const Response&)> inspect) {
   ClientTarget to = fields.target<Request>();
   send_request<Request, Response>(
       what, std::move(to),

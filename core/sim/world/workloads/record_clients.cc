@@ -4,18 +4,23 @@ namespace ottla::sim {
 
 namespace {
 
-constexpr size_t kOpenMax = 200;  // groups of records that a writer may wait for
+constexpr size_t kPendingGroupsMax = 200;  // groups of records that a producer may wait for
 
 }  // namespace
 
-PeriodicTask::PeriodicTask(World& world, Prng prng, Duration least, Duration most, std::function<void()> act)
-    : clock_(world.clock()), prng_(prng), least_(least), most_(most), act_(std::move(act)) {
-  plan();
+PeriodicTask::PeriodicTask(World& world, Prng prng, Duration interval_min, Duration interval_max,
+                           std::function<void()> act)
+    : clock_(world.clock()),
+      prng_(prng),
+      interval_min_(interval_min),
+      interval_max_(interval_max),
+      act_(std::move(act)) {
+  schedule_next();
 }
 
-void PeriodicTask::plan() {
-  next_ = clock_.after(Duration::from_ns(prng_.between(least_.ns(), most_.ns())), [this] {
-    plan();
+void PeriodicTask::schedule_next() {
+  next_ = clock_.after(Duration::from_ns(prng_.between(interval_min_.ns(), interval_max_.ns())), [this] {
+    schedule_next();
     act_();
   });
 }
@@ -36,9 +41,9 @@ VerifiableProducer::VerifiableProducer(World& world, Invariants& invariants, uin
 }
 
 void VerifiableProducer::act() {
-  if (groups_.size() >= kOpenMax || clock_.now() < idle_until_) return;
+  if (groups_.size() >= kPendingGroupsMax || clock_.now() < idle_until_) return;
   if (prng_.chance(1, 100)) idle_until_ = clock_.now() + Duration::from_ms(prng_.between(10, 300));
-  // Now and then the writer starts again, as a new producer that the broker does not know.
+  // Now and then the producer restarts, with a new producer id that the broker does not know.
   if (producer_->idle() && groups_.empty() && prng_.chance(1, 8)) producer_ = &client_.client().add_producer(options_);
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
   const ClientTopic* topic = partitioner_ ? client_.client().metadata().find(partition.topic) : nullptr;
@@ -54,7 +59,7 @@ void VerifiableProducer::act() {
   client_.changed();
 }
 
-void VerifiableProducer::let_client_choose() {
+void VerifiableProducer::use_partitioner() {
   partitioner_.emplace(options_.partitioning, options_.batch_size);
   client_.client().metadata().want(partitions_.front().topic);
 }
@@ -146,12 +151,12 @@ void TopicLifecycleClient::create() {
   client_.client().admin().create_topic(std::move(topic), Duration::from_s(10), [this](const TopicOutcome& outcome) {
     // An earlier attempt may have created the topic although its response had a retriable error: a controller whose log
     // fails does not know whether its records commit. The topic exists now, and that counts as an acknowledgement.
-    const bool made_before = outcome.error == ErrorCode::topic_already_exists && outcome.attempts > 1;
-    if (outcome.error == ErrorCode::none || made_before) {
+    const bool created_before = outcome.error == ErrorCode::topic_already_exists && outcome.attempts > 1;
+    if (outcome.error == ErrorCode::none || created_before) {
       ++operations_;
       ++created_;
       existing_.insert(topic_);
-      return use();
+      return produce();
     }
     // Unless the topic was refused, nobody knows whether it exists.
     state_ = State::idle;
@@ -164,7 +169,7 @@ void TopicLifecycleClient::create() {
 }
 
 // Writes to every partition right after the creation, with several batches in flight.
-void TopicLifecycleClient::use() {
+void TopicLifecycleClient::produce() {
   state_ = State::producing;
   producer_ = &client_.client().add_producer({.batch_size = 400});
   for (int32_t index = 0; index < partition_count_; ++index) {
@@ -199,7 +204,7 @@ void TopicLifecycleClient::remove() {
   client_.client().metadata().forget(topic_);
   client_.client().admin().delete_topic(topic_, Duration::from_s(10), [this](const TopicOutcome& outcome) {
     state_ = State::idle;
-    invariants_.topic_is_gone(topic_);
+    invariants_.topic_deleted(topic_);
     if (outcome.error != ErrorCode::none) return;  // nobody knows whether it exists
     ++operations_;
     deleted_.insert(topic_);
@@ -220,7 +225,7 @@ DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, s
 void DeleteRecordsClient::act() {
   if (in_flight_) return;
   const TopicPartition& partition = prng_.pick(std::span(partitions_));
-  const Offset end = invariants_.known_end(partition);
+  const Offset end = invariants_.observed_end_offset(partition);
   if (end == Offset(0)) return;
   const Offset target(prng_.between(0, end.value()));
   invariants_.delete_requested(partition, target);
@@ -241,7 +246,8 @@ void DeleteRecordsClient::on_response(const TopicPartition& partition, Offset ta
       invariants_.report_violation(partition.text() + ": fewer records were deleted than requested");
     // The process that responded may have ended already, and the deletion with it.
     const bool of_this_process = kills_at_request_ == invariants_.kill_count(partition);
-    if (reliable_disk_ && of_this_process) invariants_.log_starts_at(partition, outcome.offset, world_.clock().now());
+    if (reliable_disk_ && of_this_process)
+      invariants_.log_start_reported(partition, outcome.offset, world_.clock().now());
     return;
   }
   // A power cut may have taken the last records since, and other records may have come before this response.
@@ -251,9 +257,9 @@ void DeleteRecordsClient::on_response(const TopicPartition& partition, Offset ta
                                " was refused, " + std::string(error_name(outcome.error)));
 }
 
-WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
-                        Duration at_most, bool read_committed) {
-  WholePartition whole;
+PartitionContents read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
+                           Duration at_most, bool read_committed) {
+  PartitionContents whole;
   ClientAdmin& admin = client.client().admin();
   std::optional<OffsetOutcome> first;
   std::optional<OffsetOutcome> last;

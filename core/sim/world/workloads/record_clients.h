@@ -16,19 +16,19 @@ namespace ottla::sim {
 // Repeats an action, with random pauses, until it is stopped.
 class PeriodicTask {
  public:
-  PeriodicTask(World& world, Prng prng, Duration least, Duration most, std::function<void()> act);
+  PeriodicTask(World& world, Prng prng, Duration interval_min, Duration interval_max, std::function<void()> act);
   ~PeriodicTask() { stop(); }
   PeriodicTask(const PeriodicTask&) = delete;
   PeriodicTask& operator=(const PeriodicTask&) = delete;
   void stop() { clock_.cancel(next_); }
 
  private:
-  void plan();
+  void schedule_next();
 
   SimClock& clock_;
   Prng prng_;
-  Duration least_;
-  Duration most_;
+  Duration interval_min_;
+  Duration interval_max_;
   std::function<void()> act_;
   EventId next_{};
 };
@@ -40,7 +40,7 @@ class VerifiableProducer {
   VerifiableProducer(World& world, Invariants& invariants, uint32_t number, std::vector<TopicPartition> partitions,
                      const ProducerOptions& options, Duration pause_max = Duration::from_ms(4));
   // From now on the client chooses the partition of each record. All partitions must be those of one topic.
-  void let_client_choose();
+  void use_partitioner();
 
   // Groups of records that were acknowledged completely.
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
@@ -118,7 +118,7 @@ class TopicLifecycleClient {
   enum class State : uint8_t { idle, creating, producing, deleting };
   void act();
   void create();
-  void use();
+  void produce();
   void remove();
   void poll();
 
@@ -169,14 +169,14 @@ class DeleteRecordsClient {
 };
 
 // A partition from its start to its high watermark.
-struct WholePartition {
+struct PartitionContents {
   std::string error;  // why it could not be read; empty if it was
   Offset start;
   Offset end;
   Invariants::Content content;
 };
 // With `read_committed` it is read with read_committed; it is then an error not to reach the high watermark.
-WholePartition read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
-                        Duration at_most, bool read_committed = false);
+PartitionContents read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
+                           Duration at_most, bool read_committed = false);
 
 }  // namespace ottla::sim

@@ -29,7 +29,7 @@ RecordWorkload::RecordWorkload(uint64_t seed, const RunOptions& options)
 
 uint64_t RecordWorkload::operations() const {
   uint64_t sum = 0;
-  for (const VerifiableProducer& writer : writers_) sum += writer.operation_count();
+  for (const VerifiableProducer& producer : producers_) sum += producer.operation_count();
   for (const TopicLifecycleClient& topic_client : topic_clients_) sum += topic_client.operation_count();
   return sum;
 }
@@ -63,15 +63,15 @@ std::vector<RecordWorkload::PermanentTopic> RecordWorkload::permanent_topics() {
 }
 
 void RecordWorkload::begin() {
-  make_topics(permanent_topics());
+  create_topics(permanent_topics());
   if (violated()) return;
   const std::vector<TopicPartition> persisted = partitions_of(kPersisted);
   const std::vector<TopicPartition> replicated = partitions_of(kReplicated);
   uint32_t number = 0;
   ProducerOptions plain{.batch_size = size_t{1} << prng_.between(8, 13)};
-  ProducerOptions patient = plain;
-  patient.linger = Duration::from_ms(prng_.between(1, 10));
-  patient.compression = static_cast<CompressionType>(prng_.below(kCompressionTypeCount));
+  ProducerOptions lingering = plain;
+  lingering.linger = Duration::from_ms(prng_.between(1, 10));
+  lingering.compression = static_cast<CompressionType>(prng_.below(kCompressionTypeCount));
   ProducerOptions simple = plain;  // without idempotence: a lost batch is not sent again
   simple.idempotent = false;
   simple.retries = false;
@@ -79,20 +79,20 @@ void RecordWorkload::begin() {
   simple.acks = prng_.chance(1, 2) && options_.replication_factor == 1 && !reassigns
                     ? 1
                     : -1;  // a leader may lose what only it has
-  writers_.emplace_back(world_, invariants_, number++, persisted, plain).let_client_choose();
-  writers_.emplace_back(world_, invariants_, number++, replicated, patient);
-  writers_.emplace_back(world_, invariants_, number++, partitions_, simple);
+  producers_.emplace_back(world_, invariants_, number++, persisted, plain).use_partitioner();
+  producers_.emplace_back(world_, invariants_, number++, replicated, lingering);
+  producers_.emplace_back(world_, invariants_, number++, partitions_, simple);
   FetcherOptions options{.partition_bytes_max = 1 << prng_.between(9, 16)};
   options.wait_max = Duration::from_ms(prng_.between(1, 500));
   options.sessions = prng_.chance(2, 3);
-  readers_.emplace_back(world_, invariants_, persisted, options);
+  consumers_.emplace_back(world_, invariants_, persisted, options);
   options.sessions = prng_.chance(2, 3);
   if (prng_.chance(1, 2)) {
     options.bytes_min = 2000;  // often more than there is, so that the broker waits for the whole wait_max
     options.wait_max = Duration::from_ms(prng_.between(1, 20));
   }
   options.rack = "rack-2";  // on several machines it reads from followers, too
-  readers_.emplace_back(world_, invariants_, partitions_, options);
+  consumers_.emplace_back(world_, invariants_, partitions_, options);
   topic_clients_.emplace_back(world_, invariants_, number++);
   list_offsets_client_.emplace(world_, invariants_, partitions_);
   if (reassigns) {
@@ -106,23 +106,23 @@ void RecordWorkload::begin() {
   if (log_cleanup_) {
     std::vector<TopicPartition> kept = partitions_of(kCompacted);
     for (const TopicPartition& partition : partitions_of(kExpiring)) kept.push_back(partition);
-    writers_.emplace_back(world_, invariants_, number++, kept, plain);
-    readers_.emplace_back(world_, invariants_, kept, options);
+    producers_.emplace_back(world_, invariants_, number++, kept, plain);
+    consumers_.emplace_back(world_, invariants_, kept, options);
     // Only one partition of each topic loses records. The others keep everything, so that everything can be checked.
     deleters_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()}, !disk_faults_);
   }
 }
 
 void RecordWorkload::quiesce() {
-  for (VerifiableProducer& writer : writers_) writer.quiesce();
-  for (VerifiableConsumer& reader : readers_) reader.quiesce();
+  for (VerifiableProducer& producer : producers_) producer.quiesce();
+  for (VerifiableConsumer& consumer : consumers_) consumer.quiesce();
   for (TopicLifecycleClient& topic_client : topic_clients_) topic_client.quiesce();
   for (DeleteRecordsClient& deleter : deleters_) deleter.quiesce();
   if (reassigner_.has_value()) reassigner_->quiesce();
   wait(
       [&] {
         const auto idle = [](const auto& each) { return each.idle(); };
-        return std::all_of(writers_.begin(), writers_.end(), idle) &&
+        return std::all_of(producers_.begin(), producers_.end(), idle) &&
                std::all_of(topic_clients_.begin(), topic_clients_.end(), idle) &&
                std::all_of(deleters_.begin(), deleters_.end(), idle) &&
                (!reassigner_.has_value() || reassigner_->idle());
@@ -130,7 +130,8 @@ void RecordWorkload::quiesce() {
       "some requests get no response");
   // In some runs log cleanup finishes, and deletions become old enough to survive a kill.
   if (log_cleanup_ && prng_.chance(1, 2) && !violated()) {
-    world_.run(prng_.chance(1, 2) ? Invariants::kDeletionKept + Duration::from_s(1) : Duration::from_ms(300));
+    world_.run(prng_.chance(1, 2) ? Invariants::kDeleteRecordsDurableAfter + Duration::from_s(1)
+                                  : Duration::from_ms(300));
   }
 }
 
@@ -151,7 +152,7 @@ void RecordWorkload::check() {
 }
 
 void RecordWorkload::check_partition(SimClient& client, const TopicPartition& partition) {
-  WholePartition whole;
+  PartitionContents whole;
   // Retention may delete the first records of an expiring log while they are read.
   for (int attempt = 0; attempt < 20; ++attempt) {
     whole = read_all(world_, client, invariants_, partition, kWaitMax);
@@ -159,13 +160,13 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
   }
   check_responses();
   if (!whole.error.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.error);
-  invariants_.check_at_the_end(partition, whole.start, whole.end, whole.content);
+  invariants_.check_final_state(partition, whole.start, whole.end, whole.content);
   check_replicas(partition, whole.start, whole.end);
-  for (const VerifiableConsumer& reader : readers_) {
-    if (!reader.reads(partition)) continue;
+  for (const VerifiableConsumer& consumer : consumers_) {
+    if (!consumer.reads(partition)) continue;
     const std::string what = "a reader does not get the last records of " + partition.text() + ", up to " +
                              std::to_string(whole.end.value());
-    wait([&] { return reader.has_read(partition, whole.end); }, what.c_str());
+    wait([&] { return consumer.has_read(partition, whole.end); }, what.c_str());
   }
 }
 
@@ -175,7 +176,8 @@ void RecordWorkload::check_replicas(const TopicPartition& partition, Offset star
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
   std::vector<StoredReplica> replicas;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (monitor_.is_on(node, partition)) replicas.push_back(read_stored_replica(world_.machine(node), partition));
+    if (monitor_.has_replica_on(node, partition))
+      replicas.push_back(read_stored_replica(world_.machine(node), partition));
   }
   const Offset different = first_difference(replicas, start, end);
   if (different >= Offset(0)) {
@@ -185,7 +187,7 @@ void RecordWorkload::check_replicas(const TopicPartition& partition, Offset star
 }
 
 void RecordWorkload::check_reassignments() {
-  for (const auto& [partition, replicas] : reassigner_->wanted()) {
+  for (const auto& [partition, replicas] : reassigner_->target_replicas()) {
     const PartitionImage* now = monitor_.find(partition);
     if (now != nullptr && std::ranges::equal(now->replicas(), replicas)) continue;
     return invariants_.report_violation(partition.text() + " is not on the brokers that it was reassigned to");

@@ -32,8 +32,8 @@ class RecordWorkload : public SimulationRun {
   static constexpr const char* kCompacted = "compacted";
   static constexpr const char* kExpiring = "expiring";
 
-  std::list<VerifiableProducer> writers_;
-  std::list<VerifiableConsumer> readers_;
+  std::list<VerifiableProducer> producers_;
+  std::list<VerifiableConsumer> consumers_;
   std::list<TopicLifecycleClient> topic_clients_;
   std::list<DeleteRecordsClient> deleters_;
   std::optional<ListOffsetsClient> list_offsets_client_;

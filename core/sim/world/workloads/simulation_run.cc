@@ -32,7 +32,7 @@ WorldOptions SimulationRun::world_options(Prng& prng) {
 
 // Tombstones are kept for longer than a coordinator takes to read its log. One that reads a value must still find the
 // tombstone behind it.
-void SimulationRun::compact_often(WorldOptions& world, Prng& prng) {
+void SimulationRun::enable_frequent_compaction(WorldOptions& world, Prng& prng) {
   auto& settings = world.machine.settings;
   settings["log.roll.ms"] = std::to_string(prng.between(50, 500));
   settings["log.cleaner.backoff.ms"] = std::to_string(prng.between(0, 300));
@@ -67,7 +67,7 @@ bool has_bad_disk(uint64_t seed, const RunOptions& options) {
 
 }  // namespace
 
-bool replaces_disks_in_turn(uint64_t seed, const RunOptions& options) {
+bool has_rolling_disk_replacement(uint64_t seed, const RunOptions& options) {
   return has_bad_disk(seed, options) && seed % 5 == 1;
 }
 
@@ -78,7 +78,7 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
       invariants_(seed),
       monitor_(world_, invariants_),
       has_bad_disk_(has_bad_disk(seed, options)),
-      replaces_disks_(replaces_disks_in_turn(seed, options)),
+      replaces_disks_(has_rolling_disk_replacement(seed, options)),
       machines_(world_.machine_count()) {
   disk_faults_ = options_.disk_faults && prng_.chance(1, 4);
   for (size_t node = 0; node < world_.machine_count(); ++node) {
@@ -107,7 +107,7 @@ bool SimulationRun::wait(const std::function<bool()>& done, const char* what) {
   return !violated();
 }
 
-bool SimulationRun::all_run() {
+bool SimulationRun::all_running() {
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     if (!world_.machine(node).running()) return false;
   }
@@ -122,7 +122,7 @@ std::vector<TopicPartition> SimulationRun::partitions_of(std::string_view topic)
   return partitions;
 }
 
-void SimulationRun::make_topics(const std::vector<PermanentTopic>& topics) {
+void SimulationRun::create_topics(const std::vector<PermanentTopic>& topics) {
   SimClient& client = world_.add_client("creator");
   size_t made = 0;
   for (const PermanentTopic& permanent : topics) {
@@ -143,7 +143,7 @@ void SimulationRun::make_topics(const std::vector<PermanentTopic>& topics) {
   wait([&] { return made == topics.size(); }, "the first topics are not created");
 }
 
-void SimulationRun::make_coordinators() {
+void SimulationRun::create_coordinator_topics() {
   SimClient& client = world_.add_client("probe");
   for (const int8_t type : {int8_t{0}, int8_t{1}}) {
     const bool found = request_until<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
@@ -183,7 +183,7 @@ uint64_t SimulationRun::compacted_count(std::string_view topic) {
 void SimulationRun::inject_faults() {
   for (uint32_t fault = 1; fault <= options_.fault_count && !violated(); ++fault) {
     const uint64_t due = options_.acknowledged_min * fault / (options_.fault_count + 1);
-    const size_t node = some_machine();
+    const size_t node = random_machine();
     SimMachine& machine = world_.machine(node);
     if (!wait([&] { return operations() >= due && machine.running(); }, "operations stopped")) return;
     // Some faults hit a broker that has just started.
@@ -193,16 +193,16 @@ void SimulationRun::inject_faults() {
       world_.run_until([&] { return machine.running() || violated(); }, kWaitMax);
       world_.run(Duration::from_us(prng_.between(0, 5'000)));
       if (machine.running() && !violated()) {
-        inject(prng_.chance(1, 2) ? Fault::power_cut_in_a_change : Fault::kill, node);
+        inject(prng_.chance(1, 2) ? Fault::power_cut_during_io : Fault::kill, node);
       }
     }
   }
   if (replaces_disks_ && tolerates_disk_loss()) {
     // The other faults go on meanwhile, and may keep the ISRs from ever being full.
     const Instant end = world_.clock().now() + Duration::from_s(15);
-    wait([&] { return disks_lost_ == kDisksInTurn || world_.clock().now() >= end; }, "time does not pass");
+    wait([&] { return disks_lost_ == kRollingDiskReplacements || world_.clock().now() >= end; }, "time does not pass");
   }
-  wait([&] { return operations() >= options_.acknowledged_min && all_run(); }, "operations stopped");
+  wait([&] { return operations() >= options_.acknowledged_min && all_running(); }, "operations stopped");
 }
 
 // Ends all faults but the last one of run().
@@ -245,18 +245,18 @@ RunOutcome SimulationRun::run() {
     quiesce();
   }
   // Some may have been restarted for the sake of a lost coordinator.
-  if (!violated() && wait([&] { return all_run(); }, "a broker does not run")) inject_last_fault_and_check();
+  if (!violated() && wait([&] { return all_running(); }, "a broker does not run")) inject_last_fault_and_check();
   finish();
   return outcome_;
 }
 
 // The last fault hits one machine, or all at once.
 void SimulationRun::inject_last_fault_and_check() {
-  const size_t victim = some_machine();
-  const bool hits_all = is_cluster() && prng_.chance(1, 2);
+  const size_t victim = random_machine();
+  const bool affects_all = is_cluster() && prng_.chance(1, 2);
   const uint64_t fault = prng_.below(4);
   for (size_t node = 0; node < world_.machine_count() && !violated(); ++node) {
-    if ((node != victim && !hits_all) || !world_.machine(node).running()) continue;
+    if ((node != victim && !affects_all) || !world_.machine(node).running()) continue;
     switch (fault) {
       case 0: inject(Fault::power_cut, node); break;
       case 1: inject(Fault::kill, node); break;
@@ -342,19 +342,21 @@ bool SimulationRun::syncs_failed(size_t node) {
   SimMachine& machine = world_.machine(node);
   uint64_t count = 0;
   for (size_t i = 0; i < machine.disk_count(); ++i) count += machine.disk(i).faults().hit_count();
-  return count > machines_[node].failed_syncs_noted;
+  return count > machines_[node].failed_syncs_recorded;
 }
 
 // Called when the machine restarts. Its cache is gone, and with it the pages that no disk has.
-void SimulationRun::note_failed_syncs(size_t node) {
+void SimulationRun::record_failed_syncs(size_t node) {
   SimMachine& machine = world_.machine(node);
-  machines_[node].failed_syncs_noted = 0;
+  machines_[node].failed_syncs_recorded = 0;
   for (size_t i = 0; i < machine.disk_count(); ++i)
-    machines_[node].failed_syncs_noted += machine.disk(i).faults().hit_count();
+    machines_[node].failed_syncs_recorded += machine.disk(i).faults().hit_count();
 }
 
 Invariants::PartitionFilter SimulationRun::on(size_t node) const {
-  return [this, node](const TopicPartition& partition) { return !is_cluster() || monitor_.is_on(node, partition); };
+  return [this, node](const TopicPartition& partition) {
+    return !is_cluster() || monitor_.has_replica_on(node, partition);
+  };
 }
 
 // Minor faults, which come all the time.
@@ -364,17 +366,17 @@ void SimulationRun::inject_minor_fault() {
     std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(world_.clients().size())));
     return *at;
   };
-  SimMachine& machine = world_.machine(some_machine());
-  const auto some_disk = [&] { return prng_.below(machine.disk_count()); };
+  SimMachine& machine = world_.machine(random_machine());
+  const auto random_disk = [&] { return prng_.below(machine.disk_count()); };
   switch (prng_.below(disk_faults_ ? 6 : 4)) {
     case 0: ++outcome_.drops; return client().drop_connections();
     case 1: return client().pause(Duration::from_ms(prng_.between(1, 300)));
     case 2: return machine.wall_clock().jump(Duration::from_ms(prng_.between(-5000, 5000)));
-    case 3: return machine.disk(some_disk()).drop_cache();
+    case 3: return machine.disk(random_disk()).drop_cache();
     case 4: {
       ++outcome_.disk_full;
       world_.trace().record(machine.options().node, "has hardly any space on a disk");
-      const size_t index = some_disk();
+      const size_t index = random_disk();
       SimDisk& disk = machine.disk(index);
       const auto space = disk.space();
       if (!space.ok()) return;
@@ -386,7 +388,7 @@ void SimulationRun::inject_minor_fault() {
     default:
       ++outcome_.failed_syncs;
       world_.trace().record(machine.options().node, "one of its next syncs fails");
-      return machine.disk(some_disk())
+      return machine.disk(random_disk())
           .faults()
           .add({.operation = IoOperation::sync, .nth = 1 + prng_.below(20), .path_contains = ".log"});
   }
@@ -421,17 +423,17 @@ void SimulationRun::power_cut(size_t node) {
   ++outcome_.power_cuts;
   ++machines_[node].power_cuts;
   machines_[node].power_cut_pending = false;
-  note_failed_syncs(node);
+  record_failed_syncs(node);
   world_.machine(node).cut_power();
   if (is_cluster()) monitor_.lost_power(node);
   const auto is_tolerated = [this](const TopicPartition& partition) {
     return is_cluster() && monitor_.tolerates_losses(partition);
   };
-  const Invariants::PartitionFilter is_here = on(node);
+  const Invariants::PartitionFilter is_on_node = on(node);
   invariants_.process_was_killed(world_.clock().now(),
-                                 [&](const TopicPartition& one) { return is_here(one) && is_tolerated(one); });
+                                 [&](const TopicPartition& one) { return is_on_node(one) && is_tolerated(one); });
   invariants_.power_was_cut(world_.clock().now(),
-                            [&](const TopicPartition& one) { return is_here(one) && !is_tolerated(one); });
+                            [&](const TopicPartition& one) { return is_on_node(one) && !is_tolerated(one); });
   for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
   restart(node);
 }
@@ -463,7 +465,7 @@ void SimulationRun::inject(Fault fault, size_t node) {
   const uint64_t cuts_before = cuts;
   switch (fault) {
     case Fault::power_cut: return power_cut(node);
-    case Fault::power_cut_in_a_change:
+    case Fault::power_cut_during_io:
       machines_[node].power_cut_pending = true;
       machine.cut_power_after(prng_.below(60), prng_.below(machine.disk_count()));
       world_.run_until([&] { return cuts > cuts_before; }, Duration::from_s(1));
@@ -571,7 +573,7 @@ void SimulationRun::lose_first_disk(size_t node) {
 // It waits only for what an operator sees: the node with the new disk responds, and its Metadata shows full ISRs.
 void SimulationRun::lose_next_disk() {
   SimMachine& last = world_.machine(last_wiped_);
-  if (!cluster_faults_.has_value() || disks_lost_ == kDisksInTurn || !last.ready()) return;
+  if (!cluster_faults_.has_value() || disks_lost_ == kRollingDiskReplacements || !last.ready()) return;
   const size_t node = (last_wiped_ + 1) % world_.machine_count();
   if (machines_[node].power_cut_pending || !world_.machine(node).running()) return;
   if (!ClusterMonitor::unhealthy_partition(*last.broker().image()).empty()) return;
@@ -586,7 +588,7 @@ void SimulationRun::lose_disk(size_t node) {
   ++outcome_.done[invariants_.acknowledged_count() > 0 ? "disks with records lost" : "disks lost"];
   power_cut(node);
   world_.replace_disks(node);
-  note_failed_syncs(node);
+  record_failed_syncs(node);
 }
 
 }  // namespace ottla::sim

@@ -22,7 +22,7 @@ class SimulationRun {
   RunOutcome run();
 
  protected:
-  enum class Fault : uint8_t { power_cut, power_cut_in_a_change, kill, stop };
+  enum class Fault : uint8_t { power_cut, power_cut_during_io, kill, stop };
   static constexpr Duration kWaitMax = Duration::from_s(120);  // virtual; longer than every timeout in the world
 
   // A topic that exists from the beginning to the end.
@@ -37,7 +37,7 @@ class SimulationRun {
   // A network and disks whose speed depends on the seed.
   static WorldOptions world_options(Prng& prng);
   // Makes the broker roll segments and compact them all the time, those of the coordinators' topics included.
-  static void compact_often(WorldOptions& world, Prng& prng);
+  static void enable_frequent_compaction(WorldOptions& world, Prng& prng);
 
   // What each workload defines, in the order in which it is called. When begin() is called the brokers run, and
   // nothing breaks yet.
@@ -51,9 +51,9 @@ class SimulationRun {
   // Whether a machine of several may lose its disk, because no record has its only replica there.
   [[nodiscard]] virtual bool tolerates_disk_loss() const { return has_bad_disk_; }
 
-  void make_topics(const std::vector<PermanentTopic>& topics);
+  void create_topics(const std::vector<PermanentTopic>& topics);
   // Looks up the coordinators of groups and of transactions, which makes the broker create their topics.
-  void make_coordinators();
+  void create_coordinator_topics();
   [[nodiscard]] std::vector<TopicPartition> partitions_of(std::string_view topic) const;
   // Runs the world until `done`. Returns whether the run goes on: to wait longer than kWaitMax violates liveness.
   bool wait(const std::function<bool()>& done, const char* what);
@@ -84,19 +84,19 @@ class SimulationRun {
  private:
   struct Machine {
     uint64_t power_cuts = 0;
-    uint64_t failed_syncs_noted = 0;
+    uint64_t failed_syncs_recorded = 0;
     bool has_new_disk = false;
     bool power_cut_pending = false;  // its power ends with the next changes on a disk
   };
 
-  static constexpr size_t kDisksInTurn = 4;  // so that one node of three loses two
+  static constexpr size_t kRollingDiskReplacements = 4;  // so that one node of three loses two
 
   void inject_faults();
   void stop_faults();
   void inject_last_fault_and_check();
   void finish();
-  [[nodiscard]] size_t some_machine() { return is_cluster() ? prng_.below(world_.machine_count()) : 0; }
-  [[nodiscard]] bool all_run();
+  [[nodiscard]] size_t random_machine() { return is_cluster() ? prng_.below(world_.machine_count()) : 0; }
+  [[nodiscard]] bool all_running();
 
   // --- Faults of one machine
   void inject_minor_fault();
@@ -108,7 +108,7 @@ class SimulationRun {
   // Whether a sync has failed since the machine last started. The cache may then show pages that no disk has, and that
   // the system will not write again.
   [[nodiscard]] bool syncs_failed(size_t node);
-  void note_failed_syncs(size_t node);
+  void record_failed_syncs(size_t node);
   // The partitions that are on this machine.
   [[nodiscard]] Invariants::PartitionFilter on(size_t node) const;
 
@@ -123,7 +123,7 @@ class SimulationRun {
 
   // One of the first cluster faults wipes a disk. Only in some runs, because after it a majority is harder to find.
   const bool has_bad_disk_;
-  const bool replaces_disks_;  // see replaces_disks_in_turn()
+  const bool replaces_disks_;  // see has_rolling_disk_replacement()
   RunOutcome outcome_;
   std::vector<Machine> machines_;
   std::optional<PeriodicTask> minor_faults_;

@@ -29,7 +29,7 @@ void TopicAdminClient::act() {
       invariants_.delete_requested(topic_);
     } else {
       operation_ = Operation::creation;
-      topic_ = name_ + "-" + std::to_string(made_++);
+      topic_ = name_ + "-" + std::to_string(topic_count_++);
     }
   }
   in_flight_ = true;

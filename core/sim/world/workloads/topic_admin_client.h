@@ -34,7 +34,7 @@ class TopicAdminClient {
   bool in_flight_ = false;
   uint64_t connections_ = 0;  // of the client, when it sent the request
   bool quiescing_ = false;
-  uint64_t made_ = 0;
+  uint64_t topic_count_ = 0;
   uint64_t operations_ = 0;
   PeriodicTask task_;
 };

@@ -58,7 +58,7 @@ void TransactionClient::write() {
     const TopicPartition& partition = prng_.pick(std::span(output_));
     RecordToAppend record;
     const RecordNumber number = invariants_.write(number_, partition, record);
-    transactions_.writes(*transaction_, number, std::nullopt);
+    transactions_.record_write(*transaction_, number, std::nullopt);
     if (producer_->append(partition, record, number) != ErrorCode::none) return end(false);
   }
   client_.changed();

@@ -25,7 +25,7 @@ struct TransactionVersions {
 constexpr TransactionVersions transaction_versions(bool v2) {
   return v2 ? TransactionVersions{12, 5, 5} : TransactionVersions{11, 4, 4};
 }
-inline constexpr wire::Version kAddPartitionsOfClients = 3;  // only brokers use later versions
+inline constexpr wire::Version kAddPartitionsClientMaxVersion = 3;  // only brokers use later versions
 
 // The values that go into the requests. A request points into them, so they must outlive it.
 struct TransactionRequestFields {

@@ -29,10 +29,10 @@ TransactionWorkload::TransactionWorkload(uint64_t seed, const RunOptions& option
                       world.machine.settings["transaction.state.log.num.partitions"] =
                           std::to_string(prng.between(1, 3));
                       world.machine.settings["offsets.topic.num.partitions"] = std::to_string(prng.between(1, 3));
-                      if (prng.chance(2, 3)) compact_often(world, prng);
+                      if (prng.chance(2, 3)) enable_frequent_compaction(world, prng);
                       return world;
                     }()),
-      administrator_(world_.add_client(kAdministrator)),
+      admin_(world_.add_client(kAdministrator)),
       transactions_(invariants_) {}
 
 uint64_t TransactionWorkload::operations() const {
@@ -50,7 +50,7 @@ void TransactionWorkload::add_counts(RunOutcome& outcome) const {
   }
   outcome.done["coordinators' partitions compacted"] = compacted_;
   for (const RawTransactionalProducer& producer : producers_) {
-    outcome.done["late requests refused"] += producer.late_count();
+    outcome.done["late requests refused"] += producer.zombie_response_count();
     outcome.done["empty transactions"] += producer.empty_count();
     outcome.done["new producer ids"] += producer.new_id_count();
   }
@@ -58,7 +58,7 @@ void TransactionWorkload::add_counts(RunOutcome& outcome) const {
 
 void TransactionWorkload::choose_version(int16_t version) {
   request_until<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
-      administrator_,
+      admin_,
       [version](wire::UpdateFeaturesRequest& request, wire::Arena& arena) {
         const auto update = arena.array<wire::UpdateFeaturesRequest::FeatureUpdate>(1);
         update[0].feature = kTransactionVersion;
@@ -71,11 +71,11 @@ void TransactionWorkload::choose_version(int16_t version) {
 
 // Leaves the id's producer only some epochs, so that it soon gets a new producer id. With v2 that takes 32,766
 // transactions otherwise. The record is written as an administrator's tool would write it.
-void TransactionWorkload::use_up_epochs(const std::string& id) {
+void TransactionWorkload::exhaust_epochs(const std::string& id) {
   Transaction last{.timeout = Duration::from_s(60)};
   last.epoch = ProducerEpoch(static_cast<int16_t>(INT16_MAX - 1 - prng_.between(1, 20)));
   request_until<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
-      administrator_, [](wire::InitProducerIdRequest& request, wire::Arena&) { request.transactional_id = wire::null; },
+      admin_, [](wire::InitProducerIdRequest& request, wire::Arena&) { request.transactional_id = wire::null; },
       [&](const wire::InitProducerIdResponse& response) {
         last.producer = ProducerId(response.producer_id);
         return response.error_code == 0;
@@ -89,12 +89,13 @@ void TransactionWorkload::use_up_epochs(const std::string& id) {
   builder.start({}, out);
   const Timestamp now = world_.machine().wall_clock().at(world_.clock().now());
   builder.append({.timestamp = now, .key = records[0].key, .value = records[0].value});
-  const size_t partition_count = world_.machine().broker().image()->find_topic(kTransactionStateTopic)->partitions.size();
+  const size_t partition_count =
+      world_.machine().broker().image()->find_topic(kTransactionStateTopic)->partitions.size();
   TransactionRequestFields fields;
   fields.partition = {std::string(kTransactionStateTopic), coordinating_partition(id, partition_count)};
   fields.batch = builder.finish().text();
   request_until<wire::ProduceRequest, wire::ProduceResponse>(
-      administrator_, [&](wire::ProduceRequest& request, wire::Arena& arena) { fields.fill(request, arena); },
+      admin_, [&](wire::ProduceRequest& request, wire::Arena& arena) { fields.fill(request, arena); },
       [](const wire::ProduceResponse& response) { return error_of(response) == ErrorCode::none; },
       "__transaction_state takes no record", transaction_versions(false).produce, fields.partition);
 }
@@ -102,22 +103,22 @@ void TransactionWorkload::use_up_epochs(const std::string& id) {
 void TransactionWorkload::begin() {
   const Invariants::TopicPolicy marked{.transactional = true};
   const std::map<std::string, std::string> settings{{"ottla.durability", "persisted"}};
-  make_topics({{.name = kInput, .partition_count = kInputCount, .policy = {}, .settings = settings},
-               {.name = kOutput, .partition_count = 3, .policy = marked, .settings = settings},
-               {.name = kOther, .partition_count = 1, .policy = marked, .settings = settings}});
+  create_topics({{.name = kInput, .partition_count = kInputCount, .policy = {}, .settings = settings},
+                 {.name = kOutput, .partition_count = 3, .policy = marked, .settings = settings},
+                 {.name = kOther, .partition_count = 1, .policy = marked, .settings = settings}});
   const bool v2 = prng_.chance(2, 3);
   if (v2 && !violated()) choose_version(kTransactionsV2);
-  if (!violated()) make_coordinators();
+  if (!violated()) create_coordinator_topics();
   // Producers go by the version that brokers advertise, so every node has to know it.
   if (is_cluster()) wait([&] { return monitor_.disagreement().empty(); }, "the nodes do not agree");
   for (uint32_t number = 1; number <= kProducerCount && !violated(); ++number) {
-    if (prng_.chance(1, 2)) use_up_epochs(RawTransactionalProducer::transactional_id(number));
+    if (prng_.chance(1, 2)) exhaust_epochs(RawTransactionalProducer::transactional_id(number));
   }
   if (violated()) return;
-  writers_.emplace_back(world_, invariants_, 0, partitions_of(kInput), ProducerOptions{.batch_size = 1024},
-                        Duration::from_ms(40));
+  input_producers_.emplace_back(world_, invariants_, 0, partitions_of(kInput), ProducerOptions{.batch_size = 1024},
+                                Duration::from_ms(40));
   add_producers(v2);
-  add_readers();
+  add_consumers();
 }
 
 // The first producers process an input, and every second one has a short timeout. Where the cluster knows v2, some
@@ -137,30 +138,30 @@ void TransactionWorkload::add_producers(bool v2) {
   clients_.emplace_back(world_, invariants_, transactions_, kProducerCount + 1, std::move(output));
 }
 
-void TransactionWorkload::add_readers() {
+void TransactionWorkload::add_consumers() {
   FetcherOptions options{.partition_bytes_max = 1 << prng_.between(9, 16)};
   options.wait_max = Duration::from_ms(prng_.between(1, 500));
-  readers_.emplace_back(world_, invariants_, partitions_, options).on_seen =
+  consumers_.emplace_back(world_, invariants_, partitions_, options).on_seen =
       [this](const TopicPartition& partition, const Invariants::Content& content) {
         transactions_.observe(partition, content);
       };
   options.read_committed = true;
   options.sessions = prng_.chance(2, 3);
-  readers_.emplace_back(world_, invariants_, partitions_, options).on_seen =
+  consumers_.emplace_back(world_, invariants_, partitions_, options).on_seen =
       [this](const TopicPartition& partition, const Invariants::Content& content) {
         transactions_.observe_committed(partition, content);
       };
 }
 
 void TransactionWorkload::quiesce() {
-  for (VerifiableProducer& writer : writers_) writer.quiesce();
-  for (VerifiableConsumer& reader : readers_) reader.quiesce();
+  for (VerifiableProducer& input_producer : input_producers_) input_producer.quiesce();
+  for (VerifiableConsumer& consumer : consumers_) consumer.quiesce();
   for (RawTransactionalProducer& producer : producers_) producer.quiesce();
   for (TransactionClient& client : clients_) client.quiesce();
   const auto idle = [](const auto& each) { return each.idle(); };
   wait(
       [&] {
-        return std::all_of(writers_.begin(), writers_.end(), idle) &&
+        return std::all_of(input_producers_.begin(), input_producers_.end(), idle) &&
                std::all_of(producers_.begin(), producers_.end(), idle) &&
                std::all_of(clients_.begin(), clients_.end(), idle);
       },
@@ -171,21 +172,21 @@ void TransactionWorkload::check() {
   compacted_ = compacted_count(kTransactionStateTopic) + compacted_count(kOffsetsTopic);
   SimClient& client = world_.add_client("verifier");
   for (const TopicPartition& partition : partitions_) {
-    // Readers of committed records reach the end once no transaction is open. That may take the timeout of a producer
+    // Consumers with read_committed reach the end once no transaction is open. That may take the timeout of a producer
     // that crashed.
-    const WholePartition committed = read_all(world_, client, invariants_, partition, kWaitMax, true);
+    const PartitionContents committed = read_all(world_, client, invariants_, partition, kWaitMax, true);
     if (!committed.error.empty())
       return invariants_.report_violation("a reader of committed records does not reach the end of " +
                                           partition.text() + ": " + committed.error);
-    transactions_.check_at_the_end(partition, committed.content);
-    const WholePartition whole = read_all(world_, client, invariants_, partition, kWaitMax);
+    transactions_.check_final_state(partition, committed.content);
+    const PartitionContents whole = read_all(world_, client, invariants_, partition, kWaitMax);
     if (!whole.error.empty()) return invariants_.report_violation(partition.text() + " cannot be read: " + whole.error);
     transactions_.observe(partition, whole.content);
-    invariants_.check_at_the_end(partition, whole.start, whole.end, whole.content);
-    for (const VerifiableConsumer& reader : readers_) {
+    invariants_.check_final_state(partition, whole.start, whole.end, whole.content);
+    for (const VerifiableConsumer& consumer : consumers_) {
       const std::string what = "a reader does not get the last records of " + partition.text() + ", up to " +
                                std::to_string(whole.end.value());
-      if (!wait([&] { return reader.has_read(partition, whole.end); }, what.c_str())) return;
+      if (!wait([&] { return consumer.has_read(partition, whole.end); }, what.c_str())) return;
     }
   }
   transactions_.check_output();

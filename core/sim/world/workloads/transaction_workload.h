@@ -22,16 +22,16 @@ class TransactionWorkload : public SimulationRun {
   void add_counts(RunOutcome& outcome) const override;
 
   void choose_version(int16_t version);
-  void use_up_epochs(const std::string& id);
+  void exhaust_epochs(const std::string& id);
   void add_producers(bool v2);
-  void add_readers();
+  void add_consumers();
 
-  SimClient& administrator_;
+  SimClient& admin_;
   TransactionInvariants transactions_;
-  std::list<VerifiableProducer> writers_;  // write what the producers read
+  std::list<VerifiableProducer> input_producers_;  // write what the producers read
   std::list<RawTransactionalProducer> producers_;
   std::list<TransactionClient> clients_;
-  std::list<VerifiableConsumer> readers_;
+  std::list<VerifiableConsumer> consumers_;
   uint64_t compacted_ = 0;  // partitions of the coordinators' topics
 };
 

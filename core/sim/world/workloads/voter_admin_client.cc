@@ -9,7 +9,7 @@ namespace ottla::sim {
 namespace {
 
 constexpr Duration kVoterAdminTimeout = Duration::from_s(20);
-constexpr Duration kQuiet = Duration::from_s(10);
+constexpr Duration kIdleTime = Duration::from_s(10);
 constexpr size_t kVotersMin = 2;
 
 }  // namespace
@@ -98,7 +98,7 @@ void VoterAdminClient::on_response(const Voter& voter, bool adds, ErrorCode erro
     return;
   }
   if (error == ErrorCode::not_controller) return;  // nothing has happened
-  idle_until_ = world_.clock().now() + kQuiet;
+  idle_until_ = world_.clock().now() + kIdleTime;
   if (error == ErrorCode::request_timed_out || is_local(error)) return;
   // The DescribeQuorum response may have come from a leader that was replaced already.
   if (error == ErrorCode::duplicate_voter || error == ErrorCode::voter_not_found) return;

@@ -23,7 +23,7 @@ struct RunOptions {
   uint64_t acknowledged_min = 500;
   uint32_t fault_count = 3;   // power cuts, kills and stops; faults of networks and disks come in addition
   bool disk_faults = true;    // full disks and failing syncs, in some runs
-  PrintLine trace = nullptr;  // gets one line an event (sim_trace.h)
+  TraceSink trace = nullptr;  // gets one line an event (sim_trace.h)
   std::map<std::string, std::string> settings{};  // of the nodes, in place of those that the seed has chosen
 };
 
@@ -32,7 +32,7 @@ struct RunOutcome {
   std::string diagnostics;  // after a violation: the broker's last log lines and the disks' last operations
   uint64_t operations = 0;  // acknowledged
   uint64_t records = 0;     // acknowledged
-  uint64_t seen = 0;        // records that readers got
+  uint64_t seen = 0;        // records that consumers got
   std::map<std::string, uint64_t> done{};  // further counts of this workload, by name
   uint64_t power_cuts = 0;
   uint64_t kills = 0;
@@ -50,7 +50,7 @@ struct RunOutcome {
 };
 
 // Whether the nodes lose their disks one after the other, each as soon as Metadata shows full ISRs again.
-bool replaces_disks_in_turn(uint64_t seed, const RunOptions& options);
+bool has_rolling_disk_replacement(uint64_t seed, const RunOptions& options);
 
 // With producers, consumers, and clients that create and delete topics.
 RunOutcome run_record_workload(uint64_t seed, const RunOptions& options = {});
