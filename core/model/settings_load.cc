@@ -9,7 +9,7 @@
 namespace ottla {
 namespace {
 
-SettingError bad(std::string text) { return {ErrorCode::bad_setting, std::move(text)}; }
+SettingError config_error(std::string text) { return {ErrorCode::bad_setting, std::move(text)}; }
 
 char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
@@ -24,7 +24,7 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
   const std::string name(listener.name);
   const std::string_view protocol = listener_protocol(node, listener.name);
   if (protocol.empty()) {
-    errors.push_back(bad("listeners: " + name + " has no protocol; expects it in listener.security.protocol.map"));
+    errors.push_back(config_error("listeners: " + name + " has no protocol; expects it in listener.security.protocol.map"));
     return;
   }
   const bool uses_sasl = protocol.starts_with("SASL_");
@@ -37,13 +37,13 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
     return;
   }
   if (uses_sasl && !node.get(settings::kSaslEnabledMechanisms, listener.name).next().has_value()) {
-    errors.push_back(bad("listeners: clients authenticate with SASL at " + name +
+    errors.push_back(config_error("listeners: clients authenticate with SASL at " + name +
                          ", but sasl.enabled.mechanisms names no mechanism; expects SCRAM-SHA-512 or SCRAM-SHA-256"));
   }
   const bool sends_secrets = contains(node.get(settings::kSaslEnabledMechanisms, name), "PLAIN") ||
                              contains(node.get(settings::kSaslEnabledMechanisms, name), "OAUTHBEARER");
   if (uses_sasl && sends_secrets && !is_encrypted && !is_loopback(listener.host)) {
-    errors.push_back(bad("listeners: " + name +
+    errors.push_back(config_error("listeners: " + name +
                          " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would show secrets to everyone "
                          "on the way; expects SASL_SSL"));
     return;
@@ -51,13 +51,13 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
   const bool authenticates_clients =
       uses_sasl || (is_encrypted && node.get(settings::kSslClientAuth, name) == "required");
   // Each protocol has another danger on an untrusted network.
-  const std::string danger = !authenticates_clients ? "who can reach it may read and write"
+  const std::string risk = !authenticates_clients ? "who can reach it may read and write"
                              : !is_encrypted        ? "on the way may read and change what is sent"
                                                     : "";
-  if (!danger.empty() && !is_loopback(listener.host) && !node.get(settings::kInsecureListeners)) {
+  if (!risk.empty() && !is_loopback(listener.host) && !node.get(settings::kInsecureListeners)) {
     errors.push_back({ErrorCode::unsupported_setting,
                       "listeners: " + name + " is refused: it is " + std::string(protocol) +
-                          " and not on loopback, so everyone " + danger +
+                          " and not on loopback, so everyone " + risk +
                           "; SASL_SSL is safe, and ottla.insecure.listeners=true allows the others"});
   }
 }
@@ -71,9 +71,9 @@ bool listens_at(const SettingValues& node, const ParsedEndpoint& endpoint) {
       const auto listener = read_listener(*part);
       OTTLA_ASSERT(listener.has_value(), *part);
       if (listener->port != endpoint.port) continue;
-      const bool everywhere = listener->host.empty() || listener->host == "0.0.0.0" || listener->host == "::";
+      const bool is_wildcard = listener->host.empty() || listener->host == "0.0.0.0" || listener->host == "::";
       const bool same = listener->host == endpoint.host || (is_loopback(listener->host) && is_loopback(endpoint.host));
-      if (everywhere || same) return true;
+      if (is_wildcard || same) return true;
     }
   }
   return false;
@@ -87,11 +87,11 @@ void check_listeners(const SettingValues& node, std::vector<SettingError>& error
     OTTLA_ASSERT(listener.has_value(), *part);
     const bool twice = std::any_of(seen.begin(), seen.end(),
                                    [&](std::string_view name) { return same_listener(name, listener->name); });
-    if (twice) errors.push_back(bad("listeners: " + std::string(listener->name) + " is named twice"));
+    if (twice) errors.push_back(config_error("listeners: " + std::string(listener->name) + " is named twice"));
     seen.push_back(listener->name);
     check_listener(node, *listener, errors);
   }
-  if (seen.empty()) errors.push_back(bad("listeners: is empty; expects addresses as NAME://host:port"));
+  if (seen.empty()) errors.push_back(config_error("listeners: is empty; expects addresses as NAME://host:port"));
 
   SettingList advertised = node.get(settings::kAdvertisedListeners);
   while (const auto part = advertised.next()) {
@@ -100,7 +100,7 @@ void check_listeners(const SettingValues& node, std::vector<SettingError>& error
     const bool known = std::any_of(seen.begin(), seen.end(),
                                    [&](std::string_view name) { return same_listener(name, listener->name); });
     if (!known)
-      errors.push_back(bad("advertised.listeners: " + std::string(listener->name) + " is not one of listeners"));
+      errors.push_back(config_error("advertised.listeners: " + std::string(listener->name) + " is not one of listeners"));
   }
 }
 
@@ -124,13 +124,13 @@ void check_listener_roles(const SettingValues& node, std::vector<SettingError>& 
   SettingList list = node.get(settings::kListeners);
   while (const auto part = list.next()) {
     const std::string name(read_listener(*part)->name);
-    const bool is_for_nodes = contains(node.get(settings::kControllerListenerNames), name);
-    if (is_for_nodes && !has_role(node, "controller")) {
+    const bool is_controller_listener = contains(node.get(settings::kControllerListenerNames), name);
+    if (is_controller_listener && !has_role(node, "controller")) {
       errors.push_back(
-          bad("listeners: " + name + " is the controller's, and process.roles says that this node is none"));
+          config_error("listeners: " + name + " is the controller's, and process.roles says that this node is none"));
     }
-    if (!is_for_nodes && !has_role(node, "broker")) {
-      errors.push_back(bad("listeners: " + name +
+    if (!is_controller_listener && !has_role(node, "broker")) {
+      errors.push_back(config_error("listeners: " + name +
                            " is for clients, and a node with process.roles=controller serves none; expects only "
                            "listeners that controller.listener.names has"));
     }
@@ -148,24 +148,24 @@ void check_voters(const SettingValues& node, std::vector<SettingError>& errors) 
     const auto voter = read_voter(*part);
     OTTLA_ASSERT(voter.has_value(), *part);
     if (std::find(seen.begin(), seen.end(), voter->id) != seen.end()) {
-      errors.push_back(bad(name + "names " + std::to_string(voter->id) + " twice"));
+      errors.push_back(config_error(name + "names " + std::to_string(voter->id) + " twice"));
     }
     seen.push_back(voter->id);
     if (voter->id != id) continue;
     if (!has_role(node, "controller")) {
       errors.push_back(
-          bad(name + std::string(*part) + " is this node, which never votes, because process.roles=broker"));
+          config_error(name + std::string(*part) + " is this node, which never votes, because process.roles=broker"));
     } else if (!listens_at(node, voter->endpoint)) {
-      errors.push_back(bad(name + std::string(*part) + " is this node, which does not listen there"));
+      errors.push_back(config_error(name + std::string(*part) + " is this node, which does not listen there"));
     }
   }
   if (seen.empty()) return;
   if (has_role(node, "controller") && std::find(seen.begin(), seen.end(), id) == seen.end()) {
-    errors.push_back(bad(name + "does not name this node, " + std::to_string(id) +
+    errors.push_back(config_error(name + "does not name this node, " + std::to_string(id) +
                          "; to let it join the others, use ottla.join instead"));
   }
   if (seen.size() > limits::kQuorumVotersMax) {
-    errors.push_back(bad(name + "names more than " + std::to_string(limits::kQuorumVotersMax) + " nodes"));
+    errors.push_back(config_error(name + "names more than " + std::to_string(limits::kQuorumVotersMax) + " nodes"));
   }
 }
 
@@ -182,17 +182,17 @@ void check_quorum(const SettingValues& node, std::vector<SettingError>& errors) 
   const bool bootstraps = count(node.get(settings::kControllerQuorumVoters)) + servers > 0;
   const bool joins = count(node.get(settings::kJoin)) > 0;
   if (has_role(node, "controller") && servers > limits::kQuorumVotersMax) {
-    errors.push_back(bad("controller.quorum.bootstrap.servers: names more than " +
+    errors.push_back(config_error("controller.quorum.bootstrap.servers: names more than " +
                          std::to_string(limits::kQuorumVotersMax) + " nodes"));
   }
   if (joins && bootstraps) {
     errors.push_back(
-        bad("ottla.join: cannot be combined with controller.quorum.voters or "
+        config_error("ottla.join: cannot be combined with controller.quorum.voters or "
             "controller.quorum.bootstrap.servers, which bootstrap a cluster"));
   }
   if (!joins && !bootstraps && !has_role(node, "controller")) {
     errors.push_back(
-        bad("process.roles: a node that is only a broker cannot bootstrap a cluster; expects the address of "
+        config_error("process.roles: a node that is only a broker cannot bootstrap a cluster; expects the address of "
             "another node in controller.quorum.bootstrap.servers, controller.quorum.voters or ottla.join"));
   }
 }
@@ -206,7 +206,7 @@ void check_listener_prefixes(const SettingValues& node, std::vector<SettingError
     const bool is_lower = std::ranges::none_of(read.listener, [](char c) { return c >= 'A' && c <= 'Z'; });
     if (is_lower && !listener_protocol(node, read.listener).empty()) continue;
     errors.push_back(
-        bad(name + ": would apply to no listener; expects a listener's name in lower case, such as sasl_ssl"));
+        config_error(name + ": would apply to no listener; expects a listener's name in lower case, such as sasl_ssl"));
   }
 }
 
@@ -253,7 +253,7 @@ SettingReport load_settings(SettingValues& values, const std::vector<Property>& 
 std::vector<SettingError> check_node_settings(const SettingValues& node) {
   std::vector<SettingError> errors;
   for (const Setting* setting : node.missing()) {
-    errors.push_back(bad(std::string(setting->name) + ": must be set; expects " + expected_value(*setting)));
+    errors.push_back(config_error(std::string(setting->name) + ": must be set; expects " + expected_value(*setting)));
   }
   if (!errors.empty()) return errors;  // the other checks read these settings
   check_listeners(node, errors);
@@ -261,7 +261,7 @@ std::vector<SettingError> check_node_settings(const SettingValues& node) {
   check_quorum(node, errors);
   const int64_t broker_id = node.get(settings::kBrokerId);
   if (broker_id != -1 && broker_id != node.get(settings::kNodeId)) {
-    errors.push_back(bad("broker.id: differs from node.id; expects the same number, or no broker.id"));
+    errors.push_back(config_error("broker.id: differs from node.id; expects the same number, or no broker.id"));
   }
   return errors;
 }
