@@ -17,9 +17,9 @@ int64_t factor_between(std::string_view from, std::string_view to) { return ms_i
 // Negative numbers mean "never" or "no limit" in every unit.
 int64_t converted(int64_t number, int64_t factor) { return number < 0 ? number : number * factor; }
 
-class Names {  // separated by spaces
+class NameList {  // separated by spaces
  public:
-  explicit Names(std::string_view names) : rest_(names) {}
+  explicit NameList(std::string_view names) : rest_(names) {}
   std::string_view next() {
     const std::string_view name = rest_.substr(0, rest_.find(' '));
     rest_.remove_prefix(std::min(rest_.size(), name.size() + 1));
@@ -153,7 +153,7 @@ std::optional<SettingValues::ResolvedValue> SettingValues::resolve_default(const
   if (const auto text = setting.default_for(profile_).text()) {
     return ResolvedValue{setting.name, *text, 1, ConfigSource::default_config};
   }
-  Names names(setting.fallbacks);
+  NameList names(setting.fallbacks);
   for (std::string_view name = names.next(); !name.empty(); name = names.next()) {
     const Setting* row = find_setting(SettingScope::node, name);
     OTTLA_ASSERT(row != nullptr, name, setting.name);
@@ -173,7 +173,7 @@ std::optional<SettingValues::ResolvedValue> SettingValues::resolve(const Setting
   if (const Entry* entry = entry_of(setting.name)) return ResolvedValue{setting.name, *entry->value, 1, entry->source};
   const SettingValues* node = scope_ == SettingScope::node ? this : node_;
   if (node != nullptr) {
-    Names names(setting.fallbacks);
+    NameList names(setting.fallbacks);
     for (std::string_view name = names.next(); !name.empty(); name = names.next()) {
       if (const Entry* entry = node->entry_of(name)) {
         return ResolvedValue{entry->name, *entry->value, factor_between(name, setting.name), entry->source};
@@ -223,7 +223,7 @@ std::vector<SettingSynonym> SettingValues::synonyms(const Setting& setting) cons
   std::vector<SettingSynonym> result;
   add_synonyms(setting, result);
   const SettingValues* node = scope_ == SettingScope::node ? this : node_;
-  Names names(setting.fallbacks);
+  NameList names(setting.fallbacks);
   for (std::string_view name = names.next(); !name.empty() && node != nullptr; name = names.next()) {
     node->add_synonyms(*find_setting(SettingScope::node, name), result);
   }
