@@ -69,7 +69,7 @@ std::vector<ClassicAssignor> assignors_of(SettingList names) {
 OffsetReset reset_of(std::string_view text) {
   if (text == "none") return {.at = std::nullopt};
   if (!text.starts_with(kByDuration)) return {.at = text == "latest" ? kOffsetLatest : kOffsetEarliest};
-  return {.at = std::nullopt, .back = read_iso_duration(text.substr(kByDuration.size()))};
+  return {.at = std::nullopt, .back = parse_iso_duration(text.substr(kByDuration.size()))};
 }
 
 // Reads `name="value"` out of a JAAS configuration. A backslash stands before a quote that belongs to the value.

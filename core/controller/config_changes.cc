@@ -248,7 +248,7 @@ std::string list_value(const Operation& operation, const ConfigResource& resourc
   if (const ConfigMap* existing = operation.image.configs(resource)) {
     if (const auto at = existing->find(name); at != existing->end()) return at->second;
   }
-  const auto row = read_setting_name(scope_of(resource.type), name);
+  const auto row = parse_setting_name(scope_of(resource.type), name);
   if (!row.ok()) return {};
   if (resource.type == ConfigResource::Type::broker) {
     return operation.node.describe(*row->setting).value.value_or("");
@@ -258,7 +258,7 @@ std::string list_value(const Operation& operation, const ConfigResource& resourc
 }
 
 bool is_list(const ConfigResource& resource, std::string_view name) {
-  const auto row = read_setting_name(scope_of(resource.type), name);
+  const auto row = parse_setting_name(scope_of(resource.type), name);
   return row.ok() && row->setting->type == SettingType::list;
 }
 

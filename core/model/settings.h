@@ -139,7 +139,7 @@ struct SettingError {
 // All rows, in the order of their files.
 std::span<const Setting> all_settings();
 
-// The row with exactly this name, or null. For names with a listener.name. prefix use read_setting_name.
+// The row with exactly this name, or null. For names with a listener.name. prefix use parse_setting_name.
 const Setting* find_setting(SettingScope scope, std::string_view name);
 
 // The setting that a misspelt name probably meant; empty when none is close.
@@ -153,7 +153,7 @@ struct SettingName {
   std::string_view listener;
   std::string_view mechanism;
 };
-Result<SettingName, SettingError> read_setting_name(SettingScope scope, std::string_view name);
+Result<SettingName, SettingError> parse_setting_name(SettingScope scope, std::string_view name);
 
 // Checks a value against its row. `name` is the name as the person wrote it, for the error.
 Result<void, SettingError> check_setting(const Setting& setting, std::string_view name, std::string_view value);

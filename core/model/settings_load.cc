@@ -200,7 +200,7 @@ void check_quorum(const SettingValues& node, std::vector<SettingError>& errors) 
 // Kafka ignores a setting whose prefix names no listener in lower case. A security setting must not be lost that way.
 void check_listener_prefixes(const SettingValues& node, std::vector<SettingError>& errors) {
   for (const auto& [name, value] : node.values_from(ConfigSource::static_broker)) {
-    const SettingName read = *read_setting_name(SettingScope::node, name);
+    const SettingName read = *parse_setting_name(SettingScope::node, name);
     const bool is_security = read.setting->name.starts_with("ssl.") || read.setting->name.starts_with("sasl.");
     if (read.listener.empty() || !is_security) continue;
     const bool is_lower = std::ranges::none_of(read.listener, [](char c) { return c >= 'A' && c <= 'Z'; });

@@ -100,7 +100,7 @@ const Setting& SettingValues::row_of(SettingScope scope, std::string_view name) 
 
 Result<const Setting*, SettingError> SettingValues::set(std::string_view name, std::string_view value,
                                                         ConfigSource source) {
-  OTTLA_TRY(const SettingName read_name, read_setting_name(scope_, name));
+  OTTLA_TRY(const SettingName read_name, parse_setting_name(scope_, name));
   const Setting& setting = *read_name.setting;
   if (const auto why = immutability_reason(setting, source)) {
     return Failure(SettingError{ErrorCode::bad_setting, std::string(name) + ": " + std::string(*why)});

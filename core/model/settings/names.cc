@@ -207,7 +207,7 @@ std::string_view nearest_setting(SettingScope scope, std::string_view name) {
   return nearest.empty() ? nearest_by_words(scope, name) : nearest;
 }
 
-Result<SettingName, SettingError> read_setting_name(SettingScope scope, std::string_view name) {
+Result<SettingName, SettingError> parse_setting_name(SettingScope scope, std::string_view name) {
   if (name.size() > limits::kSettingNameSizeMax) {
     return Failure(SettingError{ErrorCode::unknown_setting, "a setting's name is longer than any"});
   }

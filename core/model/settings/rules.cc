@@ -50,7 +50,7 @@ std::optional<std::string_view> take_amount(std::string_view& text, char unit) {
 
 }  // namespace
 
-std::optional<Duration> read_iso_duration(std::string_view text) {
+std::optional<Duration> parse_iso_duration(std::string_view text) {
   Duration sum;
   const auto take = [&](char unit, int64_t unit_s) {
     const auto amount = take_amount(text, unit);
@@ -196,7 +196,7 @@ bool are_consumer_assignors(std::string_view value) {
 
 bool is_share_offset_reset(std::string_view value) {
   value = trim_whitespace(value);
-  if (value.starts_with(kByDuration)) return read_iso_duration(value.substr(kByDuration.size())).has_value();
+  if (value.starts_with(kByDuration)) return parse_iso_duration(value.substr(kByDuration.size())).has_value();
   return value == "earliest" || value == "latest";
 }
 

@@ -34,7 +34,7 @@ struct ParsedVoter {
 std::optional<ParsedVoter> read_voter(std::string_view text);
 
 // A span of time in the form of ISO 8601 that Java reads: P1DT2H3M4.5S, with at least one of its parts.
-std::optional<Duration> read_iso_duration(std::string_view text);
+std::optional<Duration> parse_iso_duration(std::string_view text);
 
 // Before a span of time in the settings that say where a reader begins.
 inline constexpr std::string_view kByDuration = "by_duration:";

@@ -49,7 +49,7 @@ std::string text_of(const SettingDefault& value) {
 }
 
 std::string error_of(SettingScope scope, std::string_view name, std::string_view value) {
-  const auto read = read_setting_name(scope, name);
+  const auto read = parse_setting_name(scope, name);
   if (!read) return read.error().text;
   const auto checked = check_setting(*read->setting, name, value);
   return checked ? "" : checked.error().text;
@@ -145,7 +145,7 @@ TEST(Settings, errors_about_misspelt_names_suggest_the_nearest_one) {
             "unknown producer setting \"ligner.ms\"; the nearest is linger.ms");
   EXPECT_EQ(error_of(SettingScope::node, "something.else.entirely", "1"),
             "unknown node setting \"something.else.entirely\"");
-  EXPECT_EQ(read_setting_name(SettingScope::node, "log.retention.hour").error().code, ErrorCode::unknown_setting);
+  EXPECT_EQ(parse_setting_name(SettingScope::node, "log.retention.hour").error().code, ErrorCode::unknown_setting);
 }
 
 TEST(Settings, suggestions_compare_words) {
@@ -228,7 +228,7 @@ TEST(Settings, values_are_within_the_range_of_their_type) {
 
 TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
   const auto refused = [](SettingScope scope, std::string_view name, std::string_view value) {
-    const auto read = read_setting_name(scope, name);
+    const auto read = parse_setting_name(scope, name);
     if (!read) return false;
     const auto checked = check_setting(*read->setting, name, value);
     return !checked && checked.error().code == ErrorCode::unsupported_setting;
@@ -291,12 +291,12 @@ TEST(Settings, errors_quote_values_for_a_log_line) {
 }
 
 TEST(Settings, names_with_a_listener_prefix_are_understood) {
-  const auto read = read_setting_name(SettingScope::node, "listener.name.external.max.connections");
+  const auto read = parse_setting_name(SettingScope::node, "listener.name.external.max.connections");
   ASSERT_TRUE(read.ok());
   EXPECT_EQ(read->setting->name, "max.connections");
   EXPECT_EQ(read->listener, "external");
   EXPECT_EQ(read->mechanism, "");
-  const auto mechanism = read_setting_name(SettingScope::node, "listener.name.external.plain.sasl.jaas.config");
+  const auto mechanism = parse_setting_name(SettingScope::node, "listener.name.external.plain.sasl.jaas.config");
   ASSERT_TRUE(mechanism.ok());
   EXPECT_EQ(mechanism->setting->name, "sasl.jaas.config");
   EXPECT_EQ(mechanism->mechanism, "plain");
