@@ -74,28 +74,28 @@ class PatternCompiler {
       emit(child);
       if (last) break;
       ends.push_back(put({Op::jump}));
-      program_[fork].also = here();
+      program_[fork].alternative = here();
     }
     for (const uint32_t end : ends) program_[end].to = here();
   }
 
   void emit_repeat(const PatternNode& node) {
-    for (int i = 0; i < node.least && !too_large_; ++i) emit(node.child);
-    if (node.most == PatternNode::kUnbounded) {
+    for (int i = 0; i < node.min_count && !too_large_; ++i) emit(node.child);
+    if (node.max_count == PatternNode::kUnbounded) {
       const uint32_t fork = put({Op::fork});
       program_[fork].to = here();
       emit(node.child);
       put({Op::jump, fork});
-      program_[fork].also = here();
+      program_[fork].alternative = here();
       return;
     }
     std::vector<uint32_t> forks;
-    for (int i = node.least; i < node.most && !too_large_; ++i) {
+    for (int i = node.min_count; i < node.max_count && !too_large_; ++i) {
       forks.push_back(put({Op::fork}));
       program_[forks.back()].to = here();
       emit(node.child);
     }
-    for (const uint32_t fork : forks) program_[fork].also = here();
+    for (const uint32_t fork : forks) program_[fork].alternative = here();
   }
 
   const PatternTree& tree_;
@@ -126,9 +126,9 @@ constexpr int kNoCharacter = -1;
 
 }  // namespace
 
-class Pattern::Front {
+class Pattern::ThreadList {
  public:
-  explicit Front(const Pattern& pattern) : program_(pattern.program_), seen_(program_.size(), 0) {}
+  explicit ThreadList(const Pattern& pattern) : program_(pattern.program_), seen_(program_.size(), 0) {}
 
   void begin() {
     ++round_;
@@ -138,22 +138,22 @@ class Pattern::Front {
   // Follows the program from `first` as long as it needs no character. `before` and `after` are the characters on
   // either side.
   void add(uint32_t first, int before, int after) {
-    todo_.push_back(first);
-    while (!todo_.empty()) {
-      const uint32_t at = todo_.back();
-      todo_.pop_back();
+    stack_.push_back(first);
+    while (!stack_.empty()) {
+      const uint32_t at = stack_.back();
+      stack_.pop_back();
       if (std::exchange(seen_[at], round_) == round_) continue;
       const Instruction& instruction = program_[at];
       switch (instruction.op) {
         case Op::take: waiting_.push_back(at); break;
         case Op::match: matched_ = true; break;
-        case Op::jump: todo_.push_back(instruction.to); break;
+        case Op::jump: stack_.push_back(instruction.to); break;
         case Op::fork:
-          todo_.push_back(instruction.also);
-          todo_.push_back(instruction.to);
+          stack_.push_back(instruction.alternative);
+          stack_.push_back(instruction.to);
           break;
         default:
-          if (holds(instruction.op, before, after)) todo_.push_back(at + 1);
+          if (holds(instruction.op, before, after)) stack_.push_back(at + 1);
       }
     }
   }
@@ -178,15 +178,15 @@ class Pattern::Front {
   std::vector<uint32_t> seen_;  // for each instruction, the last round that reached it
   uint32_t round_ = 0;
   std::vector<uint32_t> waiting_;
-  std::vector<uint32_t> todo_;
+  std::vector<uint32_t> stack_;
   bool matched_ = false;
 };
 
 bool Pattern::matches(std::string_view name) const {
   const auto character = [&](size_t i) { return i < name.size() ? static_cast<uint8_t>(name[i]) : kNoCharacter; };
-  Front fronts[2] = {Front(*this), Front(*this)};
-  Front* now = &fronts[0];
-  Front* next = &fronts[1];
+  ThreadList lists[2] = {ThreadList(*this), ThreadList(*this)};
+  ThreadList* now = &lists[0];
+  ThreadList* next = &lists[1];
   now->begin();
   now->add(0, kNoCharacter, character(0));
   for (size_t i = 0; i < name.size(); ++i) {

@@ -203,7 +203,7 @@ class Parser {
     PatternNode node;
     node.kind = Kind::repeat;
     node.child = child;
-    std::tie(node.least, node.most) = *counts;
+    std::tie(node.min_count, node.max_count) = *counts;
     return add(node);
   }
 
@@ -217,22 +217,22 @@ class Parser {
       at_ = start;
       return std::nullopt;
     }
-    const auto [least, most] = *counts;
-    if (least > Pattern::kRepeatMax || most > Pattern::kRepeatMax) fail("a repetition of more than 1000 times");
-    if (most != PatternNode::kUnbounded && least > most) fail("a repetition's least count is above its greatest");
+    const auto [min_count, max_count] = *counts;
+    if (min_count > Pattern::kRepeatMax || max_count > Pattern::kRepeatMax) fail("a repetition of more than 1000 times");
+    if (max_count != PatternNode::kUnbounded && min_count > max_count) fail("a repetition's least count is above its greatest");
     return counts;
   }
   // {n}, {n,}, {n,m}
   std::optional<std::pair<int, int>> braces() {
     if (!take("{")) return std::nullopt;
-    const auto least = number();
-    if (!least) return std::nullopt;
-    if (take("}")) return std::pair(*least, *least);
+    const auto min_count = number();
+    if (!min_count) return std::nullopt;
+    if (take("}")) return std::pair(*min_count, *min_count);
     if (!take(",")) return std::nullopt;
-    if (take("}")) return std::pair(*least, PatternNode::kUnbounded);
-    const auto most = number();
-    if (!most || !take("}")) return std::nullopt;
-    return std::pair(*least, *most);
+    if (take("}")) return std::pair(*min_count, PatternNode::kUnbounded);
+    const auto max_count = number();
+    if (!max_count || !take("}")) return std::nullopt;
+    return std::pair(*min_count, *max_count);
   }
   std::optional<int> number() {
     if (!more() || !digit_of(peek(), 10)) return std::nullopt;
