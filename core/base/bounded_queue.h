@@ -35,7 +35,7 @@ class BoundedQueue {
   template <class... Args>
   [[nodiscard]] bool emplace(Args&&... args) {
     if (full()) return false;
-    new (slots_[place(size_)].memory) T(std::forward<Args>(args)...);
+    new (slots_[slot_index(size_)].memory) T(std::forward<Args>(args)...);
     ++size_;
     return true;
   }
@@ -47,7 +47,7 @@ class BoundedQueue {
   }
   void drop_front() {
     std::destroy_at(&front());
-    first_ = place(1);
+    first_ = slot_index(1);
     --size_;
   }
   void clear() {
@@ -56,12 +56,12 @@ class BoundedQueue {
 
   [[nodiscard]] T& front() { return (*this)[0]; }
   [[nodiscard]] const T& front() const { return (*this)[0]; }
-  // `at` counts from the front.
-  [[nodiscard]] T& operator[](size_t at) {
-    OTTLA_ASSERT(at < size_, at, size_);
-    return *std::launder(reinterpret_cast<T*>(slots_[place(at)].memory));
+  // `index` counts from the front.
+  [[nodiscard]] T& operator[](size_t index) {
+    OTTLA_ASSERT(index < size_, index, size_);
+    return *std::launder(reinterpret_cast<T*>(slots_[slot_index(index)].memory));
   }
-  [[nodiscard]] const T& operator[](size_t at) const { return const_cast<BoundedQueue&>(*this)[at]; }
+  [[nodiscard]] const T& operator[](size_t index) const { return const_cast<BoundedQueue&>(*this)[index]; }
 
   // Iterates from front to back. Any push or pop invalidates it.
   template <class Queue, class Value>
@@ -74,19 +74,19 @@ class BoundedQueue {
     using reference = Value&;
 
     Iterator() = default;
-    Iterator(Queue* queue, size_t at) : queue_(queue), at_(at) {}
-    Value& operator*() const { return (*queue_)[at_]; }
+    Iterator(Queue* queue, size_t index) : queue_(queue), index_(index) {}
+    Value& operator*() const { return (*queue_)[index_]; }
     Value* operator->() const { return &**this; }
     Iterator& operator++() {
-      ++at_;
+      ++index_;
       return *this;
     }
-    Iterator operator++(int) { return {queue_, at_++}; }
+    Iterator operator++(int) { return {queue_, index_++}; }
     friend bool operator==(const Iterator&, const Iterator&) = default;
 
    private:
     Queue* queue_ = nullptr;
-    size_t at_ = 0;
+    size_t index_ = 0;
   };
   auto begin() { return Iterator<BoundedQueue, T>(this, 0); }
   auto end() { return Iterator<BoundedQueue, T>(this, size_); }
@@ -98,9 +98,9 @@ class BoundedQueue {
     alignas(T) unsigned char memory[sizeof(T)];
   };
 
-  [[nodiscard]] size_t place(size_t at) const {
+  [[nodiscard]] size_t slot_index(size_t index) const {
     const size_t left = capacity_ - first_;
-    return at < left ? first_ + at : at - left;
+    return index < left ? first_ + index : index - left;
   }
 
   std::unique_ptr<Slot[]> slots_;
