@@ -25,20 +25,20 @@ class HashMap {
  public:
   // Pointers to values stay valid until their key is erased.
   [[nodiscard]] V* find(const K& key) {
-    const auto at = table_.find(key);
-    return at == table_.end() ? nullptr : &at->second;
+    const auto it = table_.find(key);
+    return it == table_.end() ? nullptr : &it->second;
   }
   [[nodiscard]] const V* find(const K& key) const {
-    const auto at = table_.find(key);
-    return at == table_.end() ? nullptr : &at->second;
+    const auto it = table_.find(key);
+    return it == table_.end() ? nullptr : &it->second;
   }
   [[nodiscard]] bool contains(const K& key) const { return table_.find(key) != table_.end(); }
 
   // The value of `key`, made from `arguments` if there was none; and whether it was made.
   template <class... Arguments>
   std::pair<V*, bool> try_emplace(const K& key, Arguments&&... arguments) {
-    const auto [at, made] = table_.try_emplace(key, std::forward<Arguments>(arguments)...);
-    return {&at->second, made};
+    const auto [it, inserted] = table_.try_emplace(key, std::forward<Arguments>(arguments)...);
+    return {&it->second, inserted};
   }
   V& operator[](const K& key) { return table_[key]; }
   bool erase(const K& key) { return table_.erase(key) != 0; }
