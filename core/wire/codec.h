@@ -20,9 +20,9 @@ namespace ottla::wire {
 // An error in a message: what was wrong, and where. The texts are those of the tables and have static lifetime. Nothing
 // is allocated until text() is called.
 struct Error {
-  enum class What : uint8_t {
-    cut_off,          // the input ends before the value does
-    left_over,        // there are bytes after the last field
+  enum class Code : uint8_t {
+    truncated,          // the input ends before the value does
+    trailing_bytes,        // there are bytes after the last field
     unexpected_null,  // null, which this version does not allow
     length,           // a negative length other than -1
     count,            // more elements or tags than fit into the remaining bytes
@@ -39,7 +39,7 @@ struct Error {
     elements,         // more elements in all arrays than the caller accepts
   };
 
-  What what;
+  Code code;
   uint32_t position;      // of the wrong byte, counted from the start of the input
   const char* structure;  // "Topic"; null if the error is not in a field
   const char* field;      // "topicId"

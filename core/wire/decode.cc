@@ -6,11 +6,11 @@
 #include "core/wire/reading.h"
 
 namespace ottla::wire {
-namespace reading {
+namespace decoding {
 namespace {
 
 template <bool flexible>
-Cursor read_struct(Reading& r, Cursor at, const Schema& schema, void* out);
+Cursor read_struct(DecodeState& r, Cursor at, const Schema& schema, void* out);
 
 // The fewest bytes of one value of this kind.
 template <bool flexible>
@@ -26,7 +26,7 @@ size_t smallest(const Field& field) {
 
 // Reads `count` elements into `to`. The caller has checked that numbers are complete.
 template <bool flexible>
-Cursor read_elements(Reading& r, Cursor at, const Field& field, uint32_t count, std::byte* to) {
+Cursor read_elements(DecodeState& r, Cursor at, const Field& field, uint32_t count, std::byte* to) {
   const size_t size = element_size(field);
   switch (field.kind) {
     case Kind::boolean:
@@ -60,36 +60,36 @@ Cursor read_elements(Reading& r, Cursor at, const Field& field, uint32_t count, 
 }
 
 template <bool flexible>
-Cursor read_array(Reading& r, Cursor at, const Field& field, void* to) {
+Cursor read_array(DecodeState& r, Cursor at, const Field& field, void* to) {
   const Number length = read_length<flexible, int32_t>(r, at);
   if (length.at == nullptr) return nullptr;
   if (length.value == View::kNull) {
-    if (!field.null_versions.contains(r.version)) return fail(r, at, What::unexpected_null);
+    if (!field.null_versions.contains(r.version)) return fail(r, at, Code::unexpected_null);
     set_null_view(to);
     return length.at;
   }
   // A wrong count is refused before any memory is taken for it.
   const uint64_t count = length.value;
-  if (count * smallest<flexible>(field) > left(r, length.at)) return fail(r, at, What::count);
-  if (count > r.elements_left) return fail(r, at, What::elements);
+  if (count * smallest<flexible>(field) > left(r, length.at)) return fail(r, at, Code::count);
+  if (count > r.elements_left) return fail(r, at, Code::elements);
   r.elements_left -= count;
   if (count == 0) {
     set_value(to, View());
     return length.at;
   }
   auto* elements = static_cast<std::byte*>(take(r, count * element_size(field)));
-  if (elements == nullptr) return fail(r, at, What::memory);
+  if (elements == nullptr) return fail(r, at, Code::memory);
   at = read_elements<flexible>(r, length.at, field, length.value, elements);
   if (at != nullptr) set_value(to, View(elements, length.value));
   return at;
 }
 
 template <bool flexible>
-Cursor read_nullable_struct(Reading& r, Cursor at, const Field& field, void* to) {
+Cursor read_nullable_struct(DecodeState& r, Cursor at, const Field& field, void* to) {
   if (field.null_versions.contains(r.version)) {
-    if (at == r.end) return fail(r, at, What::cut_off);
+    if (at == r.end) return fail(r, at, Code::truncated);
     const auto marker = static_cast<int8_t>(*at);
-    if (marker != 1 && marker != field.null_marker()) return fail(r, at, What::marker);
+    if (marker != 1 && marker != field.null_marker()) return fail(r, at, Code::marker);
     ++at;
     if (marker != 1) {
       set_value<const void*>(to, nullptr);
@@ -97,7 +97,7 @@ Cursor read_nullable_struct(Reading& r, Cursor at, const Field& field, void* to)
     }
   }
   void* structure = take(r, field.nested->size);
-  if (structure == nullptr) return fail(r, at, What::memory);
+  if (structure == nullptr) return fail(r, at, Code::memory);
   field.nested->set_defaults(structure);
   at = read_struct<flexible>(r, at, *field.nested, structure);
   set_value<const void*>(to, structure);
@@ -105,11 +105,11 @@ Cursor read_nullable_struct(Reading& r, Cursor at, const Field& field, void* to)
 }
 
 template <bool flexible>
-inline Cursor read_value(Reading& r, Cursor at, const Field& field, void* to) {
+inline Cursor read_value(DecodeState& r, Cursor at, const Field& field, void* to) {
   if (field.array) return read_array<flexible>(r, at, field, to);
   switch (field.kind) {
     case Kind::boolean:
-      if (at == r.end) return fail(r, at, What::cut_off);
+      if (at == r.end) return fail(r, at, Code::truncated);
       set_value(to, *at != 0);
       return at + 1;
     case Kind::int8: return read_number<int8_t>(r, at, to);
@@ -120,7 +120,7 @@ inline Cursor read_value(Reading& r, Cursor at, const Field& field, void* to) {
     case Kind::int64:
     case Kind::float64: return read_number<uint64_t>(r, at, to);
     case Kind::uuid:
-      if (left(r, at) < sizeof(Uuid)) return fail(r, at, What::cut_off);
+      if (left(r, at) < sizeof(Uuid)) return fail(r, at, Code::truncated);
       std::memcpy(to, at, sizeof(Uuid));
       return at + sizeof(Uuid);
     case Kind::string: return read_bytes<flexible, int16_t>(r, at, field.null_versions.contains(r.version), to);
@@ -135,28 +135,28 @@ inline Cursor read_value(Reading& r, Cursor at, const Field& field, void* to) {
 
 // Reads the value of a known tag. It must end exactly where its size says. If a tag comes twice, the last one counts,
 // as in Kafka.
-Cursor read_tagged(Reading& r, Cursor at, uint32_t size, const Schema& schema, const Field& field, void* out) {
+Cursor read_tagged(DecodeState& r, Cursor at, uint32_t size, const Schema& schema, const Field& field, void* out) {
   const Cursor end = r.end;
   r.end = at + size;
   if (field.kind == Kind::structure && !field.is_view() && !field.is_pointer())
     field.nested->set_defaults(field.in(out));
   at = read_value<true>(r, at, field, field.in(out));
-  if (at != nullptr && at != r.end) at = fail(r, at, What::tag_size);
+  if (at != nullptr && at != r.end) at = fail(r, at, Code::tag_size);
   r.end = end;
   return at == nullptr ? fail_in(r, schema, field) : at;
 }
 
 // Skips tags that the version does not know, and keeps nothing of them. Their number follows from the count: every tag
 // beyond the known ones is unknown or repeated.
-Cursor read_tags(Reading& r, Cursor at, const Schema& schema, void* out) {
+Cursor read_tags(DecodeState& r, Cursor at, const Schema& schema, void* out) {
   if (at < r.end && *at == 0) [[likely]]
     return at + 1;
   const Number count = read_varint(r, at);
   if (count.at == nullptr) return nullptr;
-  if (uint64_t{count.value} * 2 > left(r, count.at)) return fail(r, at, What::count);
+  if (uint64_t{count.value} * 2 > left(r, count.at)) return fail(r, at, Code::count);
   const auto tagged = schema.tagged();
   const size_t skipped = count.value - std::min<size_t>(count.value, tagged.size());
-  if (skipped > r.tags_left) return fail(r, at, What::tags);
+  if (skipped > r.tags_left) return fail(r, at, Code::tags);
   r.tags_left -= skipped;
   at = count.at;
   for (uint32_t i = 0; i < count.value; ++i) {
@@ -164,7 +164,7 @@ Cursor read_tags(Reading& r, Cursor at, const Schema& schema, void* out) {
     if (tag.at == nullptr) return nullptr;
     const Number size = read_varint(r, tag.at);
     if (size.at == nullptr) return nullptr;
-    if (size.value > left(r, size.at)) return fail(r, tag.at, What::cut_off);
+    if (size.value > left(r, size.at)) return fail(r, tag.at, Code::truncated);
     const auto known = std::find_if(tagged.begin(), tagged.end(), [&](const Field& field) {
       return static_cast<uint32_t>(field.tag) == tag.value && field.versions.contains(r.version);
     });
@@ -175,7 +175,7 @@ Cursor read_tags(Reading& r, Cursor at, const Schema& schema, void* out) {
 }
 
 template <bool flexible>
-Cursor read_struct(Reading& r, Cursor at, const Schema& schema, void* out) {
+Cursor read_struct(DecodeState& r, Cursor at, const Schema& schema, void* out) {
   for (const Field& field : schema.plain()) {
     if (!field.versions.contains(r.version)) continue;
     at = read_value<flexible>(r, at, field, field.in(out));
@@ -196,12 +196,12 @@ Result<size_t, Error> decode_front(const Message& message, BytesView bytes, Vers
   // A null cursor means failure, so even an empty input needs an address.
   static constexpr uint8_t kNothing = 0;
   if (bytes.data() == nullptr) bytes = BytesView(&kNothing, 0);
-  reading::Reading r{bytes.begin(),           bytes.end(),  arena,   limits::arena_size_max(bytes.size()),
+  decoding::DecodeState r{bytes.begin(),           bytes.end(),  arena,   limits::arena_size_max(bytes.size()),
                      limits::kTagsSkippedMax, elements_max, version, {}};
   message.schema->set_defaults(out);
-  const reading::Cursor at = message.flexible.contains(version)
-                                 ? reading::read_struct<true>(r, r.begin, *message.schema, out)
-                                 : reading::read_struct<false>(r, r.begin, *message.schema, out);
+  const decoding::Cursor at = message.flexible.contains(version)
+                                 ? decoding::read_struct<true>(r, r.begin, *message.schema, out)
+                                 : decoding::read_struct<false>(r, r.begin, *message.schema, out);
   if (at == nullptr) return Failure(r.error);
   return static_cast<size_t>(at - r.begin);
 }
@@ -210,7 +210,7 @@ Result<void, Error> decode(const Message& message, BytesView bytes, Version vers
   const auto used = decode_front(message, bytes, version, arena, out);
   if (!used.ok()) return Failure(used.error());
   if (*used != bytes.size()) {
-    return Failure(Error{Error::What::left_over, static_cast<uint32_t>(*used), message.name(), nullptr});
+    return Failure(Error{Error::Code::trailing_bytes, static_cast<uint32_t>(*used), message.name(), nullptr});
   }
   return {};
 }

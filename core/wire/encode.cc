@@ -13,9 +13,9 @@ namespace ottla::wire {
 namespace {
 
 using Cursor = uint8_t*;
-using What = Error::What;
+using Code = Error::Code;
 
-struct Writing {
+struct EncodeState {
   BytesBuffer& out;
   Cursor end;  // the end of the memory that `out` has
   std::vector<Gap>* gaps;
@@ -25,12 +25,12 @@ struct Writing {
   Error error;
 };
 
-[[gnu::cold, gnu::noinline]] Cursor fail(Writing& w, Cursor at, What what) {
-  w.error = {what, static_cast<uint32_t>(at - w.out.data()), nullptr, nullptr};
+[[gnu::cold, gnu::noinline]] Cursor fail(EncodeState& w, Cursor at, Code code) {
+  w.error = {code, static_cast<uint32_t>(at - w.out.data()), nullptr, nullptr};
   return nullptr;
 }
 
-[[gnu::cold, gnu::noinline]] Cursor fail_in(Writing& w, const Schema& schema, const Field& field) {
+[[gnu::cold, gnu::noinline]] Cursor fail_in(EncodeState& w, const Schema& schema, const Field& field) {
   if (w.error.field == nullptr) {
     w.error.structure = schema.name;
     w.error.field = field.name;
@@ -38,7 +38,7 @@ struct Writing {
   return nullptr;
 }
 
-[[gnu::cold, gnu::noinline]] Cursor grow(Writing& w, Cursor at, size_t size) {
+[[gnu::cold, gnu::noinline]] Cursor grow(EncodeState& w, Cursor at, size_t size) {
   const auto used = static_cast<size_t>(at - w.out.data());
   w.too_large = used + size - w.begin > limits::kMessageSizeMax;
   w.out.resize(used);  // growing copies only the bytes that count as written
@@ -47,17 +47,17 @@ struct Writing {
   return w.out.data() + used;
 }
 
-inline Cursor reserve(Writing& w, Cursor at, size_t size) {
+inline Cursor reserve(EncodeState& w, Cursor at, size_t size) {
   return static_cast<size_t>(w.end - at) >= size ? at : grow(w, at, size);
 }
 
-inline Cursor put_varint(Writing& w, Cursor at, uint32_t value) {
+inline Cursor put_varint(EncodeState& w, Cursor at, uint32_t value) {
   at = reserve(w, at, kVarintMax);
   return at + write_unsigned_varint(at, value);
 }
 
 template <class T>
-inline Cursor put_number(Writing& w, Cursor at, T value) {
+inline Cursor put_number(EncodeState& w, Cursor at, T value) {
   at = reserve(w, at, sizeof value);
   store_be(at, value);
   return at + sizeof value;
@@ -65,18 +65,18 @@ inline Cursor put_number(Writing& w, Cursor at, T value) {
 
 // Writes a length or count. kNull means null: it becomes 0 when 1 is added.
 template <bool flexible, class Width>
-inline Cursor put_length(Writing& w, Cursor at, uint32_t length) {
+inline Cursor put_length(EncodeState& w, Cursor at, uint32_t length) {
   if constexpr (flexible) return put_varint(w, at, length + 1);
   return put_number(w, at, static_cast<Width>(length));
 }
 
 template <bool flexible, class Width>
-inline Cursor put_bytes(Writing& w, Cursor at, View view, bool nullable) {
+inline Cursor put_bytes(EncodeState& w, Cursor at, View view, bool nullable) {
   if (view.count == View::kNull) {
-    return nullable ? put_length<flexible, Width>(w, at, View::kNull) : fail(w, at, What::unexpected_null);
+    return nullable ? put_length<flexible, Width>(w, at, View::kNull) : fail(w, at, Code::unexpected_null);
   }
   if constexpr (!flexible && sizeof(Width) == 2) {
-    if (view.count > limits::kStringSizeMax) return fail(w, at, What::string_too_long);
+    if (view.count > limits::kStringSizeMax) return fail(w, at, Code::string_too_long);
   }
   at = put_length<flexible, Width>(w, at, view.count);
   if (view.count == 0) return at;
@@ -86,7 +86,7 @@ inline Cursor put_bytes(Writing& w, Cursor at, View view, bool nullable) {
 }
 
 template <bool flexible>
-Cursor put_records(Writing& w, Cursor at, View view, bool nullable) {
+Cursor put_records(EncodeState& w, Cursor at, View view, bool nullable) {
   const bool there = view.count != View::kNull && view.count > 0;
   if (w.gaps == nullptr || !there || (view.data != nullptr && view.count < limits::kSliceSizeMin)) {
     OTTLA_ASSERT(!there || view.data != nullptr, view.count);
@@ -100,10 +100,10 @@ Cursor put_records(Writing& w, Cursor at, View view, bool nullable) {
 }
 
 template <bool flexible>
-Cursor put_struct(Writing& w, Cursor at, const Schema& schema, const void* structure);
+Cursor put_struct(EncodeState& w, Cursor at, const Schema& schema, const void* structure);
 
 template <class T>
-Cursor put_numbers(Writing& w, Cursor at, View view) {
+Cursor put_numbers(EncodeState& w, Cursor at, View view) {
   at = reserve(w, at, sizeof(T) * view.count);
   const T* numbers = static_cast<const T*>(view.data);
   for (uint32_t i = 0; i < view.count; ++i) store_be(at + sizeof(T) * i, numbers[i]);
@@ -111,7 +111,7 @@ Cursor put_numbers(Writing& w, Cursor at, View view) {
 }
 
 template <bool flexible>
-Cursor put_elements(Writing& w, Cursor at, const Field& field, View view) {
+Cursor put_elements(EncodeState& w, Cursor at, const Field& field, View view) {
   const size_t size = element_size(field);
   switch (field.kind) {
     case Kind::boolean:
@@ -129,7 +129,7 @@ Cursor put_elements(Writing& w, Cursor at, const Field& field, View view) {
     case Kind::string:
       for (uint32_t i = 0; i < view.count && at != nullptr; ++i) {
         if (w.too_large) [[unlikely]]
-          return fail(w, at, What::frame_size);
+          return fail(w, at, Code::frame_size);
         at = put_bytes<flexible, int16_t>(w, at, view_at(element_at(view, size, i)), false);
       }
       return at;
@@ -137,14 +137,14 @@ Cursor put_elements(Writing& w, Cursor at, const Field& field, View view) {
     case Kind::records:
       for (uint32_t i = 0; i < view.count && at != nullptr; ++i) {
         if (w.too_large) [[unlikely]]
-          return fail(w, at, What::frame_size);
+          return fail(w, at, Code::frame_size);
         at = put_bytes<flexible, int32_t>(w, at, view_at(element_at(view, size, i)), false);
       }
       return at;
     case Kind::structure:
       for (uint32_t i = 0; i < view.count && at != nullptr; ++i) {
         if (w.too_large) [[unlikely]]
-          return fail(w, at, What::frame_size);
+          return fail(w, at, Code::frame_size);
         at = put_struct<flexible>(w, at, *field.nested, element_at(view, size, i));
       }
       return at;
@@ -153,22 +153,22 @@ Cursor put_elements(Writing& w, Cursor at, const Field& field, View view) {
 }
 
 template <bool flexible>
-Cursor put_array(Writing& w, Cursor at, const Field& field, View view) {
-  if (view.count == View::kNull && !field.null_versions.contains(w.version)) return fail(w, at, What::unexpected_null);
+Cursor put_array(EncodeState& w, Cursor at, const Field& field, View view) {
+  if (view.count == View::kNull && !field.null_versions.contains(w.version)) return fail(w, at, Code::unexpected_null);
   at = put_length<flexible, int32_t>(w, at, view.count);
   return view.count == View::kNull ? at : put_elements<flexible>(w, at, field, view);
 }
 
 template <bool flexible>
-Cursor put_nullable_struct(Writing& w, Cursor at, const Field& field, const void* pointee) {
+Cursor put_nullable_struct(EncodeState& w, Cursor at, const Field& field, const void* pointee) {
   const bool nullable = field.null_versions.contains(w.version);
-  if (pointee == nullptr) return nullable ? put_number(w, at, field.null_marker()) : fail(w, at, What::unexpected_null);
+  if (pointee == nullptr) return nullable ? put_number(w, at, field.null_marker()) : fail(w, at, Code::unexpected_null);
   if (nullable) at = put_number<int8_t>(w, at, 1);
   return put_struct<flexible>(w, at, *field.nested, pointee);
 }
 
 template <bool flexible>
-inline Cursor put_value(Writing& w, Cursor at, const Field& field, const void* member) {
+inline Cursor put_value(EncodeState& w, Cursor at, const Field& field, const void* member) {
   if (field.array) return put_array<flexible>(w, at, field, view_at(member));
   switch (field.kind) {
     case Kind::boolean:
@@ -195,7 +195,7 @@ inline Cursor put_value(Writing& w, Cursor at, const Field& field, const void* m
   OTTLA_UNREACHABLE("a kind of field");
 }
 
-Cursor put_tags(Writing& w, Cursor at, const Schema& schema, const void* structure) {
+Cursor put_tags(EncodeState& w, Cursor at, const Schema& schema, const void* structure) {
   const auto tagged = schema.tagged();
   uint32_t written = 0;  // one bit for each field
   for (size_t i = 0; i < tagged.size(); ++i) {
@@ -213,7 +213,7 @@ Cursor put_tags(Writing& w, Cursor at, const Schema& schema, const void* structu
 }
 
 template <bool flexible>
-Cursor put_struct(Writing& w, Cursor at, const Schema& schema, const void* structure) {
+Cursor put_struct(EncodeState& w, Cursor at, const Schema& schema, const void* structure) {
   for (const Field& field : schema.plain()) {
     if (!field.versions.contains(w.version)) continue;
     at = put_value<flexible>(w, at, field, field.in(structure));
@@ -233,11 +233,11 @@ Result<void, Error> encode(const Message& message, const void* structure, Versio
   OTTLA_ASSERT(message.versions.contains(version), message.name(), version);
   const size_t size_before = out.size();
   const size_t gaps_before = gaps == nullptr ? 0 : gaps->size();
-  Writing w{out, out.data() + out.capacity(), gaps, version, size_before, false, {}};
+  EncodeState w{out, out.data() + out.capacity(), gaps, version, size_before, false, {}};
   Cursor begin = reserve(w, out.data() + size_before, 1);
   Cursor at = message.flexible.contains(version) ? put_struct<true>(w, begin, *message.schema, structure)
                                                  : put_struct<false>(w, begin, *message.schema, structure);
-  if (at != nullptr && w.too_large) at = fail(w, at, What::frame_size);
+  if (at != nullptr && w.too_large) at = fail(w, at, Code::frame_size);
   if (at == nullptr) {
     out.resize(size_before);
     if (gaps != nullptr) gaps->resize(gaps_before);

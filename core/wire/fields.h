@@ -51,7 +51,7 @@ namespace ottla::wire {
 inline constexpr int16_t kFirstOwnTag = 1000;
 
 // The versions and options of one member in the list.
-struct FieldRule {
+struct FieldSpec {
   Versions versions = always;
   Versions null_versions = never;
   bool nullable = false;
@@ -59,11 +59,11 @@ struct FieldRule {
 };
 
 template <auto member>
-struct FieldEntry : FieldRule {
+struct FieldEntry : FieldSpec {
   // Null is allowed in `when`, among the versions that have the field.
   [[nodiscard]] constexpr FieldEntry nullable(Versions when = always) const {
     FieldEntry entry = *this;
-    entry.FieldRule::nullable = true;
+    entry.FieldSpec::nullable = true;
     entry.null_versions = when;
     return entry;
   }
@@ -77,7 +77,7 @@ struct FieldEntry : FieldRule {
 template <auto... members>
 struct FieldList {
   static constexpr size_t kCount = sizeof...(members);
-  std::array<FieldRule, kCount> rules;
+  std::array<FieldSpec, kCount> rules;
 };
 
 template <auto member>
@@ -87,7 +87,7 @@ constexpr FieldEntry<member> field(Versions versions = always) {
 
 template <auto... members>
 constexpr FieldList<members...> fields(FieldEntry<members>... entries) {
-  return {{static_cast<FieldRule>(entries)...}};
+  return {{static_cast<FieldSpec>(entries)...}};
 }
 
 }  // namespace ottla::wire

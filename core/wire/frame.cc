@@ -9,7 +9,7 @@ Result<std::optional<size_t>, Error> frame_size(BytesView received, size_t limit
   if (received.size() < kFramePrefixSize) return std::optional<size_t>();
   const auto size = load_be<int32_t>(received.data());
   if (size < 0 || static_cast<size_t>(size) > limit) {
-    return Failure(Error{Error::What::frame_size, 0, nullptr, nullptr});
+    return Failure(Error{Error::Code::frame_size, 0, nullptr, nullptr});
   }
   return std::optional<size_t>(static_cast<size_t>(size));
 }
@@ -55,7 +55,7 @@ Result<void, Error> encode_response(const Message& message, const void* structur
   if (out.size() - begin + elsewhere > INT32_MAX) {
     out.resize(begin);
     gaps->resize(gaps_before);
-    return Failure(Error{Error::What::frame_size, 0, nullptr, nullptr});
+    return Failure(Error{Error::Code::frame_size, 0, nullptr, nullptr});
   }
   end_frame(out, begin, elsewhere);
   return {};

@@ -8,28 +8,28 @@
 namespace ottla::wire {
 namespace {
 
-using What = Error::What;
+using Code = Error::Code;
 
 constexpr int16_t kApiVersionsKey = 18;
 constexpr size_t kClientIdAt = sizeof(int16_t) + sizeof(Version) + sizeof(int32_t);
 
-Failure<Error> failed(What what, size_t position, const char* header, const char* field) {
-  return Failure(Error{what, static_cast<uint32_t>(position), header, field});
+Failure<Error> failed(Code code, size_t position, const char* header, const char* field) {
+  return Failure(Error{code, static_cast<uint32_t>(position), header, field});
 }
 
 // Skips a section of tags and returns its end. No tags for headers exist yet.
 Result<size_t, Error> skip_tags(BytesView frame, size_t at, const char* header) {
   const auto next = [&]() { return read_unsigned_varint(frame.data() + at, frame.size() - at); };
   const auto count = next();
-  if (count.used == 0) return failed(What::cut_off, at, header, nullptr);
-  if (count.value > limits::kTagsSkippedMax) return failed(What::tags, at, header, nullptr);
+  if (count.used == 0) return failed(Code::truncated, at, header, nullptr);
+  if (count.value > limits::kTagsSkippedMax) return failed(Code::tags, at, header, nullptr);
   at += count.used;
   for (uint32_t i = 0; i < count.value; ++i) {
     const auto tag = next();
-    if (tag.used == 0) return failed(What::cut_off, at, header, nullptr);
+    if (tag.used == 0) return failed(Code::truncated, at, header, nullptr);
     at += tag.used;
     const auto size = next();
-    if (size.used == 0 || size.value > frame.size() - at - size.used) return failed(What::cut_off, at, header, nullptr);
+    if (size.used == 0 || size.value > frame.size() - at - size.used) return failed(Code::truncated, at, header, nullptr);
     at += size.used + size.value;
   }
   return at;
@@ -48,17 +48,17 @@ bool response_header_has_tags(int16_t api_key, Version version) {
 
 Result<BytesView, Error> decode_request_header(BytesView frame, RequestHeader& out) {
   constexpr const char* kName = "RequestHeader";
-  if (frame.size() < kClientIdAt + sizeof(int16_t)) return failed(What::cut_off, 0, kName, nullptr);
+  if (frame.size() < kClientIdAt + sizeof(int16_t)) return failed(Code::truncated, 0, kName, nullptr);
   out.api_key = load_be<int16_t>(frame.data());
   out.api_version = load_be<Version>(frame.data() + 2);
   out.correlation_id = load_be<int32_t>(frame.data() + 4);
   out.client_id = null;
   const auto length = load_be<int16_t>(frame.data() + kClientIdAt);
-  if (length < -1) return failed(What::length, kClientIdAt, kName, "clientId");
+  if (length < -1) return failed(Code::length, kClientIdAt, kName, "clientId");
   size_t at = kClientIdAt + sizeof length;
   if (length >= 0) {
     const auto size = static_cast<size_t>(length);
-    if (size > frame.size() - at) return failed(What::cut_off, at, kName, "clientId");
+    if (size > frame.size() - at) return failed(Code::truncated, at, kName, "clientId");
     out.client_id = frame.slice(at, size).text();
     at += size;
   }
@@ -71,7 +71,7 @@ Result<BytesView, Error> decode_request_header(BytesView frame, RequestHeader& o
 Result<void, Error> encode_request_header(const RequestHeader& header, BytesBuffer& out) {
   const std::string_view client_id = header.client_id.or_empty();
   if (client_id.size() > limits::kClientIdSizeMax) {
-    return failed(What::string_too_long, kClientIdAt, "RequestHeader", "clientId");
+    return failed(Code::string_too_long, kClientIdAt, "RequestHeader", "clientId");
   }
   uint8_t* at = out.extend(kClientIdAt + sizeof(int16_t));
   store_be(at, header.api_key);
@@ -86,7 +86,7 @@ Result<void, Error> encode_request_header(const RequestHeader& header, BytesBuff
 Result<BytesView, Error> decode_response_header(int16_t api_key, Version version, BytesView frame,
                                                 int32_t& correlation_id) {
   constexpr const char* kName = "ResponseHeader";
-  if (frame.size() < sizeof correlation_id) return failed(What::cut_off, 0, kName, "correlationId");
+  if (frame.size() < sizeof correlation_id) return failed(Code::truncated, 0, kName, "correlationId");
   correlation_id = load_be<int32_t>(frame.data());
   size_t at = sizeof correlation_id;
   if (response_header_has_tags(api_key, version)) {

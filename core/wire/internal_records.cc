@@ -27,15 +27,15 @@ bool is_key(RecordFamily family) {
          family == RecordFamily::share_key;
 }
 
-Failure<Error> failed(Error::What what, size_t position, const char* field) {
-  return Failure(Error{what, static_cast<uint32_t>(position), "record prefix", field});
+Failure<Error> failed(Error::Code code, size_t position, const char* field) {
+  return Failure(Error{code, static_cast<uint32_t>(position), "record prefix", field});
 }
 
 Result<OpenRecord, Error> checked(const Message* message, size_t type_at, uint32_t version, size_t version_at,
                                   BytesView body) {
-  if (message == nullptr) return failed(Error::What::unknown_record, type_at, "type");
+  if (message == nullptr) return failed(Error::Code::unknown_record, type_at, "type");
   if (version > INT16_MAX || !message->versions.contains(static_cast<Version>(version))) {
-    return failed(Error::What::unknown_version, version_at, "version");
+    return failed(Error::Code::unknown_version, version_at, "version");
   }
   return OpenRecord{message, static_cast<Version>(version), body};
 }
@@ -48,15 +48,15 @@ Result<OpenRecord, Error> open_metadata(BytesView bytes) {
   for (size_t i = 0; i < values.size(); ++i) {
     const auto number = read_unsigned_varint(bytes.data() + at, bytes.size() - at);
     if (number.used == 0) {
-      const auto what = bytes.size() - at < kVarintMax ? Error::What::cut_off : Error::What::varint;
-      return failed(what, at, kNames[i]);
+      const auto code = bytes.size() - at < kVarintMax ? Error::Code::truncated : Error::Code::varint;
+      return failed(code, at, kNames[i]);
     }
     values[i] = number.value;
     positions[i] = at;
     at += number.used;
   }
   const auto [frame_version, type, version] = values;
-  if (frame_version != kMetadataFrameVersion) return failed(Error::What::frame_version, 0, kNames[0]);
+  if (frame_version != kMetadataFrameVersion) return failed(Error::Code::frame_version, 0, kNames[0]);
   const Message* message = type > INT16_MAX ? nullptr : find_record(RecordFamily::metadata, static_cast<int16_t>(type));
   return checked(message, positions[1], version, positions[2], bytes.from(at));
 }
@@ -82,7 +82,7 @@ const Message* find_record(RecordFamily family, int16_t type) {
 Result<OpenRecord, Error> open_record(RecordFamily family, BytesView bytes) {
   if (family == RecordFamily::metadata) return open_metadata(bytes);
   OTTLA_ASSERT(is_key(family), family);
-  if (bytes.size() < sizeof(int16_t)) return failed(Error::What::cut_off, 0, "type");
+  if (bytes.size() < sizeof(int16_t)) return failed(Error::Code::truncated, 0, "type");
   return checked(find_record(family, load_be<int16_t>(bytes.data())), 0, 0, 0, bytes.from(sizeof(int16_t)));
 }
 
@@ -90,10 +90,10 @@ Result<OpenRecord, Error> open_record(const Message& message, BytesView bytes) {
   OTTLA_ASSERT(message.family != RecordFamily::plain, message.name());
   if (message.family == RecordFamily::metadata || is_key(message.family)) {
     auto opened = open_record(message.family, bytes);
-    if (opened.ok() && opened->message != &message) return failed(Error::What::unknown_record, 0, "type");
+    if (opened.ok() && opened->message != &message) return failed(Error::Code::unknown_record, 0, "type");
     return opened;
   }
-  if (bytes.size() < sizeof(int16_t)) return failed(Error::What::cut_off, 0, "version");
+  if (bytes.size() < sizeof(int16_t)) return failed(Error::Code::truncated, 0, "version");
   return checked(&message, 0, static_cast<uint32_t>(load_be<int16_t>(bytes.data())), 0, bytes.from(sizeof(int16_t)));
 }
 

@@ -17,12 +17,12 @@
 
 #include "core/wire/schema_builder_proof.h"
 
-namespace ottla::wire::lowering {
+namespace ottla::wire::schema_builder {
 
 // --- names --------------------------------------------------------------------------------------------------------
 
 // The last name in the compiler's text for a template argument: "&ottla::wire::Metadata::topic_id]" gives "topic_id".
-constexpr std::string_view last_name(std::string_view pretty) {
+constexpr std::string_view unqualified_name(std::string_view pretty) {
   const size_t equals = pretty.find(" = ");
   std::string_view argument = pretty.substr(equals + 3);
   argument = argument.substr(0, argument.find_first_of(";]"));
@@ -31,11 +31,11 @@ constexpr std::string_view last_name(std::string_view pretty) {
 }
 template <auto member>
 consteval std::string_view name_of_member() {
-  return last_name(__PRETTY_FUNCTION__);
+  return unqualified_name(__PRETTY_FUNCTION__);
 }
 template <class T>
 consteval std::string_view name_of_type() {
-  return last_name(__PRETTY_FUNCTION__);
+  return unqualified_name(__PRETTY_FUNCTION__);
 }
 
 constexpr size_t camel_size(std::string_view snake) {
@@ -74,11 +74,11 @@ template <class T>
 struct Table;
 
 template <class T, auto member>
-consteval Field lower(const FieldRule& rule, size_t& end) {
+consteval Field build_fields(const FieldSpec& rule, size_t& end) {
   using V = Value<member>;
   static_assert(std::is_same_v<typename MemberPointer<decltype(member)>::Struct, T>,
                 "a member of another struct is listed");
-  static_assert(OnTheWire<V>, "a member's type is not of the wire vocabulary (types.h)");
+  static_assert(WireType<V>, "a member's type is not of the wire vocabulary (types.h)");
   const size_t offset = (end + alignof(V) - 1) / alignof(V) * alignof(V);
   end = offset + sizeof(V);
   Field field{};
@@ -95,20 +95,20 @@ consteval Field lower(const FieldRule& rule, size_t& end) {
 }
 
 template <class T, auto... members>
-consteval std::array<Field, sizeof...(members)> lower([[maybe_unused]] FieldList<members...> list) {
+consteval std::array<Field, sizeof...(members)> build_fields([[maybe_unused]] FieldList<members...> list) {
   [[maybe_unused]] size_t end = 0;
   [[maybe_unused]] size_t at = 0;
-  return {lower<T, members>(list.rules[at++], end)...};
+  return {build_fields<T, members>(list.rules[at++], end)...};
 }
 
 // The fewest bytes that one value takes on the wire.
-constexpr size_t smallest_of(const Field& field) {
+constexpr size_t min_wire_size_of(const Field& field) {
   if (field.is_view() || field.is_pointer()) return 1;
   return field.kind == Kind::structure ? field.nested->smallest : value_size(field.kind, nullptr);
 }
 
 template <size_t count>
-constexpr size_t smallest_of(const std::array<Field, count>& fields) {
+constexpr size_t min_wire_size_of(const std::array<Field, count>& fields) {
   Version last = 0;  // the last version in which anything changes
   for (const Field& field : fields) {
     if (field.versions.last != kVersionLast) last = std::max(last, static_cast<Version>(field.versions.last + 1));
@@ -118,7 +118,7 @@ constexpr size_t smallest_of(const std::array<Field, count>& fields) {
   for (Version version = 0; version <= last; ++version) {
     size_t sum = 0;
     for (const Field& field : fields) {
-      if (field.versions.contains(version) && !field.tagged()) sum += smallest_of(field);
+      if (field.versions.contains(version) && !field.tagged()) sum += min_wire_size_of(field);
     }
     // The sum is zero if the version does not have the struct, or if its elements are only tags.
     smallest = std::min(smallest, std::max<size_t>(sum, 1));
@@ -130,8 +130,8 @@ template <class T>
 struct Table {
   static_assert(std::is_aggregate_v<T>, "a message is a plain struct");
   static_assert(std::is_trivially_copyable_v<T> && std::is_standard_layout_v<T>);
-  static constexpr bool kProven = (prove<T>(), true);
-  static constexpr auto kFields = lower<T>(T::fields());
+  static constexpr bool kValidated = (assert_valid<T>(), true);
+  static constexpr auto kFields = build_fields<T>(T::fields());
   static constexpr Schema kSchema{
       .name = kTypeName<T>.data(),
       .fields = kFields.data(),
@@ -140,10 +140,10 @@ struct Table {
       .field_count = static_cast<uint16_t>(kFields.size()),
       .tags_begin = static_cast<uint16_t>(
           std::count_if(kFields.begin(), kFields.end(), [](const Field& field) { return !field.tagged(); })),
-      .smallest = static_cast<uint16_t>(smallest_of(kFields)),
+      .smallest = static_cast<uint16_t>(min_wire_size_of(kFields)),
       .alignment = alignof(T),
   };
-  static_assert(kProven);
+  static_assert(kValidated);
   static_assert(sizeof(T) <= UINT16_MAX && kSchema.tagged().size() <= 32, "Field and encode() count on it");
 };
 
@@ -159,13 +159,13 @@ consteval Message message() {
 template <class M>
 inline constexpr Message kMessage = message<M>();
 
-}  // namespace ottla::wire::lowering
+}  // namespace ottla::wire::schema_builder
 
 namespace ottla::wire {
 
 template <class M>
 const Message& message_of() {
-  return lowering::kMessage<M>;
+  return schema_builder::kMessage<M>;
 }
 
 }  // namespace ottla::wire

@@ -9,18 +9,18 @@
 #include "core/wire/fields.h"
 #include "core/wire/schema.h"
 
-namespace ottla::wire::lowering {
+namespace ottla::wire::schema_builder {
 
 // --- kinds of members ---------------------------------------------------------------------------------------------
 
 template <class T>
-concept Declared = std::is_class_v<T> && requires {
+concept WireStruct = std::is_class_v<T> && requires {
   T::fields();
 };
 
 template <class T>
 struct TypeOf {
-  static constexpr bool kKnown = Declared<T>;
+  static constexpr bool kKnown = WireStruct<T>;
   static constexpr Kind kKind = Kind::structure;
   using Nested = T;
 };
@@ -58,11 +58,11 @@ struct Shape<Array<T>> : Shape<T> {
 template <class T>
 struct Shape<Nullable<T>> : Shape<T> {
   static constexpr bool kNullable = true;
-  static constexpr bool kPointer = Declared<T>;
+  static constexpr bool kPointer = WireStruct<T>;
 };
 
 template <class T>
-concept OnTheWire = Shape<T>::kKnown && std::is_trivially_copyable_v<T> && std::is_standard_layout_v<T>;
+concept WireType = Shape<T>::kKnown && std::is_trivially_copyable_v<T> && std::is_standard_layout_v<T>;
 
 // --- members ------------------------------------------------------------------------------------------------------
 
@@ -83,7 +83,7 @@ inline constexpr T kPrototype{};
 struct Mark {
   bool set = false;
   template <class T>
-  requires OnTheWire<T>
+  requires WireType<T>
   constexpr operator T() const;  // NOLINT(google-explicit-constructor)
 };
 template <size_t>
@@ -120,17 +120,17 @@ constexpr bool is_marked(const T& value) {
     return value.count == 1;
   } else if constexpr (std::is_same_v<T, Uuid>) {
     return value.bytes[0] == 1;
-  } else if constexpr (Declared<T>) {
+  } else if constexpr (WireStruct<T>) {
     return are_marked(value, T::fields());
   } else {
     return value == T(1);
   }
 }
 template <class T>
-requires OnTheWire<T>
+requires WireType<T>
 constexpr Mark::operator T() const {
   using S = Shape<T>;
-  if constexpr (Declared<T>) {
+  if constexpr (WireStruct<T>) {
     return marked<T>([this](size_t) { return set; }, std::make_index_sequence<decltype(T::fields())::kCount>());
   } else {
     T value{};
@@ -152,7 +152,7 @@ constexpr Mark::operator T() const {
 
 // --- the proof ----------------------------------------------------------------------------------------------------
 
-enum class Flaw : uint8_t { none, members, nullable, tags, versions };
+enum class SchemaError : uint8_t { none, members, nullable, tags, versions };
 
 template <class T, auto... members>
 constexpr bool lists_every_member_in_order(FieldList<members...>) {
@@ -178,23 +178,23 @@ constexpr bool lists_every_member_in_order(FieldList<members...>) {
 }
 
 template <class T, auto... members>
-constexpr Flaw flaw_of(FieldList<members...> list) {
-  if (!lists_every_member_in_order<T>(list)) return Flaw::members;
+constexpr SchemaError validate_fields(FieldList<members...> list) {
+  if (!lists_every_member_in_order<T>(list)) return SchemaError::members;
   constexpr std::array<bool, sizeof...(members)> nullable{Shape<Value<members>>::kNullable...};
   int16_t tag = -1;
   for (size_t i = 0; i < list.rules.size(); ++i) {
-    const FieldRule& rule = list.rules[i];
-    if (rule.nullable != nullable[i]) return Flaw::nullable;
-    if (rule.tag < tag || (rule.tag == tag && tag >= 0)) return Flaw::tags;
-    if (rule.versions.empty() || (rule.nullable && rule.null_versions.empty())) return Flaw::versions;
+    const FieldSpec& rule = list.rules[i];
+    if (rule.nullable != nullable[i]) return SchemaError::nullable;
+    if (rule.tag < tag || (rule.tag == tag && tag >= 0)) return SchemaError::tags;
+    if (rule.versions.empty() || (rule.nullable && rule.null_versions.empty())) return SchemaError::versions;
     tag = rule.tag;
   }
-  return Flaw::none;
+  return SchemaError::none;
 }
 
 template <class T>
-constexpr Flaw flaw_of() {
-  return flaw_of<T>(T::fields());
+constexpr SchemaError validate_fields() {
+  return validate_fields<T>(T::fields());
 }
 
 // These functions are never defined. A call of one while compiling is the error, and its name is the message.
@@ -204,14 +204,14 @@ void tagged_fields_come_last_in_order_of_tags();
 void a_field_or_its_nullability_is_in_no_version();
 
 template <class T>
-consteval void prove() {
-  switch (flaw_of<T>()) {
-    case Flaw::members: fields_must_list_every_member_in_order(); break;
-    case Flaw::nullable: nullable_is_stated_exactly_for_nullable_members(); break;
-    case Flaw::tags: tagged_fields_come_last_in_order_of_tags(); break;
-    case Flaw::versions: a_field_or_its_nullability_is_in_no_version(); break;
-    case Flaw::none: break;
+consteval void assert_valid() {
+  switch (validate_fields<T>()) {
+    case SchemaError::members: fields_must_list_every_member_in_order(); break;
+    case SchemaError::nullable: nullable_is_stated_exactly_for_nullable_members(); break;
+    case SchemaError::tags: tagged_fields_come_last_in_order_of_tags(); break;
+    case SchemaError::versions: a_field_or_its_nullability_is_in_no_version(); break;
+    case SchemaError::none: break;
   }
 }
 
-}  // namespace ottla::wire::lowering
+}  // namespace ottla::wire::schema_builder

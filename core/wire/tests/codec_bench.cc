@@ -30,7 +30,7 @@ double nanoseconds(auto&& call) {
 }
 
 template <WireMessage M>
-void measure(const char* what, const M& message, Version version, bool gaps_wanted = false) {
+void measure(const char* code, const M& message, Version version, bool gaps_wanted = false) {
   BytesBuffer bytes;
   OTTLA_ASSERT(encode(message, version, bytes).ok());
   Arena arena;
@@ -49,11 +49,11 @@ void measure(const char* what, const M& message, Version version, bool gaps_want
   size_t size = 0;
   const double sizing = nanoseconds([&] { size += encoded_size(message, version); });
   OTTLA_ASSERT(size == bytes.size() * kRounds * kCalls);
-  std::printf("%-58s %8zu bytes  decode %7.0f ns  encode %7.0f ns  size %7.0f ns\n", what, bytes.size(), decoding,
+  std::printf("%-58s %8zu bytes  decode %7.0f ns  encode %7.0f ns  size %7.0f ns\n", code, bytes.size(), decoding,
               encoding, sizing);
 }
 
-void measure_produce(const char* what, Arena& arena, size_t records_size) {
+void measure_produce(const char* code, Arena& arena, size_t records_size) {
   const std::vector<uint8_t> records(records_size, 0x5a);
   const auto partitions = arena.array<ProduceRequest::Partition>(10);
   for (size_t i = 0; i < partitions.size(); ++i) {
@@ -66,7 +66,7 @@ void measure_produce(const char* what, Arena& arena, size_t records_size) {
   ProduceRequest request;
   request.acks = -1;
   request.topic_data = topics;
-  measure(what, request, 9, true);
+  measure(code, request, 9, true);
 }
 
 void measure_fetch(Arena& arena) {

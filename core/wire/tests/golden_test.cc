@@ -89,7 +89,7 @@ TEST(Golden, a_message_that_is_truncated_or_too_long_is_refused) {
     longer.append(uint8_t{0});
     const auto result = decode(message, longer.view(), line.version, arena, decoded.get());
     ASSERT_FALSE(result.ok()) << line.where;
-    EXPECT_EQ(result.error().what, Error::What::left_over) << line.where;
+    EXPECT_EQ(result.error().code, Error::Code::trailing_bytes) << line.where;
     EXPECT_EQ(result.error().position, line.bytes.size()) << line.where;
   }
 }

@@ -128,7 +128,7 @@ TEST(Header, a_client_id_of_more_than_16_bits_cannot_be_written) {
   BytesBuffer out;
   const auto result = encode_request_header({.api_key = 3, .client_id = std::string_view(longer)}, out);
   ASSERT_FALSE(result.ok());
-  EXPECT_EQ(result.error().what, Error::What::string_too_long);
+  EXPECT_EQ(result.error().code, Error::Code::string_too_long);
   EXPECT_TRUE(out.empty());
 }
 
@@ -179,7 +179,7 @@ TEST(RequestHeader, a_header_with_too_many_tags_is_refused) {
   EXPECT_TRUE(decode_request_header(header(limits::kTagsSkippedMax), read).ok());
   const auto refused = decode_request_header(header(limits::kTagsSkippedMax + 1), read);
   ASSERT_FALSE(refused.ok());
-  EXPECT_EQ(refused.error().what, Error::What::tags);
+  EXPECT_EQ(refused.error().code, Error::Code::tags);
 }
 
 TEST(Frame, a_response_counts_the_bytes_of_its_gaps) {

@@ -19,7 +19,7 @@
 namespace ottla::wire {
 namespace {
 
-using What = Error::What;
+using Code = Error::Code;
 
 // Decodes hexadecimal text as M. The result is in `message`, and the memory it needed in `arena`.
 template <class M>
@@ -31,7 +31,7 @@ struct Attempt {
 
   Attempt(std::string_view hex, Version version)
       : bytes(hex_decode(hex).value()), result(decode(bytes.view(), version, arena, message)) {}
-  [[nodiscard]] What what() const { return result.error().what; }
+  [[nodiscard]] Code code() const { return result.error().code; }
   [[nodiscard]] std::string text() const { return result.ok() ? "ok" : result.error().text(); }
 };
 
@@ -42,7 +42,7 @@ TEST(Hostile, an_error_names_byte_struct_and_field) {
 }
 
 TEST(Hostile, null_is_refused_where_the_version_has_none) {
-  EXPECT_EQ(Attempt<MetadataRequest>("ffffffff", 0).what(), What::unexpected_null);
+  EXPECT_EQ(Attempt<MetadataRequest>("ffffffff", 0).code(), Code::unexpected_null);
   EXPECT_TRUE(Attempt<MetadataRequest>("ffffffff", 1).result.ok());
   EXPECT_TRUE(Attempt<MetadataRequest>("00 01 00 00 00", 9).result.ok());
   // A name in the compact form. It may be null only since version 10.
@@ -50,21 +50,21 @@ TEST(Hostile, null_is_refused_where_the_version_has_none) {
             "byte 1, Topic.name: null, which this version does not allow");
   EXPECT_TRUE(Attempt<MetadataRequest>("02 00000000000000000000000000000000 00 00 01 00 00 00", 10).result.ok());
   // An element of an array of strings, and an array that is never null.
-  EXPECT_EQ(Attempt<ApiVersionsResponse>("0000 00 00000000 00", 3).what(), What::unexpected_null);
+  EXPECT_EQ(Attempt<ApiVersionsResponse>("0000 00 00000000 00", 3).code(), Code::unexpected_null);
 }
 
 TEST(Hostile, lengths_below_minus_one_are_refused) {
-  EXPECT_EQ(Attempt<MetadataRequest>("fffffffe", 1).what(), What::length);
-  EXPECT_EQ(Attempt<MetadataRequest>("80000000", 1).what(), What::length);
-  EXPECT_EQ(Attempt<MetadataRequest>("00000001 8000", 1).what(), What::length);
+  EXPECT_EQ(Attempt<MetadataRequest>("fffffffe", 1).code(), Code::length);
+  EXPECT_EQ(Attempt<MetadataRequest>("80000000", 1).code(), Code::length);
+  EXPECT_EQ(Attempt<MetadataRequest>("00000001 8000", 1).code(), Code::length);
 }
 
 TEST(Hostile, a_varint_has_at_most_five_bytes_and_32_bits) {
-  EXPECT_EQ(Attempt<MetadataRequest>("8080808080 00", 9).what(), What::varint);
-  EXPECT_EQ(Attempt<MetadataRequest>("ffffffff1f 00000000", 9).what(), What::varint);
-  EXPECT_EQ(Attempt<MetadataRequest>("ffffffff", 9).what(), What::cut_off);
+  EXPECT_EQ(Attempt<MetadataRequest>("8080808080 00", 9).code(), Code::varint);
+  EXPECT_EQ(Attempt<MetadataRequest>("ffffffff1f 00000000", 9).code(), Code::varint);
+  EXPECT_EQ(Attempt<MetadataRequest>("ffffffff", 9).code(), Code::truncated);
   // The largest possible count: 2^32 - 2.
-  EXPECT_EQ(Attempt<MetadataRequest>("ffffffff0f 00000000", 9).what(), What::count);
+  EXPECT_EQ(Attempt<MetadataRequest>("ffffffff0f 00000000", 9).code(), Code::count);
   // A zero with superfluous bytes is still a zero, as in Kafka.
   EXPECT_TRUE(Attempt<MetadataRequest>("8100 01 00 00 00", 9).result.ok());
 }
@@ -72,7 +72,7 @@ TEST(Hostile, a_varint_has_at_most_five_bytes_and_32_bits) {
 TEST(Hostile, a_wrong_count_is_refused_before_memory_is_taken_for_it) {
   for (const char* hex : {"7fffffff", "00000010 0000 0000 0000"}) {
     const Attempt<MetadataRequest> attempt(hex, 1);
-    EXPECT_EQ(attempt.what(), What::count) << hex;
+    EXPECT_EQ(attempt.code(), Code::count) << hex;
     EXPECT_EQ(attempt.arena.capacity(), 0U) << hex;
   }
 }
@@ -96,7 +96,7 @@ TEST(Hostile, structs_much_larger_than_their_bytes_stay_within_the_budget) {
       EXPECT_EQ(response.responses.size(), size);
     } else {
       ASSERT_FALSE(result.ok());
-      EXPECT_EQ(result.error().what, What::memory);
+      EXPECT_EQ(result.error().code, Code::memory);
     }
   }
 }
@@ -111,7 +111,7 @@ TEST(Hostile, elements_of_all_arrays_are_counted_together) {
   EXPECT_TRUE(decode_front(message_of<FetchRequest>(), bytes->view(), 4, arena, &request, 6).ok());
   const auto refused = decode_front(message_of<FetchRequest>(), bytes->view(), 4, arena, &request, 5);
   ASSERT_FALSE(refused.ok());
-  EXPECT_EQ(refused.error().what, What::elements);
+  EXPECT_EQ(refused.error().code, Code::elements);
 }
 
 // --- tags ---------------------------------------------------------------------------------------------------------
@@ -155,17 +155,17 @@ TEST(Tags, a_known_tag_outside_its_versions_is_unknown) {
 }
 
 TEST(Tags, a_value_must_end_exactly_at_its_size) {
-  EXPECT_EQ(with_tags("01 01 09 0000000000000007 00").what(), What::tag_size);
-  EXPECT_EQ(with_tags("01 01 07 00000000000007").what(), What::cut_off);
+  EXPECT_EQ(with_tags("01 01 09 0000000000000007 00").code(), Code::tag_size);
+  EXPECT_EQ(with_tags("01 01 07 00000000000007").code(), Code::truncated);
   EXPECT_EQ(with_tags("01 03 02 0100").text(),
             "byte 11, ApiVersionsResponse.zkMigrationReady: the tagged value does not end where its size says");
 }
 
 TEST(Tags, wrong_counts_and_sizes_are_refused) {
-  EXPECT_EQ(with_tags("ffffffff0f").what(), What::count);
-  EXPECT_EQ(with_tags("02 01 00").what(), What::count);
-  EXPECT_EQ(with_tags("01 05 ffffffff0f").what(), What::cut_off);
-  EXPECT_EQ(with_tags("01 05 01").what(), What::cut_off);
+  EXPECT_EQ(with_tags("ffffffff0f").code(), Code::count);
+  EXPECT_EQ(with_tags("02 01 00").code(), Code::count);
+  EXPECT_EQ(with_tags("01 05 ffffffff0f").code(), Code::truncated);
+  EXPECT_EQ(with_tags("01 05 01").code(), Code::truncated);
 }
 
 // The known tags of each struct cost nothing. All others count over the whole message, before any of them is read.
@@ -184,7 +184,7 @@ TEST(Tags, the_unknown_tags_of_a_message_are_bounded) {
   EXPECT_TRUE(decode(many(limits::kTagsSkippedMax + known), 3, arena, response).ok());
   const auto refused = decode(many(limits::kTagsSkippedMax + known + 1), 3, arena, response);
   ASSERT_FALSE(refused.ok());
-  EXPECT_EQ(refused.error().what, What::tags);
+  EXPECT_EQ(refused.error().code, Code::tags);
 }
 
 TEST(Tags, unknown_tags_are_counted_in_all_structs_together) {
@@ -209,7 +209,7 @@ TEST(Tags, unknown_tags_are_counted_in_all_structs_together) {
   EXPECT_TRUE(decode(request(limits::kTagsSkippedMax / 10, 10), 12, arena, message).ok());
   const auto refused = decode(request(limits::kTagsSkippedMax / 10 + 1, 10), 12, arena, message);
   ASSERT_FALSE(refused.ok());
-  EXPECT_EQ(refused.error().what, What::tags);
+  EXPECT_EQ(refused.error().code, Code::tags);
 }
 
 TEST(Tags, are_written_in_order_and_only_if_set) {
@@ -251,25 +251,25 @@ TEST(NullableStruct, has_a_marker_of_one_byte) {
   EXPECT_EQ(there.message.cursor->topic_name, "a");
   EXPECT_EQ(there.message.cursor->partition_index, 5);
   for (const char* marker : {"00", "02", "fe", "7f"}) {
-    EXPECT_EQ(Attempt<DescribeTopicPartitionsRequest>(plain + marker + "0261 00000005 00 00", 0).what(), What::marker);
+    EXPECT_EQ(Attempt<DescribeTopicPartitionsRequest>(plain + marker + "0261 00000005 00 00", 0).code(), Code::marker);
   }
 }
 
 // --- writing ------------------------------------------------------------------------------------------------------
 
-TEST(Writing, null_that_the_version_does_not_allow_is_an_error_and_writes_nothing) {
+TEST(EncodeState, null_that_the_version_does_not_allow_is_an_error_and_writes_nothing) {
   MetadataRequest request;
   request.topics = null;
   BytesBuffer out;
   out.append(uint8_t{0x77});
   const auto result = encode(request, 0, out);
   ASSERT_FALSE(result.ok());
-  EXPECT_EQ(result.error().what, What::unexpected_null);
+  EXPECT_EQ(result.error().code, Code::unexpected_null);
   EXPECT_STREQ(result.error().field, "topics");
   EXPECT_EQ(hex_encode(out.view()), "77");
 }
 
-TEST(Writing, a_string_of_more_than_16_bits_is_an_error_only_in_old_versions) {
+TEST(EncodeState, a_string_of_more_than_16_bits_is_an_error_only_in_old_versions) {
   const std::string longest(limits::kStringSizeMax, 'x');
   const std::string longer = longest + "x";
   std::vector<MetadataRequest::Topic> topics(1);
@@ -281,11 +281,11 @@ TEST(Writing, a_string_of_more_than_16_bits_is_an_error_only_in_old_versions) {
   topics[0].name = std::string_view(longer);
   const auto result = encode(request, 8, out);
   ASSERT_FALSE(result.ok());
-  EXPECT_EQ(result.error().what, What::string_too_long);
+  EXPECT_EQ(result.error().code, Code::string_too_long);
   EXPECT_TRUE(encode(request, 9, out).ok());
 }
 
-TEST(Writing, large_records_become_gaps_that_the_sender_fills) {
+TEST(EncodeState, large_records_become_gaps_that_the_sender_fills) {
   const std::vector<uint8_t> small(limits::kSliceSizeMin - 1, 0xaa);
   const std::vector<uint8_t> large(limits::kSliceSizeMin, 0xbb);
   std::vector<ProduceRequest::Partition> partitions(4);
@@ -319,7 +319,7 @@ TEST(Writing, large_records_become_gaps_that_the_sender_fills) {
   EXPECT_EQ(joined.view(), plain.view());
 }
 
-TEST(Writing, fields_that_the_version_does_not_have_are_dropped) {
+TEST(EncodeState, fields_that_the_version_does_not_have_are_dropped) {
   ApiVersionsRequest request;
   request.client_software_name = "otter";
   BytesBuffer out;
@@ -329,7 +329,7 @@ TEST(Writing, fields_that_the_version_does_not_have_are_dropped) {
 
 // Two thousand references to the same megabyte. A request of some kilobytes can ask for them, and nobody could send the
 // response.
-TEST(Writing, a_message_that_is_too_large_is_an_error_before_it_is_made) {
+TEST(EncodeState, a_message_that_is_too_large_is_an_error_before_it_is_made) {
   const std::string megabyte(1 << 20, 'x');
   std::vector<ProduceRequest::Partition> partitions(2000);
   for (ProduceRequest::Partition& partition : partitions) partition.records = BytesView::of(megabyte);
@@ -341,7 +341,7 @@ TEST(Writing, a_message_that_is_too_large_is_an_error_before_it_is_made) {
   out.append(uint8_t{0x77});
   const auto result = encode(request, 9, out);
   ASSERT_FALSE(result.ok());
-  EXPECT_EQ(result.error().what, What::frame_size);
+  EXPECT_EQ(result.error().code, Code::frame_size);
   EXPECT_EQ(hex_encode(out.view()), "77");
   EXPECT_LE(out.capacity(), 4 * limits::kMessageSizeMax);
 
@@ -354,7 +354,7 @@ TEST(Writing, a_message_that_is_too_large_is_an_error_before_it_is_made) {
   response.responses = huge_topics;
   out.clear();
   std::vector<Gap> gaps;
-  EXPECT_EQ(encode_response(response, 12, 1, out, &gaps).error().what, What::frame_size);
+  EXPECT_EQ(encode_response(response, 12, 1, out, &gaps).error().code, Code::frame_size);
   EXPECT_TRUE(out.empty() && gaps.empty());
 }
 

@@ -85,9 +85,9 @@ TEST(InternalRecords, finds_each_record_by_name_and_by_its_bytes) {
 // A message that is in no list would be dead code, and nobody would read its golden lines.
 TEST(Registry, every_declared_message_is_in_one_of_the_two_lists) {
   size_t declared = 0;
-  for (const char* folder : {"messages", "records"}) {
+  for (const char* directory : {"messages", "records"}) {
     for (const auto& entry :
-         std::filesystem::directory_iterator(std::string(OTTLA_SOURCE_DIR "/core/wire/") + folder)) {
+         std::filesystem::directory_iterator(std::string(OTTLA_SOURCE_DIR "/core/wire/") + directory)) {
       if (entry.path().extension() != ".cc") continue;
       std::ifstream in(entry.path());
       constexpr std::string_view kDeclaration = "OTTLA_WIRE_MESSAGE(";

@@ -135,20 +135,20 @@ TEST(RecordPrefix, any_record_in_any_version_is_found_by_its_prefix) {
 }
 
 TEST(RecordPrefix, an_unknown_kind_is_refused) {
-  const auto what = [](RecordFamily family, std::string_view hex) {
+  const auto code = [](RecordFamily family, std::string_view hex) {
     const auto opened = open_record(family, hex_decode(hex).value());
     return opened.ok() ? std::string("ok") : opened.error().text();
   };
-  EXPECT_EQ(what(RecordFamily::group_key, "7fff"),
+  EXPECT_EQ(code(RecordFamily::group_key, "7fff"),
             "byte 0, record prefix.type: an unknown record, or not the one expected");
-  EXPECT_EQ(what(RecordFamily::group_key, "ffff"),
+  EXPECT_EQ(code(RecordFamily::group_key, "ffff"),
             "byte 0, record prefix.type: an unknown record, or not the one expected");
-  EXPECT_EQ(what(RecordFamily::metadata, "000302"),
+  EXPECT_EQ(code(RecordFamily::metadata, "000302"),
             "byte 0, record prefix.frameVersion: a record frame of an unknown kind");
-  EXPECT_EQ(what(RecordFamily::metadata, "01c80100"),
+  EXPECT_EQ(code(RecordFamily::metadata, "01c80100"),
             "byte 1, record prefix.type: an unknown record, or not the one expected");
-  EXPECT_EQ(what(RecordFamily::metadata, "010303"), "byte 2, record prefix.version: an unknown version");
-  EXPECT_EQ(what(RecordFamily::metadata, "010302"), "ok");
+  EXPECT_EQ(code(RecordFamily::metadata, "010303"), "byte 2, record prefix.version: an unknown version");
+  EXPECT_EQ(code(RecordFamily::metadata, "010302"), "ok");
   const Message& value = *find_record("OffsetCommitValue");
   EXPECT_FALSE(open_record(value, hex_decode("0005")->view()).ok());
   EXPECT_FALSE(open_record(value, hex_decode("ffff")->view()).ok());
