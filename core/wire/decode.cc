@@ -14,9 +14,9 @@ Cursor read_struct(DecodeState& r, Cursor at, const Schema& schema, void* out);
 
 // The fewest bytes of one value of this kind.
 template <bool flexible>
-size_t smallest(const Field& field) {
+size_t min_wire_size(const Field& field) {
   switch (field.kind) {
-    case Kind::structure: return field.nested->smallest;
+    case Kind::structure: return field.nested->min_wire_size;
     case Kind::string: return flexible ? 1 : 2;
     case Kind::bytes:
     case Kind::records: return flexible ? 1 : 4;
@@ -70,7 +70,7 @@ Cursor read_array(DecodeState& r, Cursor at, const Field& field, void* to) {
   }
   // A wrong count is refused before any memory is taken for it.
   const uint64_t count = length.value;
-  if (count * smallest<flexible>(field) > left(r, length.at)) return fail(r, at, Code::count);
+  if (count * min_wire_size<flexible>(field) > left(r, length.at)) return fail(r, at, Code::count);
   if (count > r.elements_left) return fail(r, at, Code::elements);
   r.elements_left -= count;
   if (count == 0) {

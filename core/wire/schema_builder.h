@@ -104,7 +104,7 @@ consteval std::array<Field, sizeof...(members)> build_fields([[maybe_unused]] Fi
 // The fewest bytes that one value takes on the wire.
 constexpr size_t min_wire_size_of(const Field& field) {
   if (field.is_view() || field.is_pointer()) return 1;
-  return field.kind == Kind::structure ? field.nested->smallest : value_size(field.kind, nullptr);
+  return field.kind == Kind::structure ? field.nested->min_wire_size : value_size(field.kind, nullptr);
 }
 
 template <size_t count>
@@ -114,16 +114,16 @@ constexpr size_t min_wire_size_of(const std::array<Field, count>& fields) {
     if (field.versions.last != kVersionLast) last = std::max(last, static_cast<Version>(field.versions.last + 1));
     last = std::max(last, field.versions.first);
   }
-  size_t smallest = SIZE_MAX;
+  size_t min_wire_size = SIZE_MAX;
   for (Version version = 0; version <= last; ++version) {
     size_t sum = 0;
     for (const Field& field : fields) {
       if (field.versions.contains(version) && !field.tagged()) sum += min_wire_size_of(field);
     }
     // The sum is zero if the version does not have the struct, or if its elements are only tags.
-    smallest = std::min(smallest, std::max<size_t>(sum, 1));
+    min_wire_size = std::min(min_wire_size, std::max<size_t>(sum, 1));
   }
-  return smallest;
+  return min_wire_size;
 }
 
 template <class T>
@@ -140,7 +140,7 @@ struct Table {
       .field_count = static_cast<uint16_t>(kFields.size()),
       .tags_begin = static_cast<uint16_t>(
           std::count_if(kFields.begin(), kFields.end(), [](const Field& field) { return !field.tagged(); })),
-      .smallest = static_cast<uint16_t>(min_wire_size_of(kFields)),
+      .min_wire_size = static_cast<uint16_t>(min_wire_size_of(kFields)),
       .alignment = alignof(T),
   };
   static_assert(kValidated);

@@ -128,7 +128,7 @@ void expect_sound(const Message& message, const Schema& schema) {
     }
     if (field.kind == Kind::structure) expect_sound(message, *field.nested);
   }
-  EXPECT_GE(schema.smallest, 1U);
+  EXPECT_GE(schema.min_wire_size, 1U);
   EXPECT_LE(schema.alignment, alignof(uint64_t));
 }
 

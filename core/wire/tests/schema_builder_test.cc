@@ -123,9 +123,9 @@ TEST(Lowering, tagged_fields_stand_apart_and_structs_know_their_smallest_size) {
   const Schema& good = schema_builder::Table<Good>::kSchema;
   EXPECT_EQ(good.plain().size(), 2U);
   EXPECT_EQ(good.tagged().size(), 1U);
-  EXPECT_EQ(good.smallest, 1U);  // from version 4 on it has only a name
-  EXPECT_EQ(schema_builder::Table<FetchRequest::Partition>::kSchema.smallest, 16U);
-  EXPECT_EQ(schema_builder::Table<Empty0>::kSchema.smallest, 1U);
+  EXPECT_EQ(good.min_wire_size, 1U);  // from version 4 on it has only a name
+  EXPECT_EQ(schema_builder::Table<FetchRequest::Partition>::kSchema.min_wire_size, 16U);
+  EXPECT_EQ(schema_builder::Table<Empty0>::kSchema.min_wire_size, 1U);
 }
 
 TEST(Lowering, defaults_are_the_initializers_of_the_members) {
