@@ -15,7 +15,7 @@ void Arena::add_block(size_t at_least) {
   end_ = at_ + size;
 }
 
-void Arena::drop(Block* block) {
+void Arena::free_blocks(Block* block) {
   while (block != nullptr) {
     Block* next = block->next;
     ::operator delete(block);
@@ -26,10 +26,10 @@ void Arena::drop(Block* block) {
 void Arena::reset() {
   if (blocks_ == nullptr) return;
   // The newest block is larger than all earlier ones together. So next time, the same message fits it alone.
-  drop(blocks_->next);
+  free_blocks(blocks_->next);
   blocks_->next = nullptr;
   if (blocks_->size > limits::kArenaRetainedMax) {
-    drop(blocks_);
+    free_blocks(blocks_);
     blocks_ = nullptr;
     at_ = end_ = nullptr;
     return;

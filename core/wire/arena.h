@@ -25,10 +25,10 @@ class Arena {
   Arena() = default;
   Arena(const Arena&) = delete;
   Arena& operator=(const Arena&) = delete;
-  ~Arena() { drop(blocks_); }
+  ~Arena() { free_blocks(blocks_); }
 
   // Returns `size` bytes, aligned for any member and not initialised.
-  void* take(size_t size) {
+  void* allocate(size_t size) {
     const size_t rounded =
         (size + kAlignment - 1) & ~(kAlignment - 1);  // fits where `size` does, as blocks are aligned
     if (size > static_cast<size_t>(end_ - at_)) [[unlikely]]
@@ -41,7 +41,7 @@ class Arena {
   template <class T>
   std::span<T> array(size_t count) {
     static_assert(std::is_trivially_copyable_v<T> && alignof(T) <= kAlignment);
-    T* first = static_cast<T*>(take(count * sizeof(T)));
+    T* first = static_cast<T*>(allocate(count * sizeof(T)));
     std::uninitialized_value_construct_n(first, count);
     return {first, count};
   }
@@ -53,7 +53,7 @@ class Arena {
     return made;
   }
   String copy(std::string_view text) {
-    char* to = static_cast<char*>(take(text.size()));
+    char* to = static_cast<char*>(allocate(text.size()));
     std::copy(text.begin(), text.end(), to);
     return std::string_view(to, text.size());
   }
@@ -72,7 +72,7 @@ class Arena {
   static_assert(sizeof(Block) % kAlignment == 0);
 
   void add_block(size_t at_least);
-  static void drop(Block* block);
+  static void free_blocks(Block* block);
 
   std::byte* at_ = nullptr;
   std::byte* end_ = nullptr;

@@ -77,7 +77,7 @@ Cursor read_array(DecodeState& r, Cursor at, const Field& field, void* to) {
     set_value(to, View());
     return length.at;
   }
-  auto* elements = static_cast<std::byte*>(take(r, count * element_size(field)));
+  auto* elements = static_cast<std::byte*>(allocate(r, count * element_size(field)));
   if (elements == nullptr) return fail(r, at, Code::memory);
   at = read_elements<flexible>(r, length.at, field, length.value, elements);
   if (at != nullptr) set_value(to, View(elements, length.value));
@@ -96,7 +96,7 @@ Cursor read_nullable_struct(DecodeState& r, Cursor at, const Field& field, void*
       return at;
     }
   }
-  void* structure = take(r, field.nested->size);
+  void* structure = allocate(r, field.nested->size);
   if (structure == nullptr) return fail(r, at, Code::memory);
   field.nested->set_defaults(structure);
   at = read_struct<flexible>(r, at, *field.nested, structure);

@@ -98,10 +98,10 @@ void copy_numbers(Cursor from, uint32_t count, void* to) {
   for (uint32_t i = 0; i < count; ++i) numbers[i] = load_be<T>(from + sizeof(T) * i);
 }
 
-inline void* take(DecodeState& r, size_t size) {
+inline void* allocate(DecodeState& r, size_t size) {
   if (size > r.budget) return nullptr;
   r.budget -= size;
-  return r.arena.take(size);
+  return r.arena.allocate(size);
 }
 
 }  // namespace ottla::wire::decoding
