@@ -37,7 +37,7 @@ std::optional<ClientTarget> read_target(std::string_view to) {
 // The response as JSON; nothing if its bytes are malformed.
 std::optional<std::string> text_of(const wire::Message& message, const ClientResponse& received) {
   wire::Arena arena;
-  void* response = arena.take(message.schema->size);
+  void* response = arena.allocate(message.schema->size);
   message.schema->set_defaults(response);
   if (!wire::decode(message, received.body, received.version, arena, response).ok()) return std::nullopt;
   std::string text;
@@ -68,7 +68,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
     // Reports fields that no version has before anything is sent.
     wire::Arena arena;
     const wire::Message& message = row->request();
-    read_json(*json, message, message.versions.last, arena, arena.take(message.schema->size));
+    read_json(*json, message, message.versions.last, arena, arena.allocate(message.schema->size));
   } catch (const BadJson& error) {
     return refuse(std::string(api) + ": " + error.what());
   }
@@ -77,7 +77,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
 
   const auto why = std::make_shared<std::string>();
   const auto build = [json, why, row](wire::Version version, wire::Arena& arena) -> const void* {
-    void* request = arena.take(row->request().schema->size);
+    void* request = arena.allocate(row->request().schema->size);
     try {
       read_json(*json, row->request(), version, arena, request);
     } catch (const BadJson& error) {

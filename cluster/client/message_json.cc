@@ -68,7 +68,7 @@ void read_double(const json& value, const JsonPath& at, void* to) {
 }
 
 View copy_bytes(BytesView bytes, Arena& arena) {
-  void* to = arena.take(bytes.size());
+  void* to = arena.allocate(bytes.size());
   if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
   return {to, bytes.size()};
 }
@@ -130,7 +130,7 @@ void read_array(const json& value, const Field& field, Version version, const Js
                 void* member) {
   if (!value.is_array()) refuse_type(at, "an array", value);
   const size_t size = wire::element_size(field);
-  auto* elements = static_cast<std::byte*>(arena.take(size * value.size()));
+  auto* elements = static_cast<std::byte*>(arena.allocate(size * value.size()));
   for (size_t i = 0; i < value.size(); ++i) {
     const JsonPath element{&at, nullptr, i};
     read_one(value[i], field, version, element, arena, elements + size * i);
@@ -145,7 +145,7 @@ void read_member(const json& value, const Field& field, Version version, const J
   } else if (field.array) {
     read_array(value, field, version, at, arena, member);
   } else if (field.is_pointer()) {
-    void* structure = arena.take(field.nested->size);
+    void* structure = arena.allocate(field.nested->size);
     read_struct(value, *field.nested, version, at, arena, structure);
     wire::set_value<const void*>(member, structure);
   } else {

@@ -66,7 +66,7 @@ void add_opaque(std::string& out, BytesView bytes) {
   const auto open = wire::open_record(wire::RecordFamily::metadata, bytes);
   OTTLA_ASSERT(open.ok());  // it could be read when it was added
   wire::Arena arena;
-  void* structure = arena.take(open->message->schema->size);
+  void* structure = arena.allocate(open->message->schema->size);
   open->message->schema->set_defaults(structure);
   const auto read = wire::decode(*open->message, open->body, open->version, arena, structure);
   OTTLA_ASSERT(read.ok());

@@ -21,7 +21,7 @@ void write_one(const Field& field, const void* value, Version version, JsonWrite
     case Kind::bytes: json.base64(value_at<Bytes>(value).view()); return;
     case Kind::records: {
       const auto records = value_at<Records>(value);
-      records.is_elsewhere() ? json.number(records.size()) : json.base64(records.view());
+      records.is_external() ? json.number(records.size()) : json.base64(records.view());
       return;
     }
     case Kind::structure: write_struct(*field.nested, value, version, json); return;

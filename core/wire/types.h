@@ -77,9 +77,9 @@ struct Records : View {
     return records;
   }
 
-  [[nodiscard]] bool is_elsewhere() const { return data == nullptr && count > 0; }
+  [[nodiscard]] bool is_external() const { return data == nullptr && count > 0; }
   [[nodiscard]] BytesView view() const {
-    OTTLA_ASSERT(!is_elsewhere());
+    OTTLA_ASSERT(!is_external());
     return {static_cast<const uint8_t*>(data), count};
   }
   [[nodiscard]] constexpr size_t size() const { return count; }

@@ -127,7 +127,7 @@ const Message& message_of(const ApiRow& row, const WireOptions& options) {
 
 // The struct of any message: zeroed memory, which the message's table describes.
 void* make_struct(const Message& message, Arena& arena) {
-  void* structure = arena.take(message.schema->size);
+  void* structure = arena.allocate(message.schema->size);
   message.schema->set_defaults(structure);
   return structure;
 }

@@ -157,7 +157,7 @@ ProduceOperation::ProduceOperation(Services& services, RequestContextPtr context
   for (const auto& topic : request.topic_data) count += topic.partition_data.size();
   wire::Arena& arena = context_->arena();
   topics_ = arena.array<wire::ProduceResponse::Topic>(request.topic_data.size());
-  parts_ = std::span(static_cast<PartitionStatus*>(arena.take(count * sizeof(PartitionStatus))), count);
+  parts_ = std::span(static_cast<PartitionStatus*>(arena.allocate(count * sizeof(PartitionStatus))), count);
   size_t at = 0;
   for (uint32_t i = 0; i < topics_.size(); ++i) {
     const auto& topic = request.topic_data[i];

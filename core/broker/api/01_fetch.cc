@@ -141,7 +141,7 @@ std::span<FetchPartition> FetchOperation::read_items() {
   size_t count = 0;
   for (const auto& topic : request_->topics) count += topic.partitions.size();
   const std::span<FetchPartition> items(
-      static_cast<FetchPartition*>(context_->arena().take(count * sizeof(FetchPartition))), count);
+      static_cast<FetchPartition*>(context_->arena().allocate(count * sizeof(FetchPartition))), count);
   size_t at = 0;
   for (const auto& topic : request_->topics) {
     for (const auto& partition : topic.partitions) {
@@ -249,7 +249,7 @@ bool FetchOperation::attempt(WaitPolicy wait_policy) {
   // Taken once for all attempts: the arena gives nothing back.
   if (parts_.empty()) {
     const size_t count = fetch_session != nullptr ? fetch_session->size() : items_.size();
-    parts_ = std::span(static_cast<PartitionResult*>(context_->arena().take(count * sizeof(PartitionResult))), count);
+    parts_ = std::span(static_cast<PartitionResult*>(context_->arena().allocate(count * sizeof(PartitionResult))), count);
   }
   if (fetch_session != nullptr) {
     fetch_session->keep_dirty([&](FetchPartition& item) {
@@ -298,7 +298,7 @@ bool FetchOperation::add(FetchPartition& item, FetchLimits& limits, bool always)
   PartitionResult& part = parts_[part_count_++];
   part = {.item = &item, .response = read.response, .size = read.records.size};
   if (part.size == 0) return true;
-  part.response.records = wire::Records::elsewhere(static_cast<size_t>(part.size));
+  part.response.records = wire::Records::external(static_cast<size_t>(part.size));
   services_->fetch_scratch->slices.push_back(std::move(read.records));
   return true;
 }
@@ -461,7 +461,7 @@ void FetchOperation::copy_small_slices(std::span<PartitionResult> parts) {
     FileSlice& slice = *next++;
     const auto size = static_cast<size_t>(part.size);
     if (size >= limits::kSliceSizeMin) continue;
-    const std::span<uint8_t> bytes(static_cast<uint8_t*>(context_->arena().take(size)), size);
+    const std::span<uint8_t> bytes(static_cast<uint8_t*>(context_->arena().allocate(size)), size);
     const auto read = slice.file->read_cached(slice.position, bytes);
     if (!read.ok() || *read != size) continue;
     part.response.records = wire::Records(BytesView(bytes.data(), size));

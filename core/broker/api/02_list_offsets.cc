@@ -234,8 +234,8 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   wire::Arena& arena = context->arena();
   size_t count = 0;
   for (const Request::Topic& topic : request.topics) count += topic.partitions.size();
-  const std::span<Search> searches(static_cast<Search*>(arena.take(count * sizeof(Search))), count);
-  const std::span<LogNumber> waits(static_cast<LogNumber*>(arena.take(count * sizeof(LogNumber))), count);
+  const std::span<Search> searches(static_cast<Search*>(arena.allocate(count * sizeof(Search))), count);
+  const std::span<LogNumber> waits(static_cast<LogNumber*>(arena.allocate(count * sizeof(LogNumber))), count);
   size_t search_count = 0;
   size_t wait_count = 0;
   OffsetLookup lookup(request, *context);

@@ -70,7 +70,7 @@ bool is_controller_api(int16_t key) {
 
 const void* decode_body(RequestContext& context) {
   const wire::Message& message = context.api().request();
-  void* body = context.arena().take(message.schema->size);
+  void* body = context.arena().allocate(message.schema->size);
   message.schema->set_defaults(body);
   const auto size = wire::decode_front(message, context.body(), context.version(), context.arena(), body,
                                        limits::kRequestElementsMax);

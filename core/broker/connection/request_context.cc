@@ -120,7 +120,7 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
   }
   size_t used = 0;
   for (const wire::Gap& gap : left_out_) {
-    if (gap.records.is_elsewhere()) {
+    if (gap.records.is_external()) {
       const FileSlice& slice = response.slices[used++];
       OTTLA_ASSERT(gap.records.size() == static_cast<size_t>(slice.size), gap.records.size(), slice.size);
       gaps.push_back({.position = gap.position, .bytes = {}, .slice = slice});

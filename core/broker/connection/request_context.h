@@ -80,7 +80,7 @@ class RequestContext {
   [[nodiscard]] wire::Version response_version() const { return response_version_; }
   void set_response_version(wire::Version version) { response_version_ = version; }
 
-  // Encodes the response into the connection's output. Each of its wire::Records::elsewhere() is filled from `slices`,
+  // Encodes the response into the connection's output. Each of its wire::Records::external() is filled from `slices`,
   // in their order.
   template <wire::WireMessage M>
   void respond(const M& response, std::span<const FileSlice> slices = {}) {

@@ -229,7 +229,7 @@ const void* BrokerHost::receive_response(ConnectionId id, const wire::Message& m
     if (!body.ok()) give_up("a response header that cannot be read");
     if (correlation != expected) continue;
     if (header.api_key != message.key) give_up("a response to something else");
-    void* structure = kept.arena.take(message.schema->size);
+    void* structure = kept.arena.allocate(message.schema->size);
     message.schema->set_defaults(structure);
     const auto decoded = wire::decode(message, *body, header.api_version, kept.arena, structure);
     if (!decoded.ok()) give_up("a response that cannot be read: " + decoded.error().text());

@@ -30,7 +30,7 @@ std::string frame_of(int16_t key, wire::Version version, BytesView body) {
 std::string random_frame(const wire::ApiRow& api, wire::Version version, Prng& prng) {
   wire::Arena arena;
   const wire::Message& message = api.request();
-  void* request = arena.take(message.schema->size);
+  void* request = arena.allocate(message.schema->size);
   message.schema->set_defaults(request);
   wire::random_message(message, version, prng, arena, request);
   BytesBuffer body;

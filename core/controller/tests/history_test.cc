@@ -106,7 +106,7 @@ class RequestGenerator {
     const wire::Message& message = api.request();
     const auto at = static_cast<wire::Version>(prng_.between(message.versions.first, message.versions.last));
     wire::Arena arena;
-    void* structure = arena.take(message.schema->size);
+    void* structure = arena.allocate(message.schema->size);
     message.schema->set_defaults(structure);
     wire::random_message(message, at, prng_, arena, structure);
     BytesBuffer out;

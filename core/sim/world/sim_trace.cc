@@ -54,7 +54,7 @@ void SimTrace::record_response(const std::string& client, BrokerId node, const C
   std::string what = api->name + std::string(" ");
   wire::Arena arena;
   const wire::Message& message = api->response();
-  void* structure = arena.take(message.schema->size);
+  void* structure = arena.allocate(message.schema->size);
   message.schema->set_defaults(structure);
   if (response.error != ErrorCode::none) {
     what += error_name(response.error);

@@ -291,7 +291,7 @@ TEST(EncodeState, large_records_become_gaps_that_the_sender_fills) {
   std::vector<ProduceRequest::Partition> partitions(4);
   partitions[0].records = BytesView(small);
   partitions[1].records = BytesView(large);
-  partitions[2].records = Records::elsewhere(7);  // for example in a file
+  partitions[2].records = Records::external(7);  // for example in a file
   partitions[3].records = null;
   std::vector<ProduceRequest::Topic> topics(1);
   topics[0].partition_data = partitions;
@@ -303,7 +303,7 @@ TEST(EncodeState, large_records_become_gaps_that_the_sender_fills) {
   ASSERT_TRUE(encode(request, 9, out, &gaps).ok());
   ASSERT_EQ(gaps.size(), 2U);
   EXPECT_EQ(gaps[0].records.data, large.data());
-  EXPECT_TRUE(gaps[1].records.is_elsewhere());
+  EXPECT_TRUE(gaps[1].records.is_external());
   EXPECT_EQ(encoded_size(request, 9), out.size() + large.size() + 7);
 
   // With the gaps filled, the output must equal that of plain encoding.
@@ -347,7 +347,7 @@ TEST(EncodeState, a_message_that_is_too_large_is_an_error_before_it_is_made) {
 
   // Records in a file count as soon as their size is known, because the prefix of 32 bits has to hold the sum.
   std::vector<FetchResponse::Partition> huge_partitions(3);
-  for (FetchResponse::Partition& huge : huge_partitions) huge.records = Records::elsewhere(1 << 30);
+  for (FetchResponse::Partition& huge : huge_partitions) huge.records = Records::external(1 << 30);
   std::vector<FetchResponse::Topic> huge_topics(1);
   huge_topics[0].partitions = huge_partitions;
   FetchResponse response;

@@ -25,7 +25,7 @@ class Inventor {
   void fill_member(const Field& field, void* member) {
     const bool to_null = field.null_versions.contains(version_) && prng_.chance(1, 4);
     if (field.is_pointer()) {
-      void* pointee = to_null ? nullptr : arena_.take(field.nested->size);
+      void* pointee = to_null ? nullptr : arena_.allocate(field.nested->size);
       if (pointee != nullptr) fill(*field.nested, pointee);
       set_value<const void*>(member, pointee);
     } else if (to_null) {
@@ -33,7 +33,7 @@ class Inventor {
     } else if (field.array) {
       const auto count = static_cast<uint32_t>(prng_.below(shape_.elements_max + 1));
       const size_t size = element_size(field);
-      auto* elements = static_cast<std::byte*>(arena_.take(size * count));
+      auto* elements = static_cast<std::byte*>(arena_.allocate(size * count));
       for (uint32_t i = 0; i < count; ++i) fill_one(field, elements + size * i);
       set_value(member, View(elements, count));
     } else {
@@ -81,7 +81,7 @@ class Inventor {
     static constexpr std::string_view kPieces[] = {"a",    "-",      "\"",     "\\",        "\n",
                                                    "\x01", "\u00e9", "\u65e5", "\U0001F980"};
     const size_t wanted = size();
-    char* to = static_cast<char*>(arena_.take(wanted + 4));
+    char* to = static_cast<char*>(arena_.allocate(wanted + 4));
     size_t at = 0;
     while (at < wanted) {
       const std::string_view piece = kPieces[prng_.below(std::size(kPieces))];
@@ -93,7 +93,7 @@ class Inventor {
 
   View raw() {
     const size_t wanted = size();
-    auto* to = static_cast<uint8_t*>(arena_.take(wanted));
+    auto* to = static_cast<uint8_t*>(arena_.allocate(wanted));
     prng_.fill({to, wanted});
     return {to, wanted};
   }

@@ -57,14 +57,14 @@ TEST(VocabularyDeathTest, asserts_on_the_value_of_null_and_on_an_index_past_the_
   EXPECT_DEATH((void)*Nullable<String>(), "is_null");
   const std::vector<int32_t> one{1};
   EXPECT_DEATH((void)Array<int32_t>(one)[1], "at=1 count=1");
-  EXPECT_DEATH((void)Records::elsewhere(5).view(), "is_elsewhere");
+  EXPECT_DEATH((void)Records::external(5).view(), "is_external");
 }
 
 TEST(Arena, memory_is_aligned_and_does_not_move) {
   Arena arena;
   std::vector<std::span<uint64_t>> taken;
   for (size_t i = 1; i < 200; ++i) {
-    (void)arena.take(i % 7);
+    (void)arena.allocate(i % 7);
     taken.push_back(arena.array<uint64_t>(i));
     EXPECT_EQ(reinterpret_cast<uintptr_t>(taken.back().data()) % Arena::kAlignment, 0U);
     std::fill(taken.back().begin(), taken.back().end(), i);
@@ -87,14 +87,14 @@ TEST(Arena, elements_have_their_defaults) {
 TEST(Arena, keeps_one_block_for_the_next_message_unless_it_is_large) {
   Arena arena;
   EXPECT_EQ(arena.capacity(), 0U);
-  for (int i = 0; i < 20; ++i) (void)arena.take(1000);
+  for (int i = 0; i < 20; ++i) (void)arena.allocate(1000);
   arena.reset();
   const size_t kept = arena.capacity();
   EXPECT_GT(kept, 10'000U);
-  (void)arena.take(kept);
+  (void)arena.allocate(kept);
   EXPECT_EQ(arena.capacity(), kept);
   arena.reset();
-  (void)arena.take(limits::kArenaRetainedMax + 1);
+  (void)arena.allocate(limits::kArenaRetainedMax + 1);
   arena.reset();
   EXPECT_EQ(arena.capacity(), 0U);
 }

@@ -22,7 +22,7 @@ void prepare(Handlers& broker) {
 void send_random_request(Handlers& broker, const wire::ApiRow& api, wire::Version version, Prng& prng) {
   wire::Arena arena;
   const wire::Message& message = api.request();
-  void* request = arena.take(message.schema->size);
+  void* request = arena.allocate(message.schema->size);
   message.schema->set_defaults(request);
   wire::random_message(message, version, prng, arena, request);
   BytesBuffer body;
@@ -69,7 +69,7 @@ TEST(EveryVersion, closes_the_connection_on_a_request_cut_at_any_byte) {
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       wire::Arena arena;
       const wire::Message& message = api.request();
-      void* request = arena.take(message.schema->size);
+      void* request = arena.allocate(message.schema->size);
       message.schema->set_defaults(request);
       wire::random_message(message, version, prng, arena, request);
       BytesBuffer body;

@@ -146,7 +146,7 @@ void Handlers::send(int16_t key, wire::Version version, BytesView body) {
 bool Handlers::response_is_readable() {
   if (!has_response()) return false;
   const wire::Message& message = api_->response();
-  void* response = arena_.take(message.schema->size);
+  void* response = arena_.allocate(message.schema->size);
   message.schema->set_defaults(response);
   return wire::decode(message, response_->view(), response_version_, arena_, response).ok();
 }

@@ -69,7 +69,7 @@ class Runner {
     if (api == nullptr || !api->versions().contains(version))
       return fail("there is no request " + std::string(name) + " in version " + std::string(version_text));
     wire::Arena arena;
-    void* request = arena.take(api->request().schema->size);
+    void* request = arena.allocate(api->request().schema->size);
     const std::string error = scenario_parse(api->request(), rest, masks_, arena, request);
     if (!error.empty()) return fail(std::string(name) + ": " + error);
     wire::RequestHeader header{.api_key = api->key, .api_version = version, .correlation_id = next_correlation_id_++};
@@ -100,7 +100,7 @@ class Runner {
     int32_t correlation_id = 0;
     const auto body = wire::decode_response_header(sent.api->key, sent.version, BytesView::of(*frame), correlation_id);
     wire::Arena arena;
-    void* response = arena.take(sent.api->response().schema->size);
+    void* response = arena.allocate(sent.api->response().schema->size);
     if (!body.ok() || !wire::decode(sent.api->response(), body.value(), sent.version, arena, response).ok()) {
       fail("the response to " + std::string(sent.api->name) + " cannot be read");
       return {};

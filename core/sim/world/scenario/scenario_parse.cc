@@ -42,7 +42,7 @@ class Parser {
     if (field.kind == Kind::records) return records(at);
     if (!field.array) {
       if (!field.is_pointer()) return value(field, at);
-      void* structure = arena_.take(field.nested->size);
+      void* structure = arena_.allocate(field.nested->size);
       wire::set_value(at, static_cast<const void*>(structure));
       return value(field, structure);
     }
@@ -55,7 +55,7 @@ class Parser {
       elements.resize(++count * size);
       value(field, elements.data() + (count - 1) * size);
     }
-    void* kept = arena_.take(elements.size());
+    void* kept = arena_.allocate(elements.size());
     if (!elements.empty()) std::memcpy(kept, elements.data(), elements.size());
     wire::set_value(at, wire::View(kept, count));
   }
