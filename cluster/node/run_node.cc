@@ -166,8 +166,8 @@ class NodeRunner {
                                 : std::to_string(node_count_) + " nodes listen";
     std::string text = "ottla " OTTLA_VERSION ": " + who + " at " + joined(listeners);
     if (!metrics.empty()) text += ", metrics at " + joined(metrics);
-    if (secure_.files && secure_.files->folder().has(secure_file::kAdminConfig)) {
-      text += ", the admin's credentials in " + secure_.files->folder().path(secure_file::kAdminConfig);
+    if (secure_.files && secure_.files->secrets().has(secure_file::kAdminConfig)) {
+      text += ", the admin's credentials in " + secure_.files->secrets().path(secure_file::kAdminConfig);
     }
     text += ", data in " + directories_text(loaded_.values) + ", ready after " +
             std::to_string((monotonic_now() - begun_).ms()) + " ms";

@@ -86,9 +86,9 @@ void add_config_option(CLI::App& command, std::string& file) {
 }
 
 std::string client_file(const std::string& config, const std::string& bootstrap) {
-  const SecretsDirectory folder(kDefaultData);
-  const bool is_admin = config.empty() && bootstrap == kDefaultBootstrap && folder.has(secure_file::kAdminConfig);
-  return is_admin ? folder.path(secure_file::kAdminConfig) : config;
+  const SecretsDirectory secrets(kDefaultData);
+  const bool is_admin = config.empty() && bootstrap == kDefaultBootstrap && secrets.has(secure_file::kAdminConfig);
+  return is_admin ? secrets.path(secure_file::kAdminConfig) : config;
 }
 
 std::vector<Property> read_client_file(const std::string& file) {

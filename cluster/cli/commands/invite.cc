@@ -17,15 +17,15 @@ struct InviteOptions {
 };
 
 void print_invitation(const InviteOptions& options) {
-  const SecretsDirectory folder(options.data);
-  if (!folder.exists()) {
+  const SecretsDirectory secrets(options.data);
+  if (!secrets.exists()) {
     throw CommandError(
         options.data +
         " has no secure node's data; --data names the first directory of log.dirs. A cluster that is not "
         "secure needs no invitation: ottla node --join HOST:PORT");
   }
   PosixEntropy entropy;
-  const auto made = invite(folder, entropy);
+  const auto made = invite(secrets, entropy);
   if (!made.ok()) throw CommandError(made.error());
   std::string command = "ottla node --join " + made->address;
   if (options.file.empty()) {

@@ -230,15 +230,15 @@ void reset_admin(const UserOptions& options) {
     throw CommandError("the node in " + directory +
                        " runs. Stop it first, or run: ottla user add admin --command-config FILE");
   PosixEntropy entropy;
-  const SecretsDirectory folder(directory);
-  const auto text = folder.read(secure_file::kMembers);
+  const SecretsDirectory secrets(directory);
+  const auto text = secrets.read(secure_file::kMembers);
   const auto members = text.ok() ? Members::parse(*text) : std::nullopt;
-  if (members ? !members->is_sole_voter : folder.has(secure_file::kInvited)) {
+  if (members ? !members->is_sole_voter : secrets.has(secure_file::kInvited)) {
     throw CommandError(
         "this node is not the only voter of its cluster, so it cannot decide that alone. A user who may alter the "
         "cluster can: ottla user add admin --command-config FILE");
   }
-  if (const auto renewed = SecuritySetup::renew_password(folder, entropy); !renewed.ok())
+  if (const auto renewed = SecuritySetup::renew_password(secrets, entropy); !renewed.ok())
     throw CommandError(renewed.error());
   print_message(options, "The next start of the node gives the admin a new password, and writes it to " + directory +
                              "/" + std::string(kSecretsDirectoryName) + "/admin.properties.");

@@ -84,10 +84,10 @@ Result<CertificateResponse, std::string> redeem_token(const Token& token, const 
 
 }  // namespace
 
-Result<Invitation, std::string> invite(const SecretsDirectory& folder, Entropy& entropy) {
-  OTTLA_TRY(const std::string own, folder.read(secure_file::kNode));
-  OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodeTruststore));
-  OTTLA_TRY(const std::string address, folder.read(secure_file::kAddress));
+Result<Invitation, std::string> invite(const SecretsDirectory& secrets, Entropy& entropy) {
+  OTTLA_TRY(const std::string own, secrets.read(secure_file::kNode));
+  OTTLA_TRY(const std::string trusted, secrets.read(secure_file::kNodeTruststore));
+  OTTLA_TRY(const std::string address, secrets.read(secure_file::kAddress));
   OTTLA_TRY(const CertificateInfo authority, read_certificate(trusted));
   OTTLA_TRY(auto tls, TlsClient::make({.trusted = trusted, .verify_hostname = false, .own = own}));
   NodeClient client(std::move(tls), std::nullopt);
@@ -120,7 +120,7 @@ Result<void, std::string> accept_invitation(const std::string& text, const Setti
       .server_key = for_clients.public_key,
       .names = files.names()};
   OTTLA_TRY(const CertificateResponse response, redeem_token(token, join_addresses(node), request));
-  return files.folder().make(
+  return files.secrets().make(
       {{secure_file::kInvited, std::to_string(endpoint.port)},
        {secure_file::kNode, response.node_certificate + for_links.private_key},
        {secure_file::kNodeTruststore, response.nodes_authority},

@@ -20,7 +20,7 @@ struct Invitation {
   std::string address;  // of the controller, where the token is redeemed
 };
 // Requests an invitation from the node that runs with this folder.
-Result<Invitation, std::string> invite(const SecretsDirectory& folder, Entropy& entropy);
+Result<Invitation, std::string> invite(const SecretsDirectory& secrets, Entropy& entropy);
 
 // Makes the folder of a new node. The cluster knows the node by `incarnation` then.
 Result<void, std::string> accept_invitation(const std::string& token, const SettingValues& node,

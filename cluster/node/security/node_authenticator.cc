@@ -16,7 +16,7 @@ namespace {
 class WriteSecretsJob final : public Job {
  public:
   static constexpr std::string_view kName = "write secrets";
-  WriteSecretsJob(SecretsDirectory folder, SecretsDirectory::Files files) : directory_(std::move(folder)), left_(std::move(files)) {}
+  WriteSecretsJob(SecretsDirectory secrets, SecretsDirectory::Files files) : directory_(std::move(secrets)), left_(std::move(files)) {}
   Step step() override {
     const auto written = directory_.write(left_.begin()->first, left_.begin()->second);
     if (written.ok()) left_.erase(left_.begin());
@@ -45,24 +45,24 @@ NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& lin
 NodeAuthenticator::~NodeAuthenticator() { loop_.remove_handler(*this); }
 
 Result<void, std::string> NodeAuthenticator::open() {
-  const SecretsDirectory& folder = files_.folder();
-  if (folder.has(secure_file::kNodeCa) && folder.has(secure_file::kClientCa)) {
-    OTTLA_TRY(nodes_authority_, folder.read(secure_file::kNodeCa));
-    OTTLA_TRY(clients_authority_, folder.read(secure_file::kClientCa));
+  const SecretsDirectory& secrets = files_.secrets();
+  if (secrets.has(secure_file::kNodeCa) && secrets.has(secure_file::kClientCa)) {
+    OTTLA_TRY(nodes_authority_, secrets.read(secure_file::kNodeCa));
+    OTTLA_TRY(clients_authority_, secrets.read(secure_file::kClientCa));
   }
-  if (const auto server = folder.read(secure_file::kServerKeystore); server.ok()) server_file_ = *server;
-  if (folder.has(secure_file::kMembers)) {
-    OTTLA_TRY(const std::string text, folder.read(secure_file::kMembers));
+  if (const auto server = secrets.read(secure_file::kServerKeystore); server.ok()) server_file_ = *server;
+  if (secrets.has(secure_file::kMembers)) {
+    OTTLA_TRY(const std::string text, secrets.read(secure_file::kMembers));
     const auto members = Members::parse(text);
-    if (!members) return Failure(folder.path(secure_file::kMembers) + " is damaged; that of another node will do");
+    if (!members) return Failure(secrets.path(secure_file::kMembers) + " is damaged; that of another node will do");
     members_ = *members;
   }
-  if (!folder.has(secure_file::kNode)) return {};
-  OTTLA_TRY(const std::string own, folder.read(secure_file::kNode));
-  OTTLA_TRY(const std::string trusted, folder.read(secure_file::kNodeTruststore));
+  if (!secrets.has(secure_file::kNode)) return {};
+  OTTLA_TRY(const std::string own, secrets.read(secure_file::kNode));
+  OTTLA_TRY(const std::string trusted, secrets.read(secure_file::kNodeTruststore));
   const auto info = read_certificate(own);
   const auto identity = info.ok() ? parse_identity(info->subject) : std::nullopt;
-  if (!identity) return Failure(folder.path(secure_file::kNode) + " has no certificate of a node");
+  if (!identity) return Failure(secrets.path(secure_file::kNode) + " has no certificate of a node");
   self_ = *identity;
   certificate_ = info->pem;
   // The chain includes the CA, because an invited node knows only its fingerprint.
@@ -74,25 +74,25 @@ Result<void, std::string> NodeAuthenticator::open() {
 }
 
 Result<void, std::string> NodeAuthenticator::attach(const Node& node, BrokerId id) {
-  const SecretsDirectory& folder = files_.folder();
+  const SecretsDirectory& secrets = files_.secrets();
   const std::string& cluster = node.broker().cluster_id();
   if (server_ == nullptr) {
     OTTLA_TRY(const KeyPair keys, make_key_pair());
     OTTLA_TRY(const std::string certificate,
               issue_node_certificate(nodes_authority_, keys.public_key, name_of({cluster, id})));
-    OTTLA_TRY_DONE(folder.write(secure_file::kNode, certificate + keys.private_key));
+    OTTLA_TRY_DONE(secrets.write(secure_file::kNode, certificate + keys.private_key));
     OTTLA_TRY_DONE(open());
   }
   if (self_.id != id || self_.cluster != cluster) {
-    return Failure(folder.path("") + " belongs to node " + std::to_string(self_.id.value()) + " of cluster " +
+    return Failure(secrets.path("") + " belongs to node " + std::to_string(self_.id.value()) + " of cluster " +
                    self_.cluster + ", and the data beside it to node " + std::to_string(id.value()) + " of cluster " +
                    cluster);
   }
   node_ = &node;
   check_at_ = Instant();
-  const auto before = folder.read(secure_file::kAddress);
+  const auto before = secrets.read(secure_file::kAddress);
   if (before.ok() && *before == node.local_address()) return {};  // so that a node starts on a full disk
-  return folder.write(secure_file::kAddress, node.local_address());
+  return secrets.write(secure_file::kAddress, node.local_address());
 }
 
 std::unique_ptr<TlsSession> NodeAuthenticator::begin_tls(int socket, TlsSession::Side side) {
@@ -132,7 +132,7 @@ void NodeAuthenticator::turn(Instant now) {
   }
   if (is_writing_ || !may_write || pending_writes_.empty()) return;
   is_writing_ = true;
-  submitter_.start(JobId(1), std::make_unique<WriteSecretsJob>(files_.folder(), std::exchange(pending_writes_, {})));
+  submitter_.start(JobId(1), std::make_unique<WriteSecretsJob>(files_.secrets(), std::exchange(pending_writes_, {})));
 }
 
 void NodeAuthenticator::update_members() {

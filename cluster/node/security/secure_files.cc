@@ -35,18 +35,18 @@ Result<void, std::string> set_default(SettingValues& node, std::string_view name
 }
 
 // A node that joins on the machine of another takes the next free port, and keeps it.
-uint16_t default_port(const SettingValues& node, const SecretsDirectory& folder) {
-  if (const auto noted = folder.read(secure_file::kInvited); noted.ok())
+uint16_t default_port(const SettingValues& node, const SecretsDirectory& secrets) {
+  if (const auto noted = secrets.read(secure_file::kInvited); noted.ok())
     return static_cast<uint16_t>(read_integer(*noted).value_or(kDefaultPort));
-  return folder.exists() || join_addresses(node).empty() ? kDefaultPort : find_free_port(kDefaultPort);
+  return secrets.exists() || join_addresses(node).empty() ? kDefaultPort : find_free_port(kDefaultPort);
 }
 
-Result<void, std::string> set_listeners(SettingValues& node, const SecretsDirectory& folder,
+Result<void, std::string> set_listeners(SettingValues& node, const SecretsDirectory& secrets,
                                         const std::vector<std::string>& names) {
   if (node.profile() == SettingProfile::embedded)
     return set_default(node, settings::kListeners.name, "SASL_SSL://127.0.0.1:0");
   if (is_chosen(node, settings::kListeners.name)) return {};
-  const uint16_t port = default_port(node, folder);
+  const uint16_t port = default_port(node, secrets);
   if (!names.empty())
     OTTLA_TRY_DONE(
         set_default(node, settings::kAdvertisedListeners.name, endpoint_text("SASL_SSL", names.front(), port)));
@@ -80,13 +80,13 @@ Result<void, std::string> make_private(const std::string& directory, bool is_own
 }
 
 // The key comes last: without it, the next start makes both files anew.
-Result<void, std::string> make_ca_files(const SecretsDirectory& folder, std::string_view with_key,
+Result<void, std::string> make_ca_files(const SecretsDirectory& secrets, std::string_view with_key,
                                                std::string_view without, const std::string& name) {
-  if (folder.has(with_key)) return {};
+  if (secrets.has(with_key)) return {};
   OTTLA_TRY(const std::string authority, make_ca(name));
   OTTLA_TRY(const CertificateInfo info, read_certificate(authority));
-  OTTLA_TRY_DONE(folder.write(without, info.pem));
-  return folder.write(with_key, authority);
+  OTTLA_TRY_DONE(secrets.write(without, info.pem));
+  return secrets.write(with_key, authority);
 }
 
 }  // namespace
@@ -196,27 +196,27 @@ Result<void, std::string> SecuritySetup::finish(SecuritySetup* files, const Node
         "the cluster is secure, and the folder ottla.secure is missing in the data directory. Bring it back from a "
         "backup, or start the node with --secure: that makes new certificates and a new password for the admin"));
   }
-  const SecretsDirectory& folder = files->directory_;
+  const SecretsDirectory& secrets = files->directory_;
   if (!node.broker().is_secure())
-    return Failure(folder.path("") +
+    return Failure(secrets.path("") +
                    " belongs to another cluster than the data beside it. Remove it, and start with --secure");
   for (const std::string& directory : files->directories_) OTTLA_TRY_DONE(make_private(directory, true));
   if (files->password_.empty()) return {};
   ClientConfigFile config{
       .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = node.bootstrap()};
   if (files->has_own_certificate_) {
-    OTTLA_TRY(config.trusted_pem, folder.read(secure_file::kClientTruststore));
+    OTTLA_TRY(config.trusted_pem, secrets.read(secure_file::kClientTruststore));
   }
-  OTTLA_TRY_DONE(folder.write(secure_file::kAdminConfig, text_of(config)));
-  return folder.remove(secure_file::kNewPassword);
+  OTTLA_TRY_DONE(secrets.write(secure_file::kAdminConfig, text_of(config)));
+  return secrets.remove(secure_file::kNewPassword);
 }
 
-Result<void, std::string> SecuritySetup::renew_password(const SecretsDirectory& folder, Entropy& entropy) {
-  OTTLA_TRY_DONE(folder.write(secure_file::kNewPassword, make_password(entropy)));
+Result<void, std::string> SecuritySetup::renew_password(const SecretsDirectory& secrets, Entropy& entropy) {
+  OTTLA_TRY_DONE(secrets.write(secure_file::kNewPassword, make_password(entropy)));
   // Root may help a node that runs as somebody else, who has to read the file.
-  const std::string path = folder.path(secure_file::kNewPassword);
+  const std::string path = secrets.path(secure_file::kNewPassword);
   struct stat owner {};
-  if (::stat(folder.path("").c_str(), &owner) == 0 && ::lchown(path.c_str(), owner.st_uid, owner.st_gid) == 0)
+  if (::stat(secrets.path("").c_str(), &owner) == 0 && ::lchown(path.c_str(), owner.st_uid, owner.st_gid) == 0)
     return {};
   return Failure("cannot give " + path + " to the owner of its folder: " + std::strerror(errno));
 }

@@ -39,9 +39,9 @@ class SecuritySetup {
   // one.
   static Result<void, std::string> finish(SecuritySetup* files, const Node& node);
   // The next start gives the admin a new password.
-  static Result<void, std::string> renew_password(const SecretsDirectory& folder, Entropy& entropy);
+  static Result<void, std::string> renew_password(const SecretsDirectory& secrets, Entropy& entropy);
 
-  [[nodiscard]] const SecretsDirectory& folder() const { return directory_; }
+  [[nodiscard]] const SecretsDirectory& secrets() const { return directory_; }
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
   [[nodiscard]] const std::string& sasl_secret() const { return sasl_secret_; }
   // The text of server.pem. Its first line has the names, so that a start notices when they have changed.

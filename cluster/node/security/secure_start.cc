@@ -45,22 +45,22 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
         "that name no other voters");
   auto files = SecuritySetup::configure(node, source.names);
   if (!files.ok()) return config_error(files.error());
-  const SecretsDirectory& folder = files->folder();
+  const SecretsDirectory& secrets = files->secrets();
   const std::string data = first_directory(node);
   if (start.directory.disk == nullptr) {
     OTTLA_TRY(start.directory, lock_data_directory(data));
   }
-  if (!folder.exists() && has_address_book(data)) {
+  if (!secrets.exists() && has_address_book(data)) {
     return config_error(data +
                   " has the data of a node of several, and no folder ottla.secure. Only a single node can be made "
                   "secure; others join it with empty directories");
   }
   const bool has_data = start.directory.disk->status("meta.properties").ok();
-  if (!joins && !has_data && folder.has(secure_file::kInvited))
+  if (!joins && !has_data && secrets.has(secure_file::kInvited))
     return config_error("this node was invited, and has not joined yet; expects --join");
-  if (joins && !folder.has(secure_file::kNode)) {
+  if (joins && !secrets.has(secure_file::kNode)) {
     if (!is_invited) return config_error(kHowToJoin);
-    if (has_data || folder.exists())
+    if (has_data || secrets.exists())
       return config_error(data + " has the data of another cluster; an invited node needs an empty directory (log.dirs)");
     using Text = Result<std::string, std::string>;
     const Text token =
