@@ -71,7 +71,7 @@ struct Records : View {
   using Source = BytesView;
   constexpr Records() = default;
   constexpr Records(BytesView bytes) : View(bytes.data(), bytes.size()) {}  // NOLINT(google-explicit-constructor)
-  static constexpr Records elsewhere(size_t size) {
+  static constexpr Records external(size_t size) {
     Records records;
     records.count = View(nullptr, size).count;
     return records;
