@@ -33,10 +33,10 @@ double resident_bytes() {
 }
 
 double open_descriptors() {
-  const std::unique_ptr<DIR, int (*)(DIR*)> folder(::opendir("/proc/self/fd"), ::closedir);
-  if (folder == nullptr) return 0;
+  const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir("/proc/self/fd"), ::closedir);
+  if (directory == nullptr) return 0;
   int count = -3;  // ".", ".." and the folder itself
-  while (::readdir(folder.get()) != nullptr) ++count;
+  while (::readdir(directory.get()) != nullptr) ++count;
   return count;
 }
 

@@ -69,9 +69,9 @@ class NodeSettingsBuilder {
 
 std::string node_directory_name(size_t number) { return "node-" + std::to_string(number); }
 
-size_t node_number(std::string_view folder) {
+size_t node_number(std::string_view directory) {
   for (size_t number = 1; number <= limits::kQuorumVotersMax; ++number) {
-    if (folder == node_directory_name(number)) return number;
+    if (directory == node_directory_name(number)) return number;
   }
   return 0;
 }

@@ -18,7 +18,7 @@ namespace ottla {
 
 // The name of a node's folder, "node-1", and the number in such a name; 0 for other names.
 std::string node_directory_name(size_t number);
-size_t node_number(std::string_view folder);
+size_t node_number(std::string_view directory);
 
 // The settings of each node. Fails if `all` has something that only one node can have. `all` must have passed
 // check_node_settings.

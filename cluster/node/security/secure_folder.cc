@@ -18,8 +18,8 @@ namespace ottla {
 namespace {
 
 bool fsync_directory(const std::string& path) {
-  const FileDescriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  return folder.is_open() && ::fsync(folder.number()) == 0;
+  const FileDescriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return directory.is_open() && ::fsync(directory.number()) == 0;
 }
 
 }  // namespace

@@ -52,7 +52,7 @@ class WriteBackDisk final : public Disk {
   struct Directory;
   struct Entry {  // either a file or a folder
     std::shared_ptr<Content> file;
-    std::shared_ptr<Directory> folder;
+    std::shared_ptr<Directory> directory;
   };
   // A change of names in a folder that the base does not have yet.
   struct Change {
@@ -70,16 +70,16 @@ class WriteBackDisk final : public Disk {
   };
 
   explicit WriteBackDisk(std::unique_ptr<Disk> base) : base_(std::move(base)) {}
-  IoResult<> read_names(Directory& folder);
+  IoResult<> read_names(Directory& directory);
   IoResult<> remove_from_base(const std::string& path, bool is_directory);
   IoResult<Directory*> directory_at(std::string_view path, IoOperation operation);
   IoResult<Directory*> parent_for_new_entry(std::string_view path, IoOperation operation);
   IoResult<Entry> entry_at(std::string_view path, IoOperation operation);
   IoResult<> remove(std::string_view path, IoOperation operation);
   std::string staging_name() { return std::string(kStagingPrefix) + std::to_string(next_staging_id_++); }
-  IoResult<> apply_to_base(Directory& folder);
-  IoResult<> apply_to_base(const Directory& folder, const Change& change);
-  IoResult<> sync_below(Directory& folder);
+  IoResult<> apply_to_base(Directory& directory);
+  IoResult<> apply_to_base(const Directory& directory, const Change& change);
+  IoResult<> sync_below(Directory& directory);
 
   std::unique_ptr<Disk> base_;
   std::mutex mutex_;  // guards all names
