@@ -20,8 +20,8 @@ size_t begin_frame(BytesBuffer& out) {
   return begin;
 }
 
-void end_frame(BytesBuffer& out, size_t begin, size_t elsewhere) {
-  const size_t size = out.size() - begin - kFramePrefixSize + elsewhere;
+void end_frame(BytesBuffer& out, size_t begin, size_t external_size) {
+  const size_t size = out.size() - begin - kFramePrefixSize + external_size;
   OTTLA_ASSERT(size <= INT32_MAX, size);
   store_be(out.data() + begin, static_cast<int32_t>(size));
 }
@@ -50,14 +50,14 @@ Result<void, Error> encode_response(const Message& message, const void* structur
     out.resize(begin);
     return done;
   }
-  size_t elsewhere = 0;
-  for (size_t i = gaps_before; gaps != nullptr && i < gaps->size(); ++i) elsewhere += (*gaps)[i].records.size();
-  if (out.size() - begin + elsewhere > INT32_MAX) {
+  size_t external_size = 0;
+  for (size_t i = gaps_before; gaps != nullptr && i < gaps->size(); ++i) external_size += (*gaps)[i].records.size();
+  if (out.size() - begin + external_size > INT32_MAX) {
     out.resize(begin);
     gaps->resize(gaps_before);
     return Failure(Error{Error::Code::frame_size, 0, nullptr, nullptr});
   }
-  end_frame(out, begin, elsewhere);
+  end_frame(out, begin, external_size);
   return {};
 }
 

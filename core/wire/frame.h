@@ -16,9 +16,9 @@ inline constexpr size_t kFramePrefixSize = 4;
 Result<std::optional<size_t>, Error> frame_size(BytesView received, size_t limit);
 
 // begin_frame() leaves space for a prefix at the end of `out`, and end_frame() writes it. Everything that was appended
-// in between is the frame. `elsewhere` is the number of its bytes that will be sent but are not in `out`.
+// in between is the frame. `external_size` is the number of its bytes that will be sent but are not in `out`.
 size_t begin_frame(BytesBuffer& out);
-void end_frame(BytesBuffer& out, size_t begin, size_t elsewhere = 0);
+void end_frame(BytesBuffer& out, size_t begin, size_t external_size = 0);
 
 // Appends a whole frame. After an error, `out` and `gaps` are unchanged. The header must have the version; the key is
 // set from the message.
