@@ -85,7 +85,7 @@ void dump_cleaner_sum_file(Disk& disk, std::string_view name, FileDump& dump) {
 bool dump_file(const std::string& path, DumpOptions options) {
   FileDump dump(path, options);
   const size_t slash = path.rfind('/');
-  const std::string folder = slash == std::string::npos ? "." : path.substr(0, slash + 1);
+  const std::string parent = slash == std::string::npos ? "." : path.substr(0, slash + 1);
   const std::string_view name = std::string_view(path).substr(slash == std::string::npos ? 0 : slash + 1);
   const auto offset_file = parse_offset_file_name(name);
   const NamedFile* named = find_named_file(name);
@@ -94,7 +94,7 @@ bool dump_file(const std::string& path, DumpOptions options) {
     dump.problem(std::nullopt, "No file of a log has such a name.");
     return false;
   }
-  auto disk = PosixDisk::open(folder);
+  auto disk = PosixDisk::open(parent);
   if (!disk.ok()) {
     dump.problem(disk.error());
   } else if (offset_file) {

@@ -63,8 +63,8 @@ Result<void, std::string> write_secret(const std::string& path, const std::strin
   if (size >= 0 && size != static_cast<ssize_t>(text.size())) errno = ENOSPC;
   if (size != static_cast<ssize_t>(text.size()) || ::fsync(file.number()) != 0) return failure();
   if (std::rename(next.c_str(), path.c_str()) != 0) return failure();
-  const std::string folder = path.substr(0, path.rfind('/') + 1);
-  const FileDescriptor directory(::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const std::string parent = path.substr(0, path.rfind('/') + 1);
+  const FileDescriptor directory(::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!directory.is_open() || ::fsync(directory.number()) != 0) return failure();
   return {};
 }
