@@ -54,7 +54,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
   const auto refuse = [](std::string text) {
     return Failure(ClientError{ErrorCode::invalid_argument, std::move(text)});
   };
-  const wire::ApiRow* row = wire::find_api(api);
+  const wire::ApiInfo* row = wire::find_api(api);
   if (row == nullptr)
     return refuse("there is no request " + std::string(api) + "; `ottla wire list` prints those there are");
   const auto target = read_target(to);

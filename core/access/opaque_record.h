@@ -11,7 +11,7 @@ namespace ottla {
 // The image has taken only records that can be read.
 template <class Record>
 Record read_opaque_record(BytesView bytes, wire::Arena& arena) {
-  const auto open = wire::open_record(wire::RecordFamily::metadata, bytes);
+  const auto open = wire::parse_record_envelope(wire::RecordFamily::metadata, bytes);
   Record record;
   const bool is_read = open.ok() && wire::decode(open->body, open->version, arena, record).ok();
   OTTLA_ASSERT(is_read);

@@ -34,7 +34,7 @@ void read_feature_levels(BytesView batches, Offset from, FeatureMap& levels) {
     RecordIterator records(*batch, scratch);
     RecordView record;
     for (auto more = records.next(record); more.ok() && *more; more = records.next(record)) {
-      const auto open = wire::open_record(wire::RecordFamily::metadata, record.value().value_or(BytesView()));
+      const auto open = wire::parse_record_envelope(wire::RecordFamily::metadata, record.value().value_or(BytesView()));
       if (!open.ok() || open->message != &wire::message_of<wire::FeatureLevelRecord>()) continue;
       wire::FeatureLevelRecord feature;
       if (!wire::decode(open->body, open->version, arena, feature).ok()) continue;

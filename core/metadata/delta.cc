@@ -68,7 +68,7 @@ MetadataDelta::~MetadataDelta() = default;
 MetadataResult<> MetadataDelta::apply(Offset offset, LeaderEpoch epoch, BytesView record) {
   OTTLA_ASSERT(after_ == nullptr);
   if (offset < next_->end_) return {};
-  auto open = wire::open_record(wire::RecordFamily::metadata, record);
+  auto open = wire::parse_record_envelope(wire::RecordFamily::metadata, record);
   if (!open.ok()) return metadata_error(offset, "unreadable record: " + open.error().text());
   MetadataResult<> applied = transaction_ != nullptr ? in_transaction(*open, record) : apply_record(*open, record);
   if (!applied.ok()) return metadata_error(offset, std::string(open->message->name()) + ": " + applied.error().text);
@@ -129,7 +129,7 @@ MetadataResult<> MetadataDelta::replay(const wire::BeginTransactionRecord&) {
 }
 
 // Collects the records of a transaction, which are applied at its end.
-MetadataResult<> MetadataDelta::in_transaction(const wire::OpenRecord& record, BytesView bytes) {
+MetadataResult<> MetadataDelta::in_transaction(const wire::RecordEnvelope& record, BytesView bytes) {
   const wire::Message& message = *record.message;
   if (&message == &wire::message_of<wire::BeginTransactionRecord>())
     return metadata_error("a transaction within a transaction");
@@ -143,7 +143,7 @@ MetadataResult<> MetadataDelta::in_transaction(const wire::OpenRecord& record, B
   const std::shared_ptr<const std::vector<Bytes>> gathered = std::move(transaction_);
   if (aborts) return {};
   for (const Bytes& each : *gathered) {
-    auto open = wire::open_record(wire::RecordFamily::metadata, each);
+    auto open = wire::parse_record_envelope(wire::RecordFamily::metadata, each);
     if (!open.ok()) return metadata_error("unreadable record: " + open.error().text());
     OTTLA_TRY_DONE(apply_record(*open, each));
   }
@@ -151,7 +151,7 @@ MetadataResult<> MetadataDelta::in_transaction(const wire::OpenRecord& record, B
 }
 
 // Decodes the record as the struct for its type and applies it.
-MetadataResult<> MetadataDelta::apply_record(const wire::OpenRecord& record, BytesView bytes) {
+MetadataResult<> MetadataDelta::apply_record(const wire::RecordEnvelope& record, BytesView bytes) {
   const wire::Message& message = *record.message;
   bool found = false;
   MetadataResult<> result;
@@ -562,7 +562,7 @@ MetadataResult<> MetadataDelta::replay(const wire::ProducerIdsRecord& record) {
 }
 
 // Stores an opaque record under its key. A later record with the same key replaces it.
-MetadataResult<> MetadataDelta::store_opaque(const wire::OpenRecord& record, BytesView bytes) {
+MetadataResult<> MetadataDelta::store_opaque(const wire::RecordEnvelope& record, BytesView bytes) {
   const wire::Message& message = *record.message;
   const auto decoded = [&](auto& into) -> MetadataResult<> {
     const auto read = wire::decode(record.body, record.version, arena_, into);

@@ -94,8 +94,8 @@ class MetadataDelta {
 
   template <class Take>
   static MetadataResult<> for_each_record(BytesView batches, DecompressionScratch& scratch, Offset from, Take&& take);
-  MetadataResult<> apply_record(const wire::OpenRecord& record, BytesView bytes);
-  MetadataResult<> in_transaction(const wire::OpenRecord& record, BytesView bytes);
+  MetadataResult<> apply_record(const wire::RecordEnvelope& record, BytesView bytes);
+  MetadataResult<> in_transaction(const wire::RecordEnvelope& record, BytesView bytes);
   static MetadataResult<> replay(const wire::NoOpRecord&) { return {}; }
   static MetadataResult<> replay(const wire::ZkMigrationStateRecord&) { return {}; }
   MetadataResult<> replay(const wire::BeginTransactionRecord&);
@@ -117,7 +117,7 @@ class MetadataDelta {
   std::shared_ptr<const ReplicaSets> intern(ReplicaSets sets);
   MetadataResult<BrokerImage*> mutable_broker(int32_t id, int64_t epoch);
   ConfigMap& mutable_configs(const ConfigResource& resource);
-  MetadataResult<> store_opaque(const wire::OpenRecord& record, BytesView bytes);
+  MetadataResult<> store_opaque(const wire::RecordEnvelope& record, BytesView bytes);
 
   MetadataResult<> finish_topics();
   void find_changes();

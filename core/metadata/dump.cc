@@ -63,7 +63,7 @@ void add_topic(std::string& out, const TopicImage& topic) {
 }
 
 void add_opaque(std::string& out, BytesView bytes) {
-  const auto open = wire::open_record(wire::RecordFamily::metadata, bytes);
+  const auto open = wire::parse_record_envelope(wire::RecordFamily::metadata, bytes);
   OTTLA_ASSERT(open.ok());  // it could be read when it was added
   wire::Arena arena;
   void* structure = arena.allocate(open->message->schema->size);

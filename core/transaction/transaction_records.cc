@@ -26,7 +26,7 @@ wire::TransactionLogKey key_of(std::string_view id) {
 }
 
 template <wire::WireMessage M>
-std::optional<M> decode(const wire::OpenRecord& record, wire::Arena& arena) {
+std::optional<M> decode(const wire::RecordEnvelope& record, wire::Arena& arena) {
   M decoded;
   if (record.message != &wire::message_of<M>()) return std::nullopt;
   if (!wire::decode(record.body, record.version, arena, decoded).ok()) return std::nullopt;
@@ -72,7 +72,7 @@ void add_transaction_tombstone(CoordinatorRecords& records, std::string_view id)
 }
 
 std::optional<std::string_view> read_transaction_key(BytesView bytes, wire::Arena& arena) {
-  const auto record = wire::open_record(wire::RecordFamily::transaction_key, bytes);
+  const auto record = wire::parse_record_envelope(wire::RecordFamily::transaction_key, bytes);
   if (!record.ok()) return std::nullopt;
   const auto key = decode<wire::TransactionLogKey>(*record, arena);
   if (!key) return std::nullopt;
@@ -80,7 +80,7 @@ std::optional<std::string_view> read_transaction_key(BytesView bytes, wire::Aren
 }
 
 TransactionPtr read_transaction(BytesView bytes, wire::Arena& arena) {
-  const auto record = wire::open_record(wire::message_of<Value>(), bytes);
+  const auto record = wire::parse_record_envelope(wire::message_of<Value>(), bytes);
   if (!record.ok()) return nullptr;
   const auto value = decode<Value>(*record, arena);
   const auto last = static_cast<int8_t>(TransactionStatus::prepare_epoch_fence);

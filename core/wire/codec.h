@@ -52,7 +52,7 @@ struct Error {
 Result<void, Error> decode(const Message& message, BytesView bytes, Version version, Arena& arena, void* out);
 // Reads a message at the start of `bytes`, and returns its size. `elements_max` limits the elements of all its arrays
 // together, for callers that have work with each of them.
-Result<size_t, Error> decode_front(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
+Result<size_t, Error> decode_prefix(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
                                    size_t elements_max = SIZE_MAX);
 
 // A position in the output of encode() where the sender inserts records without copying them.

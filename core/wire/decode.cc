@@ -189,7 +189,7 @@ Cursor read_struct(DecodeState& r, Cursor at, const Schema& schema, void* out) {
 }  // namespace
 }  // namespace reading
 
-Result<size_t, Error> decode_front(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
+Result<size_t, Error> decode_prefix(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
                                    size_t elements_max) {
   OTTLA_ASSERT(message.versions.contains(version), message.name(), version);
   OTTLA_ASSERT(bytes.size() < View::kNull, bytes.size());
@@ -207,7 +207,7 @@ Result<size_t, Error> decode_front(const Message& message, BytesView bytes, Vers
 }
 
 Result<void, Error> decode(const Message& message, BytesView bytes, Version version, Arena& arena, void* out) {
-  const auto used = decode_front(message, bytes, version, arena, out);
+  const auto used = decode_prefix(message, bytes, version, arena, out);
   if (!used.ok()) return Failure(used.error());
   if (*used != bytes.size()) {
     return Failure(Error{Error::Code::trailing_bytes, static_cast<uint32_t>(*used), message.name(), nullptr});

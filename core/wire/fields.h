@@ -48,7 +48,7 @@
 namespace ottla::wire {
 
 // Records may have tagged fields of our own, which Kafka skips. Their numbers begin here, far above Kafka's.
-inline constexpr int16_t kFirstOwnTag = 1000;
+inline constexpr int16_t kFirstOttlaTag = 1000;
 
 // The versions and options of one member in the list.
 struct FieldSpec {

@@ -38,7 +38,7 @@ Result<size_t, Error> skip_tags(BytesView frame, size_t at, const char* header) 
 }  // namespace
 
 bool request_header_has_tags(int16_t api_key, Version version) {
-  const ApiRow* api = find_api(api_key);
+  const ApiInfo* api = find_api(api_key);
   return api != nullptr && api->flexible().contains(version);
 }
 

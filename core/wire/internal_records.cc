@@ -31,16 +31,16 @@ Failure<Error> failed(Error::Code code, size_t position, const char* field) {
   return Failure(Error{code, static_cast<uint32_t>(position), "record prefix", field});
 }
 
-Result<OpenRecord, Error> checked(const Message* message, size_t type_at, uint32_t version, size_t version_at,
+Result<RecordEnvelope, Error> checked(const Message* message, size_t type_at, uint32_t version, size_t version_at,
                                   BytesView body) {
   if (message == nullptr) return failed(Error::Code::unknown_record, type_at, "type");
   if (version > INT16_MAX || !message->versions.contains(static_cast<Version>(version))) {
     return failed(Error::Code::unknown_version, version_at, "version");
   }
-  return OpenRecord{message, static_cast<Version>(version), body};
+  return RecordEnvelope{message, static_cast<Version>(version), body};
 }
 
-Result<OpenRecord, Error> open_metadata(BytesView bytes) {
+Result<RecordEnvelope, Error> open_metadata(BytesView bytes) {
   static constexpr std::array<const char*, 3> kNames{"frameVersion", "type", "version"};
   std::array<uint32_t, 3> values{};
   std::array<size_t, 3> positions{};
@@ -79,17 +79,17 @@ const Message* find_record(RecordFamily family, int16_t type) {
   return found == std::end(kRecords) ? nullptr : &(*found)();
 }
 
-Result<OpenRecord, Error> open_record(RecordFamily family, BytesView bytes) {
+Result<RecordEnvelope, Error> parse_record_envelope(RecordFamily family, BytesView bytes) {
   if (family == RecordFamily::metadata) return open_metadata(bytes);
   OTTLA_ASSERT(is_key(family), family);
   if (bytes.size() < sizeof(int16_t)) return failed(Error::Code::truncated, 0, "type");
   return checked(find_record(family, load_be<int16_t>(bytes.data())), 0, 0, 0, bytes.from(sizeof(int16_t)));
 }
 
-Result<OpenRecord, Error> open_record(const Message& message, BytesView bytes) {
+Result<RecordEnvelope, Error> parse_record_envelope(const Message& message, BytesView bytes) {
   OTTLA_ASSERT(message.family != RecordFamily::plain, message.name());
   if (message.family == RecordFamily::metadata || is_key(message.family)) {
-    auto opened = open_record(message.family, bytes);
+    auto opened = parse_record_envelope(message.family, bytes);
     if (opened.ok() && opened->message != &message) return failed(Error::Code::unknown_record, 0, "type");
     return opened;
   }

@@ -25,16 +25,16 @@ const Message* find_record(std::string_view name);              // "OffsetCommit
 const Message* find_record(RecordFamily family, int16_t type);  // only for families that have types
 
 // A record whose prefix was read: its message and version, and the body to decode.
-struct OpenRecord {
+struct RecordEnvelope {
   const Message* message;
   Version version;
   BytesView body;
 };
 
 // For families whose bytes name the record: keys and metadata.
-Result<OpenRecord, Error> open_record(RecordFamily family, BytesView bytes);
+Result<RecordEnvelope, Error> parse_record_envelope(RecordFamily family, BytesView bytes);
 // For a record that is expected, of any family but plain. Fails if the bytes belong to another record.
-Result<OpenRecord, Error> open_record(const Message& message, BytesView bytes);
+Result<RecordEnvelope, Error> parse_record_envelope(const Message& message, BytesView bytes);
 
 // Appends the prefix that stands before the fields.
 void write_record_prefix(const Message& message, Version version, BytesBuffer& out);

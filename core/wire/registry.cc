@@ -15,7 +15,7 @@ namespace ottla::wire {
 
 namespace {
 
-constexpr ApiRow kRows[] = {
+constexpr ApiInfo kRows[] = {
 #define OTTLA_WIRE_API(key, name) {key, #name, message_of<name##Request>, message_of<name##Response>},
 #include "core/wire/apis.inc"
 #undef OTTLA_WIRE_API
@@ -34,7 +34,7 @@ constexpr auto kIndex = index_by_key();
 
 }  // namespace
 
-Versions ApiRow::advertised() const {
+Versions ApiInfo::advertised() const {
   switch (key) {
     // Old versions of librdkafka never send Produce 0, but turn compression off for brokers that do not list it.
     case 0: return until(versions().last);
@@ -44,22 +44,22 @@ Versions ApiRow::advertised() const {
   }
 }
 
-std::span<const ApiRow> apis() { return kRows; }
+std::span<const ApiInfo> apis() { return kRows; }
 
-const ApiRow* find_api(int16_t key) {
+const ApiInfo* find_api(int16_t key) {
   if (key < 0 || static_cast<size_t>(key) >= kKeyCount) return nullptr;
   const int8_t at = kIndex[static_cast<size_t>(key)];
   return at < 0 ? nullptr : &kRows[at];
 }
 
-const ApiRow* find_api(std::string_view name) {
+const ApiInfo* find_api(std::string_view name) {
   const auto* row =
-      std::find_if(std::begin(kRows), std::end(kRows), [&](const ApiRow& api) { return api.name == name; });
+      std::find_if(std::begin(kRows), std::end(kRows), [&](const ApiInfo& api) { return api.name == name; });
   return row == std::end(kRows) ? nullptr : row;
 }
 
 const Message* find_message(std::string_view name) {
-  for (const ApiRow& row : kRows) {
+  for (const ApiInfo& row : kRows) {
     for (const auto message : {row.request, row.response}) {
       if (message().name() == name) return &message();
     }

@@ -9,7 +9,7 @@
 
 namespace ottla::wire {
 
-struct ApiRow {
+struct ApiInfo {
   int16_t key;
   const char* name;  // in Kafka's spelling: "OffsetCommit"
   const Message& (*request)();
@@ -22,9 +22,9 @@ struct ApiRow {
   [[nodiscard]] Versions advertised() const;
 };
 
-std::span<const ApiRow> apis();  // ascending keys
-const ApiRow* find_api(int16_t key);
-const ApiRow* find_api(std::string_view name);
+std::span<const ApiInfo> apis();  // ascending keys
+const ApiInfo* find_api(int16_t key);
+const ApiInfo* find_api(std::string_view name);
 // Finds a message by its name: "ProduceRequest" or "ProduceResponse".
 const Message* find_message(std::string_view name);
 

@@ -31,7 +31,7 @@
 namespace ottla::cli {
 namespace {
 
-using wire::ApiRow;
+using wire::ApiInfo;
 using wire::Arena;
 using wire::Message;
 using wire::Version;
@@ -88,12 +88,12 @@ std::string versions_text(wire::Versions versions) {
   return std::to_string(versions.first) + " to " + std::to_string(versions.last);
 }
 
-const ApiRow& find_api(const std::string& wanted) {
+const ApiInfo& find_api(const std::string& wanted) {
   int key = 0;
   const auto [end, error] = std::from_chars(wanted.data(), wanted.data() + wanted.size(), key);
   const bool is_number = error == std::errc() && end == wanted.data() + wanted.size();
   const bool is_key = is_number && key >= INT16_MIN && key <= INT16_MAX;
-  const ApiRow* row = is_key ? wire::find_api(static_cast<int16_t>(key)) : wire::find_api(std::string_view(wanted));
+  const ApiInfo* row = is_key ? wire::find_api(static_cast<int16_t>(key)) : wire::find_api(std::string_view(wanted));
   if (row == nullptr) throw CommandError("there is no API " + wanted + "; `ottla wire list` prints those there are");
   return *row;
 }
@@ -121,7 +121,7 @@ void check_options(const WireOptions& options) {
   if (!frame_names_api && !options.version) throw CommandError("--version is missing");
 }
 
-const Message& message_of(const ApiRow& row, const WireOptions& options) {
+const Message& message_of(const ApiInfo& row, const WireOptions& options) {
   return options.request ? row.request() : row.response();
 }
 
@@ -161,7 +161,7 @@ void decode_request_frame(BytesView frame, Arena& arena, JsonWriter& json) {
   wire::RequestHeader header;
   const auto body = wire::decode_request_header(frame, header);
   if (!body.ok()) throw CommandError("request header, " + body.error().text());
-  const ApiRow* row = wire::find_api(header.api_key);
+  const ApiInfo* row = wire::find_api(header.api_key);
   if (row == nullptr)
     throw CommandError("the frame is of API key " + std::to_string(header.api_key) +
                        ", which is unknown; `ottla wire list` prints those there are");
@@ -172,7 +172,7 @@ void decode_request_frame(BytesView frame, Arena& arena, JsonWriter& json) {
   json.end_object();
 }
 
-void decode_response_frame(const ApiRow& row, Version version, BytesView frame, Arena& arena, JsonWriter& json) {
+void decode_response_frame(const ApiInfo& row, Version version, BytesView frame, Arena& arena, JsonWriter& json) {
   int32_t correlation_id = 0;
   const auto body = wire::decode_response_header(row.key, version, frame, correlation_id);
   if (!body.ok()) throw CommandError("response header, " + body.error().text());
@@ -190,12 +190,12 @@ void decode_record(const std::string& name, std::optional<int> version, BytesVie
   const Message* message = wire::find_record(name);
   if (message == nullptr)
     throw CommandError("there is no record " + name + "; `ottla wire list` prints those there are");
-  wire::OpenRecord open{message, 0, bytes};
+  wire::RecordEnvelope open{message, 0, bytes};
   if (message->family == wire::RecordFamily::plain) {
     if (!version) throw CommandError(name + " does not begin with its version, so --version is needed");
     open.version = checked_version(message->name(), message->versions, *version);
   } else {
-    const auto opened = wire::open_record(*message, bytes);
+    const auto opened = wire::parse_record_envelope(*message, bytes);
     if (!opened.ok()) throw CommandError(name + ", " + opened.error().text());
     open = *opened;
     if (version && *version != open.version)
@@ -242,7 +242,7 @@ void run_decode(const WireOptions& options) {
   if (!options.record.empty()) {
     decode_record(options.record, options.version, bytes, arena, json);
   } else {
-    const ApiRow& row = find_api(options.api);
+    const ApiInfo& row = find_api(options.api);
     const Version version = checked_version(row.name, row.versions(), *options.version);
     if (options.header) {
       decode_frames(options, bytes, [&](BytesView frame, Arena& of_frame, JsonWriter& out) {
@@ -298,7 +298,7 @@ void encode_request_frame(const WireOptions& options, const nlohmann::json& json
     if (!head["clientId"].is_string()) throw CommandError("header.clientId must be a string or null");
     header.client_id = arena.copy(head["clientId"].get_ref<const std::string&>());
   }
-  const ApiRow& row = find_api(std::to_string(header.api_key));
+  const ApiInfo& row = find_api(std::to_string(header.api_key));
   header.api_version = checked_version(row.name, row.versions(), version);
   const void* structure = struct_from_json(member(json, "body"), row.request(), header.api_version, arena);
   check_encoded(row.request(), header.api_version, wire::encode_request(row.request(), structure, header, out));
@@ -325,7 +325,7 @@ void run_encode(const WireOptions& options) {
   } else if (options.header && options.request) {
     encode_request_frame(options, json, arena, out);
   } else {
-    const ApiRow& row = find_api(options.api);
+    const ApiInfo& row = find_api(options.api);
     const Version version = checked_version(row.name, row.versions(), *options.version);
     const Message& message = message_of(row, options);
     if (options.header) {
@@ -344,7 +344,7 @@ void run_encode(const WireOptions& options) {
 
 void run_list() {
   std::printf("%-5s %-36s %s\n", "key", "API", "versions");
-  for (const ApiRow& row : wire::apis())
+  for (const ApiInfo& row : wire::apis())
     std::printf("%-5d %-36s %s\n", row.key, row.name, versions_text(row.versions()).c_str());
   std::printf("\n%-42s %s\n", "record", "versions");
   for (const wire::MessageTable table : wire::internal_records())

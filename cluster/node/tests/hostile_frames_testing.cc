@@ -36,7 +36,7 @@ std::string frame_of(int16_t key, wire::Version version, std::string_view body) 
   return std::string(frame.view().text());
 }
 
-std::string random_frame(const wire::ApiRow& api, wire::Version version, Prng& prng) {
+std::string random_frame(const wire::ApiInfo& api, wire::Version version, Prng& prng) {
   wire::Arena arena;
   const wire::Message& message = api.request();
   void* request = arena.allocate(message.schema->size);
@@ -53,7 +53,7 @@ std::string shortened(const std::string& frame, size_t size) {
   return shorter;
 }
 
-size_t body_begin(const wire::ApiRow& api, wire::Version version) { return frame_of(api.key, version, "").size(); }
+size_t body_begin(const wire::ApiInfo& api, wire::Version version) { return frame_of(api.key, version, "").size(); }
 
 std::string api_versions_frame() { return frame_of(18, 0, ""); }
 

@@ -16,11 +16,11 @@ namespace ottla {
 // A frame with any body.
 std::string frame_of(int16_t key, wire::Version version, std::string_view body);
 // A frame with a random but valid body.
-std::string random_frame(const wire::ApiRow& api, wire::Version version, Prng& prng);
+std::string random_frame(const wire::ApiInfo& api, wire::Version version, Prng& prng);
 // The first `size` bytes of the frame, with a matching length prefix.
 std::string shortened(const std::string& frame, size_t size);
 // The position of the body in such frames.
-size_t body_begin(const wire::ApiRow& api, wire::Version version);
+size_t body_begin(const wire::ApiInfo& api, wire::Version version);
 std::string api_versions_frame();
 // A Metadata request for no topic, with this many unknown tagged fields.
 std::string tagged_frame(uint32_t tags);

@@ -96,7 +96,7 @@ class HostileSockets : public testing::Test {
   size_t ended_ = 0;
 };
 
-std::string name_of(const wire::ApiRow& api, wire::Version version) {
+std::string name_of(const wire::ApiInfo& api, wire::Version version) {
   return std::string(api.name) + " v" + std::to_string(version);
 }
 
@@ -104,7 +104,7 @@ TEST_F(HostileSockets, survive_requests_cut_at_every_byte) {
   size_t before = 0;
   for (int pass = 0; pass < 2; ++pass) {
     Prng prng(17);  // the same again
-    for (const wire::ApiRow& api : wire::apis()) {
+    for (const wire::ApiInfo& api : wire::apis()) {
       for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
         const std::string whole = random_frame(api, version, prng);
         const std::string name = name_of(api, version);
@@ -154,7 +154,7 @@ TEST_F(HostileSockets, survive_huge_counts) {
   for (int pass = 0; pass < 2; ++pass) {
     Prng prng(18);
     for (const SupportedApi& served : supported_apis()) {
-      const wire::ApiRow& api = served.api();
+      const wire::ApiInfo& api = served.api();
       for (const wire::Version version : {api.versions().first, api.versions().last}) {
         const std::string whole = random_frame(api, version, prng);
         const std::string what = "a large number in " + name_of(api, version) + " at ";

@@ -33,7 +33,7 @@ bool is_software_name(std::string_view name) {
          std::all_of(name.begin(), name.end(), [](char c) { return is_letter_or_digit(c) || c == '-' || c == '.'; });
 }
 
-Response::ApiVersion version_range(const wire::ApiRow& api) {
+Response::ApiVersion version_range(const wire::ApiInfo& api) {
   return {api.key, api.advertised().first, api.advertised().last};
 }
 

@@ -72,7 +72,7 @@ const void* decode_body(RequestContext& context) {
   const wire::Message& message = context.api().request();
   void* body = context.arena().allocate(message.schema->size);
   message.schema->set_defaults(body);
-  const auto size = wire::decode_front(message, context.body(), context.version(), context.arena(), body,
+  const auto size = wire::decode_prefix(message, context.body(), context.version(), context.arena(), body,
                                        limits::kRequestElementsMax);
   if (!size.ok()) {
     context.close_connection("a request that cannot be read");

@@ -24,7 +24,7 @@ struct SupportedApi {
   // Decodes the body and calls the handler. A malformed body closes the connection.
   void (*handle)(Services&, RequestContextPtr);
 
-  [[nodiscard]] const wire::ApiRow& api() const { return *wire::find_api(key); }
+  [[nodiscard]] const wire::ApiInfo& api() const { return *wire::find_api(key); }
   // ApiVersions is taken in any version: a client that sends it does not know our versions yet.
   [[nodiscard]] bool takes(wire::Version version) const {
     return api().versions().contains(version) || (key == kApiVersionsKey && version >= 0);

@@ -62,7 +62,7 @@ class RequestContext {
   [[nodiscard]] wire::Version version() const { return start_.header.api_version; }
   [[nodiscard]] std::string_view client_id() const { return start_.header.client_id.or_empty(); }
   [[nodiscard]] std::string_view client_host() const { return start_.owner->host(); }
-  [[nodiscard]] const wire::ApiRow& api() const { return *start_.api; }
+  [[nodiscard]] const wire::ApiInfo& api() const { return *start_.api; }
   [[nodiscard]] const Bytes& frame() const { return start_.frame; }  // header and body; handlers may keep slices of it
   [[nodiscard]] BytesView body() const { return start_.body; }
   void shorten_body(size_t size) { start_.body = start_.body.first(size); }  // to the part that the message takes
@@ -109,7 +109,7 @@ class RequestContext {
   struct Start {
     std::shared_ptr<RequestOwner> owner;
     wire::RequestHeader header;
-    const wire::ApiRow* api = nullptr;
+    const wire::ApiInfo* api = nullptr;
     Bytes frame;
     BytesView body;
     Instant received;

@@ -85,7 +85,7 @@ class FuzzHarness {
         return host_.settle();
       default: {
         const auto served = supported_apis();
-        const wire::ApiRow& api = served[script.next() % served.size()].api();
+        const wire::ApiInfo& api = served[script.next() % served.size()].api();
         const auto versions = api.versions();
         const int count = versions.last - versions.first + 1;
         const auto version = static_cast<int16_t>(versions.first + script.next() % count);

@@ -27,7 +27,7 @@ std::string frame_of(int16_t key, wire::Version version, BytesView body) {
   return std::string(frame.view().text());
 }
 
-std::string random_frame(const wire::ApiRow& api, wire::Version version, Prng& prng) {
+std::string random_frame(const wire::ApiInfo& api, wire::Version version, Prng& prng) {
   wire::Arena arena;
   const wire::Message& message = api.request();
   void* request = arena.allocate(message.schema->size);
@@ -70,7 +70,7 @@ void expect_alive(BrokerHost& host, ConnectionId bystander) {
 
 size_t memory_in_use() { return mallinfo2().uordblks; }
 
-std::string name_of(const wire::ApiRow& api, wire::Version version) {
+std::string name_of(const wire::ApiInfo& api, wire::Version version) {
   return std::string(api.name) + " v" + std::to_string(version);
 }
 
@@ -82,7 +82,7 @@ TEST(Hostile, requests_cut_at_any_byte_are_answered_or_close_the_connection) {
   for (int round = 0; round < 3; ++round) {
     Prng prng(99);  // each round does the same
     for (const SupportedApi& served : supported_apis()) {
-      const wire::ApiRow& api = served.api();
+      const wire::ApiInfo& api = served.api();
       for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
         const std::string whole = random_frame(api, version, prng);
         for (size_t size = wire::kFramePrefixSize; size < whole.size(); ++size) {
@@ -123,7 +123,7 @@ TEST(Hostile, requests_with_random_content_are_answered_or_close_the_connection)
   const ConnectionId bystander = host.connect();
   Prng prng(12);
   for (const SupportedApi& served : supported_apis()) {
-    const wire::ApiRow& api = served.api();
+    const wire::ApiInfo& api = served.api();
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       for (int round = 0; round < 3; ++round) {
         // A fetch may ask to wait for 24 days, and Produce with acks=0 gets no response.
@@ -148,7 +148,7 @@ TEST(Hostile, garbage_is_answered_or_closes_the_connection) {
   Prng prng(31);
   const char fills[] = {'\x00', '\x01', '\x7f', '\x80', '\xff'};
   for (const SupportedApi& served : supported_apis()) {
-    const wire::ApiRow& api = served.api();
+    const wire::ApiInfo& api = served.api();
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       for (const char fill : fills) {
         if (api.key == 0 && fill == 0) continue;  // acks=0 gets no response

@@ -31,7 +31,7 @@ std::optional<wire::Version> read_front(std::string_view text, wire::Arena& aren
   const auto prefix = load_be<int16_t>(bytes.data());
   if (prefix < 0) return std::nullopt;
   const wire::Version version = std::min<wire::Version>(prefix, M::kRecord.versions.last);
-  const auto decoded = wire::decode_front(wire::message_of<M>(), bytes.from(sizeof(int16_t)), version, arena, &into);
+  const auto decoded = wire::decode_prefix(wire::message_of<M>(), bytes.from(sizeof(int16_t)), version, arena, &into);
   return decoded.ok() ? std::optional(version) : std::nullopt;
 }
 

@@ -102,7 +102,7 @@ class RequestGenerator {
   // A request of any kind that can be forwarded, with random content.
   ForwardedRequest anything() {
     constexpr int16_t keys[] = {19, 20, 33, 37, 43, 44, 45, 57, 64};
-    const wire::ApiRow& api = *wire::find_api(keys[prng_.below(9)]);
+    const wire::ApiInfo& api = *wire::find_api(keys[prng_.below(9)]);
     const wire::Message& message = api.request();
     const auto at = static_cast<wire::Version>(prng_.between(message.versions.first, message.versions.last));
     wire::Arena arena;

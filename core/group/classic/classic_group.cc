@@ -236,7 +236,7 @@ std::optional<std::vector<std::string>> subscribed_topics(std::string_view subsc
   if (bytes.size() < 2) return std::nullopt;
   wire::Arena arena;
   wire::ConsumerProtocolSubscription read;
-  if (!wire::decode_front(wire::message_of<wire::ConsumerProtocolSubscription>(), bytes.from(2), 0, arena, &read)
+  if (!wire::decode_prefix(wire::message_of<wire::ConsumerProtocolSubscription>(), bytes.from(2), 0, arena, &read)
            .ok()) {
     return std::nullopt;
   }

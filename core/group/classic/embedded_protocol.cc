@@ -17,7 +17,7 @@ std::optional<int16_t> read(std::string_view text, wire::Arena& arena, M& into) 
   const auto received = static_cast<int16_t>(bytes.data()[0] << 8 | bytes.data()[1]);
   if (received < 0) return std::nullopt;
   const int16_t version = std::min(received, M::kRecord.versions.last);
-  if (!wire::decode_front(wire::message_of<M>(), bytes.from(2), version, arena, &into).ok()) return std::nullopt;
+  if (!wire::decode_prefix(wire::message_of<M>(), bytes.from(2), version, arena, &into).ok()) return std::nullopt;
   return version;
 }
 

@@ -21,7 +21,7 @@ std::optional<std::string> owned(const wire::Nullable<wire::String>& text) {
 
 // Nothing: the record is of another kind, or cannot be read.
 template <wire::WireMessage M>
-std::optional<M> decode_as(const wire::OpenRecord& record, wire::Arena& arena) {
+std::optional<M> decode_as(const wire::RecordEnvelope& record, wire::Arena& arena) {
   if (record.message != &wire::message_of<M>()) return std::nullopt;
   M decoded;
   if (!wire::decode(record.body, record.version, arena, decoded).ok()) return std::nullopt;
@@ -30,7 +30,7 @@ std::optional<M> decode_as(const wire::OpenRecord& record, wire::Arena& arena) {
 
 template <wire::WireMessage M>
 std::optional<M> decode_value(BytesView bytes, wire::Arena& arena) {
-  const auto record = wire::open_record(wire::message_of<M>(), bytes);
+  const auto record = wire::parse_record_envelope(wire::message_of<M>(), bytes);
   return record.ok() ? decode_as<M>(*record, arena) : std::nullopt;
 }
 
@@ -71,7 +71,7 @@ ClassicGroupRecordPtr group_of(const wire::GroupMetadataValue& value) {
 
 bool GroupState::replay(const ReplayedRecord& record, wire::Arena& arena) {
   arena.reset();
-  const auto key = wire::open_record(wire::RecordFamily::group_key, record.key);
+  const auto key = wire::parse_record_envelope(wire::RecordFamily::group_key, record.key);
   if (!key.ok()) return false;
   if (const auto group = decode_as<wire::GroupMetadataKey>(*key, arena)) {
     if (!record.value) {
@@ -233,7 +233,7 @@ CurrentAssignment current_in(const wire::ConsumerGroupCurrentMemberAssignmentVal
 // Replays a record if it is of this kind: a value goes into the map under the key that `key_of` makes, a tombstone
 // removes it. Nothing: the record is of another kind. False: its value cannot be read.
 template <wire::WireMessage K, wire::WireMessage V, class Map, class KeyOf, class ValueOf>
-std::optional<bool> replay_kind(const wire::OpenRecord& opened, const ReplayedRecord& record, wire::Arena& arena,
+std::optional<bool> replay_kind(const wire::RecordEnvelope& opened, const ReplayedRecord& record, wire::Arena& arena,
                                 Map& map, KeyOf&& key_of, ValueOf&& value_of) {
   const auto key = decode_as<K>(opened, arena);
   if (!key) return std::nullopt;
@@ -248,7 +248,7 @@ std::optional<bool> replay_kind(const wire::OpenRecord& opened, const ReplayedRe
 
 }  // namespace
 
-bool GroupState::replay_consumer(const wire::OpenRecord& key, const ReplayedRecord& record, wire::Arena& arena) {
+bool GroupState::replay_consumer(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena) {
   const auto by_group = [](const auto& of) { return of.group_id.view(); };
   const auto by_member = [](const auto& of) { return MemberKeyView(of.group_id.view(), of.member_id.view()); };
   using namespace wire;

@@ -136,7 +136,7 @@ struct GroupState {
   TimelineMap<PatternKey, ConsumerPattern, PatternKeyLess> consumer_patterns;
 
  private:
-  bool replay_consumer(const wire::OpenRecord& key, const ReplayedRecord& record, wire::Arena& arena);
+  bool replay_consumer(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena);
   void stage(ProducerId producer, const OffsetKeyView& at, CommittedOffset offset);
   void forget_staged(const OffsetKeyView& at);
 };

@@ -50,7 +50,7 @@ void SimTrace::record_request(const std::string& client, BrokerId node, const wi
 }
 
 void SimTrace::record_response(const std::string& client, BrokerId node, const ClientResponse& response) const {
-  const wire::ApiRow* api = wire::find_api(response.api_key);
+  const wire::ApiInfo* api = wire::find_api(response.api_key);
   std::string what = api->name + std::string(" ");
   wire::Arena arena;
   const wire::Message& message = api->response();

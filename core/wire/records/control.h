@@ -155,8 +155,8 @@ struct VotersRecord {
     using M = VotersRecord;
     return wire::fields(field<&M::version>(),
                         field<&M::voters>(),
-                        field<&M::ottla_removed_voters>().tagged(kFirstOwnTag),
-                        field<&M::ottla_replaced_voters>().tagged(kFirstOwnTag + 1));
+                        field<&M::ottla_removed_voters>().tagged(kFirstOttlaTag),
+                        field<&M::ottla_replaced_voters>().tagged(kFirstOttlaTag + 1));
   }
 };
 

@@ -58,7 +58,7 @@ struct RegisterBrokerRecord {
                         field<&M::in_controlled_shutdown>(since(1)),
                         field<&M::log_dirs>(since(3)).tagged(0),
                         field<&M::cordoned_log_dirs>(since(4)).nullable().tagged(1),
-                        field<&M::ottla_admitted>().tagged(kFirstOwnTag));
+                        field<&M::ottla_admitted>().tagged(kFirstOttlaTag));
   }
 };
 

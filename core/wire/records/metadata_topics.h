@@ -16,7 +16,7 @@ struct TopicRecord {
   static constexpr auto fields() {
     using M = TopicRecord;
     return wire::fields(
-        field<&M::name>(), field<&M::topic_id>(), field<&M::ottla_default_replication_factor>().tagged(kFirstOwnTag));
+        field<&M::name>(), field<&M::topic_id>(), field<&M::ottla_default_replication_factor>().tagged(kFirstOttlaTag));
   }
 };
 
@@ -53,7 +53,7 @@ struct PartitionRecord {
                         field<&M::leader_recovery_state>().tagged(0),
                         field<&M::eligible_leader_replicas>(since(2)).nullable().tagged(1),
                         field<&M::last_known_elr>(since(2)).nullable().tagged(2),
-                        field<&M::ottla_on_disk>().tagged(kFirstOwnTag));
+                        field<&M::ottla_on_disk>().tagged(kFirstOttlaTag));
   }
 };
 
@@ -86,7 +86,7 @@ struct PartitionChangeRecord {
                         field<&M::eligible_leader_replicas>(since(2)).nullable().tagged(6),
                         field<&M::last_known_elr>(since(2)).nullable().tagged(7),
                         field<&M::directories>(since(1)).nullable().tagged(8),
-                        field<&M::ottla_on_disk>().tagged(kFirstOwnTag));
+                        field<&M::ottla_on_disk>().tagged(kFirstOttlaTag));
   }
 };
 

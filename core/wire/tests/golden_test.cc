@@ -39,7 +39,7 @@ TEST(Golden, every_version_of_every_message_has_a_line) {
       EXPECT_TRUE(have.contains({message.name(), version})) << message.name() << " v" << version;
     }
   };
-  for (const ApiRow& api : apis()) {
+  for (const ApiInfo& api : apis()) {
     expect_all(api.request());
     expect_all(api.response());
   }

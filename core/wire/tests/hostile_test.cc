@@ -108,8 +108,8 @@ TEST(Hostile, elements_of_all_arrays_are_counted_together) {
   const auto bytes = hex_decode("ffffffff 00000000 00000000 00000000 00 00000002 " + topic + topic);
   Arena arena;
   FetchRequest request;
-  EXPECT_TRUE(decode_front(message_of<FetchRequest>(), bytes->view(), 4, arena, &request, 6).ok());
-  const auto refused = decode_front(message_of<FetchRequest>(), bytes->view(), 4, arena, &request, 5);
+  EXPECT_TRUE(decode_prefix(message_of<FetchRequest>(), bytes->view(), 4, arena, &request, 6).ok());
+  const auto refused = decode_prefix(message_of<FetchRequest>(), bytes->view(), 4, arena, &request, 5);
   ASSERT_FALSE(refused.ok());
   EXPECT_EQ(refused.error().code, Code::elements);
 }

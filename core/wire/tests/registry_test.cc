@@ -30,7 +30,7 @@ TEST(Registry, has_the_versions_of_kafka_4_4_and_3_9) {
     int advertised_first = 0;
     int advertised_last = 0;
     ASSERT_TRUE(cells >> key >> name >> first >> last >> flexible >> advertised_first >> advertised_last) << line;
-    const ApiRow* api = find_api(static_cast<int16_t>(key));
+    const ApiInfo* api = find_api(static_cast<int16_t>(key));
     ASSERT_NE(api, nullptr) << line;
     EXPECT_EQ(api->name, name);
     EXPECT_EQ(api->versions(), between(static_cast<Version>(first), static_cast<Version>(last))) << line;
@@ -44,7 +44,7 @@ TEST(Registry, has_the_versions_of_kafka_4_4_and_3_9) {
 
 TEST(Registry, finds_a_row_by_key_and_by_name) {
   int16_t previous = -1;
-  for (const ApiRow& api : apis()) {
+  for (const ApiInfo& api : apis()) {
     EXPECT_LT(previous, api.key);
     previous = api.key;
     EXPECT_EQ(find_api(api.key), &api);
@@ -133,7 +133,7 @@ void expect_sound(const Message& message, const Schema& schema) {
 }
 
 TEST(Registry, every_table_is_sound_and_none_nests_too_deep) {
-  for (const ApiRow& api : apis()) {
+  for (const ApiInfo& api : apis()) {
     for (const Message* message : {&api.request(), &api.response()}) {
       expect_sound(*message, *message->schema);
       EXPECT_LE(depth_of(*message->schema), limits::kMessageNestingMax) << message->name();

@@ -18,7 +18,7 @@ void for_each_version(const std::function<void(const Message&, Version)>& visit)
   const auto visit_all = [&](const Message& message) {
     for (Version version = message.versions.first; version <= message.versions.last; ++version) visit(message, version);
   };
-  for (const ApiRow& api : apis()) {
+  for (const ApiInfo& api : apis()) {
     visit_all(api.request());
     visit_all(api.response());
   }

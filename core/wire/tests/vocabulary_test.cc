@@ -124,19 +124,19 @@ TEST(RecordPrefix, any_record_in_any_version_is_found_by_its_prefix) {
       write_record_prefix(message, version, out);
       const size_t size = out.size();
       out.append(BytesView::of("body"));
-      const auto opened = open_record(message, out.view());
+      const auto opened = parse_record_envelope(message, out.view());
       ASSERT_TRUE(opened.ok()) << message.name() << ": " << opened.error().text();
       EXPECT_EQ(opened->message, &message);
       EXPECT_EQ(opened->version, version);
       EXPECT_EQ(opened->body.text(), "body");
-      for (size_t cut = 0; cut < size; ++cut) EXPECT_FALSE(open_record(message, out.view().first(cut)).ok());
+      for (size_t cut = 0; cut < size; ++cut) EXPECT_FALSE(parse_record_envelope(message, out.view().first(cut)).ok());
     }
   }
 }
 
 TEST(RecordPrefix, an_unknown_kind_is_refused) {
   const auto code = [](RecordFamily family, std::string_view hex) {
-    const auto opened = open_record(family, hex_decode(hex).value());
+    const auto opened = parse_record_envelope(family, hex_decode(hex).value());
     return opened.ok() ? std::string("ok") : opened.error().text();
   };
   EXPECT_EQ(code(RecordFamily::group_key, "7fff"),
@@ -150,14 +150,14 @@ TEST(RecordPrefix, an_unknown_kind_is_refused) {
   EXPECT_EQ(code(RecordFamily::metadata, "010303"), "byte 2, record prefix.version: an unknown version");
   EXPECT_EQ(code(RecordFamily::metadata, "010302"), "ok");
   const Message& value = *find_record("OffsetCommitValue");
-  EXPECT_FALSE(open_record(value, hex_decode("0005")->view()).ok());
-  EXPECT_FALSE(open_record(value, hex_decode("ffff")->view()).ok());
-  EXPECT_FALSE(open_record(*find_record("TopicRecord"), hex_decode("010302")->view()).ok());
+  EXPECT_FALSE(parse_record_envelope(value, hex_decode("0005")->view()).ok());
+  EXPECT_FALSE(parse_record_envelope(value, hex_decode("ffff")->view()).ok());
+  EXPECT_FALSE(parse_record_envelope(*find_record("TopicRecord"), hex_decode("010302")->view()).ok());
 }
 
 TEST(RecordPrefix, a_committed_offset_is_read_from_its_bytes) {
   const auto bytes = hex_decode("0003 0000000000000007 00000002 0000 0000000000000009").value();
-  const auto opened = open_record(message_of<OffsetCommitValue>(), bytes);
+  const auto opened = parse_record_envelope(message_of<OffsetCommitValue>(), bytes);
   ASSERT_TRUE(opened.ok());
   Arena arena;
   OffsetCommitValue value;

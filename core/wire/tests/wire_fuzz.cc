@@ -46,7 +46,7 @@ void try_headers(int16_t api_key, Version version, BytesView bytes) {
   RequestHeader header;
   const auto body = decode_request_header(bytes, header);
   if (!body.ok()) return;
-  const ApiRow* api = find_api(header.api_key);
+  const ApiInfo* api = find_api(header.api_key);
   if (api != nullptr && api->versions().contains(header.api_version)) {
     try_message(api->request(), header.api_version, *body);
   }
@@ -65,7 +65,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ottla::wire;
   if (size < kSelectorSize) return 0;
   const ottla::BytesView body(data + kSelectorSize, size - kSelectorSize);
-  const ApiRow* api = find_api(static_cast<int16_t>(data[1]));
+  const ApiInfo* api = find_api(static_cast<int16_t>(data[1]));
   switch (data[0] % 4) {
     case 0:
       if (api != nullptr) try_message(api->request(), pick(api->request(), data[2]), body);
@@ -77,8 +77,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       const auto records = internal_records();
       const Message& record = records[data[1] % records.size()]();
       try_message(record, pick(record, data[2]), body);
-      (void)open_record(RecordFamily::metadata, body);
-      (void)open_record(RecordFamily::group_key, body);
+      (void)parse_record_envelope(RecordFamily::metadata, body);
+      (void)parse_record_envelope(RecordFamily::group_key, body);
       break;
     }
     default: try_headers(static_cast<int16_t>(data[1]), static_cast<Version>(data[2]), body);

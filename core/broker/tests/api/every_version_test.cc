@@ -19,7 +19,7 @@ void prepare(Handlers& broker) {
   broker.set_config(ConfigResource::Type::broker, "", "message.max.bytes", "4000");
 }
 
-void send_random_request(Handlers& broker, const wire::ApiRow& api, wire::Version version, Prng& prng) {
+void send_random_request(Handlers& broker, const wire::ApiInfo& api, wire::Version version, Prng& prng) {
   wire::Arena arena;
   const wire::Message& message = api.request();
   void* request = arena.allocate(message.schema->size);
@@ -35,7 +35,7 @@ TEST(EveryVersion, of_every_api_responds_to_random_requests) {
   Handlers broker;
   prepare(broker);
   for (const int16_t key : kKeys) {
-    const wire::ApiRow& api = find_supported_api(key)->api();
+    const wire::ApiInfo& api = find_supported_api(key)->api();
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       for (int round = 0; round < 100; ++round) {
         const std::string where = std::string(api.name) + " v" + std::to_string(version) + " #" + std::to_string(round);
@@ -65,7 +65,7 @@ TEST(EveryVersion, closes_the_connection_on_a_request_cut_at_any_byte) {
   Handlers broker;
   prepare(broker);
   for (const int16_t key : kKeys) {
-    const wire::ApiRow& api = find_supported_api(key)->api();
+    const wire::ApiInfo& api = find_supported_api(key)->api();
     for (wire::Version version = api.versions().first; version <= api.versions().last; ++version) {
       wire::Arena arena;
       const wire::Message& message = api.request();

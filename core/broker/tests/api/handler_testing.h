@@ -118,7 +118,7 @@ class Handlers {
 
   RequestPool pool_;
   std::shared_ptr<Owner> owner_;
-  const wire::ApiRow* api_ = nullptr;
+  const wire::ApiInfo* api_ = nullptr;
   std::optional<Bytes> response_;  // the body
   wire::Version response_version_ = 0;
   std::string closed_because_;

@@ -40,7 +40,7 @@ class Runner {
 
  private:
   struct SentRequest {
-    const wire::ApiRow* api;
+    const wire::ApiInfo* api;
     wire::Version version;
   };
   struct Connection {
@@ -63,7 +63,7 @@ class Runner {
   void send(int number, std::string_view rest) {
     const std::string_view name = word(rest);
     const std::string_view version_text = word(rest);
-    const wire::ApiRow* api = wire::find_api(name);
+    const wire::ApiInfo* api = wire::find_api(name);
     wire::Version version = -1;
     std::from_chars(version_text.data(), version_text.data() + version_text.size(), version);
     if (api == nullptr || !api->versions().contains(version))

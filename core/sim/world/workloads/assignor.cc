@@ -25,7 +25,7 @@ std::string written(const M& record) {
 template <wire::WireMessage M>
 M read(std::string_view bytes, wire::Arena& arena) {
   M record;
-  const auto opened = wire::open_record(wire::message_of<M>(), BytesView::of(bytes));
+  const auto opened = wire::parse_record_envelope(wire::message_of<M>(), BytesView::of(bytes));
   OTTLA_ASSERT(opened.ok());
   const auto decoded = wire::decode(opened.value().body, opened.value().version, arena, record);
   OTTLA_ASSERT(decoded.ok());
