@@ -364,8 +364,8 @@ std::string EmbeddedCluster::under_replicated_partition() {
 }
 
 Result<void, ClusterError> EmbeddedCluster::close() {
-  const std::unique_ptr<Components> parts = std::move(components_);
-  return parts->close();
+  const std::unique_ptr<Components> components = std::move(components_);
+  return components->close();
 }
 
 }  // namespace ottla

@@ -111,7 +111,7 @@ std::vector<Disk*> Node::Components::all_disks() const {
 }
 
 Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOptions& options) {
-  auto parts = std::make_unique<Components>();
+  auto components = std::make_unique<Components>();
   SettingValues& settings = *options.settings;
   if (const auto foreign = find_foreign_voter(settings)) {
     return Failure(StartError{*foreign + " is refused: it names this node, but the address is not one of this machine",
@@ -145,10 +145,10 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   const bool chooses = joins && settings.source(settings::kLogDirs.name) == ConfigSource::default_config;
   const std::string directory(settings.get(settings::kLogDirs).next().value_or(""));
   if (!chooses) {
-    OTTLA_TRY(parts->disks, open_disks(settings, options.open_disk));
+    OTTLA_TRY(components->disks, open_disks(settings, options.open_disk));
   } else {
     OTTLA_TRY(LockedDirectory left, find_previous_directory(directory, configured_node_id(settings)));
-    if (left.disk != nullptr) parts->use(settings, std::move(left));
+    if (left.disk != nullptr) components->use(settings, std::move(left));
   }
 
   BrokerOptions broker;
@@ -174,47 +174,47 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     broker.voters = options.cluster->voters;
   }
   if (is_reachable) {
-    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(parts->all_disks()));
-    if (!parts->disks.empty()) {
-      for (const auto& [id, address] : read_address_book(*parts->disks.front())) options.links->add(id, address);
+    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(components->all_disks()));
+    if (!components->disks.empty()) {
+      for (const auto& [id, address] : read_address_book(*components->disks.front())) options.links->add(id, address);
     }
-    OTTLA_TRY(parts->origin, find_membership(loop, options, owner, clients, controllers, broker));
-    if (parts->disks.empty()) {
+    OTTLA_TRY(components->origin, find_membership(loop, options, owner, clients, controllers, broker));
+    if (components->disks.empty()) {
       OTTLA_TRY(LockedDirectory fresh, make_new_directory(directory));
-      parts->use(settings, std::move(fresh));
+      components->use(settings, std::move(fresh));
     }
   }
-  broker.disks = parts->all_disks();
-  OTTLA_TRY(parts->broker, Broker::start(broker, monotonic_now(), wall_now()));
+  broker.disks = components->all_disks();
+  OTTLA_TRY(components->broker, Broker::start(broker, monotonic_now(), wall_now()));
 
   std::vector<ListenerKeys> certificates;
   for (const BoundListener& client : clients) certificates.push_back(client.keys);
-  parts->certificates = std::make_unique<CertificateReloader>(loop, *options.threads, settings, *options.sink,
+  components->certificates = std::make_unique<CertificateReloader>(loop, *options.threads, settings, *options.sink,
                                                               std::move(certificates), options.renew_certificate);
 
-  Components& all = *parts;
+  Components& all = *components;
   const auto claimed = [&all, &settings, started = monotonic_now()](const PeerNode& foreign_node) {
     all.on_foreign_node(foreign_node, settings, started);
   };
-  parts->handler.emplace(*parts->broker, settings, claimed);
-  parts->host = std::make_unique<Host>(loop, *parts->handler, *options.threads, &settings, *options.sink);
+  components->handler.emplace(*components->broker, settings, claimed);
+  components->host = std::make_unique<Host>(loop, *components->handler, *options.threads, &settings, *options.sink);
   if (options.links != nullptr) {
-    const PeerNode self{.cluster = parts->broker->cluster_id(),
+    const PeerNode self{.cluster = components->broker->cluster_id(),
                         .id = BrokerId(static_cast<int32_t>(settings.get(settings::kNodeId))),
-                        .incarnation = parts->broker->incarnation(),
+                        .incarnation = components->broker->incarnation(),
                         .features = {},
                         .address = inter_node_address(settings, controllers, clients)};
-    options.links->start(self, *parts->handler);
-    parts->host->connect_peers(*options.links);
+    options.links->start(self, *components->handler);
+    components->host->connect_peers(*options.links);
   }
   if (is_reachable) {
     const auto find = [&all](BrokerId node) { return all.handler->registered_address(node); };
-    parts->addresses =
-        std::make_unique<AddressBook>(loop, *options.threads, *parts->disks.front(), *parts->broker, find);
+    components->addresses =
+        std::make_unique<AddressBook>(loop, *options.threads, *components->disks.front(), *components->broker, find);
   }
-  parts->listen(settings, std::move(clients), std::move(controllers));
-  if (metrics.has_value()) parts->serve_metrics(loop, options, *metrics_at, std::move(*metrics));
-  return std::unique_ptr<Node>(new Node(std::move(parts)));
+  components->listen(settings, std::move(clients), std::move(controllers));
+  if (metrics.has_value()) components->serve_metrics(loop, options, *metrics_at, std::move(*metrics));
+  return std::unique_ptr<Node>(new Node(std::move(components)));
 }
 
 void Node::Components::listen(const SettingValues& settings, std::vector<BoundListener> clients,
@@ -252,7 +252,7 @@ void Node::Components::serve_metrics(Loop& loop, const NodeOptions& options, std
   metrics_host->listen(ListenerId(0), "METRICS", std::move(socket), {});
 }
 
-Node::Node(std::unique_ptr<Components> parts) : components_(std::move(parts)) {}
+Node::Node(std::unique_ptr<Components> components) : components_(std::move(components)) {}
 Node::~Node() = default;
 
 bool Node::ready() const { return components_->broker->ready(); }

@@ -93,7 +93,7 @@ class Node {
 
  private:
   struct Components;
-  explicit Node(std::unique_ptr<Components> parts);
+  explicit Node(std::unique_ptr<Components> components);
   std::unique_ptr<Components> components_;
 };
 
