@@ -43,7 +43,7 @@ std::optional<FileDescriptor> lock(const std::string& path) {
 }
 
 // Whether the path still names this directory, and it belongs to this user.
-bool is_same_directory(const std::string& path, const FileDescriptor& directory) {
+bool is_same_owned_directory(const std::string& path, const FileDescriptor& directory) {
   struct stat opened {};
   struct stat named {};
   return ::fstat(directory.number(), &opened) == 0 && ::lstat(path.c_str(), &named) == 0 &&
@@ -55,7 +55,7 @@ bool is_ephemeral_name(std::string_view name) {
 }
 
 // Whether Ottla created the directory: it has the label file, or is still empty.
-bool has_marker_file(const std::string& path) {
+bool is_marked_or_empty(const std::string& path) {
   std::error_code code;
   return std::filesystem::exists(path + "/" + kLabel, code) || std::filesystem::is_empty(path, code);
 }
@@ -78,7 +78,7 @@ void remove_abandoned(const std::string& parent) {
     if (!is_ephemeral_name(entry->d_name)) continue;
     const std::string path = parent + "/" + entry->d_name;
     const std::optional<FileDescriptor> directory = lock(path);
-    if (!directory || !is_same_directory(path, *directory) || !has_marker_file(path)) continue;
+    if (!directory || !is_same_owned_directory(path, *directory) || !is_marked_or_empty(path)) continue;
     (void)remove_recursively(path);  // the next process tries again
   }
 }
@@ -109,7 +109,7 @@ Result<EphemeralDirectory, Error> EphemeralDirectory::make() {
       ::rmdir(path.c_str());
       return failed(path, cause);
     }
-    if (!is_same_directory(path, directory)) continue;
+    if (!is_same_owned_directory(path, directory)) continue;
     const FileDescriptor label(::openat(directory.number(), kLabel, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
     if (!label.is_open()) {
       const IoError cause = os_error(IoOperation::create, errno);
