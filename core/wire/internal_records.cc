@@ -40,7 +40,7 @@ Result<RecordEnvelope, Error> checked(const Message* message, size_t type_at, ui
   return RecordEnvelope{message, static_cast<Version>(version), body};
 }
 
-Result<RecordEnvelope, Error> open_metadata(BytesView bytes) {
+Result<RecordEnvelope, Error> parse_metadata_envelope(BytesView bytes) {
   static constexpr std::array<const char*, 3> kNames{"frameVersion", "type", "version"};
   std::array<uint32_t, 3> values{};
   std::array<size_t, 3> positions{};
@@ -80,7 +80,7 @@ const Message* find_record(RecordFamily family, int16_t type) {
 }
 
 Result<RecordEnvelope, Error> parse_record_envelope(RecordFamily family, BytesView bytes) {
-  if (family == RecordFamily::metadata) return open_metadata(bytes);
+  if (family == RecordFamily::metadata) return parse_metadata_envelope(bytes);
   OTTLA_ASSERT(is_key(family), family);
   if (bytes.size() < sizeof(int16_t)) return failed(Error::Code::truncated, 0, "type");
   return checked(find_record(family, load_be<int16_t>(bytes.data())), 0, 0, 0, bytes.from(sizeof(int16_t)));
