@@ -22,22 +22,22 @@ void check(const Result<void, SettingError>& result) {
 
 }  // namespace
 
-void add_client_options(CLI::App& command, RecordClientOptions& choice) {
-  choice.bootstrap = kDefaultBootstrap;
-  command.add_option(kBootstrapOption, choice.bootstrap, "addresses of some nodes, as host:port,...")
+void add_client_options(CLI::App& command, RecordClientOptions& options) {
+  options.bootstrap = kDefaultBootstrap;
+  command.add_option(kBootstrapOption, options.bootstrap, "addresses of some nodes, as host:port,...")
       ->capture_default_str();
-  add_config_option(command, choice.config);
-  command.add_option("--set", choice.settings, "a setting of Kafka's producers or consumers, as name=value")
+  add_config_option(command, options.config);
+  command.add_option("--set", options.settings, "a setting of Kafka's producers or consumers, as name=value")
       ->allow_extra_args(false);
 }
 
-ClientSettings read_client_settings(const RecordClientOptions& choice) {
+ClientSettings read_client_settings(const RecordClientOptions& options) {
   ClientSettings settings;
-  std::string bootstrap = choice.bootstrap;
-  if (const std::string file = client_file(choice.config, bootstrap); !file.empty())
+  std::string bootstrap = options.bootstrap;
+  if (const std::string file = client_file(options.config, bootstrap); !file.empty())
     load_client_file(settings, file, bootstrap);
   check(settings.set("bootstrap.servers", bootstrap));
-  for (const std::string& one : choice.settings) {
+  for (const std::string& one : options.settings) {
     const size_t equals = one.find('=');
     if (equals == one.npos) throw CommandError("--set: expects name=value, not \"" + one + "\"");
     check(settings.set(one.substr(0, equals), one.substr(equals + 1)));

@@ -17,10 +17,10 @@ struct RecordClientOptions {
   std::vector<std::string> settings;  // name=value
 };
 // The options --bootstrap-server, --command-config and --set.
-void add_client_options(CLI::App& command, RecordClientOptions& choice);
+void add_client_options(CLI::App& command, RecordClientOptions& options);
 
 // Both throw a CommandError that says what is wrong.
-ClientSettings read_client_settings(const RecordClientOptions& choice);
+ClientSettings read_client_settings(const RecordClientOptions& options);
 std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings);
 
 // Whether the user wants the program to end: SIGINT or SIGTERM has come since the first call.
