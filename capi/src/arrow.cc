@@ -24,7 +24,7 @@ using ottla::capi::kArrowText;
 using ottla::capi::make_array;
 using ottla::capi::make_schema;
 using ottla::capi::mark_nulls;
-using ottla::capi::missing;
+using ottla::capi::null_argument_error;
 
 namespace {
 
@@ -137,7 +137,7 @@ void release_record_stream(ArrowArrayStream* stream) {
 
 ottla_error* ottla_reader_export(ottla_reader* reader, bool text_keys, bool text_values,
                                  struct ArrowArrayStream* stream) noexcept {
-  if (stream == nullptr) return missing(__func__, "the output pointer for the stream");
+  if (stream == nullptr) return null_argument_error(__func__, "the output pointer for the stream");
   *stream = ArrowArrayStream{};
   if (ottla_error* error = check(reader, __func__)) return error;
   if (reader->follow) {

@@ -29,36 +29,36 @@ void release_array(ArrowArray* array) {
 
 }  // namespace
 
-ArrowSchema make_schema(const char* name, const char* format, std::vector<ArrowSchema> children, bool may_be_null) {
+ArrowSchema make_schema(const char* name, const char* format, std::vector<ArrowSchema> children, bool nullable) {
   auto parts = std::make_unique<SchemaParts>();
   parts->children = std::move(children);
   for (ArrowSchema& child : parts->children) parts->pointers.push_back(&child);
-  ArrowSchema made{};
-  made.format = format;
-  made.name = name;
-  made.flags = may_be_null ? ARROW_FLAG_NULLABLE : 0;
-  made.n_children = static_cast<int64_t>(parts->children.size());
-  made.children = parts->pointers.data();
-  made.release = release_schema;
-  made.private_data = parts.release();
-  return made;
+  ArrowSchema result{};
+  result.format = format;
+  result.name = name;
+  result.flags = nullable ? ARROW_FLAG_NULLABLE : 0;
+  result.n_children = static_cast<int64_t>(parts->children.size());
+  result.children = parts->pointers.data();
+  result.release = release_schema;
+  result.private_data = parts.release();
+  return result;
 }
 
 ArrowArray make_array(size_t length, int64_t null_count, std::unique_ptr<ArrayParts> parts) {
   for (ArrowArray& child : parts->children) parts->pointers.push_back(&child);
-  ArrowArray made{};
-  made.length = static_cast<int64_t>(length);
-  made.null_count = null_count;
-  made.n_buffers = static_cast<int64_t>(parts->buffers.size());
-  made.n_children = static_cast<int64_t>(parts->children.size());
-  made.buffers = parts->buffers.data();
-  made.children = parts->pointers.data();
-  made.release = release_array;
-  made.private_data = parts.release();
-  return made;
+  ArrowArray result{};
+  result.length = static_cast<int64_t>(length);
+  result.null_count = null_count;
+  result.n_buffers = static_cast<int64_t>(parts->buffers.size());
+  result.n_children = static_cast<int64_t>(parts->children.size());
+  result.buffers = parts->buffers.data();
+  result.children = parts->pointers.data();
+  result.release = release_array;
+  result.private_data = parts.release();
+  return result;
 }
 
-std::vector<uint8_t> packed(const std::vector<uint8_t>& values) {
+std::vector<uint8_t> pack_bits(const std::vector<uint8_t>& values) {
   std::vector<uint8_t> bits((values.size() + 7) / 8);
   for (size_t i = 0; i < values.size(); ++i) {
     if (values[i] != 0) bits[i / 8] = static_cast<uint8_t>(bits[i / 8] | 1U << i % 8);
@@ -69,7 +69,7 @@ std::vector<uint8_t> packed(const std::vector<uint8_t>& values) {
 int64_t mark_nulls(const std::vector<uint8_t>& is_set, ArrayParts& parts) {
   const auto null_count = std::count(is_set.begin(), is_set.end(), 0);
   if (null_count == 0) return 0;
-  parts.validity = packed(is_set);
+  parts.validity = pack_bits(is_set);
   parts.buffers[0] = parts.validity.data();
   return null_count;
 }

@@ -15,7 +15,7 @@ inline constexpr char kArrowBytes[] = "Z";
 
 // The texts must outlive the schema. It owns its children.
 ArrowSchema make_schema(const char* name, const char* format, std::vector<ArrowSchema> children = {},
-                        bool may_be_null = false);
+                        bool nullable = false);
 
 // An array keeps the memory of its buffers alive. A consumer may take a child out of its parent, so each has parts of
 // its own.
@@ -30,7 +30,7 @@ struct ArrayParts {
 };
 ArrowArray make_array(size_t length, int64_t null_count, std::unique_ptr<ArrayParts> parts);
 // A bit for each value, as Arrow packs them.
-std::vector<uint8_t> packed(const std::vector<uint8_t>& values);
+std::vector<uint8_t> pack_bits(const std::vector<uint8_t>& values);
 // Fills in the validity bitmap, which is the first buffer. Returns the null count.
 int64_t mark_nulls(const std::vector<uint8_t>& is_set, ArrayParts& parts);
 

@@ -5,7 +5,7 @@
 #include "cluster/client/record_columns.h"
 
 struct ottla_batch : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_batch";
+  static constexpr const char* kTypeName = "ottla_batch";
 
   ottla::RecordColumns columns;
 };

@@ -10,10 +10,10 @@ using ottla::Duration;
 using ottla::SharedClient;
 using ottla::capi::check;
 using ottla::capi::fail;
-using ottla::capi::missing;
+using ottla::capi::null_argument_error;
 
 ottla_error* ottla_client_open(const ottla_options* options, ottla_client** client) noexcept {
-  if (client == nullptr) return missing(__func__, "the output pointer for the client");
+  if (client == nullptr) return null_argument_error(__func__, "the output pointer for the client");
   *client = nullptr;
   if (ottla_error* error = check(options, __func__)) return error;
   ClientSettings settings;
@@ -44,8 +44,8 @@ ottla_error* ottla_client_request(ottla_client* client, const char* api, const c
                                   int64_t timeout_ms, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
-  if (api == nullptr) return missing(__func__, "the request's name");
-  if (body == nullptr) return missing(__func__, "the request's body");
+  if (api == nullptr) return null_argument_error(__func__, "the request's name");
+  if (body == nullptr) return null_argument_error(__func__, "the request's body");
   const Duration timeout = ottla::capi::deadline_after(timeout_ms) - ottla::monotonic_now();
   const auto sent = ottla::call_json(*client->shared, api, body, to == nullptr ? "" : to, timeout, queue->events, tag);
   return sent.ok() ? nullptr : fail(sent.error());

@@ -12,7 +12,7 @@
 #include "core/os/posix_clock.h"
 
 struct ottla_queue : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_queue";
+  static constexpr const char* kTypeName = "ottla_queue";
 
   explicit ottla_queue(size_t limit) : events(std::make_shared<ottla::EventQueue>(limit)) {}
 
@@ -20,13 +20,13 @@ struct ottla_queue : ottla::capi::Handle {
 };
 
 struct ottla_events : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_events";
+  static constexpr const char* kTypeName = "ottla_events";
 
   ottla::Events events;
 };
 
 struct ottla_client : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_client";
+  static constexpr const char* kTypeName = "ottla_client";
 
   ottla_client(std::shared_ptr<ottla::SharedClient> started, const ottla::ClientSettings& given,
                const ottla::CallbackSink::Callback& to_log)
@@ -55,10 +55,10 @@ template <class Start>
 }
 
 // How long a call may wait; -1 means for ever.
-[[nodiscard]] inline Duration wait_of(int64_t wait_ms) {
+[[nodiscard]] inline Duration wait_duration(int64_t wait_ms) {
   constexpr int64_t kLongMs = int64_t{10} * 365 * 24 * 3600 * 1000;
   return Duration::from_ms(wait_ms < 0 ? kLongMs : std::min(wait_ms, kLongMs));
 }
-[[nodiscard]] inline Instant deadline_after(int64_t wait_ms) { return monotonic_now() + wait_of(wait_ms); }
+[[nodiscard]] inline Instant deadline_after(int64_t wait_ms) { return monotonic_now() + wait_duration(wait_ms); }
 
 }  // namespace ottla::capi

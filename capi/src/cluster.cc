@@ -13,15 +13,15 @@ using ottla::EmbeddedCluster;
 using ottla::ErrorCode;
 using ottla::capi::check;
 using ottla::capi::fail;
-using ottla::capi::missing;
+using ottla::capi::null_argument_error;
 
 struct ottla_cluster : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_cluster";
+  static constexpr const char* kTypeName = "ottla_cluster";
 
   explicit ottla_cluster(std::unique_ptr<EmbeddedCluster> opened) : cluster(std::move(opened)) {}
 
   const std::unique_ptr<EmbeddedCluster> cluster;
-  std::mutex closing;  // held during a whole close or change of a node, so that other callers wait for its end
+  std::mutex lifecycle_mutex;  // held during a whole close or change of a node, so that other callers wait for its end
   std::atomic<bool> closed = false;
 };
 
@@ -30,7 +30,7 @@ namespace {
 // Returns a text about an open cluster, which lives as long as the handle.
 ottla_error* get_text(const ottla_cluster* handle, const char* function, const char** text,
                       const std::string& (EmbeddedCluster::*get)() const) {
-  if (text == nullptr) return missing(function, "the output pointer for the result");
+  if (text == nullptr) return null_argument_error(function, "the output pointer for the result");
   *text = nullptr;
   if (ottla_error* error = check(handle, function)) return error;
   if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
@@ -53,20 +53,20 @@ int32_t number_of(EmbeddedCluster::NodeState state) {
 }
 
 // Does something with the nodes of an open cluster. Only one caller at a time does.
-template <class Act>
-ottla_error* with_nodes(ottla_cluster* handle, const char* function, Act&& act) {
+template <class Action>
+ottla_error* with_nodes(ottla_cluster* handle, const char* function, Action&& action) {
   if (ottla_error* error = check(handle, function)) return error;
   if (handle->cluster->is_logging_here()) return reject_in_log_callback(function, "change or query its nodes");
-  const std::lock_guard lock(handle->closing);
+  const std::lock_guard lock(handle->lifecycle_mutex);
   if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
-  const auto done = act(*handle->cluster);
+  const auto done = action(*handle->cluster);
   return done.ok() ? nullptr : fail(done.error().code, done.error().text);
 }
 
 }  // namespace
 
 ottla_error* ottla_cluster_open(const ottla_options* options, ottla_cluster** cluster) noexcept {
-  if (cluster == nullptr) return missing(__func__, "the output pointer for the cluster");
+  if (cluster == nullptr) return null_argument_error(__func__, "the output pointer for the cluster");
   *cluster = nullptr;
   if (options != nullptr) {
     if (ottla_error* error = check(options, __func__)) return error;
@@ -102,7 +102,7 @@ ottla_error* ottla_cluster_resume_node(ottla_cluster* cluster, int32_t number) n
 }
 
 ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number, int32_t* state) noexcept {
-  if (state == nullptr) return missing(__func__, "the output pointer for the state");
+  if (state == nullptr) return null_argument_error(__func__, "the output pointer for the state");
   *state = 0;
   return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
     auto found = nodes.node_state(number);
@@ -143,7 +143,7 @@ ottla_error* ottla_cluster_close(ottla_cluster* cluster) noexcept {
   if (cluster->cluster->is_logging_here()) {
     return reject_in_log_callback(__func__, "close it");
   }
-  const std::lock_guard lock(cluster->closing);
+  const std::lock_guard lock(cluster->lifecycle_mutex);
   if (cluster->closed.exchange(true)) return nullptr;
   const auto closed = cluster->cluster->close();
   return closed.ok() ? nullptr : fail(closed.error().code, closed.error().text);

@@ -17,8 +17,8 @@ using ottla::PartitionIndex;
 using ottla::SharedClient;
 using ottla::capi::check;
 using ottla::capi::fail;
-using ottla::capi::missing;
-using ottla::capi::refuse_closed;
+using ottla::capi::null_argument_error;
+using ottla::capi::consumer_closed_error;
 using ottla::capi::start_consumer_operation;
 
 std::function<void(const ottla::GroupConsumer::PollTimeout&)> ottla::capi::poll_timeout_logger(
@@ -35,15 +35,15 @@ std::function<void(const ottla::GroupConsumer::PollTimeout&)> ottla::capi::poll_
 
 ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t topic_count, const char* const* topics,
                                  bool follow, ottla_consumer** consumer) noexcept {
-  if (consumer == nullptr) return missing(__func__, "the output pointer for the consumer");
+  if (consumer == nullptr) return null_argument_error(__func__, "the output pointer for the consumer");
   *consumer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
-  if (group == nullptr) return missing(__func__, "the group");
+  if (group == nullptr) return null_argument_error(__func__, "the group");
   if (*group == '\0') return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the group has no name");
-  if (topics == nullptr || topic_count == 0) return missing(__func__, "the list of topics");
+  if (topics == nullptr || topic_count == 0) return null_argument_error(__func__, "the list of topics");
   GroupReader::Options options{.group = group, .topics = {}, .follows = follow};
   for (size_t at = 0; at < topic_count; ++at) {
-    if (topics[at] == nullptr) return missing(__func__, "the name of a topic");
+    if (topics[at] == nullptr) return null_argument_error(__func__, "the name of a topic");
     options.topics.emplace_back(topics[at]);
   }
   // Fetches that wait for records must not block the program's other requests.
@@ -56,12 +56,12 @@ ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t
 
 ottla_error* ottla_consumer_poll(ottla_consumer* consumer, int64_t wait_ms, ottla_batch** batch,
                                  bool* at_end) noexcept {
-  if (batch == nullptr || at_end == nullptr) return missing(__func__, "the output pointer for a result");
+  if (batch == nullptr || at_end == nullptr) return null_argument_error(__func__, "the output pointer for a result");
   *batch = nullptr;
   *at_end = false;
   if (ottla_error* error = check(consumer, __func__)) return error;
   const std::lock_guard lock(consumer->poll_mutex);
-  if (consumer->closed) return refuse_closed(__func__);
+  if (consumer->closed) return consumer_closed_error(__func__);
   auto polled = std::make_unique<ottla_batch>();
   const auto outcome = consumer->reader.poll(polled->columns, ottla::capi::deadline_after(wait_ms));
   if (!outcome.ok()) return fail(outcome.error());
@@ -71,10 +71,10 @@ ottla_error* ottla_consumer_poll(ottla_consumer* consumer, int64_t wait_ms, ottl
 }
 
 ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* is_valid) noexcept {
-  if (is_valid == nullptr) return missing(__func__, "the output pointer for the result");
+  if (is_valid == nullptr) return null_argument_error(__func__, "the output pointer for the result");
   *is_valid = false;
   if (ottla_error* error = check(consumer, __func__)) return error;
-  if (consumer->closed) return refuse_closed(__func__);
+  if (consumer->closed) return consumer_closed_error(__func__);
   *is_valid = consumer->reader.is_assignment_valid();
   return nullptr;
 }
@@ -82,8 +82,8 @@ ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* 
 ottla_error* ottla_consumer_store_offset(ottla_consumer* consumer, const char* topic, int32_t partition,
                                          int64_t next_offset) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
-  if (topic == nullptr) return missing(__func__, "the topic");
-  if (consumer->closed) return refuse_closed(__func__);
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
+  if (consumer->closed) return consumer_closed_error(__func__);
   consumer->reader.store_offset({topic, PartitionIndex(partition)}, Offset(next_offset));
   return nullptr;
 }
@@ -91,8 +91,8 @@ ottla_error* ottla_consumer_store_offset(ottla_consumer* consumer, const char* t
 ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic, int32_t partition,
                                 int64_t offset) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
-  if (topic == nullptr) return missing(__func__, "the topic");
-  if (consumer->closed) return refuse_closed(__func__);
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
+  if (consumer->closed) return consumer_closed_error(__func__);
   consumer->reader.ack({topic, PartitionIndex(partition)}, Offset(offset));
   return nullptr;
 }
@@ -100,15 +100,15 @@ ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic, int
 ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer, const char* topic, int32_t partition,
                                            int64_t next_offset) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
-  if (topic == nullptr) return missing(__func__, "the topic");
-  if (consumer->closed) return refuse_closed(__func__);
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
+  if (consumer->closed) return consumer_closed_error(__func__);
   consumer->reader.mark_committed({topic, PartitionIndex(partition)}, Offset(next_offset));
   return nullptr;
 }
 
 ottla_error* ottla_consumer_commit(ottla_consumer* consumer, int64_t wait_ms) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
-  if (consumer->closed) return refuse_closed(__func__);
+  if (consumer->closed) return consumer_closed_error(__func__);
   const auto committed = consumer->reader.commit(ottla::capi::deadline_after(wait_ms));
   return committed.ok() ? nullptr : fail(committed.error());
 }

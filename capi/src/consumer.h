@@ -13,7 +13,7 @@
 #include "cluster/client/group_reader.h"
 
 struct ottla_consumer : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_consumer";
+  static constexpr const char* kTypeName = "ottla_consumer";
 
   ottla_consumer(std::shared_ptr<ottla::SharedClient> client, const ottla::ClientSettings& settings,
                  ottla::GroupReader::Options options)
@@ -32,7 +32,7 @@ struct ottla_consumer : ottla::capi::Handle {
 
 namespace ottla::capi {
 
-inline ottla_error* refuse_closed(const char* function) {
+inline ottla_error* consumer_closed_error(const char* function) {
   return fail(ErrorCode::closed, std::string(function) + ": the consumer was closed");
 }
 
@@ -41,7 +41,7 @@ template <class Start>
 ottla_error* start_consumer_operation(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag, const char* function,
                                       Start&& start) {
   if (ottla_error* error = check(consumer, function)) return error;
-  if (consumer->closed) return refuse_closed(function);
+  if (consumer->closed) return consumer_closed_error(function);
   return start_operation(queue, tag, function, std::forward<Start>(start));
 }
 

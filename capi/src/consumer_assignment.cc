@@ -17,8 +17,8 @@ using ottla::Timestamp;
 using ottla::TopicPartition;
 using ottla::capi::check;
 using ottla::capi::fail;
-using ottla::capi::missing;
-using ottla::capi::refuse_closed;
+using ottla::capi::null_argument_error;
+using ottla::capi::consumer_closed_error;
 using ottla::capi::start_consumer_operation;
 
 namespace {
@@ -30,21 +30,21 @@ static_assert(ottla::kOffsetLatest.ms() == OTTLA_TIMESTAMP_LATEST &&
               ottla::kOffsetEarliest.ms() == OTTLA_TIMESTAMP_EARLIEST);
 
 // Calls act(reader), which returns a result without a value.
-template <class Act>
-ottla_error* with_consumer(ottla_consumer* consumer, const char* function, Act&& act) {
+template <class Action>
+ottla_error* with_consumer(ottla_consumer* consumer, const char* function, Action&& action) {
   if (ottla_error* error = check(consumer, function)) return error;
-  if (consumer->closed) return refuse_closed(function);
-  const auto done = act(consumer->reader);
+  if (consumer->closed) return consumer_closed_error(function);
+  const auto done = action(consumer->reader);
   return done.ok() ? nullptr : fail(done.error());
 }
 
 // The same for one partition: act(reader, partition).
-template <class Act>
+template <class Action>
 ottla_error* with_consumer(ottla_consumer* consumer, const char* topic, int32_t partition, const char* function,
-                           Act&& act) {
-  if (topic == nullptr) return missing(function, "the topic");
+                           Action&& action) {
+  if (topic == nullptr) return null_argument_error(function, "the topic");
   return with_consumer(consumer, function, [&](GroupReader& reader) {
-    return act(reader, TopicPartition{topic, PartitionIndex(partition)});
+    return action(reader, TopicPartition{topic, PartitionIndex(partition)});
   });
 }
 
@@ -52,7 +52,7 @@ ottla_error* with_consumer(ottla_consumer* consumer, const char* topic, int32_t 
 
 ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool auto_commit,
                                    ottla_consumer** consumer) noexcept {
-  if (consumer == nullptr) return missing(__func__, "the output pointer for the consumer");
+  if (consumer == nullptr) return null_argument_error(__func__, "the output pointer for the consumer");
   *consumer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   auto own = SharedClient::start(client->settings.client());
@@ -67,26 +67,26 @@ ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool
 
 ottla_error* ottla_consumer_subscribe(ottla_consumer* consumer, size_t topic_count,
                                       const char* const* topics) noexcept {
-  if (topics == nullptr || topic_count == 0) return missing(__func__, "the list of topics");
+  if (topics == nullptr || topic_count == 0) return null_argument_error(__func__, "the list of topics");
   std::vector<std::string> names;
   for (size_t at = 0; at < topic_count; ++at) {
-    if (topics[at] == nullptr) return missing(__func__, "the name of a topic");
+    if (topics[at] == nullptr) return null_argument_error(__func__, "the name of a topic");
     names.emplace_back(topics[at]);
   }
   return with_consumer(consumer, __func__, [&](GroupReader& reader) { return reader.subscribe(std::move(names)); });
 }
 
 ottla_error* ottla_consumer_subscribe_pattern(ottla_consumer* consumer, const char* pattern) noexcept {
-  if (pattern == nullptr) return missing(__func__, "the pattern");
+  if (pattern == nullptr) return null_argument_error(__func__, "the pattern");
   return with_consumer(consumer, __func__, [&](GroupReader& reader) { return reader.subscribe(std::string(pattern)); });
 }
 
 ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count, const char* const* topics,
                                    const int32_t* partitions) noexcept {
-  if (count > 0 && (topics == nullptr || partitions == nullptr)) return missing(__func__, "the list of partitions");
+  if (count > 0 && (topics == nullptr || partitions == nullptr)) return null_argument_error(__func__, "the list of partitions");
   ottla::MemberPartitions assignment;
   for (size_t at = 0; at < count; ++at) {
-    if (topics[at] == nullptr) return missing(__func__, "the name of a topic");
+    if (topics[at] == nullptr) return null_argument_error(__func__, "the name of a topic");
     if (partitions[at] < 0) {
       return fail(ErrorCode::invalid_argument, std::string(__func__) + ": a partition must not be negative");
     }
@@ -96,10 +96,10 @@ ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count, const
 }
 
 ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer, ottla_events** changes) noexcept {
-  if (changes == nullptr) return missing(__func__, "the output pointer for the changes");
+  if (changes == nullptr) return null_argument_error(__func__, "the output pointer for the changes");
   *changes = nullptr;
   if (ottla_error* error = check(consumer, __func__)) return error;
-  if (consumer->closed) return refuse_closed(__func__);
+  if (consumer->closed) return consumer_closed_error(__func__);
   auto polled = std::make_unique<ottla_events>();
   ottla::Events& events = polled->events;
   for (auto& [partition, change] : consumer->reader.poll_rebalance()) {
@@ -145,7 +145,7 @@ ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic, 
 
 ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic, int32_t partition, ottla_queue* queue,
                                      uint64_t tag) noexcept {
-  if (topic == nullptr) return missing(__func__, "the topic");
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
   return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {
     consumer->reader.find_position({topic, PartitionIndex(partition)}, std::move(waiter));
   });
@@ -153,7 +153,7 @@ ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic
 
 ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* topic, int32_t partition,
                                           int64_t next_offset, ottla_queue* queue, uint64_t tag) noexcept {
-  if (topic == nullptr) return missing(__func__, "the topic");
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
   if (next_offset < 0)
     return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an offset must not be negative");
   return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {

@@ -22,7 +22,7 @@ namespace ottla::capi {
 
 ottla_error* fail(ErrorCode code, std::string message) { return new ottla_error{code, std::move(message)}; }
 
-ottla_error* missing(const char* function, const char* what) {
+ottla_error* null_argument_error(const char* function, const char* what) {
   return fail(ErrorCode::invalid_argument, std::string(function) + ": " + what + " is NULL");
 }
 

@@ -15,6 +15,6 @@ namespace ottla::capi {
 
 [[nodiscard]] ottla_error* fail(ErrorCode code, std::string message);
 // The error of `function` if the pointer to `what` is NULL.
-[[nodiscard]] ottla_error* missing(const char* function, const char* what);
+[[nodiscard]] ottla_error* null_argument_error(const char* function, const char* what);
 
 }  // namespace ottla::capi

@@ -19,12 +19,12 @@ void abort_on_misuse(const char* function, const std::string& why) {
   std::abort();
 }
 
-void abort_on_invalid_handle(const char* function, const char* noun) {
-  abort_on_misuse(function, std::string("this ") + noun + " was destroyed or never was one");
+void abort_on_invalid_handle(const char* function, const char* type_name) {
+  abort_on_misuse(function, std::string("this ") + type_name + " was destroyed or never was one");
 }
 
-ottla_error* refuse_fork(const char* function, const char* noun, pid_t owner) {
-  return fail(ErrorCode::invalid_state, std::string(function) + ": this " + noun + " belongs to process " +
+ottla_error* forked_handle_error(const char* function, const char* type_name, pid_t owner) {
+  return fail(ErrorCode::invalid_state, std::string(function) + ": this " + type_name + " belongs to process " +
                                             std::to_string(owner) +
                                             ", and this process is a fork of it; open another one here");
 }

@@ -40,17 +40,17 @@ class Handle {
 // Ends the process because `function` was misused.
 [[noreturn]] void abort_on_misuse(const char* function, const std::string& why);
 // The same, because the handle was destroyed or never was one.
-[[noreturn]] void abort_on_invalid_handle(const char* function, const char* noun);
+[[noreturn]] void abort_on_invalid_handle(const char* function, const char* type_name);
 // The error of a call on a handle that belongs to another process.
-[[nodiscard]] ottla_error* refuse_fork(const char* function, const char* noun, pid_t owner);
+[[nodiscard]] ottla_error* forked_handle_error(const char* function, const char* type_name, pid_t owner);
 
 // Checks a handle at the start of every call, and returns an error or null. A handle that was destroyed ends the
 // process.
 template <class T>
 [[nodiscard]] ottla_error* check(const T* handle, const char* function) {
-  if (handle == nullptr) return missing(function, T::kNoun);
-  if (!handle->is_alive()) abort_on_invalid_handle(function, T::kNoun);
-  if (!handle->is_in_this_process()) return refuse_fork(function, T::kNoun, handle->process());
+  if (handle == nullptr) return null_argument_error(function, T::kTypeName);
+  if (!handle->is_alive()) abort_on_invalid_handle(function, T::kTypeName);
+  if (!handle->is_in_this_process()) return forked_handle_error(function, T::kTypeName, handle->process());
   return nullptr;
 }
 
@@ -59,7 +59,7 @@ template <class T>
 template <class T>
 void destroy(T* handle, const char* function) {
   if (handle == nullptr) return;
-  if (!handle->is_alive()) abort_on_invalid_handle(function, T::kNoun);
+  if (!handle->is_alive()) abort_on_invalid_handle(function, T::kTypeName);
   if (handle->is_in_this_process()) delete handle;
 }
 

@@ -112,7 +112,7 @@ int64_t power_of_ten(int digits) {
   return power;
 }
 
-ClientError refuse(const std::string& path, const std::string& what) {
+ClientError column_error(const std::string& path, const std::string& what) {
   return {ErrorCode::invalid_argument, "column " + path + " " + what};
 }
 
@@ -249,7 +249,7 @@ Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const st
   });
   if (row == rows.end()) {
     const bool is_binary = cell.format_ == "z" || cell.format_ == "Z" || cell.format_ == "vz";
-    return Failure(refuse(path, is_binary ? "has bytes, which JSON cannot express; leave it out, or encode it as text"
+    return Failure(column_error(path, is_binary ? "has bytes, which JSON cannot express; leave it out, or encode it as text"
                                           : "has a type that cannot become JSON (Arrow's format \"" + cell.format_ +
                                                 "\"); leave it out, or change its type"));
   }
@@ -261,7 +261,7 @@ Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const st
     const size_t bits = cell.format_.find(',', comma + 1);
     cell.scale_ = comma == cell.format_.npos ? -1 : std::atoll(cell.format_.c_str() + comma + 1);
     if (cell.scale_ < 0 || (bits != cell.format_.npos && cell.format_.substr(bits) != ",128")) {
-      return Failure(refuse(path, "has decimals of an unusual size (\"" + cell.format_ + "\"); change its type"));
+      return Failure(column_error(path, "has decimals of an unusual size (\"" + cell.format_ + "\"); change its type"));
     }
   }
   if (is_dictionary) {
@@ -393,16 +393,16 @@ Result<std::unique_ptr<JsonRows>, ClientError> JsonRows::open(ArrowArrayStream& 
   rows->table_ = std::move(*table);
   if (!key.empty()) {
     rows->key_ = rows->table_->find(key);
-    if (rows->key_ == nullptr) return Failure(refuse(key, "is not there"));
+    if (rows->key_ == nullptr) return Failure(column_error(key, "is not there"));
     if (!rows->key_->is_text())
-      return Failure(refuse(key, "is no text, so it cannot be the key; cast it to text, or name one that is"));
+      return Failure(column_error(key, "is no text, so it cannot be the key; cast it to text, or name one that is"));
   }
   if (!timestamp.empty()) {
     rows->timestamp_ = rows->table_->find(timestamp);
-    if (rows->timestamp_ == nullptr) return Failure(refuse(timestamp, "is not there"));
+    if (rows->timestamp_ == nullptr) return Failure(column_error(timestamp, "is not there"));
     if (!rows->timestamp_->is_timestamp()) {
       return Failure(
-          refuse(timestamp, "has no timestamps, so it cannot be the timestamp; name one with dates and times"));
+          column_error(timestamp, "has no timestamps, so it cannot be the timestamp; name one with dates and times"));
     }
   }
   return rows;
@@ -420,7 +420,7 @@ Result<std::span<const RecordToAppend>, ClientError> JsonRows::next() {
     if (batch_.release == nullptr) return std::span<const RecordToAppend>();
     table_->bind(batch_);
   }
-  OTTLA_TRY_DONE(print_some());
+  OTTLA_TRY_DONE(serialize_next_rows());
   return std::span<const RecordToAppend>(rows_);
 }
 
@@ -434,7 +434,7 @@ std::string JsonRows::error_of(int64_t row, std::string_view text) const {
   return time && time->ms() < 0 ? "its timestamp is before 1970, which a record cannot have" : "";
 }
 
-Result<void, ClientError> JsonRows::print_some() {
+Result<void, ClientError> JsonRows::serialize_next_rows() {
   const int64_t end = std::min(batch_.length, row_ + kRowsMax);
   text_.clear();
   ends_.clear();

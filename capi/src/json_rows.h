@@ -81,7 +81,7 @@ class JsonRows {
 
  private:
   explicit JsonRows(ArrowArrayStream& stream);
-  Result<void, ClientError> print_some();
+  Result<void, ClientError> serialize_next_rows();
   [[nodiscard]] std::string error_of(int64_t row, std::string_view text) const;
   ClientError stream_error();
 

@@ -3,7 +3,7 @@
 #include <string>
 
 using ottla::capi::check;
-using ottla::capi::missing;
+using ottla::capi::null_argument_error;
 
 // The header's levels are those of the log.
 static_assert(OTTLA_LOG_DEBUG == static_cast<int>(ottla::LogLevel::debug));
@@ -15,8 +15,8 @@ ottla_options* ottla_options_create() noexcept { return new ottla_options; }
 
 ottla_error* ottla_options_set(ottla_options* options, const char* name, const char* value) noexcept {
   if (ottla_error* error = check(options, __func__)) return error;
-  if (name == nullptr) return missing(__func__, "the name");
-  if (value == nullptr) return missing(__func__, "the value");
+  if (name == nullptr) return null_argument_error(__func__, "the name");
+  if (value == nullptr) return null_argument_error(__func__, "the value");
   options->values.settings.emplace_back(name, value);
   return nullptr;
 }

@@ -5,6 +5,6 @@
 #include "cluster/embedded/embedded_cluster.h"
 
 struct ottla_options : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_options";
+  static constexpr const char* kTypeName = "ottla_options";
   ottla::ClusterOptions values;
 };

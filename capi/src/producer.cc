@@ -17,10 +17,10 @@ using ottla::RecordToAppend;
 using ottla::Timestamp;
 using ottla::capi::check;
 using ottla::capi::fail;
-using ottla::capi::missing;
+using ottla::capi::null_argument_error;
 
 struct ottla_producer : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_producer";
+  static constexpr const char* kTypeName = "ottla_producer";
 
   ottla_producer(const ottla_client& client, const ottla_queue& queue, std::string transactional_id = {})
       : writer(client.shared, client.settings, queue.events, std::move(transactional_id)) {}
@@ -35,11 +35,11 @@ std::optional<BytesView> bytes_of(const void* data, size_t size) {
   return BytesView(static_cast<const uint8_t*>(data), size);
 }
 
-std::optional<PartitionIndex> chosen(int32_t partition) {
+std::optional<PartitionIndex> explicit_partition(int32_t partition) {
   return partition < 0 ? std::nullopt : std::optional(PartitionIndex(partition));
 }
 
-ottla_error* refuse_partition(const char* function, int32_t partition) {
+ottla_error* invalid_partition_error(const char* function, int32_t partition) {
   return fail(ErrorCode::invalid_argument, std::string(function) + ": the partition is " + std::to_string(partition) +
                                                "; expects a partition, or -1 to let the key choose");
 }
@@ -47,7 +47,7 @@ ottla_error* refuse_partition(const char* function, int32_t partition) {
 }  // namespace
 
 ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue, ottla_producer** producer) noexcept {
-  if (producer == nullptr) return missing(__func__, "the output pointer for the producer");
+  if (producer == nullptr) return null_argument_error(__func__, "the output pointer for the producer");
   *producer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
@@ -57,11 +57,11 @@ ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue, ottla
 
 ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue* queue, const char* transactional_id,
                                                uint64_t tag, ottla_producer** producer) noexcept {
-  if (producer == nullptr) return missing(__func__, "the output pointer for the producer");
+  if (producer == nullptr) return null_argument_error(__func__, "the output pointer for the producer");
   *producer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
-  if (transactional_id == nullptr || *transactional_id == 0) return missing(__func__, "the transactional id");
+  if (transactional_id == nullptr || *transactional_id == 0) return null_argument_error(__func__, "the transactional id");
   if (!client->settings.producer().idempotent) {
     return fail(ErrorCode::bad_setting, "transactions need acks=all and enable.idempotence=true");
   }
@@ -83,7 +83,7 @@ ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer,
                                                        int64_t next_offset) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   if (ottla_error* error = check(consumer, __func__)) return error;
-  if (topic == nullptr) return missing(__func__, "the topic");
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
   const auto added =
       producer->writer.add_offset(consumer->reader, {topic, PartitionIndex(partition)}, ottla::Offset(next_offset));
   return added.ok() ? nullptr : fail(added.error());
@@ -120,25 +120,25 @@ ottla_error* ottla_producer_send_with_headers(ottla_producer* producer, const ch
                                               const void* const* header_values, const size_t* header_sizes,
                                               int64_t wait_ms, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
-  if (topic == nullptr) return missing(__func__, "the topic");
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
   if (header_count > 0 && (header_names == nullptr || header_values == nullptr || header_sizes == nullptr)) {
-    return missing(__func__, "one of the headers' arrays");
+    return null_argument_error(__func__, "one of the headers' arrays");
   }
-  if (partition < -1) return refuse_partition(__func__, partition);
+  if (partition < -1) return invalid_partition_error(__func__, partition);
   if (timestamp < -1) {
     return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the timestamp is " + std::to_string(timestamp) +
                                                  "; expects milliseconds since 1970, or -1 for now");
   }
   std::vector<HeaderView> headers;
   for (size_t at = 0; at < header_count; ++at) {
-    if (header_names[at] == nullptr) return missing(__func__, "the name of a header");
+    if (header_names[at] == nullptr) return null_argument_error(__func__, "the name of a header");
     headers.push_back({BytesView::of(header_names[at]), bytes_of(header_values[at], header_sizes[at])});
   }
   const RecordToAppend record{.timestamp = timestamp < 0 ? ottla::wall_now() : Timestamp::from_ms(timestamp),
                               .key = bytes_of(key, key_size),
                               .value = bytes_of(value, value_size),
                               .headers = headers};
-  const auto sent = producer->writer.send(topic, chosen(partition), record, tag, ottla::capi::wait_of(wait_ms));
+  const auto sent = producer->writer.send(topic, explicit_partition(partition), record, tag, ottla::capi::wait_duration(wait_ms));
   return sent.ok() ? nullptr : fail(sent.error());
 }
 
@@ -146,13 +146,13 @@ ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topi
                                       const void* const* keys, const size_t* key_sizes, const void* const* values,
                                       const size_t* value_sizes, int64_t wait_ms, uint64_t first_tag,
                                       size_t* sent_count) noexcept {
-  if (sent_count == nullptr) return missing(__func__, "the output pointer for the number of records");
+  if (sent_count == nullptr) return null_argument_error(__func__, "the output pointer for the number of records");
   *sent_count = 0;
   if (ottla_error* error = check(producer, __func__)) return error;
-  if (topic == nullptr) return missing(__func__, "the topic");
-  if (count > 0 && (values == nullptr || value_sizes == nullptr)) return missing(__func__, "the values or their sizes");
-  if ((keys == nullptr) != (key_sizes == nullptr)) return missing(__func__, "the keys or their sizes");
-  if (partition < -1) return refuse_partition(__func__, partition);
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
+  if (count > 0 && (values == nullptr || value_sizes == nullptr)) return null_argument_error(__func__, "the values or their sizes");
+  if ((keys == nullptr) != (key_sizes == nullptr)) return null_argument_error(__func__, "the keys or their sizes");
+  if (partition < -1) return invalid_partition_error(__func__, partition);
   const Timestamp now = ottla::wall_now();
   std::vector<RecordToAppend> records(count);
   for (size_t at = 0; at < count; ++at) {
@@ -161,12 +161,12 @@ ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topi
     records[at].value = bytes_of(values[at], value_sizes[at]);
   }
   const auto sent =
-      producer->writer.send(topic, chosen(partition), records, first_tag, ottla::capi::wait_of(wait_ms), *sent_count);
+      producer->writer.send(topic, explicit_partition(partition), records, first_tag, ottla::capi::wait_duration(wait_ms), *sent_count);
   return sent.ok() ? nullptr : fail(sent.error());
 }
 
 struct ottla_table : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_table";
+  static constexpr const char* kTypeName = "ottla_table";
 
   explicit ottla_table(std::unique_ptr<ottla::capi::JsonRows> opened) : rows(std::move(opened)) {}
 
@@ -175,9 +175,9 @@ struct ottla_table : ottla::capi::Handle {
 
 ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key, const char* timestamp,
                               ottla_table** table) noexcept {
-  if (table == nullptr) return missing(__func__, "the output pointer for the table");
+  if (table == nullptr) return null_argument_error(__func__, "the output pointer for the table");
   *table = nullptr;
-  if (stream == nullptr || stream->release == nullptr) return missing(__func__, "the stream");
+  if (stream == nullptr || stream->release == nullptr) return null_argument_error(__func__, "the stream");
   auto opened = ottla::capi::JsonRows::open(*stream, key == nullptr ? "" : key, timestamp == nullptr ? "" : timestamp);
   if (!opened.ok()) return fail(opened.error());
   *table = new ottla_table(std::move(*opened));
@@ -186,16 +186,16 @@ ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key, 
 
 ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic, ottla_table* table, int64_t wait_ms,
                                        uint64_t first_tag, size_t* sent_count) noexcept {
-  if (sent_count == nullptr) return missing(__func__, "the output pointer for the number of records");
+  if (sent_count == nullptr) return null_argument_error(__func__, "the output pointer for the number of records");
   *sent_count = 0;
   if (ottla_error* error = check(producer, __func__)) return error;
   if (ottla_error* error = check(table, __func__)) return error;
-  if (topic == nullptr) return missing(__func__, "the topic");
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
   const auto rows = table->rows->next();
   if (!rows.ok()) return fail(rows.error());
   if (rows->empty()) return nullptr;
   const auto sent =
-      producer->writer.send(topic, std::nullopt, *rows, first_tag, ottla::capi::wait_of(wait_ms), *sent_count);
+      producer->writer.send(topic, std::nullopt, *rows, first_tag, ottla::capi::wait_duration(wait_ms), *sent_count);
   table->rows->take(*sent_count);
   return sent.ok() ? nullptr : fail(sent.error());
 }

@@ -6,10 +6,10 @@
 using ottla::ErrorCode;
 using ottla::capi::check;
 using ottla::capi::fail;
-using ottla::capi::missing;
+using ottla::capi::null_argument_error;
 
 ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) noexcept {
-  if (queue == nullptr) return missing(__func__, "the output pointer for the queue");
+  if (queue == nullptr) return null_argument_error(__func__, "the output pointer for the queue");
   *queue = nullptr;
   if (limit == 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the limit must be at least 1");
   *queue = new ottla_queue(limit);
@@ -17,7 +17,7 @@ ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) noexcept {
 }
 
 ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* fd) noexcept {
-  if (fd == nullptr) return missing(__func__, "the output pointer for the descriptor");
+  if (fd == nullptr) return null_argument_error(__func__, "the output pointer for the descriptor");
   *fd = 0;
   if (ottla_error* error = check(queue, __func__)) return error;
   const int number = queue->events->descriptor();
@@ -27,7 +27,7 @@ ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* fd) noexcept {
 }
 
 ottla_error* ottla_queue_poll(ottla_queue* queue, int64_t wait_ms, ottla_events** events) noexcept {
-  if (events == nullptr) return missing(__func__, "the output pointer for the events");
+  if (events == nullptr) return null_argument_error(__func__, "the output pointer for the events");
   *events = nullptr;
   if (ottla_error* error = check(queue, __func__)) return error;
   auto taken = std::make_unique<ottla_events>();

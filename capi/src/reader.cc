@@ -14,11 +14,11 @@ using ottla::RecordReader;
 using ottla::SharedClient;
 using ottla::capi::check;
 using ottla::capi::fail;
-using ottla::capi::missing;
+using ottla::capi::null_argument_error;
 using ottla::capi::start_operation;
 
 ottla_error* ottla_reader_open(ottla_client* client, bool follow, ottla_reader** reader) noexcept {
-  if (reader == nullptr) return missing(__func__, "the output pointer for the reader");
+  if (reader == nullptr) return null_argument_error(__func__, "the output pointer for the reader");
   *reader = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   std::shared_ptr<SharedClient> shared = client->shared;
@@ -35,7 +35,7 @@ ottla_error* ottla_reader_open(ottla_client* client, bool follow, ottla_reader**
 ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t partition, int64_t start,
                               int64_t end) noexcept {
   if (ottla_error* error = check(reader, __func__)) return error;
-  if (topic == nullptr) return missing(__func__, "the topic");
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
   const std::string function = __func__;
   if (partition < 0 || start < 0) {
     return fail(ErrorCode::invalid_argument, function + ": partition and start must not be negative");
@@ -50,7 +50,7 @@ ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t p
 }
 
 ottla_error* ottla_reader_poll(ottla_reader* reader, int64_t wait_ms, ottla_batch** batch, bool* at_end) noexcept {
-  if (batch == nullptr || at_end == nullptr) return missing(__func__, "the output pointer for a result");
+  if (batch == nullptr || at_end == nullptr) return null_argument_error(__func__, "the output pointer for a result");
   *batch = nullptr;
   *at_end = false;
   if (ottla_error* error = check(reader, __func__)) return error;

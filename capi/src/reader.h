@@ -9,7 +9,7 @@
 #include "cluster/client/record_reader.h"
 
 struct ottla_reader : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_reader";
+  static constexpr const char* kTypeName = "ottla_reader";
 
   ottla_reader(std::shared_ptr<ottla::SharedClient> client, const ottla::ClientSettings& settings, bool may_follow)
       : follow(may_follow), reader(std::move(client), settings) {}

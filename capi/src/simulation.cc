@@ -17,12 +17,12 @@ using ottla::capi::fail;
 using ottla::capi::make_array;
 using ottla::capi::make_schema;
 using ottla::capi::mark_nulls;
-using ottla::capi::missing;
+using ottla::capi::null_argument_error;
 using ottla::sim::Lab;
 using ottla::sim::Table;
 
 struct ottla_simulation : ottla::capi::Handle {
-  static constexpr const char* kNoun = "ottla_simulation";
+  static constexpr const char* kTypeName = "ottla_simulation";
 
   explicit ottla_simulation(std::unique_ptr<Lab> opened) : lab(std::move(opened)) {}
 
@@ -62,7 +62,7 @@ ArrowArray array_of(const std::shared_ptr<const Table>& table, const Table::Colu
       parts->buffers.push_back(column.text.data());
       break;
     case Table::Kind::boolean:
-      parts->bits = ottla::capi::packed(column.booleans);
+      parts->bits = ottla::capi::pack_bits(column.booleans);
       parts->buffers.push_back(parts->bits.data());
       break;
   }
@@ -101,7 +101,7 @@ void release_stream(ArrowArrayStream* stream) {
 
 ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
                                    ottla_simulation** simulation) noexcept {
-  if (simulation == nullptr) return missing(__func__, "the output pointer for the simulation");
+  if (simulation == nullptr) return null_argument_error(__func__, "the output pointer for the simulation");
   *simulation = nullptr;
   ottla::sim::LabOptions lab{.seed = seed};
   if (options != nullptr) {
@@ -116,10 +116,10 @@ ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
 }
 
 ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line, const char** result) noexcept {
-  if (result == nullptr) return missing(__func__, "the output pointer for the result");
+  if (result == nullptr) return null_argument_error(__func__, "the output pointer for the result");
   *result = nullptr;
   if (ottla_error* error = check(simulation, __func__)) return error;
-  if (line == nullptr) return missing(__func__, "the line");
+  if (line == nullptr) return null_argument_error(__func__, "the line");
   const std::lock_guard lock(simulation->mutex);
   auto done = simulation->lab->execute(line);
   if (!done.ok()) return fail(done.error().code, done.error().text);
@@ -129,10 +129,10 @@ ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* 
 
 ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* line,
                                      struct ArrowArrayStream* stream) noexcept {
-  if (stream == nullptr) return missing(__func__, "the output pointer for the stream");
+  if (stream == nullptr) return null_argument_error(__func__, "the output pointer for the stream");
   *stream = ArrowArrayStream{};
   if (ottla_error* error = check(simulation, __func__)) return error;
-  if (line == nullptr) return missing(__func__, "the line");
+  if (line == nullptr) return null_argument_error(__func__, "the line");
   const std::lock_guard lock(simulation->mutex);
   auto table = simulation->lab->table(line);
   if (!table.ok()) return fail(table.error().code, table.error().text);
@@ -145,7 +145,7 @@ ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* l
 }
 
 ottla_error* ottla_simulation_rewind(ottla_simulation* simulation, int64_t to_us, ottla_simulation** earlier) noexcept {
-  if (earlier == nullptr) return missing(__func__, "the output pointer for the simulation");
+  if (earlier == nullptr) return null_argument_error(__func__, "the output pointer for the simulation");
   *earlier = nullptr;
   if (ottla_error* error = check(simulation, __func__)) return error;
   const std::lock_guard lock(simulation->mutex);
