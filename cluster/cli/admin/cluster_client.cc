@@ -28,9 +28,9 @@ constexpr Duration kProbe = Duration::from_s(1);
 // A change of voters may take the controller 30 s.
 constexpr Duration kRequestMax = Duration::from_s(60);
 
-Client::Options options_of(const ConnectionOptions& choice, std::string& bootstrap) {
+Client::Options options_of(const ConnectionOptions& connection_options, std::string& bootstrap) {
   Client::Options options;
-  if (const std::string file = client_file(choice.config, bootstrap); !file.empty()) {
+  if (const std::string file = client_file(connection_options.config, bootstrap); !file.empty()) {
     ClientSettings settings;
     load_client_file(settings, file, bootstrap);
     if (const auto set = settings.set("bootstrap.servers", bootstrap); !set.ok()) throw CommandError(set.error().text);
@@ -107,20 +107,20 @@ void load_client_file(ClientSettings& settings, const std::string& file, std::st
   }
 }
 
-void add_cluster_options(CLI::App& command, ConnectionOptions& choice) {
-  command.add_option(kBootstrapOption, choice.bootstrap, "The addresses of some nodes, as host:port,...")
+void add_cluster_options(CLI::App& command, ConnectionOptions& connection_options) {
+  command.add_option(kBootstrapOption, connection_options.bootstrap, "The addresses of some nodes, as host:port,...")
       ->capture_default_str();
-  add_config_option(command, choice.config);
-  command.add_flag("--json", choice.json, "Print JSON, for programs: an object on each line.");
+  add_config_option(command, connection_options.config);
+  command.add_flag("--json", connection_options.json, "Print JSON, for programs: an object on each line.");
 }
 
-void print_message(const ConnectionOptions& choice, const std::string& text) {
+void print_message(const ConnectionOptions& connection_options, const std::string& text) {
   std::string object;
   JsonWriter json(object);
   json.begin_object();
   json.key("message"), json.string(text);
   json.end_object();
-  std::puts((choice.json ? object : text).c_str());
+  std::puts((connection_options.json ? object : text).c_str());
 }
 
 std::string error_text(int16_t error, const wire::Nullable<wire::String>& why) {
@@ -133,8 +133,8 @@ void throw_unknown_topic(std::string_view topic) {
   throw CommandError("there is no topic \"" + std::string(topic) + "\". `ottla topic list` shows all that there are");
 }
 
-ClusterClient::ClusterClient(const ConnectionOptions& choice)
-    : bootstrap_(choice.bootstrap), client_(options_of(choice, bootstrap_)), host_(client_) {
+ClusterClient::ClusterClient(const ConnectionOptions& connection_options)
+    : bootstrap_(connection_options.bootstrap), client_(options_of(connection_options, bootstrap_)), host_(client_) {
   const size_t count = read_addresses(bootstrap_).size();
   const auto is_ready = [&] {
     for (size_t i = 0; i < count; ++i) {

@@ -38,9 +38,9 @@ struct ConnectionOptions {
   std::string config;  // a client configuration file, with TLS and SASL settings
   bool json = false;
 };
-void add_cluster_options(CLI::App& command, ConnectionOptions& choice);
+void add_cluster_options(CLI::App& command, ConnectionOptions& connection_options);
 // Prints what a command has done. With --json the text is the member "message" of an object.
-void print_message(const ConnectionOptions& choice, const std::string& text);
+void print_message(const ConnectionOptions& connection_options, const std::string& text);
 // Only --command-config, for commands that have other options.
 void add_config_option(CLI::App& command, std::string& file);
 
@@ -58,7 +58,7 @@ class ClusterClient {
   static constexpr Duration kTimeout = Duration::from_s(5);
 
   // Connects to one of these addresses. Throws a CommandError if no node responds there within some seconds.
-  explicit ClusterClient(const ConnectionOptions& choice);
+  explicit ClusterClient(const ConnectionOptions& connection_options);
 
   // Sends a request, and waits for its response. Returns nothing on a timeout. What the response points to lives as
   // long as this object. Throws a CommandError if the node does not support the request, or closes the connection.
