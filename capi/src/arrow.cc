@@ -96,29 +96,29 @@ std::string find_invalid_utf8(const RecordColumns& records, const BytesColumn& c
 }
 
 int get_record_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
-  const auto& own = *static_cast<RecordStream*>(stream->private_data);
-  *schema = schema_of_records(own.text_keys, own.text_values);
+  const auto& state = *static_cast<RecordStream*>(stream->private_data);
+  *schema = schema_of_records(state.text_keys, state.text_values);
   return 0;
 }
 
 int get_next_records(ArrowArrayStream* stream, ArrowArray* array) {
-  auto& own = *static_cast<RecordStream*>(stream->private_data);
+  auto& state = *static_cast<RecordStream*>(stream->private_data);
   *array = ArrowArray{};
   const auto records = std::make_shared<RecordColumns>();
-  const std::lock_guard lock(own.reader->mutex);
+  const std::lock_guard lock(state.reader->mutex);
   RecordReader::Outcome outcome = RecordReader::Outcome::none_yet;
   while (outcome == RecordReader::Outcome::none_yet) {
-    auto taken = own.reader->reader.poll(*records, ottla::capi::deadline_after(-1));
+    auto taken = state.reader->reader.poll(*records, ottla::capi::deadline_after(-1));
     if (!taken.ok()) {
-      own.error = taken.error().text;
+      state.error = taken.error().text;
       return EIO;
     }
     outcome = *taken;
   }
   if (outcome == RecordReader::Outcome::end) return 0;
-  if (own.text_keys) own.error = find_invalid_utf8(*records, records->keys, "key");
-  if (own.text_values && own.error.empty()) own.error = find_invalid_utf8(*records, records->values, "value");
-  if (!own.error.empty()) return EINVAL;
+  if (state.text_keys) state.error = find_invalid_utf8(*records, records->keys, "key");
+  if (state.text_values && state.error.empty()) state.error = find_invalid_utf8(*records, records->values, "value");
+  if (!state.error.empty()) return EINVAL;
   *array = array_of(records);
   return 0;
 }

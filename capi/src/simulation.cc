@@ -80,13 +80,13 @@ int get_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
 }
 
 int get_next(ArrowArrayStream* stream, ArrowArray* array) {
-  auto& own = *static_cast<Stream*>(stream->private_data);
+  auto& state = *static_cast<Stream*>(stream->private_data);
   *array = ArrowArray{};
-  if (std::exchange(own.is_read, true)) return 0;
+  if (std::exchange(state.is_read, true)) return 0;
   auto parts = std::make_unique<ArrayParts>();
   parts->buffers = {nullptr};
-  for (const Table::Column& column : own.table->columns()) parts->children.push_back(array_of(own.table, column));
-  *array = make_array(own.table->size(), 0, std::move(parts));
+  for (const Table::Column& column : state.table->columns()) parts->children.push_back(array_of(state.table, column));
+  *array = make_array(state.table->size(), 0, std::move(parts));
   return 0;
 }
 
