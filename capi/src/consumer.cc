@@ -47,10 +47,10 @@ ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t
     options.topics.emplace_back(topics[at]);
   }
   // Fetches that wait for records must not block the program's other requests.
-  auto own = SharedClient::start(client->settings.client());
-  if (!own.ok()) return fail(own.error());
+  auto dedicated_client = SharedClient::start(client->settings.client());
+  if (!dedicated_client.ok()) return fail(dedicated_client.error());
   options.on_poll_timeout = ottla::capi::poll_timeout_logger(client->log, group);
-  *consumer = new ottla_consumer(std::move(own).value(), client->settings, std::move(options));
+  *consumer = new ottla_consumer(std::move(dedicated_client).value(), client->settings, std::move(options));
   return nullptr;
 }
 

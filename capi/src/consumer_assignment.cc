@@ -55,13 +55,13 @@ ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool
   if (consumer == nullptr) return null_argument_error(__func__, "the output pointer for the consumer");
   *consumer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
-  auto own = SharedClient::start(client->settings.client());
-  if (!own.ok()) return fail(own.error());
+  auto dedicated_client = SharedClient::start(client->settings.client());
+  if (!dedicated_client.ok()) return fail(dedicated_client.error());
   GroupReader::Options options{.group = group == nullptr ? "" : group, .topics = {}};
   options.is_manual = true;
   options.auto_commit = auto_commit;
   options.on_poll_timeout = ottla::capi::poll_timeout_logger(client->log, options.group);
-  *consumer = new ottla_consumer(std::move(own).value(), client->settings, std::move(options));
+  *consumer = new ottla_consumer(std::move(dedicated_client).value(), client->settings, std::move(options));
   return nullptr;
 }
 
