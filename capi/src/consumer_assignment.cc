@@ -116,8 +116,8 @@ ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer, ottla_event
 ottla_error* ottla_consumer_seek(ottla_consumer* consumer, const char* topic, int32_t partition,
                                  int64_t offset) noexcept {
   if (offset < 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an offset must not be negative");
-  return with_consumer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& one) {
-    return reader.seek(one, Offset(offset));
+  return with_consumer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& topic_partition) {
+    return reader.seek(topic_partition, Offset(offset));
   });
 }
 
@@ -128,19 +128,19 @@ ottla_error* ottla_consumer_seek_to_timestamp(ottla_consumer* consumer, const ch
                 std::string(__func__) +
                     ": expects milliseconds since 1970, OTTLA_TIMESTAMP_EARLIEST or OTTLA_TIMESTAMP_LATEST");
   }
-  return with_consumer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& one) {
-    return reader.seek(one, Timestamp::from_ms(timestamp));
+  return with_consumer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& topic_partition) {
+    return reader.seek(topic_partition, Timestamp::from_ms(timestamp));
   });
 }
 
 ottla_error* ottla_consumer_pause(ottla_consumer* consumer, const char* topic, int32_t partition) noexcept {
   return with_consumer(consumer, topic, partition, __func__,
-                       [](GroupReader& reader, const TopicPartition& one) { return reader.pause(one, true); });
+                       [](GroupReader& reader, const TopicPartition& topic_partition) { return reader.pause(topic_partition, true); });
 }
 
 ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic, int32_t partition) noexcept {
   return with_consumer(consumer, topic, partition, __func__,
-                       [](GroupReader& reader, const TopicPartition& one) { return reader.pause(one, false); });
+                       [](GroupReader& reader, const TopicPartition& topic_partition) { return reader.pause(topic_partition, false); });
 }
 
 ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic, int32_t partition, ottla_queue* queue,
