@@ -597,7 +597,7 @@ void PeerLinks::describe_node(const std::string& address, Callback<NodeDescripti
     if (connection.is_closed) return;
     const auto node = read(received.getNode());
     const auto others = received.getOthers();
-    if (!node.has_value() || others.size() > kNeighboursMax)
+    if (!node.has_value() || others.size() > kDescribedPeersMax)
       return close_unlinked(connection, "sends a malformed response");
     NodeDescription description{.node = *node, .others = {}, .leader = BrokerId(received.getLeader())};
     for (const auto other : others) {
@@ -649,7 +649,7 @@ void PeerLinks::on_describe(PeerConnection& connection, peer::PeerService::Descr
   write(self_, self.initNode());
   std::vector<const Peer*> linked;
   for (const auto& [id, peer] : peers_) {
-    const bool is_listed = peer.link != nullptr && !peer.current_address().empty() && linked.size() < kNeighboursMax;
+    const bool is_listed = peer.link != nullptr && !peer.current_address().empty() && linked.size() < kDescribedPeersMax;
     if (is_listed) linked.push_back(&peer);
   }
   self.setLeader((listener_ == nullptr ? kNoBroker : listener_->quorum_leader()).value());

@@ -50,7 +50,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   static constexpr Duration kTimeoutGrace = Duration::from_ms(200);
   static constexpr Duration kBackoffMin = Duration::from_ms(10);  // between attempts to connect
   static constexpr Duration kBackoffMax = Duration::from_ms(500);
-  static constexpr size_t kNeighboursMax = 100;  // in a NodeDescription
+  static constexpr size_t kDescribedPeersMax = 100;  // in a NodeDescription
 
   struct OutOfOrder {
     PeerMessage message;
