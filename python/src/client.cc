@@ -98,7 +98,7 @@ class GroupConsumer {
                                              const py::object& into) const {
     Batch batch;
     Events changes;
-    wait_in_steps(wait_ms, [&](int64_t now) {
+    poll_interruptibly(wait_ms, [&](int64_t now) {
       batch = consumer_->poll(now);
       if (batch.size() == 0) changes = consumer_->poll_rebalance();
       return batch.size() > 0 || changes.size() > 0;
@@ -150,8 +150,8 @@ class GroupConsumer {
 
 }  // namespace
 
-const Reader& reader_in(const py::handle& object) { return object.cast<const RangeReader&>().reader(); }
-const Consumer& consumer_in(const py::handle& object) { return object.cast<const GroupConsumer&>().consumer(); }
+const Reader& unwrap_reader(const py::handle& object) { return object.cast<const RangeReader&>().reader(); }
+const Consumer& unwrap_consumer(const py::handle& object) { return object.cast<const GroupConsumer&>().consumer(); }
 
 PythonClient::PythonClient(const std::vector<std::pair<std::string, std::string>>& settings, const py::object& log) {
   Options options = options_of(settings);
@@ -167,7 +167,7 @@ PythonClient::~PythonClient() {
 
 void PythonClient::connect(int64_t wait_ms) const {
   std::optional<Error> failure;
-  const bool connected = wait_in_steps(wait_ms, [&](int64_t now) {
+  const bool connected = poll_interruptibly(wait_ms, [&](int64_t now) {
     try {
       client_->connect(now);
       return true;
@@ -184,7 +184,7 @@ std::pair<int32_t, std::string> PythonClient::request(const std::string& api, co
   const auto queue = std::make_shared<Queue>(1);
   client_->request(api, body, to, timeout_ms, *queue, 0);
   Events events;
-  wait_in_steps(-1, [&](int64_t now) {
+  poll_interruptibly(-1, [&](int64_t now) {
     events = queue->poll(now);
     return events.size() > 0;
   });

@@ -19,7 +19,7 @@ constexpr const char* kConsumerHandle = "ottla_consumer";  // the name of its ca
 
 // Calls step(wait_ms) until it returns true or the time is over; -1 waits for ever. False: the time is over.
 template <class Step>
-bool wait_in_steps(int64_t wait_ms, Step&& step) {
+bool poll_interruptibly(int64_t wait_ms, Step&& step) {
   for (int64_t left = wait_ms;; left -= kSignalCheckMs) {
     const int64_t now = wait_ms < 0 ? kSignalCheckMs : std::clamp<int64_t>(left, 0, kSignalCheckMs);
     bool done = false;
@@ -54,7 +54,7 @@ class PythonClient {
 void add_client(pybind11::module_& module);
 
 // Unwrap an object of Python's classes Reader and Consumer.
-const Reader& reader_in(const pybind11::handle& object);
-const Consumer& consumer_in(const pybind11::handle& object);
+const Reader& unwrap_reader(const pybind11::handle& object);
+const Consumer& unwrap_consumer(const pybind11::handle& object);
 
 }  // namespace ottla::python

@@ -26,28 +26,28 @@ class CompletionQueue {
     client.client()->notify_connected(queue_, tag);
   }
   void notify_writable(const py::object& producer, uint64_t tag) const {
-    producer_in(producer).notify_writable(queue_, tag);
+    unwrap_producer(producer).notify_writable(queue_, tag);
   }
   void notify_reader_readable(const py::object& reader, uint64_t tag) const {
-    reader_in(reader).notify_readable(queue_, tag);
+    unwrap_reader(reader).notify_readable(queue_, tag);
   }
   void notify_consumer_readable(const py::object& consumer, uint64_t tag) const {
-    consumer_in(consumer).notify_readable(queue_, tag);
+    unwrap_consumer(consumer).notify_readable(queue_, tag);
   }
-  void commit(const py::object& consumer, uint64_t tag) const { consumer_in(consumer).commit_async(queue_, tag); }
+  void commit(const py::object& consumer, uint64_t tag) const { unwrap_consumer(consumer).commit_async(queue_, tag); }
   void position(const py::object& consumer, const std::string& topic, int32_t partition, uint64_t tag) const {
-    consumer_in(consumer).position(topic, partition, queue_, tag);
+    unwrap_consumer(consumer).position(topic, partition, queue_, tag);
   }
   void commit_offset(const py::object& consumer, const std::string& topic, int32_t partition, int64_t next_offset,
                      uint64_t tag) const {
-    consumer_in(consumer).commit_offset(topic, partition, next_offset, queue_, tag);
+    unwrap_consumer(consumer).commit_offset(topic, partition, next_offset, queue_, tag);
   }
-  void close(const py::object& consumer, uint64_t tag) const { consumer_in(consumer).close_async(queue_, tag); }
+  void close(const py::object& consumer, uint64_t tag) const { unwrap_consumer(consumer).close_async(queue_, tag); }
 
   // Tuples of (tag, code, text). If the result is an offset, that is the text.
   [[nodiscard]] py::list poll(int64_t wait_ms) const {
     Events events;
-    wait_in_steps(wait_ms, [&](int64_t now) {
+    poll_interruptibly(wait_ms, [&](int64_t now) {
       events = queue_.poll(now);
       return events.size() > 0;
     });

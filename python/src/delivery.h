@@ -40,11 +40,11 @@ struct BulkResult {
   bool is_awaited = true;                                  // a caller will check the result
   std::vector<std::pair<uint64_t, uint64_t>> generations;  // the first index of each, and its number
 
-  void complete(int64_t index, int32_t its_code) {
+  void complete(int64_t index, int32_t result_code) {
     ++completed;
-    if (its_code == 0 || (code != 0 && index > first_failed)) return;
+    if (result_code == 0 || (code != 0 && index > first_failed)) return;
     first_failed = index;
-    code = its_code;
+    code = result_code;
   }
   // What is sent from now on belongs to this generation.
   void enter(uint64_t generation) {

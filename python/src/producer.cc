@@ -190,7 +190,7 @@ class PythonProducer {
   static constexpr int kIndexBits = 40;
   static constexpr uint64_t kNumberMask = (uint64_t{1} << 23) - 1;
   static constexpr size_t kChunkSize = 256;
-  static constexpr uint64_t kHeld = uint64_t{1} << 40;  // more records than a generation ever has
+  static constexpr uint64_t kReservedCount = uint64_t{1} << 40;  // more records than a generation ever has
   static constexpr uint32_t kPollEvery = 4096;          // records
 
   // Registers a BulkResult, and has the tag of its first record. Nobody waits for the result once this is destroyed.
@@ -234,15 +234,15 @@ class PythonProducer {
   template <class Send>
   void send_counted(BulkResult& bulk, Send&& send) {
     // The results may come before this thread has the GIL again, and can count the records.
-    struct Hold {
-      Hold(InFlight& all, BulkResult& result)
+    struct Reservation {
+      Reservation(InFlight& all, BulkResult& result)
           : in_flight(all), bulk(result), generation(all.generation()), before(result.sent) {
         bulk.enter(generation);
-        in_flight.add(generation, kHeld);
+        in_flight.add(generation, kReservedCount);
       }
-      ~Hold() {
+      ~Reservation() {
         in_flight.add(generation, bulk.sent - before);
-        in_flight.remove(generation, kHeld);
+        in_flight.remove(generation, kReservedCount);
       }
       InFlight& in_flight;
       BulkResult& bulk;
@@ -250,9 +250,9 @@ class PythonProducer {
       const uint64_t before;
     };
     {
-      const Hold hold(in_flight_, bulk);
+      const Reservation reservation(in_flight_, bulk);
       retry_while_full([&](int64_t wait_ms) { return send(wait_ms, bulk.sent); });
-      sent_since_poll_ += static_cast<uint32_t>(bulk.sent - hold.before);
+      sent_since_poll_ += static_cast<uint32_t>(bulk.sent - reservation.before);
     }
     if (sent_since_poll_ >= kPollEvery) poll(0);
   }
@@ -435,7 +435,7 @@ class PythonProducer {
 
 }  // namespace
 
-const Producer& producer_in(const py::handle& object) { return object.cast<const PythonProducer&>().producer(); }
+const Producer& unwrap_producer(const py::handle& object) { return object.cast<const PythonProducer&>().producer(); }
 
 void add_producer(py::module_& module) {
   add_delivery(module);

@@ -10,6 +10,6 @@ namespace ottla::python {
 void add_producer(pybind11::module_& module);
 
 // Unwraps an object of Python's class Producer.
-const Producer& producer_in(const pybind11::handle& object);
+const Producer& unwrap_producer(const pybind11::handle& object);
 
 }  // namespace ottla::python

@@ -44,7 +44,7 @@ py::list headers_of(const Batch& batch, size_t index) {
 }
 
 // One column of a batch.
-struct Cells {
+struct BytesColumnView {
   const int64_t* bounds = nullptr;
   const uint8_t* bytes = nullptr;
   const uint8_t* is_set = nullptr;
@@ -84,8 +84,8 @@ py::list records_of(const Batch& batch, const py::object& type, const py::object
   const int64_t* offsets = ottla_batch_offsets(batch.handle());
   const int64_t* timestamps = ottla_batch_timestamps(batch.handle());
   const bool have_headers = ottla_batch_header_bounds(batch.handle())[count] > 0;
-  Cells keys;
-  Cells values;
+  BytesColumnView keys;
+  BytesColumnView values;
   ottla_batch_keys(batch.handle(), &keys.bounds, &keys.bytes, &keys.is_set);
   ottla_batch_values(batch.handle(), &values.bounds, &values.bytes, &values.is_set);
   py::list records(count);

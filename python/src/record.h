@@ -20,7 +20,7 @@ template <class Source>
 pybind11::object poll_records(Source& source, const pybind11::object& type, const pybind11::object& topic,
                               int64_t wait_ms, int64_t* incarnation = nullptr) {
   Batch batch;
-  wait_in_steps(wait_ms, [&](int64_t now) {
+  poll_interruptibly(wait_ms, [&](int64_t now) {
     batch = source.poll(now);
     return batch.size() > 0 || source.at_end();
   });

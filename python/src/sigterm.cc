@@ -10,13 +10,13 @@ namespace ottla::python {
 namespace {
 
 std::atomic<pid_t> owner;
-std::atomic<int> notice_fd;
+std::atomic<int> notify_fd;
 std::atomic<unsigned> grace_s;
 
 void notify(int /*number*/) {
   const int saved = errno;
   // A forked child inherits the handler, but not the thread that reads.
-  if (::getpid() == owner && ::write(notice_fd, "", 1) == 1) {
+  if (::getpid() == owner && ::write(notify_fd, "", 1) == 1) {
     (void)::signal(SIGALRM, SIG_DFL);  // a handler of the program would not end the process
     ::alarm(grace_s);
   } else {
@@ -32,7 +32,7 @@ bool defer_sigterm(int fd, unsigned seconds) {
   if (::sigaction(SIGTERM, nullptr, &action) != 0) return false;
   if (action.sa_handler != SIG_DFL && action.sa_handler != notify) return false;
   owner = ::getpid();
-  notice_fd = fd;
+  notify_fd = fd;
   grace_s = seconds;
   action.sa_handler = notify;
   action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);

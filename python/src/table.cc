@@ -32,7 +32,7 @@ py::object cell(const ArrowArray& column, char format, int64_t row) {
 // --- From lists
 
 // One column, or the whole table with its columns as children. A consumer that moves a child out owns it alone.
-struct Built {
+struct ArrowBuffers {
   std::string name;
   std::string format;
   std::vector<uint8_t> validity;
@@ -51,11 +51,11 @@ void release(Arrow* built) {
   for (int64_t i = 0; i < built->n_children; ++i) {
     if (built->children[i]->release != nullptr) built->children[i]->release(built->children[i]);
   }
-  delete static_cast<Built*>(built->private_data);
+  delete static_cast<ArrowBuffers*>(built->private_data);
   built->release = nullptr;
 }
 
-ArrowSchema finish_schema(std::unique_ptr<Built> parts) {
+ArrowSchema finish_schema(std::unique_ptr<ArrowBuffers> parts) {
   for (ArrowSchema& child : parts->schemas) parts->schema_pointers.push_back(&child);
   ArrowSchema schema{};
   schema.format = parts->format.c_str();
@@ -68,7 +68,7 @@ ArrowSchema finish_schema(std::unique_ptr<Built> parts) {
   return schema;
 }
 
-ArrowArray finish_array(std::unique_ptr<Built> parts, int64_t length) {
+ArrowArray finish_array(std::unique_ptr<ArrowBuffers> parts, int64_t length) {
   for (ArrowArray& child : parts->arrays) parts->array_pointers.push_back(&child);
   ArrowArray array{};
   array.length = length;
@@ -83,10 +83,10 @@ ArrowArray finish_array(std::unique_ptr<Built> parts, int64_t length) {
 }
 
 ArrowSchema schema_from(const py::list& columns) {
-  auto table = std::make_unique<Built>();
+  auto table = std::make_unique<ArrowBuffers>();
   table->format = "+s";
   for (const py::handle column : columns) {
-    auto one = std::make_unique<Built>();
+    auto one = std::make_unique<ArrowBuffers>();
     one->name = py::cast<std::string>(column.attr("__getitem__")(0));
     one->format = py::cast<std::string>(column.attr("__getitem__")(1));
     table->schemas.push_back(finish_schema(std::move(one)));
@@ -95,7 +95,7 @@ ArrowSchema schema_from(const py::list& columns) {
 }
 
 ArrowArray column_from(char format, const py::list& values) {
-  auto one = std::make_unique<Built>();
+  auto one = std::make_unique<ArrowBuffers>();
   const size_t count = values.size();
   one->validity.resize((count + 7) / 8);
   if (format == 'U') one->numbers.push_back(0);
@@ -135,10 +135,10 @@ struct Stream {
 // Only the first call gets the schema's parts, and a reader may ask more than once. So each gets a copy.
 int get_schema(ArrowArrayStream* stream, ArrowSchema* out) {
   const ArrowSchema& own = static_cast<Stream*>(stream->private_data)->schema;
-  auto table = std::make_unique<Built>();
+  auto table = std::make_unique<ArrowBuffers>();
   table->format = own.format;
   for (int64_t i = 0; i < own.n_children; ++i) {
-    auto one = std::make_unique<Built>();
+    auto one = std::make_unique<ArrowBuffers>();
     one->name = own.children[i]->name;
     one->format = own.children[i]->format;
     table->schemas.push_back(finish_schema(std::move(one)));
@@ -172,7 +172,7 @@ py::capsule capsule_of(std::unique_ptr<Arrow> owned, const char* name) {
 py::capsule stream_of(const py::list& columns) {
   auto held = std::make_unique<Stream>();
   held->schema = schema_from(columns);
-  auto table = std::make_unique<Built>();
+  auto table = std::make_unique<ArrowBuffers>();
   table->buffers = {nullptr};
   for (const py::handle column : columns) {
     const auto format = py::cast<std::string>(column.attr("__getitem__")(1));
