@@ -29,7 +29,7 @@ Result<std::string, std::string> read_store(const ClientNetwork::Encryption::Sto
 }
 
 Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::Encryption& wanted) {
-  TlsClient::Options options{.verify_hostname = wanted.verify_hostname,
+  TlsClient::Options options{.verify_hostname = wanted.checks_name,
                              .key_password = wanted.key_password,
                              .enable_tls_1_2 = wanted.knows_1_2,
                              .enable_tls_1_3 = wanted.knows_1_3,
@@ -42,7 +42,8 @@ Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::En
 }  // namespace
 
 // The client needs the time before its first turn: the deadlines of early requests count from here.
-ClientHost::ClientHost(Client& client, LockHooks* lock_hooks) : client_(client), buffer_(kReadMax), lock_hooks_(lock_hooks) {
+ClientHost::ClientHost(Client& client, LockHooks* lock_hooks)
+    : client_(client), buffer_(kReadMax), lock_hooks_(lock_hooks) {
   client_.tick(monotonic_now());
 }
 
@@ -118,7 +119,7 @@ void ClientHost::wait(Instant until) {
   const Duration left = std::max(until - monotonic_now(), Duration());
   const int64_t ms = std::min<int64_t>((left + Duration::from_ns(999'999)).ms(), 1000);
   const int found = lock_hooks_ != nullptr ? lock_hooks_->sleep(polled, static_cast<int>(ms))
-                                        : ::poll(polled.data(), polled.size(), static_cast<int>(ms));
+                                           : ::poll(polled.data(), polled.size(), static_cast<int>(ms));
   if (found <= 0) return;
   client_.tick(monotonic_now());
   for (size_t at = 0; at < ids.size(); ++at) {

@@ -9,7 +9,7 @@ namespace ottla {
 
 Host::Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const SettingValues* settings, LogSink& sink)
     : loop_(loop), handler_(handler), sink_(sink), quotas_(settings), submitter_(threads, [&loop] { loop.wake(); }) {
-  loop_.join(*this);
+  loop_.add_handler(*this);
 }
 
 Host::~Host() { loop_.remove_handler(*this); }

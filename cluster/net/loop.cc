@@ -68,7 +68,7 @@ void Loop::run_until(const std::function<bool()>& done) {
     events_.run(kEventsMax);
     take_turns();
     if (done()) return;
-    // What the members have just sent to other nodes needs another round before it is written. Somebody waits for it,
+    // What the handlers have just sent to other nodes needs another round before it is written. Somebody waits for it,
     // so it comes before whatever has arrived meanwhile.
     if (std::exchange(has_polled, false) && events_.isRunnable()) continue;
     has_polled = true;
@@ -86,13 +86,14 @@ void Loop::take_turns() {
   for (size_t at = 0; at < handlers_.size(); ++at) {
     EventHandler& handler = *handlers_[at];
     if (handler.wants_turn() || handler.next_deadline() <= now) handler.turn(now);
-    // The member left during its turn, so the others have moved. They get theirs in the next round.
+    // The handler was removed during its turn, so the others have moved. They get theirs in the next round.
     if (at >= handlers_.size() || handlers_[at] != &handler) return;
   }
 }
 
 bool Loop::any_handler_wants_turn() const {
-  return std::any_of(handlers_.begin(), handlers_.end(), [](const EventHandler* handler) { return handler->wants_turn(); });
+  return std::any_of(handlers_.begin(), handlers_.end(),
+                     [](const EventHandler* handler) { return handler->wants_turn(); });
 }
 
 void Loop::arm_timer() {

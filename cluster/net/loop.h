@@ -1,7 +1,7 @@
-// The event loop of a thread: KJ's, run in turns. KJ polls the system and runs its events, then every member with work
-// takes a turn, and then KJ runs again. So a member sees everything that became ready at once, and handles it together:
-// with one sync round, and one gathered write for each connection. Neither side starves the other, since KJ runs a
-// limited number of events between two turns and polls the system after each.
+// The event loop of a thread: KJ's, run in turns. KJ polls the system and runs its events, then every handler with work
+// takes a turn, and then KJ runs again. So a handler sees everything that became ready at once, and handles it
+// together: with one sync round, and one gathered write for each connection. Neither side starves the other, since KJ
+// runs a limited number of events between two turns and polls the system after each.
 //
 // A loop belongs to the thread that made it and does not survive a fork. A thread has one loop at most, and several
 // nodes may share it. Other threads reach it through wake(); kj::Executor does not work on it.
@@ -25,7 +25,7 @@ namespace ottla {
 class EventHandler {
  public:
   virtual ~EventHandler() = default;
-  // Called when wants_turn() is true or the deadline has come. A member may leave the loop here, and others may join.
+  // Called when wants_turn() is true or the deadline has come. A handler may remove itself here, or add others.
   virtual void turn(Instant now) = 0;
   [[nodiscard]] virtual bool wants_turn() const = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
@@ -38,12 +38,12 @@ class Loop {
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
 
-  void join(EventHandler& handler) { handlers_.push_back(&handler); }
+  void add_handler(EventHandler& handler) { handlers_.push_back(&handler); }
   void remove_handler(EventHandler& handler);
 
   // Runs until `done` returns true after a round of turns.
   void run_until(const std::function<bool()>& done);
-  // Ends the loop's sleep, so that it polls its members again. Any thread may call this.
+  // Ends the loop's sleep, so that it polls its handlers again. Any thread may call this.
   void wake() const { port_.wake(); }
 
   // KJ's port, on which descriptors and signals are observed.

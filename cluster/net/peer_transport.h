@@ -11,14 +11,15 @@
 
 namespace ottla {
 
-// The first bytes of a connection from another node. As a request of Kafka's protocol they would have a negative size.
+// The connection preface: the first bytes that another node sends. As a request of Kafka's protocol they would have a
+// negative size.
 inline constexpr std::array<uint8_t, 8> kConnectionPreface{0x89, 'O', 'T', 'T', 'L', 'A', '\r', '\n'};
 
 class PeerTransport {
  public:
   virtual ~PeerTransport() = default;
 
-  // Takes over a connection that begins with the greeting, which is still unread.
+  // Takes over a connection that begins with the connection preface, which is still unread.
   virtual void take(AcceptedSocket connection) = 0;
   // Whether links authenticate both ends. Then every listener may accept them.
   [[nodiscard]] virtual bool authenticates_peers() const { return false; }

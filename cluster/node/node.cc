@@ -141,7 +141,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     if (!socket.ok()) return Failure(cannot_listen("ottla.metrics.listener", socket.error()));
     metrics = std::move(*socket);
   }
-  // Nodes that join may share a folder, so each looks for a directory of its own.
+  // Nodes that join may share a working directory, so each looks for a directory of its own.
   const bool chooses = joins && settings.source(settings::kLogDirs.name) == ConfigSource::default_config;
   const std::string directory(settings.get(settings::kLogDirs).next().value_or(""));
   if (!chooses) {
@@ -190,7 +190,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   std::vector<ListenerKeys> certificates;
   for (const BoundListener& client : clients) certificates.push_back(client.keys);
   components->certificates = std::make_unique<CertificateReloader>(loop, *options.threads, settings, *options.sink,
-                                                              std::move(certificates), options.renew_certificate);
+                                                                   std::move(certificates), options.renew_certificate);
 
   Components& all = *components;
   const auto claimed = [&all, &settings, started = monotonic_now()](const PeerNode& foreign_node) {
@@ -218,7 +218,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
 }
 
 void Node::Components::listen(const SettingValues& settings, std::vector<BoundListener> clients,
-                         std::vector<BoundListener> controllers) {
+                              std::vector<BoundListener> controllers) {
   const Endpoint& first = (clients.empty() ? controllers : clients).front().endpoint;
   bootstrap = address_text(first.advertised_host, first.advertised_port);
   const bool is_wildcard = first.host.empty() || first.host == "0.0.0.0";
@@ -238,7 +238,7 @@ void Node::Components::listen(const SettingValues& settings, std::vector<BoundLi
 }
 
 void Node::Components::serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address,
-                                FileDescriptor socket) {
+                                     FileDescriptor socket) {
   metrics_address = endpoint_text("http", std::string(read_endpoint(address)->host), local_port(socket)) + "/metrics";
   page = std::make_unique<MetricsHandler>("/metrics", [this, links = options.links] {
     std::string text;

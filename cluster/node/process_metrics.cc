@@ -35,7 +35,7 @@ double resident_bytes() {
 double open_descriptors() {
   const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir("/proc/self/fd"), ::closedir);
   if (directory == nullptr) return 0;
-  int count = -3;  // ".", ".." and the folder itself
+  int count = -3;  // ".", ".." and the directory itself
   while (::readdir(directory.get()) != nullptr) ++count;
   return count;
 }

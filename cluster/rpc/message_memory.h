@@ -34,7 +34,7 @@ class MessageBuffers {
   std::vector<const Bytes*> messages_;
 };
 
-// Reads a message where it lies, and is in the memory as long as it lives.
+// Reads a message in place. Its buffer is registered in MessageBuffers for the lifetime of this reader.
 class RetainedMessage final : public capnp::FlatArrayMessageReader {
  public:
   // `message` is a multiple of words, and aligned like one.

@@ -54,7 +54,7 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   peer::PeerService::Client service();
   // What the other node calls to deliver a message.
   peer::MessageReceiver::Client own_receiver();
-  // The node at the other end is known, and may send messages of that size.
+  // The node at the other end is authenticated, and may send messages of that size.
   void set_authenticated(peer::MessageReceiver::Client receiver, size_t message_size_max);
   using Delivery = capnp::Request<peer::MessageReceiver::DeliverParams, peer::MessageReceiver::DeliverResults>;
   // A message to be filled in, for a node that is known. It may be dropped instead of sent.

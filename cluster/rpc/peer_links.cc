@@ -66,10 +66,10 @@ PeerLinks::PeerLinks(Loop& loop, JobThreads& threads, LogSink& sink, Duration ti
       sink_(sink),
       submitter_(threads, [&loop] { loop.wake(); }),
       prng_(static_cast<uint64_t>(monotonic_now().ns())) {
-  loop_.join(*this);
+  loop_.add_handler(*this);
 }
 
-PeerLinks::~PeerLinks() { loop_.leave(*this); }
+PeerLinks::~PeerLinks() { loop_.remove_handler(*this); }
 
 void PeerLinks::add(BrokerId node, std::string address) {
   Peer& peer = peers_[node];
@@ -154,12 +154,12 @@ void PeerLinks::start_connect(Peer& peer, Instant now) {
   peer.next->open_deadline = peer.connect_deadline;
   peer.refusal.clear();
   resolve_address(peer.current_address(),
-               [this, &peer, number = last_number_](const Result<SocketAddress, NetError>& found) {
-                 if (peer.next == nullptr || peer.next->number != number) return;
-                 if (found.ok()) return connect(peer, *found);
-                 warn_once(peer, "cannot call a node", found.error().text);
-                 on_connect_failed(peer, false, false);
-               });
+                  [this, &peer, number = last_number_](const Result<SocketAddress, NetError>& found) {
+                    if (peer.next == nullptr || peer.next->number != number) return;
+                    if (found.ok()) return connect(peer, *found);
+                    warn_once(peer, "cannot call a node", found.error().text);
+                    on_connect_failed(peer, false, false);
+                  });
 }
 
 void PeerLinks::resolve_address(const std::string& text, OnResolved on_resolved) {
@@ -223,7 +223,8 @@ void PeerLinks::on_open_response(PeerConnection& control, peer::OpenResponse::Re
   PeerConnection& data = open_connection(std::move(*socket), PeerStream::Side::caller);
   peer.next->data = &data;
   data.peer = peer.id;
-  data.stream().raise_size_limits(limits::kPeerMessageSizeMax);  // the other node may send queued messages before it responds
+  data.stream().raise_size_limits(
+      limits::kPeerMessageSizeMax);  // the other node may send queued messages before it responds
   auto request = data.service().openDataRequest();
   request.setLink(accepted.getLink());
   request.setReceiver(data.own_receiver());
@@ -413,9 +414,8 @@ void PeerLinks::on_closed(PeerConnection& connection) {
     const bool was_rejected = why.empty() || connection.stream().error() == ECONNRESET;
     return close_unlinked(
         connection,
-        was_rejected
-            ? "does not speak the protocol between nodes, or is secure and wants an invitation (ottla invite)"
-            : why);
+        was_rejected ? "does not speak the protocol between nodes, or is secure and wants an invitation (ottla invite)"
+                     : why);
   }
   Peer& peer = peers_.at(connection.peer);
   if (peer.link != nullptr && peer.link->has(connection)) return link_ended(peer);
@@ -568,7 +568,7 @@ void PeerLinks::deliver_events() { dispatch_events(events_, listener_); }
 void PeerLinks::connect_unlinked(const std::string& address, std::function<void(PeerConnection&)> send_request,
                                  std::function<void(std::string)> failed, Duration timeout) {
   resolve_address(address, [this, timeout, send_request = std::move(send_request),
-                         failed = std::move(failed)](const auto& found) {
+                            failed = std::move(failed)](const auto& found) {
     if (!found.ok()) return failed(found.error().text);
     // The other half is for inbound connections.
     const auto outbound_count =
@@ -649,7 +649,8 @@ void PeerLinks::on_describe(PeerConnection& connection, peer::PeerService::Descr
   write(self_, self.initNode());
   std::vector<const Peer*> linked;
   for (const auto& [id, peer] : peers_) {
-    const bool is_listed = peer.link != nullptr && !peer.current_address().empty() && linked.size() < kDescribedPeersMax;
+    const bool is_listed =
+        peer.link != nullptr && !peer.current_address().empty() && linked.size() < kDescribedPeersMax;
     if (is_listed) linked.push_back(&peer);
   }
   self.setLeader((listener_ == nullptr ? kNoBroker : listener_->quorum_leader()).value());

@@ -63,7 +63,7 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
 
 // --- TLS
 
-// The callee's host has seen the whole greeting before it gave the connection away.
+// The callee's host has seen the whole connection preface before it gave the connection away.
 PeerStream::Handshake PeerStream::exchange_preface() {
   if (std::exchange(preface_remaining_, 0) != 0) {
     std::array<uint8_t, kConnectionPreface.size()> first{};
@@ -132,7 +132,7 @@ void PeerStream::add_zero_copy_buffers(std::vector<Bytes> bytes) {
   for (Bytes& one : bytes) zero_copy_buffers_.push_back(std::move(one));
 }
 
-// Whether the segment is one of the bytes that were lent. Those before it belonged to messages that were never written.
+// Whether the segment is one of the zero-copy buffers. Those before it belonged to messages that were never written.
 bool PeerStream::send_zero_copy(kj::ArrayPtr<const kj::byte> segment) {
   const auto found = std::ranges::find(zero_copy_buffers_, segment.begin(), &Bytes::data);
   if (found == zero_copy_buffers_.end()) return false;

@@ -2,9 +2,9 @@
 // sent with one system call, and one call reads all that has arrived.
 //
 // RPC makes three messages of each call: Call, Return and Finish. Nobody waits for the last two when the result is
-// empty. Such receipts go with the next message that somebody waits for, or after a moment.
+// empty. Such acks are sent with the next urgent message, or after kAckDelay.
 //
-// Large batches are sent from where they lie, and read into a buffer of the message's own. So they are not copied,
+// Large batches are sent in place, and read into a buffer of the message's own. So they are not copied,
 // unless they begin in the middle of a word.
 //
 // KJ has streams of its own, but they need an event loop that KJ sets up itself. And its reader of messages trusts
@@ -31,7 +31,8 @@ namespace ottla {
 class PeerStream final : public capnp::MessageStream, public StreamSocket {
  public:
   enum class Side : uint8_t { caller, callee };
-  // Nobody is known yet, so little is taken until raise_size_limits(). With `tls`, all that follows the greeting is encrypted.
+  // The peer is not authenticated yet, so size limits are low until raise_size_limits(). With `tls`, all that follows
+  // the connection preface is encrypted.
   PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls);
 
   // A handshake is costly, so the owner decides when it continues. No message is read or sent before the owner has seen
@@ -83,11 +84,11 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   void compact_input();
   void became_ready() override;
 
-  std::unique_ptr<TlsSession> next_tls_;  // until the greeting is through
+  std::unique_ptr<TlsSession> next_tls_;  // until the connection preface is through
   bool awaits_handshake_;
   bool is_unauthenticated_;       // inbound, and not identified yet
   bool has_socket_event_ = true;  // the handshake may make progress
-  size_t preface_remaining_;          // bytes of the caller's greeting that are still to come
+  size_t preface_remaining_;      // bytes of the caller's connection preface that are still to come
   size_t message_size_max_;
   size_t received_max_;  // in all, as long as the caller is unknown
   BytesBuffer input_;
@@ -95,7 +96,7 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   const std::shared_ptr<MessageBuffers> memory_ = std::make_shared<MessageBuffers>();
   BytesBuffer written_;
   std::vector<Bytes> zero_copy_buffers_;  // in the order in which messages refer to them
-  bool has_urgent_ = false;  // not only receipts were written
+  bool has_urgent_ = false;               // not only acks were written
   Instant ack_flush_deadline_ = Instant::never();
   bool is_broken_ = false;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> reader_;  // waits for more

@@ -58,7 +58,7 @@ class SegmentDump {
     const int64_t left = size_ - position_;
     if (!load(std::min<int64_t>(left, batch_format::kHeaderSize))) return false;
     auto batch = BatchView::first_of(buffer_.view());
-    if (!batch.ok() && batch.error().flaw == BatchErrorKind::truncated &&
+    if (!batch.ok() && batch.error().kind == BatchErrorKind::truncated &&
         left > static_cast<int64_t>(batch_format::kHeaderSize)) {
       const int64_t size = int64_t{batch_format::kLengthEnd} + load_be<int32_t>(buffer_.data() + batch_format::kLength);
       if (size <= left) {
@@ -74,10 +74,11 @@ class SegmentDump {
   }
 
   bool refuse(BatchError refusal, int64_t left) {
-    std::string what(batch_error_message(refusal.flaw));
+    std::string what(batch_error_message(refusal.kind));
     // These flaws leave the size of the batch intact, so the next one can be found.
-    const bool can_continue = refusal.flaw == BatchErrorKind::crc_mismatch || refusal.flaw == BatchErrorKind::unknown_compression ||
-                         refusal.flaw == BatchErrorKind::reserved_attributes;
+    const bool can_continue = refusal.kind == BatchErrorKind::crc_mismatch ||
+                              refusal.kind == BatchErrorKind::unknown_compression ||
+                              refusal.kind == BatchErrorKind::reserved_attributes;
     if (!can_continue) {
       const bool zeros = std::all_of(buffer_.view().begin(), buffer_.view().end(), [](uint8_t b) { return b == 0; });
       if (zeros) what = "There are zeros where a batch should start, as preallocated files and crashes leave them.";
@@ -133,9 +134,9 @@ class SegmentDump {
 
   void dump_records(const BatchView& batch) {
     const auto checked = check_stored(batch, scratch_);
-    const bool is_reported = !checked.ok() && checked.error().flaw == BatchErrorKind::crc_mismatch;
+    const bool is_reported = !checked.ok() && checked.error().kind == BatchErrorKind::crc_mismatch;
     if (!checked.ok() && !is_reported) {
-      std::string what(batch_error_message(checked.error().flaw));
+      std::string what(batch_error_message(checked.error().kind));
       if (checked.error().record_index >= 0) what += " Record " + std::to_string(checked.error().record_index) + ".";
       dump_.problem(position_, what);
     }

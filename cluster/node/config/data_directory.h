@@ -1,6 +1,6 @@
 // Finds a data directory for a node that joins a cluster, if its settings name none. Several such nodes may run in one
-// folder. So each takes the first of ottla-data, ottla-data-2, ottla-data-3, ... that no running node holds, and the
-// same command finds its data again.
+// working directory. So each takes the first of ottla-data, ottla-data-2, ottla-data-3, ... that no running node holds,
+// and the same command finds its data again.
 //
 // The directory of a node that has bootstrapped a cluster is left alone, also while that node is not running.
 #pragma once

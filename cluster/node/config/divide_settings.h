@@ -1,7 +1,7 @@
 // Divides the settings of several nodes in one process among them. All nodes get the same settings, except for these:
 //
 //   node.id                                            1, 2, 3, ...
-//   log.dirs                                           a folder of its own in each directory: data/node-1, data/node-2, ...
+//   log.dirs                                           a subdirectory in each directory: data/node-1, data/node-2, ...
 //   listeners, advertised.listeners,                   the next port for each next node, unless it is 0, which is any
 //   ottla.metrics.listener                             free one: 9092, 9093, 9094, ... Listeners for the controller
 //                                                      are left out, because the nodes need no connections
@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-// The name of a node's folder, "node-1", and the number in such a name; 0 for other names.
+// The name of a node's directory, "node-1", and the number in such a name; 0 for other names.
 std::string node_directory_name(size_t number);
 size_t node_number(std::string_view directory);
 

@@ -53,7 +53,7 @@ std::map<BrokerId, std::string> read_address_book(Disk& disk) {
 
 AddressBook::AddressBook(Loop& loop, JobThreads& threads, Disk& disk, const Broker& broker, FindAddress find)
     : loop_(loop), submitter_(threads, [&loop] { loop.wake(); }), disk_(disk), broker_(broker), find_(std::move(find)) {
-  loop_.join(*this);
+  loop_.add_handler(*this);
 }
 
 AddressBook::~AddressBook() { loop_.remove_handler(*this); }

@@ -38,7 +38,7 @@ ClusterDiscovery::ClusterDiscovery(Loop& loop, Links& links, Options options)
   host_->connect_peers(links);
   for (const VoterAddress& voter : options_.voters) voters_.push_back({.at = voter});
   links.set_self(options_.self);
-  loop_.join(*this);
+  loop_.add_handler(*this);
 }
 
 ClusterDiscovery::~ClusterDiscovery() {
@@ -46,7 +46,9 @@ ClusterDiscovery::~ClusterDiscovery() {
   *self_ = nullptr;
 }
 
-void ClusterDiscovery::listen(FileDescriptor socket) { host_->listen(ListenerId(0), "CONTROLLER", std::move(socket), {}); }
+void ClusterDiscovery::listen(FileDescriptor socket) {
+  host_->listen(ListenerId(0), "CONTROLLER", std::move(socket), {});
+}
 
 void ClusterDiscovery::turn(Instant now) {
   if (now_ == Instant()) {

@@ -12,7 +12,7 @@ ClusterJoiner::ClusterJoiner(Loop& loop, Links& links, Options options)
   for (const std::string& seed : options_.seeds) contacts_.push_back({.address = seed, .error = {}});
   found_.cluster_id = options_.self.cluster;
   found_.id = options_.self.id;
-  loop_.join(*this);
+  loop_.add_handler(*this);
 }
 
 ClusterJoiner::~ClusterJoiner() {
@@ -49,24 +49,24 @@ void ClusterJoiner::log_waiting() {
 void ClusterJoiner::query(size_t contact) {
   if (contacts_[contact].is_in_flight) return;
   contacts_[contact].is_in_flight = true;
-  links_.describe_node(contacts_[contact].address,
-                       [self = self_, contact](const Result<NodeDescription, std::string>& response) {
-                         if (*self == nullptr) return;
-                         ClusterJoiner& me = **self;
-                         me.contacts_[contact].is_in_flight = false;
-                         if (me.outcome_.has_value()) return;
-                         if (response.ok()) {
-                           me.on_description(me.contacts_[contact], *response);
-                           if (!me.outcome_.has_value() && me.found_.id == kNoBroker && !me.found_.cluster_id.empty())
-                             me.enroll(contact);
-                         } else {
-                           me.contacts_[contact].error = response.error();
-                           const auto is_lost = [](const Contact& one) { return !one.error.empty(); };
-                           const bool has_reachable_contact = !std::all_of(me.contacts_.begin(), me.contacts_.end(), is_lost);
-                           if (me.is_member_ && !has_reachable_contact && me.duplicate_id_deadline_ == Instant::never())
-                             me.finish_discovery();
-                         }
-                       });
+  links_.describe_node(
+      contacts_[contact].address, [self = self_, contact](const Result<NodeDescription, std::string>& response) {
+        if (*self == nullptr) return;
+        ClusterJoiner& me = **self;
+        me.contacts_[contact].is_in_flight = false;
+        if (me.outcome_.has_value()) return;
+        if (response.ok()) {
+          me.on_description(me.contacts_[contact], *response);
+          if (!me.outcome_.has_value() && me.found_.id == kNoBroker && !me.found_.cluster_id.empty())
+            me.enroll(contact);
+        } else {
+          me.contacts_[contact].error = response.error();
+          const auto is_lost = [](const Contact& one) { return !one.error.empty(); };
+          const bool has_reachable_contact = !std::all_of(me.contacts_.begin(), me.contacts_.end(), is_lost);
+          if (me.is_member_ && !has_reachable_contact && me.duplicate_id_deadline_ == Instant::never())
+            me.finish_discovery();
+        }
+      });
 }
 
 void ClusterJoiner::on_description(Contact& contact, const NodeDescription& description) {

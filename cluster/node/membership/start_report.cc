@@ -7,7 +7,7 @@ namespace ottla {
 
 StartupLogger::StartupLogger(Loop& loop, const Node& node, const SettingValues& settings, LogSink& sink)
     : loop_(loop), node_(node), settings_(settings), sink_(sink), log_at_(monotonic_now() + kFirstWait) {
-  loop_.join(*this);
+  loop_.add_handler(*this);
 }
 
 StartupLogger::~StartupLogger() { loop_.remove_handler(*this); }

@@ -50,7 +50,7 @@ CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const 
       check_at_(monotonic_now()) {
   std::erase_if(listeners_, [](const ListenerKeys& one) { return one.files.empty(); });
   if (listeners_.empty()) check_at_ = Instant::never();
-  loop_.join(*this);
+  loop_.add_handler(*this);
 }
 
 CertificateReloader::~CertificateReloader() { loop_.remove_handler(*this); }

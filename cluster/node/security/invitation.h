@@ -19,10 +19,10 @@ struct Invitation {
   std::string token;
   std::string address;  // of the controller, where the token is redeemed
 };
-// Requests an invitation from the node that runs with this folder.
+// Requests an invitation from the node that runs with this secrets directory.
 Result<Invitation, std::string> invite(const SecretsDirectory& secrets, Entropy& entropy);
 
-// Makes the folder of a new node. The cluster knows the node by `incarnation` then.
+// Makes the secrets directory of a new node. The cluster knows the node by `incarnation` then.
 Result<void, std::string> accept_invitation(const std::string& token, const SettingValues& node,
                                             const SecuritySetup& files, const Incarnation& incarnation);
 

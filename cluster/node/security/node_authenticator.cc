@@ -16,7 +16,8 @@ namespace {
 class WriteSecretsJob final : public Job {
  public:
   static constexpr std::string_view kName = "write secrets";
-  WriteSecretsJob(SecretsDirectory secrets, SecretsDirectory::Files files) : directory_(std::move(secrets)), left_(std::move(files)) {}
+  WriteSecretsJob(SecretsDirectory secrets, SecretsDirectory::Files files)
+      : directory_(std::move(secrets)), left_(std::move(files)) {}
   Step step() override {
     const auto written = directory_.write(left_.begin()->first, left_.begin()->second);
     if (written.ok()) left_.erase(left_.begin());
@@ -39,7 +40,7 @@ NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& lin
                                      LogSink& sink)
     : loop_(loop), links_(links), files_(files), sink_(sink), submitter_(threads, [&loop] { loop.wake(); }) {
   links_.set_authenticator(*this);
-  loop_.join(*this);
+  loop_.add_handler(*this);
 }
 
 NodeAuthenticator::~NodeAuthenticator() { loop_.remove_handler(*this); }
@@ -66,9 +67,9 @@ Result<void, std::string> NodeAuthenticator::open() {
   self_ = *identity;
   certificate_ = info->pem;
   // The chain includes the CA, because an invited node knows only its fingerprint.
-  OTTLA_TRY(
-      server_,
-      TlsServer::make({.certificates = certificate_ + trusted, .key = own, .enable_tls_1_2 = false, .trusted = trusted}));
+  OTTLA_TRY(server_,
+            TlsServer::make(
+                {.certificates = certificate_ + trusted, .key = own, .enable_tls_1_2 = false, .trusted = trusted}));
   OTTLA_TRY(client_, TlsClient::make({.trusted = trusted, .verify_hostname = false, .own = own}));
   return {};
 }
@@ -168,7 +169,8 @@ void NodeAuthenticator::request_from_voter() {
       pending_writes_[secure_file::kNodeCa] = nodes_authority_ = response->nodes_authority;
       pending_writes_[secure_file::kClientCa] = clients_authority_ = response->clients_authority;
     } else {
-      pending_writes_[secure_file::kServerKeystore] = server_file_ = files_.server_file(response->server_certificate, key);
+      pending_writes_[secure_file::kServerKeystore] = server_file_ =
+          files_.server_file(response->server_certificate, key);
     }
   };
   is_request_in_flight_ = true;
@@ -251,14 +253,14 @@ CertificateResponse NodeAuthenticator::admit(const CertificateRequest& request,
 }
 
 Result<CertificateResponse, std::string> NodeAuthenticator::issue_certificates(const CertificateRequest& request,
-                                                                    const NodeIdentity& identity) const {
+                                                                               const NodeIdentity& identity) const {
   OTTLA_TRY(const CertificateInfo of_nodes, read_certificate(nodes_authority_));
   OTTLA_TRY(const CertificateInfo of_clients, read_certificate(clients_authority_));
   CertificateResponse response{
       .nodes_authority = of_nodes.pem, .clients_authority = of_clients.pem, .sasl_secret = files_.sasl_secret()};
   OTTLA_TRY(response.node_certificate, issue_node_certificate(nodes_authority_, request.node_key, name_of(identity)));
-  OTTLA_TRY(response.server_certificate,
-            issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateValidityDays));
+  OTTLA_TRY(response.server_certificate, issue_server_certificate(clients_authority_, request.server_key, request.names,
+                                                                  kServerCertificateValidityDays));
   return response;
 }
 

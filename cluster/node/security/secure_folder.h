@@ -1,4 +1,4 @@
-// The folder ottla.secure in a node's first data directory, which only its owner may read. Each file is written
+// The directory ottla.secure in a node's first data directory, which only its owner may read. Each file is written
 // atomically.
 #pragma once
 
@@ -13,11 +13,11 @@ namespace ottla {
 namespace secure_file {
 
 // For clients:
-inline constexpr std::string_view kClientCa = "authority.pem";  // with its key; only voters have it
-inline constexpr std::string_view kClientTruststore = "trust.pem";          // the same without the key: what clients trust
-inline constexpr std::string_view kServerKeystore = "server.pem";        // the node's certificate and key, for a year
-inline constexpr std::string_view kNames = "names";              // the node's host names, one on each line
-inline constexpr std::string_view kSaslSecret = "login.secret";  // as in BrokerOptions
+inline constexpr std::string_view kClientCa = "authority.pem";      // with its key; only voters have it
+inline constexpr std::string_view kClientTruststore = "trust.pem";  // the same without the key: what clients trust
+inline constexpr std::string_view kServerKeystore = "server.pem";   // the node's certificate and key, for a year
+inline constexpr std::string_view kNames = "names";                 // the node's host names, one on each line
+inline constexpr std::string_view kSaslSecret = "login.secret";     // as in BrokerOptions
 // For links, the same three:
 inline constexpr std::string_view kNodeCa = "nodes-authority.pem";
 inline constexpr std::string_view kNodeTruststore = "nodes-trust.pem";
@@ -44,7 +44,7 @@ class SecretsDirectory {
   [[nodiscard]] Result<std::string, std::string> read(std::string_view file) const;
   [[nodiscard]] Result<void, std::string> write(std::string_view file, const std::string& text) const;
   [[nodiscard]] Result<void, std::string> remove(std::string_view file) const;
-  // The folder appears with all of these, or not at all.
+  // The directory appears with all of these, or not at all.
   [[nodiscard]] Result<void, std::string> make(const Files& files) const;
 
  private:

@@ -6,7 +6,7 @@
 // later:
 //
 //   bytes and sizes   at File::sync()
-//   names             at sync_directory(), in the order in which they came to be. Until then a new file or folder lies
+//   names             at sync_directory(), in the order in which they came to be. Until then a new file or directory lies
 //                     there under a name of kStagingPrefix, and the next open() removes it.
 //
 // disk.h allows a crash to do more than that. This disk does only the simplest thing: it loses all unsynced changes.
@@ -47,14 +47,14 @@ class WriteBackDisk final : public Disk {
   [[nodiscard]] std::string_view name() const override { return base_->name(); }
 
  private:
-  class Content;   // the bytes of a file
+  class Content;        // the bytes of a file
   class WriteBackFile;  // an open file
   struct Directory;
-  struct Entry {  // either a file or a folder
+  struct Entry {  // either a file or a directory
     std::shared_ptr<Content> file;
     std::shared_ptr<Directory> directory;
   };
-  // A change of names in a folder that the base does not have yet.
+  // A change of names in a directory that the base does not have yet.
   struct Change {
     enum class Kind : uint8_t { add, rename, remove };
     Kind kind;

@@ -16,7 +16,7 @@ class WriteBackDisk::Content {
  public:
   explicit Content(std::string name) : base_name(std::move(name)) {}
 
-  std::string base_name;  // in its folder; guarded by the disk's mutex
+  std::string base_name;  // in its directory; guarded by the disk's mutex
 
   IoResult<> open(Disk& base, const std::string& base_path) {
     const std::lock_guard lock(mutex_);

@@ -1,5 +1,5 @@
-// Any bytes that follow the greeting of a connection between nodes: Cap'n Proto's framing, its RPC, and what a caller
-// may send before it is known. The connection must end when its caller has left.
+// Any bytes that follow the connection preface of a connection between nodes: Cap'n Proto's framing, its RPC, and what
+// a caller may send before it is known. The connection must end when its caller has left.
 #include <capnp/message.h>
 #include <kj/debug.h>
 #include <sys/socket.h>
@@ -23,7 +23,7 @@ namespace {
 // Responds as a node does, but calls nobody back.
 class Callee final : public PeerConnection::Owner, private EventHandler {
  public:
-  explicit Callee(Loop& loop) : loop_(loop) { loop_.join(*this); }
+  explicit Callee(Loop& loop) : loop_(loop) { loop_.add_handler(*this); }
   ~Callee() noexcept override { loop_.remove_handler(*this); }
 
   // Serves a caller that sends `input`, a piece in each turn, and then leaves. What it sends may depend on earlier
@@ -107,8 +107,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) abort();
   const FileDescriptor caller(ends[0]);
-  FileDescriptor on_open(ends[1]);
+  FileDescriptor callee_socket(ends[1]);
   if (::send(caller.number(), kConnectionPreface.data(), kConnectionPreface.size(), 0) < 0) abort();
-  callee.serve(std::move(on_open), caller, {data, std::min(size, limits::kUnauthenticatedPeerSizeMax)});
+  callee.serve(std::move(callee_socket), caller, {data, std::min(size, limits::kUnauthenticatedPeerSizeMax)});
   return 0;
 }

@@ -73,7 +73,7 @@ TEST_F(LinksTest, take_no_promise_from_an_unauthenticated_client) {
   const auto words = capnp::messageToFlatArray(message);
   TestClient foreign_node(one->port());
   foreign_node.send(std::string(kConnectionPreface.begin(), kConnectionPreface.end()) +
-                std::string(words.asChars().begin(), words.asChars().end()));
+                    std::string(words.asChars().begin(), words.asChars().end()));
   EXPECT_TRUE(
       loop_.run_until([&] { return has_ended(foreign_node); }, Duration::from_s(3)));  // the timeout is five seconds
 }
@@ -361,7 +361,7 @@ TEST_F(LinksTest, leave_the_port_to_other_protocols) {
     }
     if (text.size() > 1) {
       EXPECT_EQ(client.receive(text.size()), text);
-    } else {  // this may still become a greeting, until no more can come
+    } else {  // this may still become a connection preface, until no more can come
       ::shutdown(client.socket().number(), SHUT_WR);
       expect([&] { return has_ended(client); });
     }

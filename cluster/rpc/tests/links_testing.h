@@ -80,7 +80,7 @@ class LinkedNode {
 // A loop that a test runs until something holds.
 class TestLoop final : private EventHandler {
  public:
-  TestLoop() { loop.join(*this); }
+  TestLoop() { loop.add_handler(*this); }
   ~TestLoop() noexcept override { loop.remove_handler(*this); }
   // Returns false when that takes too long.
   bool run_until(const std::function<bool()>& done, Duration limit = Duration::from_s(20));
