@@ -98,8 +98,8 @@ class GroupConsumer {
                                              const py::object& into) const {
     Batch batch;
     Events changes;
-    poll_interruptibly(wait_ms, [&](int64_t now) {
-      batch = consumer_->poll(now);
+    poll_interruptibly(wait_ms, [&](int64_t slice_ms) {
+      batch = consumer_->poll(slice_ms);
       if (batch.size() == 0) changes = consumer_->poll_rebalance();
       return batch.size() > 0 || changes.size() > 0;
     });
@@ -167,9 +167,9 @@ PythonClient::~PythonClient() {
 
 void PythonClient::connect(int64_t wait_ms) const {
   std::optional<Error> failure;
-  const bool connected = poll_interruptibly(wait_ms, [&](int64_t now) {
+  const bool connected = poll_interruptibly(wait_ms, [&](int64_t slice_ms) {
     try {
-      client_->connect(now);
+      client_->connect(slice_ms);
       return true;
     } catch (const Error& error) {
       failure = error;
@@ -184,8 +184,8 @@ std::pair<int32_t, std::string> PythonClient::request(const std::string& api, co
   const auto queue = std::make_shared<Queue>(1);
   client_->request(api, body, to, timeout_ms, *queue, 0);
   Events events;
-  poll_interruptibly(-1, [&](int64_t now) {
-    events = queue->poll(now);
+  poll_interruptibly(-1, [&](int64_t slice_ms) {
+    events = queue->poll(slice_ms);
     return events.size() > 0;
   });
   return {events.code(0), std::string(events.text(0))};

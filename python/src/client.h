@@ -21,11 +21,11 @@ constexpr const char* kConsumerHandle = "ottla_consumer";  // the name of its ca
 template <class Step>
 bool poll_interruptibly(int64_t wait_ms, Step&& step) {
   for (int64_t left = wait_ms;; left -= kSignalCheckMs) {
-    const int64_t now = wait_ms < 0 ? kSignalCheckMs : std::clamp<int64_t>(left, 0, kSignalCheckMs);
+    const int64_t slice_ms = wait_ms < 0 ? kSignalCheckMs : std::clamp<int64_t>(left, 0, kSignalCheckMs);
     bool done = false;
     {
       const GilRelease gil_release;
-      done = step(now);
+      done = step(slice_ms);
     }
     if (done) return true;
     if (PyErr_CheckSignals() != 0) throw pybind11::error_already_set();

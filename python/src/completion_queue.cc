@@ -47,8 +47,8 @@ class CompletionQueue {
   // Tuples of (tag, code, text). If the result is an offset, that is the text.
   [[nodiscard]] py::list poll(int64_t wait_ms) const {
     Events events;
-    poll_interruptibly(wait_ms, [&](int64_t now) {
-      events = queue_.poll(now);
+    poll_interruptibly(wait_ms, [&](int64_t slice_ms) {
+      events = queue_.poll(slice_ms);
       return events.size() > 0;
     });
     py::list completions;

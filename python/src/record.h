@@ -20,8 +20,8 @@ template <class Source>
 pybind11::object poll_records(Source& source, const pybind11::object& type, const pybind11::object& topic,
                               int64_t wait_ms, int64_t* incarnation = nullptr) {
   Batch batch;
-  poll_interruptibly(wait_ms, [&](int64_t now) {
-    batch = source.poll(now);
+  poll_interruptibly(wait_ms, [&](int64_t slice_ms) {
+    batch = source.poll(slice_ms);
     return batch.size() > 0 || source.at_end();
   });
   if (batch.size() == 0) return pybind11::none();
