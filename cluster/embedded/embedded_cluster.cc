@@ -14,7 +14,7 @@
 #include "cluster/node/local/local_nodes.h"
 #include "cluster/node/local/under_replicated.h"
 #include "cluster/node/log_line.h"
-#include "cluster/node/security/secure_files.h"
+#include "cluster/node/security/security_setup.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"

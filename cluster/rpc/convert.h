@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cluster/rpc/links.h"
-#include "cluster/rpc/message_memory.h"
+#include "cluster/rpc/message_buffers.h"
 #include "core/broker/peers/peer_message.h"
 
 namespace ottla {

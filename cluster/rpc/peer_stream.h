@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "cluster/net/stream_socket.h"
-#include "cluster/rpc/message_memory.h"
+#include "cluster/rpc/message_buffers.h"
 #include "core/base/bytes.h"
 #include "core/base/time.h"
 

@@ -19,7 +19,7 @@ inline constexpr std::string_view kBearerMechanism = "OAUTHBEARER";
 
 std::string bearer_message(std::string_view token);
 
-// Signatures need a library, so the host checks tokens (cluster/node/security/signed_tokens.h).
+// Signatures need a library, so the host checks tokens (cluster/node/security/jwt_validator.h).
 class TokenValidator {
  public:
   virtual ~TokenValidator() = default;

@@ -5,7 +5,7 @@
 
 namespace ottla {
 
-// A secure node keeps its certificates here (cluster/node/security/secure_files.h). They are there before the directory
+// A secure node keeps its certificates here (cluster/node/security/security_setup.h). They are there before the directory
 // has anything else.
 inline constexpr std::string_view kSecretsDirectoryName = "ottla.secure";
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "cluster/cli/commands/commands.h"
-#include "cluster/node/security/secure_folder.h"
+#include "cluster/node/security/secrets_directory.h"
 #include "core/base/json_writer.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"

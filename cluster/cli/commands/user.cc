@@ -13,7 +13,7 @@
 #include "cluster/net/socket.h"
 #include "cluster/node/security/client_config_file.h"
 #include "cluster/node/security/members.h"
-#include "cluster/node/security/secure_files.h"
+#include "cluster/node/security/security_setup.h"
 #include "core/access/scram.h"
 #include "core/base/json_writer.h"
 #include "core/model/data_directory.h"

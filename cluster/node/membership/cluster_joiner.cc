@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/node/membership/cluster_finder.h"
+#include "cluster/node/membership/cluster_discovery.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/node/membership/cluster_finder.h"
+#include "cluster/node/membership/cluster_discovery.h"
 #include "cluster/node/membership/cluster_joiner.h"
 #include "core/model/settings_handles.h"
 

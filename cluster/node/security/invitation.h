@@ -11,7 +11,7 @@
 
 #include <string>
 
-#include "cluster/node/security/secure_files.h"
+#include "cluster/node/security/security_setup.h"
 
 namespace ottla {
 

@@ -8,7 +8,7 @@
 
 #include "cluster/net/tls.h"
 #include "cluster/node/config/endpoints.h"
-#include "cluster/node/security/signed_tokens.h"
+#include "cluster/node/security/jwt_validator.h"
 
 namespace ottla {
 

@@ -12,7 +12,7 @@
 #include <string>
 
 #include "cluster/node/security/members.h"
-#include "cluster/node/security/secure_files.h"
+#include "cluster/node/security/security_setup.h"
 #include "cluster/rpc/links.h"
 #include "core/base/log_rate_limiter.h"
 

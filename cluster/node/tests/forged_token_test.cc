@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cluster/node/security/signed_tokens.h"
+#include "cluster/node/security/jwt_validator.h"
 
 namespace ottla {
 namespace {

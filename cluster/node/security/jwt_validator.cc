@@ -1,4 +1,4 @@
-#include "cluster/node/security/signed_tokens.h"
+#include "cluster/node/security/jwt_validator.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

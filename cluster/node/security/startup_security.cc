@@ -1,4 +1,4 @@
-#include "cluster/node/security/secure_start.h"
+#include "cluster/node/security/startup_security.h"
 
 #include "cluster/node/config/endpoints.h"
 #include "cluster/node/membership/address_book.h"

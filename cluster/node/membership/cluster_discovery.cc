@@ -1,4 +1,4 @@
-#include "cluster/node/membership/cluster_finder.h"
+#include "cluster/node/membership/cluster_discovery.h"
 
 #include <algorithm>
 #include <array>

@@ -1,8 +1,8 @@
-#include "cluster/node/tests/held_disk_testing.h"
+#include "cluster/node/tests/write_back_disk_testing.h"
 
 #include <utility>
 
-#include "cluster/node/tests/held_file_testing.h"
+#include "cluster/node/tests/write_back_file_testing.h"
 
 namespace ottla {
 

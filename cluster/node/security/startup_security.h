@@ -6,7 +6,7 @@
 
 #include "cluster/node/config/data_directory.h"
 #include "cluster/node/config/load_settings.h"
-#include "cluster/node/security/secure_files.h"
+#include "cluster/node/security/security_setup.h"
 
 namespace ottla {
 

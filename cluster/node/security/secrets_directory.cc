@@ -1,4 +1,4 @@
-#include "cluster/node/security/secure_folder.h"
+#include "cluster/node/security/secrets_directory.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

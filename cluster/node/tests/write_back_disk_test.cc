@@ -1,4 +1,4 @@
-#include "cluster/node/tests/held_disk_testing.h"
+#include "cluster/node/tests/write_back_disk_testing.h"
 
 #include "core/io/tests/disk_conformance_testing.h"
 #include "core/io/tests/thread_conformance_testing.h"

@@ -1,4 +1,4 @@
-#include "cluster/node/membership/start_report.h"
+#include "cluster/node/membership/startup_logger.h"
 
 #include "core/model/settings_handles.h"
 #include "core/os/posix_clock.h"

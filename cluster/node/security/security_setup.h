@@ -1,4 +1,4 @@
-// Makes what a secure node needs (secure_folder.h), and the settings that use it. The first start does that before the
+// Makes what a secure node needs (secrets_directory.h), and the settings that use it. The first start does that before the
 // node accepts any client. If it is killed halfway, the next start continues with what is there.
 //
 //   configure() -> make() -> apply_to() -> the node starts -> finish()
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/node/node.h"
-#include "cluster/node/security/secure_folder.h"
+#include "cluster/node/security/secrets_directory.h"
 
 namespace ottla {
 

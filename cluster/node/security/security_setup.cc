@@ -1,4 +1,4 @@
-#include "cluster/node/security/secure_files.h"
+#include "cluster/node/security/security_setup.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

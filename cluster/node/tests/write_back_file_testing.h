@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "cluster/node/tests/held_disk_testing.h"
+#include "cluster/node/tests/write_back_disk_testing.h"
 
 namespace ottla {
 
