@@ -50,7 +50,7 @@ class DelayedLeadershipCheck final : public Parked {
  private:
   [[nodiscard]] LeadershipStatus outcome_of(const LeadershipProbe& probe) const {
     const Replica* replica = services_.replicas->find(probe.log);
-    if (replica == nullptr || !replica->leads() || replica->leader_epoch() != probe.epoch)
+    if (replica == nullptr || !replica->is_leader() || replica->leader_epoch() != probe.epoch)
       return LeadershipStatus::lost;
     return replica->has_confirmed(probe.number) ? LeadershipStatus::confirmed : LeadershipStatus::unknown;
   }

@@ -24,8 +24,8 @@ class BrokerSessions {
  public:
   BrokerSessions(Duration timeout, Instant now) : timeout_(timeout), tick_max_(timeout / 3), last_tick_(now) {}
 
-  // This node leads now. Unfenced brokers have one timeout to send a heartbeat, the former leader what is
-  // left of its own.
+  // This node is the active controller now. Unfenced brokers have one timeout to send a heartbeat, the former leader
+  // what is left of its own.
   void begin(const MetadataImage& image, const FormerLeader& former);
   void end();
   void tick(Instant now);

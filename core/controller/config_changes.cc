@@ -157,13 +157,13 @@ ApiError authorize_alter_configs(Operation& operation, int8_t type, std::string_
   const std::string why = "This needs permission to ALTER_CONFIGS.";
   switch (static_cast<ConfigResource::Type>(type)) {
     case ConfigResource::Type::topic:
-      if (operation.may(kChange, ResourceType::topic, name)) return {};
+      if (operation.authorize(kChange, ResourceType::topic, name)) return {};
       return {ErrorCode::topic_authorization_failed, why};
     case ConfigResource::Type::group:
-      if (operation.may(kChange, ResourceType::group, name)) return {};
+      if (operation.authorize(kChange, ResourceType::group, name)) return {};
       return {ErrorCode::group_authorization_failed, why};
     default:
-      if (operation.may(kChange, ResourceType::cluster, kClusterResourceName)) return {};
+      if (operation.authorize(kChange, ResourceType::cluster, kClusterResourceName)) return {};
       return {ErrorCode::cluster_authorization_failed, why};
   }
 }
@@ -207,7 +207,7 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
   const SettingScope scope = scope_of(resource.type);
   SettingValues values(scope, operation.node.profile(),
                        resource.type == ConfigResource::Type::broker ? nullptr : &operation.node);
-  if (ApiError refusal = check_cluster_wide(operation, resource, changes)) return refusal;
+  if (ApiError error = check_cluster_wide(operation, resource, changes)) return error;
   const ConfigSource source = config_source_of(resource);
   if (const ConfigMap* existing = operation.image.configs(resource)) {
     for (const auto& [name, value] : *existing) {

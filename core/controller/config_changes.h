@@ -24,10 +24,10 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
 // Adds a record for each setting that really changes.
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);
 
-// Several brokers need one value of each shared setting (core/replica/durability_policy.h). Sets those that the image
-// lacks, to the values of this node, and removes those of single brokers.
+// Several brokers need one value of each cluster-wide setting (core/replica/durability_policy.h). Sets those that the
+// image lacks, to the values of this node, and removes those of single brokers.
 void write_cluster_wide_settings(Operation& operation);
-// Whether the setting is shared, and has to stay when a request returns others to their defaults.
+// Whether the setting is cluster-wide, and has to stay when a request returns others to their defaults.
 bool is_required_config(const Operation& operation, const ConfigResource& resource, std::string_view name);
 
 // The current value of a list, to which entries are added or from which they are removed. May be a default.

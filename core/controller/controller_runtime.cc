@@ -15,7 +15,7 @@ constexpr Duration kReconcileInterval = Duration::from_s(1);
 constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a security change, or are fenced
 constexpr size_t kReadSize = limits::kMiB;                  // of one read of the log
 
-ControllerResponse refusal(ErrorCode code, std::string_view why) {
+ControllerResponse error_response(ErrorCode code, std::string_view why) {
   ControllerResponse response;
   response.error = code;
   response.message = why;
@@ -61,10 +61,10 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
     if (now >= next_reconcile()) reconcile();
   }
   sessions_.tick(now);
-  waiting_.expire(now_, [&](const Waiting& late) {
+  waiting_.expire(now_, [&](const PendingResponse& late) {
     respond(late, ErrorCode::request_timed_out, "The metadata log did not commit in time.");
   });
-  propagating_.expire(now_, [&](const Waiting& late) {
+  propagating_.expire(now_, [&](const PendingResponse& late) {
     respond(late, ErrorCode::request_timed_out, "This is done, but a broker does not know it yet.");
   });
 }
@@ -72,22 +72,22 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
 ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   const ControllerRequestId id(++last_request_);
   if (waiting_.size() + propagating_.size() >= limits::kControllerRequestsMax) {
-    replies_.push_back({id, refusal(ErrorCode::request_timed_out, "The controller has too much to do.")});
+    replies_.push_back({id, error_response(ErrorCode::request_timed_out, "The controller has too much to do.")});
     return id;
   }
-  Decision decision = execute(request);
-  if (decision.until == Offset(0) || (!is_publishing_ && decision.response.error == ErrorCode::unsupported_version)) {
-    // Nothing was decided, or a broker lacks a feature. This node's broker would never learn that if it had to wait for
-    // the first image, which has its registration.
-    replies_.push_back({id, std::move(decision.response)});
+  ExecutedRequest executed = execute(request);
+  if (executed.until == Offset(0) || (!is_publishing_ && executed.response.error == ErrorCode::unsupported_version)) {
+    // Nothing was executed, or a broker lacks a feature. This node's broker would never learn that if it had to wait
+    // for the first image, which has its registration.
+    replies_.push_back({id, std::move(executed.response)});
   } else {
-    const BrokerId broker = renew_session(request, decision);
-    decision.response.applied_end = decision.until;
-    const bool needs_check = !decision.wrote && options_.check != nullptr;
+    const BrokerId broker = renew_session(request, executed);
+    executed.response.applied_end = executed.until;
+    const bool needs_check = !executed.wrote && options_.check != nullptr;
     const uint64_t leadership_check = needs_check ? options_.check->request_leadership_check() : 0;
-    waiting_.push(decision.until, now_ + timeout_of(request),
-                  {{id, std::move(decision.response)},
-                   decision.wrote,
+    waiting_.push(executed.until, now_ + timeout_of(request),
+                  {{id, std::move(executed.response)},
+                   executed.wrote,
                    broker,
                    leadership_check,
                    changes_security(request) ? security_change_end_ : Offset(0)});
@@ -96,18 +96,18 @@ ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
 }
 
 // Renews the session of the broker that sent the request, and returns which one.
-BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, const Decision& decision) {
-  if (const auto* registered = std::get_if<BrokerRegistered>(&decision.response.what)) {
+BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, const ExecutedRequest& executed) {
+  if (const auto* registered = std::get_if<BrokerRegistered>(&executed.response.what)) {
     const BrokerId id = std::get<RegisterBroker>(request.what).id;
     sessions_.on_request(id, registered->epoch, Offset(0));
     return id;
   }
-  const auto* taken = std::get_if<HeartbeatResult>(&decision.response.what);
+  const auto* taken = std::get_if<HeartbeatResult>(&executed.response.what);
   if (taken == nullptr) return kNoBroker;
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
   sessions_.on_request(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
   sessions_.recovery().on_report(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
-  if (heartbeat.wants_shutdown && decision.wrote) sessions_.on_leadership_transfer(heartbeat.id, decision.until);
+  if (heartbeat.wants_shutdown && executed.wrote) sessions_.on_leadership_transfer(heartbeat.id, executed.until);
   return heartbeat.id;
 }
 
@@ -141,9 +141,9 @@ void ControllerRuntime::fence_expired_brokers() {
       sessions_.forget(*expired);
       continue;
     }
-    const ControllerResult outcome = fence(context(), *expired);
-    if (!outcome.records.empty()) {
-      if (!append(outcome.records).ok()) {
+    const ControllerResult result = fence(context(), *expired);
+    if (!result.records.empty()) {
+      if (!append(result.records).ok()) {
         sessions_.postpone(*expired);
         continue;
       }
@@ -164,10 +164,10 @@ void ControllerRuntime::reconcile() {
   if (rebalance) {
     balance_at_ = now_ + Duration::from_s(options_.node->get(settings::kLeaderImbalanceCheckIntervalSeconds));
   }
-  const ControllerResult outcome =
+  const ControllerResult result =
       reconcile_partitions(context(), rebalance && options_.node->get(settings::kAutoLeaderRebalanceEnable));
-  if (!outcome.records.empty()) {
-    (void)append(outcome.records);  // if the log takes nothing now, the next round finds the same
+  if (!result.records.empty()) {
+    (void)append(result.records);  // if the log takes nothing now, the next round finds the same
     return;
   }
   if (rebalance) reconciled_end_ = latest()->end();
@@ -193,26 +193,27 @@ void ControllerRuntime::log_leaderless_partitions() {
   }
 }
 
-ControllerRuntime::Decision ControllerRuntime::execute(const ControllerRequest& request) {
-  if (!is_active_ || failed_) return {refusal(ErrorCode::not_controller, "This node is not the active controller.")};
+ControllerRuntime::ExecutedRequest ControllerRuntime::execute(const ControllerRequest& request) {
+  if (!is_active_ || failed_)
+    return {error_response(ErrorCode::not_controller, "This node is not the active controller.")};
   OperationContext operation_context = context();
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   if (forwarded != nullptr) operation_context.authorizer = authorizer();
-  ControllerResult outcome = perform(operation_context, request);
-  if (forwarded != nullptr && outcome.missing) {
-    denial_log_.log(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *outcome.missing);
+  ControllerResult result = perform(operation_context, request);
+  if (forwarded != nullptr && result.denied_action) {
+    denial_log_.log(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *result.denied_action);
   }
-  if (outcome.records.empty()) return {std::move(outcome.response), latest()->end()};
-  auto end = append(outcome.records);
+  if (result.records.empty()) return {std::move(result.response), latest()->end()};
+  auto end = append(result.records);
   if (!end.ok()) return {std::move(end).error()};
-  return {std::move(outcome.response), *end, true};
+  return {std::move(result.response), *end, true};
 }
 
 // Appends the records as one batch and applies them to the latest image. Returns the offset after the last.
 Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& records) {
   const Offset first = log_.log_end();
   auto delta = std::make_unique<MetadataDelta>(latest());
-  delta->reached(first, *leader_epoch_);
+  delta->advance_to(first, *leader_epoch_);
   for (size_t index = 0; index < records.size(); ++index) {
     const auto applied = delta->apply(first + static_cast<int64_t>(index), *leader_epoch_, records[index]);
     // Records that no image accepts would stop every node of the cluster for good. So only this node stops, before they
@@ -225,9 +226,9 @@ Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& r
   if (!appended.ok()) {
     // not_ready: a sync has failed, and the log is being rewritten. In both cases the caller should try again.
     if (appended.error() == LogError::epoch_too_old || appended.error() == LogError::not_ready) {
-      return Failure(refusal(ErrorCode::not_controller, "This node is not the active controller any more."));
+      return Failure(error_response(ErrorCode::not_controller, "This node is not the active controller any more."));
     }
-    return Failure(refusal(error_code(appended.error()), text(appended.error().code())));
+    return Failure(error_response(error_code(appended.error()), text(appended.error().code())));
   }
   OTTLA_ASSERT(appended->first_offset == first && appended->last_offset + 1 == delta->end(),
                appended->first_offset.value(), first.value());
@@ -288,18 +289,18 @@ std::span<const ControllerReply> ControllerRuntime::take_responses() {
   returned_.clear();
   std::swap(returned_, replies_);
   if (is_publishing_) {
-    const auto may = [&](const Waiting& one) { return is_leadership_confirmed(one); };
-    waiting_.release(published_image_->end(), may, [&](Waiting&& done) {
+    const auto is_confirmed = [&](const PendingResponse& one) { return is_leadership_confirmed(one); };
+    waiting_.release(published_image_->end(), is_confirmed, [&](PendingResponse&& done) {
       sessions_.on_response(done.broker);
       if (done.security_change_end == Offset(0)) return returned_.push_back(std::move(done.reply));
       const Offset end = done.reply.response.applied_end;
       propagating_.push(end, now_ + kPropagationMax, std::move(done));
     });
-    const auto is_propagated = [&](const Waiting& one) {
+    const auto is_propagated = [&](const PendingResponse& one) {
       return is_active_ && sessions_.all_caught_up_to(*published_image_, one.security_change_end, kNoBroker);
     };
     propagating_.release(published_image_->end(), is_propagated,
-                         [&](Waiting&& done) { returned_.push_back(std::move(done.reply)); });
+                         [&](PendingResponse&& done) { returned_.push_back(std::move(done.reply)); });
   }
   return returned_;
 }
@@ -371,7 +372,7 @@ void ControllerRuntime::leadership_gained(LeaderEpoch epoch, Offset start) {
   advance();
 }
 
-// The image has everything that was committed before this leadership, so the node can decide requests.
+// The image has everything that was committed before this leadership, so the node becomes the active controller.
 void ControllerRuntime::activate() {
   const int16_t level = committed_image_->feature(kMetadataVersion);
   if (level != 0 && (level < kMetadataVersionMin || level > kMetadataVersionLevel)) {
@@ -414,10 +415,10 @@ void ControllerRuntime::deactivate() {
   authorizer_.reset();
   sessions_.end();
   appended_.clear();
-  const auto lose = [&](const Waiting& lost) { refuse(lost); };
-  propagating_.refuse_all(lose);
-  waiting_.refuse_above(committed_image_->end(), lose);
-  waiting_.refuse([&](const Waiting& one) { return !is_leadership_confirmed(one); }, lose);
+  const auto fail = [&](const PendingResponse& lost) { refuse(lost); };
+  propagating_.refuse_all(fail);
+  waiting_.refuse_above(committed_image_->end(), fail);
+  waiting_.refuse([&](const PendingResponse& one) { return !is_leadership_confirmed(one); }, fail);
 }
 
 void ControllerRuntime::snapshot_needed(Offset start) {
@@ -428,7 +429,7 @@ void ControllerRuntime::snapshot_needed(Offset start) {
   MetadataDelta delta(MetadataImage::empty());
   const auto applied = delta.apply_snapshot(snapshot->batches, scratch_);
   if (!applied.ok()) return fail_with("the metadata log's snapshot: " + applied.error().text);
-  delta.reached(snapshot->end, snapshot->epoch);
+  delta.advance_to(snapshot->end, snapshot->epoch);
   const auto made = delta.finish();
   if (!made.ok()) return fail_with("the metadata log's snapshot: " + made.error().text);
   const ImagePtr before = std::exchange(committed_image_, *made);
@@ -439,8 +440,8 @@ void ControllerRuntime::snapshot_needed(Offset start) {
 // Writes a snapshot, so that the log that each start reads does not grow for ever.
 void ControllerRuntime::save_snapshot() {
   if (!log_.should_snapshot() || published_image_->in_transaction()) return;
-  const auto saved = log_.save_snapshot(
-      {published_image_->end(), published_image_->epoch(), wall_, snapshot_batches(*published_image_, builder_, wall_)});
+  const auto saved = log_.save_snapshot({published_image_->end(), published_image_->epoch(), wall_,
+                                         snapshot_batches(*published_image_, builder_, wall_)});
   if (saved.ok()) return;
   options_.sink->warn("could not write a snapshot of the metadata", {{"why", text(saved.error().code())}});
 }
@@ -451,13 +452,13 @@ void ControllerRuntime::failed(LogError error) {
   fail_with("the metadata log failed: " + std::string(text(error.code())));
 }
 
-void ControllerRuntime::respond(const Waiting& waiting, ErrorCode code, std::string_view why) {
+void ControllerRuntime::respond(const PendingResponse& waiting, ErrorCode code, std::string_view why) {
   sessions_.on_response(waiting.broker);
-  replies_.push_back({waiting.reply.id, refusal(code, why)});
+  replies_.push_back({waiting.reply.id, error_response(code, why)});
 }
 
-// Responds to a request that was decided, but whose commit this node will not see.
-void ControllerRuntime::refuse(const Waiting& lost) {
+// Responds to a request that was executed, but whose commit this node will not see.
+void ControllerRuntime::refuse(const PendingResponse& lost) {
   if (lost.wrote) return respond(lost, ErrorCode::request_timed_out, "The controller has changed. This may be done.");
   respond(lost, ErrorCode::not_controller, "This node is not the active controller any more.");
 }
@@ -467,7 +468,7 @@ void ControllerRuntime::fail_with(std::string why) {
   options_.sink->error("cannot follow the metadata log any more", {{"why", why}});
   failed_ = std::move(why);
   sessions_.end();
-  waiting_.refuse_all([&](const Waiting& lost) { refuse(lost); });
+  waiting_.refuse_all([&](const PendingResponse& lost) { refuse(lost); });
 }
 
 }  // namespace ottla

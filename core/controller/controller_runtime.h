@@ -71,10 +71,10 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
         {waiting_.next_deadline(), propagating_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
   }
 
-  // Decides at once and responds later. The error is not_controller when this node does not lead.
+  // Executes the request at once and responds later. The error is not_controller unless this node is active.
   ControllerRequestId send(ControllerRequest request) override;
   // This incarnation of the broker has exited. If it is the one that is registered, it is fenced in the next turn, or
-  // when this node begins to decide.
+  // when this node becomes the active controller.
   void broker_exited(BrokerId broker, const Incarnation& incarnation);
   // The broker is reachable after all, or again.
   void broker_reconnected(BrokerId broker) { exited_.erase(broker); }
@@ -86,24 +86,26 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // The image after the last delta that was taken; empty before the first.
   [[nodiscard]] const ImagePtr& image() const { return published_image_; }
   // The image for the next operation. It has records that are not committed yet.
-  [[nodiscard]] const ImagePtr& latest() const { return appended_.empty() ? committed_image_ : appended_.back()->after(); }
+  [[nodiscard]] const ImagePtr& latest() const {
+    return appended_.empty() ? committed_image_ : appended_.back()->after();
+  }
   // The responses that can be sent now. Valid until the next call.
   std::span<const ControllerReply> take_responses();
 
-  // Whether this node decides requests: it leads, and its image has all that was committed before.
-  [[nodiscard]] bool leads() const { return is_active_; }
+  // Whether this node is the active controller: it leads the log, and its image has all that was committed before.
+  [[nodiscard]] bool is_active() const { return is_active_; }
   // Set when the log cannot be read or contradicts itself. The node must stop then.
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
 
  private:
   // The change that appended records make, until they are committed.
   using Appended = std::unique_ptr<MetadataDelta>;
-  struct Decision {
+  struct ExecutedRequest {
     ControllerResponse response;
     Offset until{0};     // everything that the operation saw or wrote is below this; 0: it was not carried out
     bool wrote = false;  // its records are in the log
   };
-  struct Waiting {
+  struct PendingResponse {
     ControllerReply reply;
     bool wrote = false;
     BrokerId broker = kNoBroker;    // that sent the request for itself
@@ -133,14 +135,14 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   [[nodiscard]] OperationContext context() const;
   // Of the latest image; null if authorization is off.
   const Authorizer* authorizer();
-  // Whether this node led when the request was decided. What the request wrote is committed only then.
-  [[nodiscard]] bool is_leadership_confirmed(const Waiting& waiting) const {
+  // Whether this node led when the request was executed. What the request wrote is committed only then.
+  [[nodiscard]] bool is_leadership_confirmed(const PendingResponse& waiting) const {
     return waiting.leadership_check == 0 || waiting.leadership_check <= options_.check->confirmed_leadership_check();
   }
-  Decision execute(const ControllerRequest& request);
-  BrokerId renew_session(const ControllerRequest& request, const Decision& decision);
-  void respond(const Waiting& waiting, ErrorCode code, std::string_view why);
-  void refuse(const Waiting& lost);
+  ExecutedRequest execute(const ControllerRequest& request);
+  BrokerId renew_session(const ControllerRequest& request, const ExecutedRequest& executed);
+  void respond(const PendingResponse& waiting, ErrorCode code, std::string_view why);
+  void refuse(const PendingResponse& lost);
   void end_session(BrokerId broker, const Incarnation& incarnation);
   void fence_expired_brokers();
   // One round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
@@ -153,10 +155,10 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   Timestamp wall_;
   ReplicatedLog& log_;
 
-  ImagePtr committed_image_;       // with all records that were read, or committed here
+  ImagePtr committed_image_;  // with all records that were read, or committed here
   ImagePtr published_image_;  // with all deltas that the owner has taken
   std::deque<Appended> appended_;
-  std::optional<Authorizer> authorizer_;  // none: the latest image may have others than when they were read
+  std::optional<Authorizer> authorizer_;  // none: the ACLs may have changed since it was built
   DenialLog denial_log_;
   std::deque<std::unique_ptr<MetadataDelta>> to_publish_;
   std::unique_ptr<MetadataDelta> taken_;  // the delta that the owner has at the moment
@@ -164,8 +166,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   std::optional<LeaderEpoch> leader_epoch_;
   Offset epoch_start_{0};
   Offset security_change_end_{0};  // no ACL and no credential has changed since
-  bool is_active_ = false;         // see leads()
-  bool is_publishing_ = false;          // the first image was published, so changes are published too
+  bool is_active_ = false;         // see is_active()
+  bool is_publishing_ = false;     // the first image was published, so changes are published too
   bool is_behind_ = false;         // the log could not be read when there was more
 
   std::map<BrokerId, Incarnation> exited_;  // that have not reconnected
@@ -174,8 +176,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   Instant balance_at_;
   Offset reconciled_end_{0};  // of the image in which there was nothing more to do
   uint64_t last_request_ = 0;
-  CommitQueue<Waiting> waiting_;      // for commits that their responses depend on
-  CommitQueue<Waiting> propagating_;  // committed security changes, which wait until all brokers have them
+  CommitQueue<PendingResponse> waiting_;      // for commits that their responses depend on
+  CommitQueue<PendingResponse> propagating_;  // committed security changes, which wait until all brokers have them
   std::vector<ControllerReply> replies_;
   std::vector<ControllerReply> returned_;
 

@@ -53,8 +53,9 @@ void run(Operation& operation, Response (*perform)(Operation&, const Request&), 
 constexpr int16_t kClusterAlterApiKeys[] = {30, 31, 43, 45, 51, 57, 64};
 
 void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, ControllerResponse& response) {
-  const bool changes_cluster = std::ranges::find(kClusterAlterApiKeys, forwarded.api_key) != std::end(kClusterAlterApiKeys);
-  if (changes_cluster && !operation.may(AclOperation::alter, ResourceType::cluster, kClusterResourceName)) {
+  const bool changes_cluster =
+      std::ranges::find(kClusterAlterApiKeys, forwarded.api_key) != std::end(kClusterAlterApiKeys);
+  if (changes_cluster && !operation.authorize(AclOperation::alter, ResourceType::cluster, kClusterResourceName)) {
     return refuse(response, ErrorCode::cluster_authorization_failed, "This needs permission to ALTER the cluster.");
   }
   switch (forwarded.api_key) {
@@ -94,30 +95,30 @@ Operation begin(const OperationContext& context, wire::Arena& arena) {
 ControllerResult perform(const OperationContext& context, const ControllerRequest& request) {
   wire::Arena arena;
   Operation operation = begin(context, arena);
-  ControllerResult outcome;
+  ControllerResult result;
   if (const auto* forwarded = std::get_if<ForwardedRequest>(&request.what)) {
     operation.version = forwarded->api_version;
     operation.client = forwarded;
     if (!forwarded->is_internal) operation.authorizer = context.authorizer;
-    run_forwarded(operation, *forwarded, outcome.response);
+    run_forwarded(operation, *forwarded, result.response);
   } else if (const auto* registration = std::get_if<RegisterBroker>(&request.what)) {
-    operations::register_broker(operation, *registration, outcome.response);
+    operations::register_broker(operation, *registration, result.response);
   } else if (const auto* heartbeat = std::get_if<BrokerHeartbeat>(&request.what)) {
-    operations::broker_heartbeat(operation, *heartbeat, outcome.response);
+    operations::broker_heartbeat(operation, *heartbeat, result.response);
   } else if (const auto* ids = std::get_if<AllocateProducerIds>(&request.what)) {
-    operations::allocate_producer_ids(operation, *ids, outcome.response);
+    operations::allocate_producer_ids(operation, *ids, result.response);
   } else {
-    operations::alter_partition(operation, std::get<AlterPartition>(request.what), outcome.response);
+    operations::alter_partition(operation, std::get<AlterPartition>(request.what), result.response);
   }
   if (operation.records.byte_size() > limits::kMetadataBatchSizeMax) {
     operation.records.truncate(0);
-    outcome.response = {};
-    refuse(outcome.response, ErrorCode::policy_violation,
+    result.response = {};
+    refuse(result.response, ErrorCode::policy_violation,
            "The request asks for more than fits one batch of the metadata log.");
   }
-  outcome.records = std::move(operation.records);
-  outcome.missing = std::move(operation.missing);
-  return outcome;
+  result.records = std::move(operation.records);
+  result.denied_action = std::move(operation.denied_action);
+  return result;
 }
 
 ControllerResult fence(const OperationContext& context, BrokerId broker) {

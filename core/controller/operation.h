@@ -1,6 +1,6 @@
-// How the controller decides one request. An operation is a function of the newest image, the brokers' sessions and the
-// request, without side effects. It returns records and a response, which is sent when the records are committed. The
-// records go into one batch, so either all of them take effect or none.
+// How the controller executes one request. An operation is a function of the newest image, the brokers' sessions and
+// the request, without side effects. It returns records and a response, which is sent when the records are committed.
+// The records go into one batch, so either all of them take effect or none.
 //
 // The rules and error codes are Kafka's, the messages ours. Each operation has a file in operations/. Code that several
 // need is in replica_placer.h, partition_change.h and config_changes.h.
@@ -25,7 +25,7 @@
 
 namespace ottla {
 
-// The inputs of an operation, the memory for its response, and the records that it has decided on.
+// The inputs of an operation, the memory for its response, and the records that it generates.
 struct Operation {
   const MetadataImage& image;  // includes records that are appended but not committed
   const SettingValues& node;   // the settings of the controller's node
@@ -42,29 +42,31 @@ struct Operation {
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
 
   RecordList records;
-  std::optional<DeniedAction> missing{};  // the first permission that may() has denied, for the log
+  std::optional<DeniedAction> denied_action{};  // the first permission that authorize() has denied, for the log
 
-  // Whether the client has the permission. Use may() where the request is refused without it, and is_authorized() elsewhere.
-  [[nodiscard]] bool may(AclOperation operation, ResourceType type, std::string_view name) {
-    const Authorizer::Decision verdict = authorization_of(operation, type, name);
-    if (!verdict.allowed && !missing) missing.emplace(operation, type, name, verdict);
-    return verdict.allowed;
+  // Whether the client has the permission. Use authorize() where the request is refused without it, and is_authorized()
+  // elsewhere.
+  [[nodiscard]] bool authorize(AclOperation operation, ResourceType type, std::string_view name) {
+    const Authorizer::Decision decision = authorization_of(operation, type, name);
+    if (!decision.allowed && !denied_action) denied_action.emplace(operation, type, name, decision);
+    return decision.allowed;
   }
   [[nodiscard]] bool is_authorized(AclOperation operation, ResourceType type, std::string_view name) const {
     return authorization_of(operation, type, name).allowed;
   }
-  [[nodiscard]] Authorizer::Decision authorization_of(AclOperation operation, ResourceType type, std::string_view name) const {
+  [[nodiscard]] Authorizer::Decision authorization_of(AclOperation operation, ResourceType type,
+                                                      std::string_view name) const {
     if (authorizer == nullptr) return {.allowed = true};
     return authorizer->authorize({client->principal, client->client_host}, operation, type, name);
   }
   [[nodiscard]] DurabilityPolicy policy_of(const TopicImage& topic) const {
     return policies.of(image.configs(ConfigResource::Type::topic, topic.name));
   }
-  // A copy of `words` for the response.
+  // A copy of `words` in the arena, for the response.
   [[nodiscard]] wire::String text(std::string_view words) const { return arena.copy(words); }
 };
 
-// Why a part of a request is refused; with the code `none`, it is not.
+// The error of a part of a request, with its message. The code `none` means success.
 struct ApiError {
   ErrorCode code = ErrorCode::none;
   std::string message;
@@ -83,7 +85,7 @@ struct ApiError {
 struct ControllerResult {
   RecordList records;
   ControllerResponse response;
-  std::optional<DeniedAction> missing{};
+  std::optional<DeniedAction> denied_action{};
 };
 
 struct OperationContext {
@@ -93,7 +95,7 @@ struct OperationContext {
   Entropy& entropy;
   Offset next_offset;
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
-  const Authorizer* authorizer = nullptr;        // of the image; null: clients may do everything
+  const Authorizer* authorizer = nullptr;   // of the image; null: clients may do everything
   const AdminCredentials* admin = nullptr;  // if the cluster is to be secure
 };
 // Runs the operation for the request.

@@ -27,7 +27,7 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
   const auto led_by = [](BrokerId leader) {
     return PartitionChange{.leader = leader, .isr = {}, .elr = {}, .last_leader = {}};
   };
-  if (!is_in_isr || event.what == What::stops) return std::nullopt;
+  if (!is_in_isr || event.what == What::controlled_shutdown) return std::nullopt;
   if (event.what == What::active) {
     return partition.leader == kNoBroker && has_replica_directory(partition, event.broker)
                ? std::optional(led_by(broker))
@@ -40,7 +40,8 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
 // A broker may have lost the disk with this replica only, and does not know that. If the metadata name no directory for
 // the replica, a power loss counts as a lost disk.
 ShutdownKind effective_shutdown(const PartitionImage& partition, const PartitionEvent& event) {
-  const bool is_reliable = partition.has_assigned_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
+  const bool is_reliable =
+      partition.has_assigned_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
   return is_reliable && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
 }
 
@@ -70,7 +71,8 @@ LiveBrokers live_brokers(const Operation& operation) {
   return live;
 }
 
-PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live, size_t min_isr_size)
+PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, const LiveBrokers& live,
+                                               size_t min_isr_size)
     : before_(partition) {
   replicas_.reserve(partition.replicas().size());
   for (const BrokerId id : partition.replicas()) {
@@ -81,7 +83,8 @@ PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, 
          .in_elr = contains(partition.elr(), id),
          .available = found != live.end() && found->id == id && has_replica_directory(partition, *found)});
   }
-  now_ = {.replicas = replicas_, .leader = partition.leader, .on_disk = partition.on_disk, .min_isr_size = min_isr_size};
+  now_ = {
+      .replicas = replicas_, .leader = partition.leader, .on_disk = partition.on_disk, .min_isr_size = min_isr_size};
   if (!partition.last_known_elr().empty()) now_.last_leader = partition.last_known_elr().front();
 }
 
@@ -138,7 +141,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   const bool is_election = event.what == What::election || event.what == What::preferred_election;
   if (has_single_replica(partition) && !is_election) return change_single(partition, event);
   const bool is_involved = partition.leader == broker || contains(partition.isr(), broker) ||
-                        contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
+                           contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
   if (!is_election && !is_involved) return std::nullopt;
 
   PartitionChangeBuilder builder(partition, live, policy.min_isr_size);
@@ -155,8 +158,8 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
       on_broker_restart(now, broker, effective_shutdown(partition, event));
       break;
     }
-    case What::gone: remove_from_isr(now, broker); break;
-    case What::stops: {
+    case What::unavailable: remove_from_isr(now, broker); break;
+    case What::controlled_shutdown: {
       remove_from_isr(now, broker);
       builder.elect(policy.allow_unclean, policy.best);
       return now.leader == kNoBroker ? std::nullopt : builder.change();

@@ -39,10 +39,10 @@ struct PartitionEvent {
     // consumer that had seen records beyond the new end would wait at its old offset and skip the records that are
     // written in their place.
     restarted,
-    gone,      // it is fenced or removed
-    stops,     // controlled shutdown: it keeps the partitions that no other can lead
-    active,    // it has read the metadata log, or contacts a new controller, and may lead
-    election,  // an election for a partition without a leader
+    unavailable,          // it is fenced or removed
+    controlled_shutdown,  // controlled shutdown: it keeps the partitions that no other can lead
+    active,               // it has read the metadata log, or contacts a new controller, and may lead
+    election,             // an election for a partition without a leader
     preferred_election,
   };
   What what;
@@ -94,9 +94,9 @@ class PartitionChangeBuilder {
   bool is_clean_ = true;
 };
 
-// What decides the elections of a partition.
+// The policy for the elections of a partition.
 struct ElectionPolicy {
-  size_t min_isr_size = 1;           // the effective min ISR, the same as the leader's
+  size_t min_isr_size = 1;     // the effective min ISR, the same as the leader's
   bool allow_unclean = false;  // unclean.leader.election.enable
   BrokerId best = kNoBroker;   // the most complete replica, if known (unclean_recovery.h)
 };

@@ -41,7 +41,7 @@ ReplicaPlacer::ReplicaPlacer(const Operation& operation) : image_(operation.imag
   for (Rack& rack : racks_) shuffle(rack.brokers, prng);
 }
 
-ApiError ReplicaPlacer::allow(size_t partition_count) {
+ApiError ReplicaPlacer::check_partition_limit(size_t partition_count) {
   partition_count_ += std::min(partition_count, limits::kPartitionsPerRequestMax + 1);
   if (partition_count_ > limits::kPartitionsPerRequestMax) {
     return {ErrorCode::policy_violation,
@@ -55,7 +55,7 @@ ApiError ReplicaPlacer::allow(size_t partition_count) {
   return {};
 }
 
-int ReplicaPlacer::default_factor(const SettingValues& node) const {
+int ReplicaPlacer::effective_default_factor(const SettingValues& node) const {
   const auto factor = static_cast<int>(node.get(settings::kDefaultReplicationFactor));
   if (node.source(settings::kDefaultReplicationFactor.name) != ConfigSource::default_config) return factor;
   return std::min(factor, std::max(1, static_cast<int>(unfenced_count_)));

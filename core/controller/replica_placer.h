@@ -19,11 +19,11 @@ class ReplicaPlacer {
 
   // Checks the cluster's limit before partitions are placed, so that requests for too many cost nothing. Partitions of
   // a topic that is refused later count as well.
-  ApiError allow(size_t partition_count);
+  ApiError check_partition_limit(size_t partition_count);
 
   // How many replicas a partition gets if the request names no factor: default.replication.factor. Where that is not
   // set, a cluster with fewer brokers makes do with those.
-  [[nodiscard]] int default_factor(const SettingValues& node) const;
+  [[nodiscard]] int effective_default_factor(const SettingValues& node) const;
   // Chooses the replicas of the next partition. The first is the preferred leader and is never fenced; others may be.
   ApiError place(int replica_count, std::vector<BrokerId>& replicas);
 
@@ -50,7 +50,7 @@ class ReplicaPlacer {
   size_t broker_count_ = 0;
   size_t unfenced_count_ = 0;
   size_t first_rack_ = 0;
-  size_t partition_count_ = 0;             // that allow() has accepted
+  size_t partition_count_ = 0;             // that check_partition_limit() has accepted
   std::map<Uuid, size_t> replica_counts_;  // by directory; empty until a broker has several
 };
 

@@ -72,7 +72,7 @@ MetadataResult<> MetadataDelta::apply(Offset offset, LeaderEpoch epoch, BytesVie
   if (!open.ok()) return metadata_error(offset, "unreadable record: " + open.error().text());
   MetadataResult<> applied = transaction_ != nullptr ? in_transaction(*open, record) : apply_record(*open, record);
   if (!applied.ok()) return metadata_error(offset, std::string(open->message->name()) + ": " + applied.error().text);
-  reached(offset + 1, epoch);
+  advance_to(offset + 1, epoch);
   return {};
 }
 
@@ -82,13 +82,15 @@ MetadataResult<> MetadataDelta::for_each_record(BytesView batches, Decompression
                                                 Take&& take) {
   while (!batches.empty()) {
     const auto batch = BatchView::first_of(batches);
-    if (!batch.ok()) return metadata_error(from, "unreadable batch: " + std::string(batch_error_name(batch.error().flaw)));
+    if (!batch.ok())
+      return metadata_error(from, "unreadable batch: " + std::string(batch_error_name(batch.error().kind)));
     if (!batch->attributes().control() && batch->next_offset() > from) {
       RecordIterator records(*batch, scratch);
       RecordView record;
       for (;;) {
         const auto more = records.next(record);
-        if (!more.ok()) return metadata_error(from, "unreadable batch: " + std::string(batch_error_name(more.error().flaw)));
+        if (!more.ok())
+          return metadata_error(from, "unreadable batch: " + std::string(batch_error_name(more.error().kind)));
         if (!*more) break;
         if (!record.value()) return metadata_error(record.offset(), "a record without a value");
         OTTLA_TRY_DONE(take(*batch, record));
@@ -106,7 +108,7 @@ MetadataResult<> MetadataDelta::apply_batches(BytesView batches, DecompressionSc
   while (!batches.empty()) {
     const auto batch = BatchView::first_of(batches);
     OTTLA_ASSERT(batch.ok());
-    if (batch->next_offset() > end()) reached(batch->next_offset(), batch->leader_epoch());
+    if (batch->next_offset() > end()) advance_to(batch->next_offset(), batch->leader_epoch());
     batches = batches.from(batch->size());
   }
   return {};
@@ -118,7 +120,7 @@ MetadataResult<> MetadataDelta::apply_snapshot(BytesView batches, DecompressionS
   });
 }
 
-void MetadataDelta::reached(Offset end, LeaderEpoch epoch) {
+void MetadataDelta::advance_to(Offset end, LeaderEpoch epoch) {
   next_->end_ = std::max(next_->end_, end);
   next_->epoch_ = std::max(next_->epoch_, epoch);
 }
@@ -136,7 +138,8 @@ MetadataResult<> MetadataDelta::in_transaction(const wire::RecordEnvelope& recor
   const bool aborts = &message == &wire::message_of<wire::AbortTransactionRecord>();
   const bool ends = &message == &wire::message_of<wire::EndTransactionRecord>();
   if (!aborts && !ends) {
-    if (transaction_->size() >= limits::kMetadataTransactionMax) return metadata_error("a transaction of too many records");
+    if (transaction_->size() >= limits::kMetadataTransactionMax)
+      return metadata_error("a transaction of too many records");
     transaction_->push_back(Bytes::copy_of(bytes));
     return {};
   }
@@ -528,7 +531,8 @@ void MetadataDelta::finish_configs() {
     next_->configs_ = std::move(configs).finish();
   }
   if (!opaque_.empty()) {
-    acls_changed_ = std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kAclKeyPrefix); });
+    acls_changed_ =
+        std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kAclKeyPrefix); });
     credentials_changed_ =
         std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeyPrefix); });
     decltype(MetadataImage::opaque_)::Editor opaque(before_->opaque_);

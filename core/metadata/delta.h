@@ -56,10 +56,10 @@ class MetadataDelta {
   MetadataResult<> apply(Offset offset, LeaderEpoch epoch, BytesView record);
   // Applies whole batches of the log, in order. Control batches only move end().
   MetadataResult<> apply_batches(BytesView batches, DecompressionScratch& scratch);
-  // Applies batches of a snapshot. Their offsets mean nothing, so reached() must follow with the snapshot's end.
+  // Applies batches of a snapshot. Their offsets mean nothing, so advance_to() must follow with the snapshot's end.
   MetadataResult<> apply_snapshot(BytesView batches, DecompressionScratch& scratch);
   // Moves end() to `end`, after a snapshot or past offsets without records.
-  void reached(Offset end, LeaderEpoch epoch);
+  void advance_to(Offset end, LeaderEpoch epoch);
 
   [[nodiscard]] Offset end() const {
     if (after_ != nullptr) return after_->end_;
@@ -132,7 +132,7 @@ class MetadataDelta {
   std::vector<TopicDelta> topics_;  // in the order of the log
   HashMap<TopicId, size_t> topic_indexes_;
   std::map<BrokerId, std::shared_ptr<BrokerImage>> broker_changes_;  // only changed brokers; null: removed
-  std::shared_ptr<FeatureMap> features_;                          // null: unchanged
+  std::shared_ptr<FeatureMap> features_;                             // null: unchanged
   ConfigsEditor configs_;
   std::map<std::string, MetadataImage::OpaqueRecordPtr> opaque_;  // null: removed
   std::shared_ptr<std::vector<Bytes>> transaction_;

@@ -60,7 +60,7 @@ struct Candidacy {
 
 // Whether the node is one of them. The quorum compares id and directory, never by id alone.
 bool is_voter(const VoterSet& voters, const Voter& node);
-bool has_majority(const VoterSet& voters, std::span<const Voter> those);
+bool has_majority(const VoterSet& voters, std::span<const Voter> supporters);
 // A node may stand for election when its own log names it as a voter.
 bool can_start_election(const PersistentState& me, const VoterSet& voters);
 // The response to a pre-vote: whether the node would vote for the candidate in a new epoch.

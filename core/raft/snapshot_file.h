@@ -37,7 +37,7 @@ void encode_snapshot(const ReplicatedLog::Snapshot& snapshot, const QuorumMember
 // put into `members`.
 FormatResult<Bytes> decode_snapshot(const SnapshotId& id, const Bytes& bytes, QuorumMembers& members);
 
-// Reads the other files of the log's folder: quorum-state, and the newest snapshot that is not damaged.
+// Reads the other files of the log's directory: quorum-state, and the newest snapshot that is not damaged.
 class QuorumFilesRead final : public Job {
  public:
   static constexpr std::string_view kName = "read quorum files";
@@ -73,7 +73,7 @@ class QuorumFilesRead final : public Job {
   std::optional<ReplicatedLog::Snapshot> snapshot_;
 };
 
-// Makes quorum-state durable. With `directory_is_new` it first does the same for the folder's own name.
+// Makes quorum-state durable. With `directory_is_new` it first does the same for the directory's own name.
 class VoteSave final : public Job {
  public:
   static constexpr std::string_view kName = "save vote";
@@ -127,7 +127,11 @@ class SnapshotStore final : public Job {
   static constexpr std::string_view kName = "store snapshot";
 
   SnapshotStore(Disk& disk, std::string directory, const SnapshotId& id, Bytes bytes, std::vector<SnapshotId> obsolete)
-      : disk_(disk), directory_(std::move(directory)), id_(id), bytes_(std::move(bytes)), obsolete_(std::move(obsolete)) {}
+      : disk_(disk),
+        directory_(std::move(directory)),
+        id_(id),
+        bytes_(std::move(bytes)),
+        obsolete_(std::move(obsolete)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }

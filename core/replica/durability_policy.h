@@ -1,9 +1,9 @@
 // A topic's durability policy: when a record is committed, and which replicas may be elected.
 //
 // All nodes must use the same policy. If two leaders had different values of min.insync.replicas, the controller
-// could elect a replica that lacks acknowledged records. So the settings of nodes that topics fall back to are shared:
-// the metadata log has one value for all brokers as soon as it knows a second one. Until then the node is alone, and
-// its own file counts.
+// could elect a replica that lacks acknowledged records. So the settings of nodes that topics fall back to are
+// cluster-wide: the metadata log has one value for all brokers as soon as it knows a second one. Until then the node is
+// alone, and its own file counts.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-// The names of the shared settings of nodes.
+// The names of the cluster-wide settings of nodes.
 std::span<const std::string_view> cluster_wide_settings();
 bool is_cluster_wide_setting(std::string_view node_setting);
 
@@ -34,7 +34,7 @@ class DurabilityPolicies {
 
   // The policy of a topic that sets `configs`; null: nothing.
   [[nodiscard]] DurabilityPolicy of(const ConfigMap* configs) const;
-  // Takes another value of a shared setting, which has been checked.
+  // Takes another value of a cluster-wide setting, which has been checked.
   void set(std::string_view node_setting, std::string_view value);
 
  private:

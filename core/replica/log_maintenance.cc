@@ -35,10 +35,11 @@ Duration LogMaintenance::compaction_interval() const {
   return std::max(Duration::from_ms(node_.get(settings::kLogCleanerBackoffMs)), kStep);
 }
 
-void LogMaintenance::tick(ReplicaLookup& lookup, ReplicaContext& context, const ReplicaMap& replicas, Instant now, Timestamp wall) {
+void LogMaintenance::tick(ReplicaLookup& lookup, ReplicaContext& context, const ReplicaMap& replicas, Instant now,
+                          Timestamp wall) {
   if (stopping_) return;
   if (now >= next_retention_) {
-    if (!scan_.has_value()) scan_ = Place{};
+    if (!scan_.has_value()) scan_ = ScanPosition{};
     scan_logs(lookup, context, now, wall);
     next_retention_ = now + (scan_.has_value() ? kStep : retention_interval());
   }
@@ -82,7 +83,7 @@ void LogMaintenance::scan_logs(ReplicaLookup& lookup, ReplicaContext& context, I
     }
     Log* log = directories_[scan_->directory]->next_after(scan_->after);
     if (log == nullptr) {
-      *scan_ = Place{.directory = scan_->directory + 1};
+      *scan_ = ScanPosition{.directory = scan_->directory + 1};
       continue;
     }
     scan_->after = log->partition();
@@ -151,8 +152,8 @@ void LogMaintenance::compact(const ReplicaMap& replicas, Instant now, Timestamp 
   for (const auto& [number, replica] : replicas) {
     if (!replica->ready() || !replica->log().settings().compacts) continue;
     candidates[directory_of(number)].push_back({.partition = replica->partition(),
-                                              .high_watermark = replica->high_watermark(),
-                                              .read_from = replica->read_from()});
+                                                .high_watermark = replica->high_watermark(),
+                                                .read_from = replica->read_from()});
   }
   for (size_t index = 0; index < directories_.size(); ++index) {
     if (candidates[index].empty()) continue;

@@ -53,7 +53,7 @@ class LogMaintenance {
   static constexpr size_t kLoadingMax = 4;                   // logs that a round has loaded at the same time
   static constexpr Duration kLogStartDelay = Duration::from_s(1);
 
-  struct Place {
+  struct ScanPosition {
     size_t directory = 0;
     TopicPartition after{};  // the last one looked at
   };
@@ -73,7 +73,7 @@ class LogMaintenance {
   Jobs& jobs_;
   Entropy& entropy_;
   std::vector<std::unique_ptr<Compactor>> compactors_;  // one for each directory; none before begin()
-  std::optional<Place> scan_;                           // how far the round of retention has come, if one runs
+  std::optional<ScanPosition> scan_;                    // how far the round of retention has come, if one runs
   std::vector<TopicPartition> loading_;                 // the logs that the round waits for
   Instant next_retention_ = Instant::never();
   Instant next_compaction_ = Instant::never();

@@ -31,7 +31,7 @@ ReplicaState Replica::state() const {
     case LogState::ready: break;
     default: return ReplicaState::loading;
   }
-  return leads() ? ReplicaState::leading : ReplicaState::following;
+  return is_leader() ? ReplicaState::leading : ReplicaState::following;
 }
 
 ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
@@ -40,13 +40,13 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
     if (claimed < leader_epoch_) return ErrorCode::fenced_leader_epoch;
     if (claimed > leader_epoch_) return ErrorCode::unknown_leader_epoch;
   }
-  return leads() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
+  return is_leader() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
 bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->has_min_isr() : in_isr_; }
 
 LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
-  if (!leads() || !ready()) return Failure(LogError::not_ready);
+  if (!is_leader() || !ready()) return Failure(LogError::not_ready);
   OTTLA_ASSERT(as_follower_ == nullptr);
   append.epoch = leader_epoch_;
   OTTLA_TRY(const AppendedBatch appended, log_.append_as_leader(append));
@@ -67,8 +67,9 @@ Offset Replica::readable_end(Isolation isolation) const {
 }
 
 LogResult<> Replica::delete_records(Offset offset) {
-  if (!leads() || !ready()) return Failure(LogError::not_ready);
-  if ((offset == Offset(-1) || offset > high_watermark_) && !is_high_watermark_current()) return Failure(LogError::not_ready);
+  if (!is_leader() || !ready()) return Failure(LogError::not_ready);
+  if ((offset == Offset(-1) || offset > high_watermark_) && !is_high_watermark_current())
+    return Failure(LogError::not_ready);
   if (offset == Offset(-1)) offset = high_watermark_;
   if (offset < Offset(0) || offset > high_watermark_) return Failure(LogError::offset_out_of_range);
   if (offset <= log_.log_start()) return {};
@@ -82,7 +83,7 @@ LogResult<size_t> Replica::enforce_retention(Timestamp wall, Instant now, Marks&
   if (!ready()) return size_t{0};
   // A follower's log starts where its leader's does. Otherwise the leader would send consumers here for records that
   // are gone, and they would be sent back and forth.
-  if (!leads()) return log_.release_below_log_start(now);
+  if (!is_leader()) return log_.release_below_log_start(now);
   const Offset start_before = log_.log_start();
   OTTLA_TRY(const size_t gone, apply_retention(log_, high_watermark_, wall, now, marks));
   // Retention deletes only committed records.
@@ -137,7 +138,7 @@ void Replica::begin_epoch() {
   if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready) return;
   // What readers have seen before a restart they see after it, even if the ISR is too small now.
   high_watermark_ = std::clamp(std::max(high_watermark_, log_.last_high_watermark()), log_.log_start(), log_.log_end());
-  if (leads() && !epoch_begun_) {
+  if (is_leader() && !epoch_begun_) {
     if (const auto begun = log_.begin_epoch(leader_epoch_); !begun.ok()) {
       if (begun.error() == LogError::epoch_too_old) {
         failure_reason_ = "the log has leader epoch " + std::to_string(log_.epochs().latest().value()) +
@@ -154,7 +155,7 @@ void Replica::begin_epoch() {
 }
 
 void Replica::advance() {
-  if (!leads() || !ready()) return;
+  if (!is_leader() || !ready()) return;
   Offset least = log_.durable_end();
   if (as_leader_ != nullptr) least = as_leader_->next_high_watermark(local_state());
   // The leader's own log bounds the high watermark through the ISR. If faulty metadata leave the leader out of that,
@@ -181,20 +182,20 @@ void Replica::mark_changed() {
 
 void Replica::update_role(const PartitionImage& image, bool is_new_epoch) {
   const PartitionIndex index = partition().partition;
-  if (!leads() || image.replicas().size() == 1) {
+  if (!is_leader() || image.replicas().size() == 1) {
     as_leader_.reset();
   } else {
     if (as_leader_ == nullptr) as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index);
     as_leader_->apply_image(image, min_isr_);
   }
-  if (leads() || leader_ == kNoBroker) {
+  if (is_leader() || leader_ == kNoBroker) {
     as_follower_.reset();
   } else if (is_new_epoch || as_follower_ == nullptr) {
     as_follower_ = std::make_unique<PartitionFollower>(leader_, leader_epoch_, topic_id_, index);
   }
   // At most one role, and it is the one that the image gives.
   OTTLA_ASSERT(as_leader_ == nullptr || as_follower_ == nullptr);
-  OTTLA_ASSERT(as_leader_ == nullptr || leads(), leader_);
+  OTTLA_ASSERT(as_leader_ == nullptr || is_leader(), leader_);
   OTTLA_ASSERT(as_follower_ == nullptr || as_follower_->follows(leader_, leader_epoch_), leader_, leader_epoch_);
 }
 
@@ -252,7 +253,7 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
   if (as_follower_ == nullptr || as_follower_->leader() != leader) return;
   if (!ready()) return as_follower_->on_disconnect(context_.now);
   mark_changed();
-  OTTLA_ASSERT(!leads());
+  OTTLA_ASSERT(!is_leader());
   if (!as_follower_->on_batches(data, log_, wall, context_.now)) return;
   follow_high_watermark(data.high_watermark);
   const Offset start = std::min(data.log_start, high_watermark_);
@@ -261,7 +262,7 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
 
 void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader || !ready()) return;
-  OTTLA_ASSERT(!leads());  // a leader's log is never truncated
+  OTTLA_ASSERT(!is_leader());  // a leader's log is never truncated
   as_follower_->on_response(response, log_, context_.now);
   mark_changed();
 }

@@ -69,7 +69,7 @@ class Replica {
   }
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] BrokerId leader() const { return leader_; }
-  [[nodiscard]] bool leads() const { return leader_ == context_.self; }
+  [[nodiscard]] bool is_leader() const { return leader_ == context_.self; }
 
   // Why a client's request has to be refused, if so: not_leader_or_follower, kafka_storage_error, or, for a request
   // that names a leader epoch (`claimed` is not -1), fenced_leader_epoch or unknown_leader_epoch. While the log is
@@ -172,9 +172,9 @@ class Replica {
   std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas
   std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads
   Offset high_watermark_;
-  Offset epoch_start_;           // where the log ended when this broker began to lead
-  bool epoch_begun_ = false;     // the log is ready for leader_epoch_, and knows that it began if this broker leads
-  bool changed_ = false;         // is listed in context_.changed
+  Offset epoch_start_;        // where the log ended when this broker began to lead
+  bool epoch_begun_ = false;  // the log is ready for leader_epoch_, and knows that it began if this broker leads
+  bool changed_ = false;      // is listed in context_.changed
   std::optional<Instant> last_used_;  // when a request last asked for it; empty if only maintenance did
 
   std::unique_ptr<ReplicaLog> replicated_;

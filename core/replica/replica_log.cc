@@ -9,7 +9,7 @@ LogResult<ReplicatedLog::Appended> ReplicaLog::append_marker(LeaderEpoch expecte
                                                              int16_t transaction_version) {
   // A leader whose log is being rewritten after a failed sync still leads, so the caller must not get a loss of
   // leadership.
-  if (!replica_.leads() || replica_.leader_epoch() != expected_epoch) return Failure(LogError::epoch_too_old);
+  if (!replica_.is_leader() || replica_.leader_epoch() != expected_epoch) return Failure(LogError::epoch_too_old);
   if (!replica_.ready()) return Failure(LogError::not_ready);
   // State machines count a record as written when it is committed, as producers with acks=all do.
   if (!replica_.has_min_isr()) return Failure(LogError::not_enough_replicas);
@@ -37,7 +37,7 @@ LogResult<std::optional<ReplicatedLog::Records>> ReplicaLog::read(Offset offset,
 }
 
 std::optional<LeaderEpoch> ReplicaLog::leading() const {
-  if (!replica_.leads() || !replica_.ready()) return std::nullopt;
+  if (!replica_.is_leader() || !replica_.ready()) return std::nullopt;
   return replica_.leader_epoch();
 }
 
@@ -58,7 +58,7 @@ void ReplicaLog::notify_observer() {
   // A leader whose log is being rewritten after a failed sync still leads. But the observer of a replaced leader is
   // notified before the log is truncated.
   const bool is_rewriting =
-      replica_.state() == ReplicaState::loading && replica_.leads() && replica_.leader_epoch() == notified_epoch_;
+      replica_.state() == ReplicaState::loading && replica_.is_leader() && replica_.leader_epoch() == notified_epoch_;
   if (observer_ != nullptr && notified_epoch_.has_value() && notified_epoch_ != epoch && !is_rewriting) {
     observer_->leadership_lost(*std::exchange(notified_epoch_, std::nullopt));
   }

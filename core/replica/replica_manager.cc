@@ -55,7 +55,7 @@ ReplicaManager::~ReplicaManager() = default;
 size_t ReplicaManager::directory_of(LogNumber number) const { return ottla::directory_of(number); }
 
 // A log that no checkpoint knew has no topic id until it is loaded. Until then its name is trusted.
-ReplicaManager::Place ReplicaManager::locate(const TopicImage& topic, PartitionIndex partition) const {
+ReplicaManager::LogLocation ReplicaManager::locate(const TopicImage& topic, PartitionIndex partition) const {
   for (size_t index = 0; index < directories_.size(); ++index) {
     Log* log = directories_[index].logs->find({topic.name, partition});
     if (log != nullptr && (log->topic_id() == topic.id || log->topic_id().is_zero())) {
@@ -77,16 +77,16 @@ Replica* ReplicaManager::get_or_create(const TopicImage& topic, PartitionIndex p
   const TopicImage* now = image_->find_topic(topic.id);
   const PartitionImage* image = now == nullptr ? nullptr : now->find(partition);
   if (image == nullptr || !image->has_replica(options_.self) || stopping_) return nullptr;
-  Place place = locate(*now, partition);
-  if (place.log == nullptr) place = create_log(*now, partition);
-  if (place.log == nullptr) return nullptr;
+  LogLocation location = locate(*now, partition);
+  if (location.log == nullptr) location = create_log(*now, partition);
+  if (location.log == nullptr) return nullptr;
 
-  auto made = std::make_unique<Replica>(context_, *place.log, now->id);
+  auto made = std::make_unique<Replica>(context_, *location.log, now->id);
   Replica* replica = made.get();
   by_partition_[{now->id, partition}] = replica;
   replicas_.emplace(replica->number(), std::move(made));
   apply_image(*replica, *now, *image);
-  place.log->load();
+  location.log->load();
   return replica;
 }
 
@@ -186,7 +186,7 @@ std::span<const ReplicaNotice> ReplicaManager::take_change_events() {
   return notices_;
 }
 
-void ReplicaManager::forget(LogNumber number) {
+void ReplicaManager::destroy_replica(LogNumber number) {
   const auto found = replicas_.find(number);
   if (found == replicas_.end()) return;
   found->second->mark_changed();  // requests that wait for it find it gone
@@ -292,7 +292,7 @@ void ReplicaManager::reconcile_log(size_t directory, Log& log) {
 bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic) {
   if (log.topic_id() == topic) return false;
   const bool known = !log.topic_id().is_zero();
-  const std::string path = log.folder() + "/" + std::string(kPartitionMetadataFile);
+  const std::string path = log.directory() + "/" + std::string(kPartitionMetadataFile);
   const auto bytes = read_whole_file(directories_[directory].logs->disk, path, limits::kPartitionMetadataSizeMax);
   if (!bytes.ok()) return known;
   const auto id = decode_partition_metadata(*bytes);
@@ -365,10 +365,10 @@ void ReplicaManager::create_pending_logs() {
 void ReplicaManager::remove(const TopicImage& topic, PartitionIndex index) {
   leaderless_.erase({topic.id, index});
   const TopicPartition partition{topic.name, index};
-  const Place place = locate(topic, index);
-  if (place.log == nullptr || place.log->topic_id() != topic.id) return;
-  forget(place.log->number());
-  if (const auto removed = directories_[place.directory].logs->remove(partition); !removed.ok()) {
+  const LogLocation location = locate(topic, index);
+  if (location.log == nullptr || location.log->topic_id() != topic.id) return;
+  destroy_replica(location.log->number());
+  if (const auto removed = directories_[location.directory].logs->remove(partition); !removed.ok()) {
     sink_.error("could not delete a partition",
                 {{"partition", partition.text()}, {"error", text(removed.error().code())}});
   }
@@ -389,7 +389,7 @@ std::optional<size_t> ReplicaManager::choose_directory(const PartitionImage& ima
   return chosen;
 }
 
-ReplicaManager::Place ReplicaManager::create_log(const TopicImage& topic, PartitionIndex index) {
+ReplicaManager::LogLocation ReplicaManager::create_log(const TopicImage& topic, PartitionIndex index) {
   const TopicPartition partition{topic.name, index};
   const std::optional<size_t> directory = choose_directory(*topic.find(index));
   if (!directory.has_value()) return {};
@@ -551,7 +551,7 @@ void ReplicaManager::unload_idle_logs(Timestamp wall) {
     idle_scan_after_ = log->partition();
     if (!is_idle(*log, wall)) continue;
     if (log->unload(now_)) {
-      forget(log->number());
+      destroy_replica(log->number());
     } else if (log->has_running_jobs()) {
       ++begun;
     }
@@ -566,7 +566,8 @@ bool ReplicaManager::is_idle(const Log& log, Timestamp wall) {
   const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
   if (replica->has_other_replicas() || leaderless_.contains({replica->topic_id(), log.partition().partition}))
     return false;
-  if (replica->replicated_ != nullptr || (replica->last_used_.has_value() && now_ - *replica->last_used_ < idle)) return false;
+  if (replica->replicated_ != nullptr || (replica->last_used_.has_value() && now_ - *replica->last_used_ < idle))
+    return false;
   return !maintenance_.needs(log, replica->high_watermark(), wall);
 }
 

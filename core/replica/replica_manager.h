@@ -126,7 +126,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
       return std::hash<Uuid>{}(key.topic) + static_cast<size_t>(key.partition.value()) * 0x9e3779b97f4a7c15U;
     }
   };
-  struct Place {
+  struct LogLocation {
     size_t directory = 0;
     Log* log = nullptr;
   };
@@ -143,7 +143,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
   void remove(const TopicImage& topic, PartitionIndex index);
   void apply_settings(const MetadataDelta& delta);
   void apply_topic_settings(const TopicImage& topic);
-  Place create_log(const TopicImage& topic, PartitionIndex index);
+  LogLocation create_log(const TopicImage& topic, PartitionIndex index);
   // The directory for a new log, as an index; none if the one that the image names is not here.
   [[nodiscard]] std::optional<size_t> choose_directory(const PartitionImage& image) const;
   TopicSettingsPtr settings_of(const TopicImage& topic);
@@ -161,9 +161,9 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
 
   Replica* get_or_create(const TopicImage& topic, PartitionIndex partition);
   // Empty if the log of that name belongs to another topic.
-  [[nodiscard]] Place locate(const TopicImage& topic, PartitionIndex partition) const;
+  [[nodiscard]] LogLocation locate(const TopicImage& topic, PartitionIndex partition) const;
   Replica* replica_of(Log& log) override;
-  void forget(LogNumber number);
+  void destroy_replica(LogNumber number);
   void dispatch_log_notices(std::optional<JobId> job);
   void continue_stopping();
 

@@ -35,8 +35,8 @@ bool needs_full_truncation(Offset own_start, Offset own_end, Offset leader_start
 
 // Only the divergent tail is truncated, and never to the high watermark: a follower's is stale, and what lies above it
 // may be acknowledged.
-Offset truncation_point(Offset own_end, const EpochEnd& there, const EpochEnd& own) {
-  return std::max(Offset(0), std::min({own_end, there.end_offset, own.end_offset}));
+Offset truncation_point(Offset own_end, const EpochEnd& leader_end, const EpochEnd& own) {
+  return std::max(Offset(0), std::min({own_end, leader_end.end_offset, own.end_offset}));
 }
 
 // Always both, each as it is. A topic may become persisted at any moment, and the leader then trusts that the synced
@@ -142,7 +142,7 @@ void lead(LeaderAndIsr& partition, BrokerId broker) {
 }
 
 // A replica whose broker has started again may have lost its tail since its last report.
-bool may_add_to_isr(int64_t opened, int64_t now) { return opened == now; }
+bool may_add_to_isr(int64_t reported_epoch, int64_t now) { return reported_epoch == now; }
 
 // The replicas that stay must satisfy min ISR.
 bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker) {

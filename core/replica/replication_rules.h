@@ -39,9 +39,9 @@ struct ReplicaEnds {
 
 // Whether the follower has nothing that its leader still has, and begins at the leader's log start.
 bool needs_full_truncation(Offset own_start, Offset own_end, Offset leader_start);
-// Where a follower truncates its log before it retries. `there` is where the follower's last epoch
-// ends in the leader's log, and `own` is where there.epoch ends in the follower's.
-Offset truncation_point(Offset own_end, const EpochEnd& there, const EpochEnd& own);
+// Where a follower truncates its log before it retries. `leader_end` is where the follower's last epoch
+// ends in the leader's log, and `own` is where leader_end.epoch ends in the follower's.
+Offset truncation_point(Offset own_end, const EpochEnd& leader_end, const EpochEnd& own);
 // What a follower reports to its leader.
 ReplicaEnds ends_to_report(const ReplicaEnds& has, bool persisted);
 
@@ -80,18 +80,18 @@ bool may_clear_pending_isr(AlterIsrResult result);
 struct ReplicaStatus {
   BrokerId broker = kNoBroker;
   bool in_sync = false;
-  bool in_elr = false;   // in the ELR: not in the ISR, but it has every acknowledged record
+  bool in_elr = false;     // in the ELR: not in the ISR, but it has every acknowledged record
   bool available = false;  // its broker may lead, and has the directory with this replica
 };
 
-// The state of a partition that the controller decides. The functions below change it.
+// The state of a partition that the controller owns. The functions below change it.
 struct LeaderAndIsr {
   std::span<ReplicaStatus> replicas;  // in the order of preference
   BrokerId leader = kNoBroker;
   BrokerId last_leader = kNoBroker;  // while there is none
   bool new_epoch = false;            // a leader epoch begins
   bool on_disk = false;              // the ISR and the ELR have all acknowledged records on their disks
-  size_t min_isr_size = 1;                 // see effective_min_isr()
+  size_t min_isr_size = 1;           // see effective_min_isr()
 };
 
 // How the previous incarnation of a broker ended.
@@ -113,9 +113,9 @@ void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind la
 BrokerId choose_leader(const LeaderAndIsr& partition);
 // `broker` must have a replica.
 void lead(LeaderAndIsr& partition, BrokerId broker);
-// Whether the leader's request may be granted for this replica: `opened` is the broker epoch that the leader knows of
-// it, and `now` the latest.
-bool may_add_to_isr(int64_t opened, int64_t now);
+// Whether the leader's request may be granted for this replica: `reported_epoch` is the broker epoch that the leader
+// knows of it, and `now` the latest.
+bool may_add_to_isr(int64_t reported_epoch, int64_t now);
 // Whether the partition can do without this replica. If so, remove_replica() comes before the replica leaves the
 // assignment.
 bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker);

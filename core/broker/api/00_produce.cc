@@ -298,7 +298,7 @@ void ProduceOperation::check_committed(PartitionStatus& part) {
   if (replica == nullptr) return fail(part, ErrorCode::not_leader_or_follower);
   // The epoch comes first: after a change of the leader the batch may be truncated, and the high watermark may rise
   // past its offset nevertheless.
-  if (replica->leader_epoch() != part.epoch || !replica->leads()) {
+  if (replica->leader_epoch() != part.epoch || !replica->is_leader()) {
     return fail(part, ErrorCode::not_leader_or_follower);
   }
   if (committed(request_->acks, *replica, part.end)) {
@@ -566,7 +566,7 @@ void ProduceOperation::fail(PartitionStatus& part, const BatchValidationError& v
     const BatchError& record = validation_error.records[i];
     errors[i].batch_index = record.record_index;
     errors[i].batch_index_error_message =
-        record.flaw == BatchErrorKind::key_missing ? no_key_text : wire::String(batch_error_message(record.flaw));
+        record.kind == BatchErrorKind::key_missing ? no_key_text : wire::String(batch_error_message(record.kind));
   }
   part.response->record_errors = errors;
 }

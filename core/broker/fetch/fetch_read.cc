@@ -28,7 +28,7 @@ void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
 // position to the earliest or the latest offset. So the leader first makes sure that it has no successor.
 bool needs_leadership_check(Replica& replica, FetchPartition& item) {
   const bool is_ahead = item.offset > replica.log().log_end() || item.last_fetched > replica.leader_epoch();
-  if (!is_ahead || !replica.leads()) return false;
+  if (!is_ahead || !replica.is_leader()) return false;
   if (item.probe_epoch != replica.leader_epoch()) {
     item.probe_epoch = replica.leader_epoch();
     item.probe_number = replica.request_leadership_check();
@@ -186,10 +186,10 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
   // beyond that end.
   if (diverges(item, log, read, limits)) return read;
   if (item.offset > log.log_end()) {
-    refuse(read, replica.leads() ? ErrorCode::offset_out_of_range : ErrorCode::offset_not_available, limits);
+    refuse(read, replica.is_leader() ? ErrorCode::offset_out_of_range : ErrorCode::offset_not_available, limits);
     return read;
   }
-  if (replica.leads() && !limits.rack.empty()) {
+  if (replica.is_leader() && !limits.rack.empty()) {
     const BrokerId closest =
         preferred_read_replica(services, *topic->find(PartitionIndex(item.index)), replica, item.offset, limits.rack);
     if (closest != kNoBroker) {

@@ -23,10 +23,9 @@ ApiError replace_configs(Operation& operation, const AlterResource& requested) {
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (ApiError refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
-    return refusal;
-  if (ApiError refusal = check_resource(operation.image, requested.resource_type, requested.resource_name))
-    return refusal;
+  if (ApiError error = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
+    return error;
+  if (ApiError error = check_resource(operation.image, requested.resource_type, requested.resource_name)) return error;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
   if (const ConfigMap* existing = operation.image.configs(resource)) {
@@ -34,7 +33,7 @@ ApiError replace_configs(Operation& operation, const AlterResource& requested) {
       if (!is_required_config(operation, resource, name)) changes.emplace(name, std::nullopt);
     }
   }
-  if (ApiError refusal = check_changes(operation, resource, changes)) return refusal;
+  if (ApiError error = check_changes(operation, resource, changes)) return error;
   add_changes(operation, resource, changes);
   return {};
 }
@@ -43,16 +42,17 @@ ApiError replace_configs(Operation& operation, const AlterResource& requested) {
 
 wire::AlterConfigsResponse alter_configs(Operation& operation, const wire::AlterConfigsRequest& request) {
   std::map<std::pair<int8_t, std::string_view>, int> occurrences;
-  for (const AlterResource& requested : request.resources) ++occurrences[{requested.resource_type, requested.resource_name}];
+  for (const AlterResource& requested : request.resources)
+    ++occurrences[{requested.resource_type, requested.resource_name}];
   const std::span<AlterResourceResult> results = operation.arena.array<AlterResourceResult>(request.resources.size());
   for (size_t index = 0; index < results.size(); ++index) {
     const AlterResource& requested = request.resources[index];
     results[index].resource_type = requested.resource_type;
     results[index].resource_name = requested.resource_name;
-    const ApiError refusal = occurrences[{requested.resource_type, requested.resource_name}] > 1
-                                ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
-                                : replace_configs(operation, requested);
-    refusal.write_to(results[index], operation);
+    const ApiError error = occurrences[{requested.resource_type, requested.resource_name}] > 1
+                               ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
+                               : replace_configs(operation, requested);
+    error.write_to(results[index], operation);
   }
   if (request.validate_only) operation.records.truncate(0);
   wire::AlterConfigsResponse response;

@@ -13,7 +13,7 @@ using ReassignedPartition = wire::AlterPartitionReassignmentsResponse::Partition
 using ReassignedTopic = wire::AlterPartitionReassignmentsResponse::Topic;
 
 ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic,
-                 const ReassignablePartition& requested, bool may_change_factor) {
+                  const ReassignablePartition& requested, bool may_change_factor) {
   const PartitionIndex index(requested.partition_index);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
   if (partition == nullptr) return {ErrorCode::unknown_topic_or_partition, "There is no such partition."};
@@ -28,7 +28,7 @@ ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage*
   std::vector<BrokerId> wanted;
   if (requested.replicas) {
     for (const int32_t id : *requested.replicas) wanted.emplace_back(id);
-    if (ApiError refusal = check_assignment(operation, wanted, 0)) return refusal;
+    if (ApiError error = check_assignment(operation, wanted, 0)) return error;
     const size_t factor = replicas_without(partition->removing()).size();
     if (!may_change_factor && wanted.size() != factor) {
       return {ErrorCode::invalid_replication_factor, "The partition has " + std::to_string(factor) +

@@ -26,7 +26,7 @@ ApiError check_name(std::string_view user, int8_t mechanism) {
 }
 
 ApiError check(const ScramRequest::Upsertion& requested) {
-  if (ApiError refusal = check_name(requested.name, requested.mechanism)) return refusal;
+  if (ApiError error = check_name(requested.name, requested.mechanism)) return error;
   if (requested.iterations < kScramIterationsMin || requested.iterations > kScramIterationsMax) {
     return {ErrorCode::unacceptable_credential, "iterations: expects " + std::to_string(kScramIterationsMin) + " to " +
                                                     std::to_string(kScramIterationsMax) + ", not " +
@@ -78,19 +78,19 @@ ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& 
   size_t count = 0;
   const auto result = [&](wire::String user, const auto& validate, const auto& change) {
     if (!handled.insert(user.view()).second) return;
-    ApiError refusal;
+    ApiError error;
     if (changes[user.view()] > 1) {
-      refusal = {ErrorCode::duplicate_resource, "A user may have only one change in a request."};
+      error = {ErrorCode::duplicate_resource, "A user may have only one change in a request."};
     } else {
-      refusal = validate();
+      error = validate();
     }
-    if (!refusal) change();
+    if (!error) change();
     users[count].user = user;
-    refusal.write_to(users[count++], operation);
+    error.write_to(users[count++], operation);
   };
   for (const ScramRequest::Deletion& one : request.deletions) {
     const auto validate = [&]() -> ApiError {
-      if (ApiError refusal = check_name(one.name, one.mechanism)) return refusal;
+      if (ApiError error = check_name(one.name, one.mechanism)) return error;
       if (find_credential(operation.image, static_cast<ScramMechanism>(one.mechanism), one.name)) return {};
       return {ErrorCode::resource_not_found, "The user has no such credential."};
     };

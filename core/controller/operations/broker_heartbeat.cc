@@ -35,8 +35,9 @@ bool may_unfence(const Operation& operation, const BrokerImage& broker) {
 void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult& result) {
   result.may_shut_down = broker.fenced;
   if (broker.fenced) return;
-  change_partitions(operation, {PartitionEvent::What::stops, {broker.id}});
-  result.may_shut_down = operation.records.empty() && operation.sessions.is_leadership_transferred(operation.image, broker.id);
+  change_partitions(operation, {PartitionEvent::What::controlled_shutdown, {broker.id}});
+  result.may_shut_down =
+      operation.records.empty() && operation.sessions.is_leadership_transferred(operation.image, broker.id);
   const bool is_alone = std::ranges::none_of(operation.image.brokers(), [&](const auto& other) {
     return other.first != broker.id && is_active(operation.image, other.first);
   });
@@ -89,7 +90,7 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
 void fence_broker(Operation& operation, BrokerId id) {
   const BrokerImage* broker = operation.image.find_broker(id);
   if (broker == nullptr || broker->fenced) return;
-  change_partitions(operation, {PartitionEvent::What::gone, {id}});
+  change_partitions(operation, {PartitionEvent::What::unavailable, {id}});
   wire::BrokerRegistrationChangeRecord change = change_of(*broker);
   change.fenced = kFence;
   operation.records.add(change);

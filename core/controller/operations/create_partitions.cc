@@ -20,7 +20,7 @@ class PartitionCreator {
   explicit PartitionCreator(Operation& operation) : operation_(operation), placer_(operation) {}
 
   ApiError add_partitions(const NewPartitions& requested) {
-    if (!operation_.may(AclOperation::alter, ResourceType::topic, requested.name))
+    if (!operation_.authorize(AclOperation::alter, ResourceType::topic, requested.name))
       return refuse(ErrorCode::topic_authorization_failed, "This needs permission to ALTER the topic.");
     const TopicImage* topic = operation_.image.find_topic(requested.name.view());
     if (topic == nullptr) return refuse(ErrorCode::unknown_topic_or_partition, "No topic has this name.");
@@ -30,7 +30,8 @@ class PartitionCreator {
                                                        std::to_string(requested.count) + " is no increase.");
     }
     if (static_cast<size_t>(requested.count) == existing) {
-      return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(existing) + " partition(s) already.");
+      return refuse(ErrorCode::invalid_partitions,
+                    "The topic has " + std::to_string(existing) + " partition(s) already.");
     }
     const size_t more = static_cast<size_t>(requested.count) - existing;
     if (requested.assignments && requested.assignments->size() != more) {
@@ -38,16 +39,16 @@ class PartitionCreator {
                     "The topic is to get " + std::to_string(more) + " more partition(s), and " +
                         std::to_string(requested.assignments->size()) + " assignment(s) are given.");
     }
-    if (ApiError refusal = placer_.allow(more)) return refusal;
+    if (ApiError error = placer_.check_partition_limit(more)) return error;
     if (existing == 0) return refuse(ErrorCode::invalid_partitions, "The topic has no partitions.");
     const size_t replica_count = topic->partitions.front().replicas().size();
     for (size_t index = 0; index < more; ++index) {
       std::vector<BrokerId> replicas;
       if (requested.assignments) {
         for (const int32_t id : (*requested.assignments)[index].broker_ids) replicas.emplace_back(id);
-        if (ApiError refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
-      } else if (ApiError refusal = placer_.place(static_cast<int>(replica_count), replicas)) {
-        return refusal;
+        if (ApiError error = check_assignment(operation_, replicas, replica_count)) return error;
+      } else if (ApiError error = placer_.place(static_cast<int>(replica_count), replicas)) {
+        return error;
       }
       auto partition = placer_.new_partition(replicas);
       if (!partition) {
@@ -77,11 +78,11 @@ wire::CreatePartitionsResponse create_partitions(Operation& operation, const wir
     const NewPartitions& requested = request.topics[index];
     results[index].name = requested.name;
     const size_t before = operation.records.size();
-    const ApiError refusal = names[requested.name] > 1
-                                ? ApiError{ErrorCode::invalid_request, "The request names the topic more than once."}
-                                : creator.add_partitions(requested);
-    if (refusal) operation.records.truncate(before);
-    refusal.write_to(results[index], operation);
+    const ApiError error = names[requested.name] > 1
+                               ? ApiError{ErrorCode::invalid_request, "The request names the topic more than once."}
+                               : creator.add_partitions(requested);
+    if (error) operation.records.truncate(before);
+    error.write_to(results[index], operation);
   }
   if (request.validate_only) operation.records.truncate(0);
   wire::CreatePartitionsResponse response;

@@ -63,9 +63,9 @@ const TopicImage* colliding_topic(const MetadataImage& image, std::string_view n
   return found;
 }
 
-class Creation {
+class TopicCreator {
  public:
-  Creation(Operation& operation, const wire::CreateTopicsRequest& request)
+  TopicCreator(Operation& operation, const wire::CreateTopicsRequest& request)
       : operation_(operation), request_(request), placer_(operation) {
     std::set<std::string_view> names;
     for (const NewTopic& requested : request.topics) {
@@ -81,12 +81,12 @@ class Creation {
       result.name = requested.name;
       result.error_message = wire::null;
       const size_t before = operation_.records.size();
-      const ApiError refusal = create(requested, result);
-      if (!refusal) continue;
+      const ApiError error = create(requested, result);
+      if (!error) continue;
       operation_.records.truncate(before);
       result = NewTopicResult();
       result.name = requested.name;
-      refusal.write_to(result, operation_);
+      error.write_to(result, operation_);
     }
     if (request_.validate_only) operation_.records.truncate(0);
     wire::CreateTopicsResponse response;
@@ -96,13 +96,13 @@ class Creation {
 
  private:
   ApiError create(const NewTopic& requested, NewTopicResult& result) {
-    if (ApiError refusal = check_name(requested.name)) return refusal;
+    if (ApiError error = check_name(requested.name)) return error;
     ConfigChanges changes;
-    if (ApiError refusal = read_configs(requested, changes)) return refusal;
+    if (ApiError error = read_configs(requested, changes)) return error;
 
     TopicImage topic;
     topic.name = requested.name.view();
-    if (ApiError refusal = place(requested, topic)) return refusal;
+    if (ApiError error = place(requested, topic)) return error;
     topic.id = Uuid::random(operation_.entropy);
     ConfigMap configs;
     for (const auto& [name, value] : changes) configs.emplace(name, *value);
@@ -123,16 +123,18 @@ class Creation {
   }
 
   [[nodiscard]] ApiError check_name(std::string_view name) const {
-    if (duplicate_names_.contains(name)) return {ErrorCode::invalid_request, "The request names the topic more than once."};
+    if (duplicate_names_.contains(name))
+      return {ErrorCode::invalid_request, "The request names the topic more than once."};
     if (!operation_.is_authorized(AclOperation::create, ResourceType::cluster, kClusterResourceName) &&
-        !operation_.may(AclOperation::create, ResourceType::topic, name)) {
+        !operation_.authorize(AclOperation::create, ResourceType::topic, name)) {
       return {ErrorCode::topic_authorization_failed, "This needs permission to CREATE the topic."};
     }
     if (name == kMetadataTopic) {
       return {ErrorCode::invalid_request, "The topic " + std::string(name) + " is the cluster's own."};
     }
     if (const auto fault = validate_topic_name(name)) {
-      return {ErrorCode::invalid_topic_exception, "The topic name " + std::string(topic_name_error_message(*fault)) + "."};
+      return {ErrorCode::invalid_topic_exception,
+              "The topic name " + std::string(topic_name_error_message(*fault)) + "."};
     }
     if (operation_.image.find_topic(name) != nullptr) {
       return {ErrorCode::topic_already_exists, "Topic '" + std::string(name) + "' already exists."};
@@ -177,7 +179,7 @@ class Creation {
     const auto refuse = [](std::string message) {
       return ApiError{ErrorCode::invalid_replica_assignment, std::move(message)};
     };
-    if (ApiError refusal = placer_.allow(requested.assignments.size())) return refusal;
+    if (ApiError error = placer_.check_partition_limit(requested.assignments.size())) return error;
     std::map<int32_t, PartitionImage> placed;
     size_t replica_count = 0;
     for (const auto& assignment : requested.assignments) {
@@ -185,7 +187,7 @@ class Creation {
       if (placed.contains(assignment.partition_index)) return refuse("Partition " + number + " is assigned twice.");
       std::vector<BrokerId> replicas;
       for (const int32_t id : assignment.broker_ids) replicas.emplace_back(id);
-      if (ApiError refusal = check_assignment(operation_, replicas, replica_count)) return refusal;
+      if (ApiError error = check_assignment(operation_, replicas, replica_count)) return error;
       replica_count = replicas.size();
       auto partition = placer_.new_partition(replicas);
       if (!partition) {
@@ -211,13 +213,13 @@ class Creation {
     }
     const int64_t count =
         requested.num_partitions == -1 ? operation_.node.get(settings::kNumPartitions) : requested.num_partitions;
-    const int factor =
-        requested.replication_factor == -1 ? placer_.default_factor(operation_.node) : requested.replication_factor;
+    const int factor = requested.replication_factor == -1 ? placer_.effective_default_factor(operation_.node)
+                                                          : requested.replication_factor;
     topic.default_replication_factor = requested.replication_factor == -1;
-    if (ApiError refusal = placer_.allow(static_cast<size_t>(count))) return refusal;
+    if (ApiError error = placer_.check_partition_limit(static_cast<size_t>(count))) return error;
     std::vector<BrokerId> replicas;
     for (int64_t index = 0; index < count; ++index) {
-      if (ApiError refusal = placer_.place(factor, replicas)) return refusal;
+      if (ApiError error = placer_.place(factor, replicas)) return error;
       auto partition = placer_.new_partition(replicas);
       OTTLA_ASSERT(partition.has_value());  // the first replica of a placement is unfenced
       topic.partitions.push_back(std::move(*partition));
@@ -290,7 +292,7 @@ class Creation {
 }  // namespace
 
 wire::CreateTopicsResponse create_topics(Operation& operation, const wire::CreateTopicsRequest& request) {
-  return Creation(operation, request).run();
+  return TopicCreator(operation, request).run();
 }
 
 }  // namespace ottla::operations

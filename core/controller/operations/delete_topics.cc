@@ -29,9 +29,9 @@ std::vector<TopicRef> requested_topics(const Operation& operation, const wire::D
   return all;
 }
 
-class Deletion {
+class TopicDeleter {
  public:
-  explicit Deletion(Operation& operation, const std::vector<TopicRef>& all) : operation_(operation) {
+  explicit TopicDeleter(Operation& operation, const std::vector<TopicRef>& all) : operation_(operation) {
     for (const TopicRef& named : all) {
       if (named.name) {
         ++names_[named.name->view()];
@@ -73,11 +73,11 @@ class Deletion {
  private:
   [[nodiscard]] bool may_describe(std::string_view topic) const {
     return operation_.is_authorized(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
-           operation_.may(AclOperation::describe, ResourceType::topic, topic);
+           operation_.authorize(AclOperation::describe, ResourceType::topic, topic);
   }
   [[nodiscard]] bool may_delete(std::string_view topic) const {
     return operation_.is_authorized(AclOperation::remove, ResourceType::cluster, kClusterResourceName) ||
-           operation_.may(AclOperation::remove, ResourceType::topic, topic);
+           operation_.authorize(AclOperation::remove, ResourceType::topic, topic);
   }
   static ApiError forbidden() {
     return {ErrorCode::topic_authorization_failed, "This needs permission to DELETE the topic."};
@@ -95,17 +95,17 @@ wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::Delet
   const std::span<DeletionResult> results = operation.arena.array<DeletionResult>(all.size());
   const bool enabled = operation.node.get(settings::kDeleteTopicEnable);
   constexpr wire::Version kDeletionDisabledMinVersion = 3;
-  Deletion deletion(operation, all);
+  TopicDeleter deleter(operation, all);
   for (size_t index = 0; index < all.size(); ++index) {
     DeletionResult& result = results[index];
     if (enabled) {
-      deletion.remove(all[index], result).write_to(result, operation);
+      deleter.remove(all[index], result).write_to(result, operation);
       continue;
     }
     result.name = all[index].name;
     result.topic_id = all[index].id;
-    const ErrorCode code =
-        operation.version < kDeletionDisabledMinVersion ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
+    const ErrorCode code = operation.version < kDeletionDisabledMinVersion ? ErrorCode::invalid_request
+                                                                           : ErrorCode::topic_deletion_disabled;
     ApiError{code, "Topics cannot be deleted: delete.topic.enable is false."}.write_to(result, operation);
   }
   wire::DeleteTopicsResponse response;

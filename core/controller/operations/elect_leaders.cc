@@ -42,11 +42,11 @@ class Election {
   Election(Operation& operation, int8_t type) : operation_(operation), live_(live_brokers(operation)), type_(type) {}
 
   void one(std::string_view name, int32_t index, bool report_not_needed) {
-    const ApiError refusal = elect(operation_, live_, operation_.image.find_topic(name), index, type_);
-    if (refusal.code == ErrorCode::election_not_needed && !report_not_needed) return;
+    const ApiError error = elect(operation_, live_, operation_.image.find_topic(name), index, type_);
+    if (error.code == ErrorCode::election_not_needed && !report_not_needed) return;
     PartitionResult result;
     result.partition_id = index;
-    refusal.write_to(result, operation_);
+    error.write_to(result, operation_);
     results_[std::string(name)].push_back(result);
   }
 

@@ -36,7 +36,7 @@ std::string append_or_subtract(std::string_view list, std::string_view entries, 
 }
 
 ApiError read_change(const Operation& operation, const ConfigResource& resource,
-                    const wire::IncrementalAlterConfigsRequest::Config& config, std::optional<std::string>& value) {
+                     const wire::IncrementalAlterConfigsRequest::Config& config, std::optional<std::string>& value) {
   const std::string_view name = config.name;
   switch (config.config_operation) {
     case kSet: value = config.value->view(); return {};
@@ -48,7 +48,7 @@ ApiError read_change(const Operation& operation, const ConfigResource& resource,
                 "Entries cannot be added to or removed from " + std::string(name) + ": it is not a list."};
       }
       value = append_or_subtract(list_value(operation, resource, name), config.value->view(),
-                              config.config_operation == kAppend);
+                                 config.config_operation == kAppend);
       return {};
     }
     default: return {ErrorCode::invalid_request, "Unknown operation " + std::to_string(config.config_operation) + "."};
@@ -67,19 +67,18 @@ ApiError alter_incrementally(Operation& operation, const IncrementalResource& re
     }
   }
   if (!nulls.empty()) return {ErrorCode::invalid_request, "These settings have no value: " + nulls + "."};
-  if (ApiError refusal = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
-    return refusal;
-  if (ApiError refusal = check_resource(operation.image, requested.resource_type, requested.resource_name))
-    return refusal;
+  if (ApiError error = authorize_alter_configs(operation, requested.resource_type, requested.resource_name))
+    return error;
+  if (ApiError error = check_resource(operation.image, requested.resource_type, requested.resource_name)) return error;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
   ConfigChanges changes;
   for (const auto& config : requested.configs) {
     std::optional<std::string> value;
-    if (ApiError refusal = read_change(operation, resource, config, value)) return refusal;
+    if (ApiError error = read_change(operation, resource, config, value)) return error;
     changes.emplace(std::string(config.name.view()), std::move(value));
   }
-  if (ApiError refusal = check_changes(operation, resource, changes)) return refusal;
+  if (ApiError error = check_changes(operation, resource, changes)) return error;
   add_changes(operation, resource, changes);
   return {};
 }
@@ -97,10 +96,10 @@ wire::IncrementalAlterConfigsResponse incremental_alter_configs(Operation& opera
     const IncrementalResource& requested = request.resources[index];
     results[index].resource_type = requested.resource_type;
     results[index].resource_name = requested.resource_name;
-    const ApiError refusal = occurrences[{requested.resource_type, requested.resource_name}] > 1
-                                ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
-                                : alter_incrementally(operation, requested);
-    refusal.write_to(results[index], operation);
+    const ApiError error = occurrences[{requested.resource_type, requested.resource_name}] > 1
+                               ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
+                               : alter_incrementally(operation, requested);
+    error.write_to(results[index], operation);
   }
   if (request.validate_only) operation.records.truncate(0);
   wire::IncrementalAlterConfigsResponse response;

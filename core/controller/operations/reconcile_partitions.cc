@@ -28,10 +28,11 @@ size_t target_replication_factor(const Operation& operation, const ReplicaPlacer
   };
   if (topic.name == kOffsetsTopic) return setting(settings::kOffsetsTopicReplicationFactor);
   if (topic.name == kTransactionStateTopic) return setting(settings::kTransactionStateLogReplicationFactor);
-  return topic.default_replication_factor ? static_cast<size_t>(placer.default_factor(operation.node)) : 0;
+  return topic.default_replication_factor ? static_cast<size_t>(placer.effective_default_factor(operation.node)) : 0;
 }
 
-void add_replicas(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index, size_t factor) {
+void add_replicas(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
+                  size_t factor) {
   const PartitionImage& partition = *topic.find(index);
   std::vector<BrokerId> wanted(partition.replicas().begin(), partition.replicas().end());
   while (wanted.size() < factor) {

@@ -62,7 +62,7 @@ ApiError check(const Operation& operation, const RegisterBroker& request, Broker
       }
     }
   }
-  if (ApiError refusal = check_directories(operation.image, request, broker.directories)) return refusal;
+  if (ApiError error = check_directories(operation.image, request, broker.directories)) return error;
   broker.features = request.features;
   if (broker.features.empty()) {
     for (const SupportedFeature& feature : kSupportedFeatures) {
@@ -86,9 +86,9 @@ ApiError check_id(const Operation& operation, const BrokerImage* before, const B
 
 void register_broker(Operation& operation, const RegisterBroker& request, ControllerResponse& response) {
   BrokerImage broker;
-  if (ApiError refusal = check(operation, request, broker)) {
-    response.error = refusal.code;
-    response.message = std::move(refusal.message);
+  if (ApiError error = check(operation, request, broker)) {
+    response.error = error.code;
+    response.message = std::move(error.message);
     return;
   }
   broker.id = request.id;
@@ -96,9 +96,9 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
   broker.rack = request.rack;
   broker.listeners = request.listeners;
   const BrokerImage* before = operation.image.find_broker(request.id);
-  if (ApiError refusal = check_id(operation, before, broker)) {
-    response.error = refusal.code;
-    response.message = std::move(refusal.message);
+  if (ApiError error = check_id(operation, before, broker)) {
+    response.error = error.code;
+    response.message = std::move(error.message);
     return;
   }
   if (before != nullptr && before->incarnation == request.incarnation) {

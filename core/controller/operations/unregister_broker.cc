@@ -10,18 +10,18 @@ namespace ottla::operations {
 wire::UnregisterBrokerResponse unregister_broker(Operation& operation, const wire::UnregisterBrokerRequest& request) {
   wire::UnregisterBrokerResponse response;
   const BrokerImage* broker = operation.image.find_broker(BrokerId(request.broker_id));
-  ApiError refusal;
+  ApiError error;
   if (broker == nullptr) {
-    refusal = {ErrorCode::broker_id_not_registered,
-               "No broker with the id " + std::to_string(request.broker_id) + " is registered."};
+    error = {ErrorCode::broker_id_not_registered,
+             "No broker with the id " + std::to_string(request.broker_id) + " is registered."};
   } else {
-    change_partitions(operation, {PartitionEvent::What::gone, {broker->id}});
+    change_partitions(operation, {PartitionEvent::What::unavailable, {broker->id}});
     wire::UnregisterBrokerRecord record;
     record.broker_id = broker->id.value();
     record.broker_epoch = broker->epoch;
     operation.records.add(record);
   }
-  refusal.write_to(response, operation);
+  error.write_to(response, operation);
   return response;
 }
 

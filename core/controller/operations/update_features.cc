@@ -51,7 +51,7 @@ ApiError update(Operation& operation, const FeatureUpdate& requested) {
   if (operation.version < kUpgradeTypeMinVersion) type = requested.allow_downgrade ? kSafeDowngrade : kUpgrade;
   if (type < kUpgrade || type > kUnsafeDowngrade) return refuse(requested, "the upgrade type is unknown.");
   if (requested.max_version_level < 0) return refuse(requested, "levels cannot be negative.");
-  if (ApiError refusal = check_support(operation.image, requested)) return refusal;
+  if (ApiError error = check_support(operation.image, requested)) return error;
   const int16_t existing = operation.image.feature(requested.feature.view());
   if (requested.max_version_level < existing && type == kUpgrade) {
     return refuse(requested, "that is lower than the present level, and the request is an upgrade.");
@@ -75,7 +75,7 @@ ApiError update_all(Operation& operation, const wire::UpdateFeaturesRequest& req
     if (!names.insert(requested.feature).second) {
       return {ErrorCode::invalid_request, "The request names " + std::string(requested.feature.view()) + " twice."};
     }
-    if (ApiError refusal = update(operation, requested)) return refusal;
+    if (ApiError error = update(operation, requested)) return error;
   }
   return {};
 }
@@ -84,11 +84,11 @@ ApiError update_all(Operation& operation, const wire::UpdateFeaturesRequest& req
 
 wire::UpdateFeaturesResponse update_features(Operation& operation, const wire::UpdateFeaturesRequest& request) {
   wire::UpdateFeaturesResponse response;
-  const ApiError refusal = update_all(operation, request);
-  refusal.write_to(response, operation);
-  if (refusal || request.validate_only) operation.records.truncate(0);
+  const ApiError error = update_all(operation, request);
+  error.write_to(response, operation);
+  if (error || request.validate_only) operation.records.truncate(0);
   constexpr wire::Version kTopLevelErrorMinVersion = 2;
-  if (refusal || operation.version >= kTopLevelErrorMinVersion) return response;
+  if (error || operation.version >= kTopLevelErrorMinVersion) return response;
   const auto results = operation.arena.array<wire::UpdateFeaturesResponse::Feature>(request.feature_updates.size());
   for (size_t index = 0; index < results.size(); ++index) {
     results[index].feature = request.feature_updates[index].feature;

@@ -32,7 +32,7 @@ int16_t first_error(const ControllerResponse& response) {
 TEST(ControllerRuntime, a_new_log_begins_with_the_level_of_its_records) {
   TestCluster cluster(0);
   EXPECT_EQ(cluster.image().feature(kMetadataVersion), 30);
-  EXPECT_TRUE(cluster.runtime->leads());
+  EXPECT_TRUE(cluster.runtime->is_active());
   EXPECT_EQ(cluster.replayed(), cluster.image().dump());
 }
 
@@ -117,7 +117,7 @@ TEST(ControllerRuntime, publishes_what_is_committed_whichever_node_leads) {
     EXPECT_EQ(cluster.replayed(), cluster.image().dump());
     ASSERT_NE(cluster.response_to(lost), nullptr);
     EXPECT_EQ(cluster.response_to(lost)->error, ErrorCode::request_timed_out);
-    EXPECT_FALSE(cluster.runtime->leads());
+    EXPECT_FALSE(cluster.runtime->is_active());
   }
 }
 
@@ -143,7 +143,7 @@ TEST(ControllerRuntime, the_first_image_has_the_registration_of_the_nodes_own_br
   cluster.incarnation = self.incarnation;
   cluster.restart(LeaderEpoch(2));
   EXPECT_TRUE(cluster.images.empty());
-  EXPECT_TRUE(cluster.runtime->leads());
+  EXPECT_TRUE(cluster.runtime->is_active());
   EXPECT_EQ(cluster.request_and_wait({self}).error, ErrorCode::none);
   ASSERT_EQ(cluster.images.size(), 1U);
   EXPECT_EQ(cluster.image().find_broker(BrokerId(1))->incarnation, self.incarnation);
@@ -188,11 +188,11 @@ TEST(ControllerRuntime, decides_and_publishes_nothing_before_the_log_is_read) {
   cluster.log.lead(LeaderEpoch(2));
   cluster.turn();
   EXPECT_TRUE(cluster.images.empty());
-  EXPECT_FALSE(cluster.runtime->leads());
+  EXPECT_FALSE(cluster.runtime->is_active());
   EXPECT_EQ(cluster.request_and_wait({creation("a")}).error, ErrorCode::not_controller);
   cluster.log.hold_reads(false);
   cluster.turn();
-  EXPECT_TRUE(cluster.runtime->leads());
+  EXPECT_TRUE(cluster.runtime->is_active());
   EXPECT_EQ(first_error(cluster.request_and_wait({creation("a")})),
             static_cast<int16_t>(ErrorCode::topic_already_exists));
 }
@@ -208,7 +208,7 @@ TEST(ControllerRuntime, reads_later_what_the_log_cannot_show_now) {
   cluster.turn();
   cluster.pass(Duration::from_ms(10));
   cluster.turn();
-  EXPECT_TRUE(cluster.runtime->leads());
+  EXPECT_TRUE(cluster.runtime->is_active());
   EXPECT_NE(cluster.image().find_topic("a"), nullptr);
 }
 

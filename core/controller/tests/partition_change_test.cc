@@ -27,19 +27,19 @@ struct Row {
 
 constexpr const char* kUnchanged = "";
 const Row kRows[] = {
-    {"a leader goes: the next one in sync leads", {1, 2, 3}, 1, {1, 2, 3}, What::gone, 1, "leader 2, ISR 2 3"},
-    {"the next one is down", {1, 2, 3}, 1, {1, 3}, What::gone, 1, "leader 3, ISR 2 3"},
-    {"the next one is not in sync", {1, 3}, 1, {1, 2, 3}, What::gone, 1, "leader 3, ISR 3, ELR 1"},
-    {"a follower goes", {1, 2, 3}, 1, {1, 2, 3}, What::gone, 3, "ISR 1 2"},
-    {"a follower goes that is not in sync", {1, 2}, 1, {1, 2, 3}, What::gone, 3, kUnchanged},
-    {"too few are left", {1, 2}, 1, {1, 2, 3}, What::gone, 2, "ISR 1, ELR 2"},
-    {"the last one in sync goes", {1}, 1, {1, 2, 3}, What::gone, 1, "leader -1, ISR, ELR 1, last 1"},
-    {"an ELR member is alive", {1}, 1, {1, 2, 3}, What::gone, 1, "leader 2, ISR 2, ELR 1", {2}},
-    {"no other is alive", {1, 2}, 1, {1}, What::gone, 1, "leader -1, ISR 2, ELR 1, last 1"},
-    {"one that waits goes for good", {}, kNone, {2, 3}, What::gone, 1, kUnchanged, {1}, {1}},
+    {"a leader goes: the next one in sync leads", {1, 2, 3}, 1, {1, 2, 3}, What::unavailable, 1, "leader 2, ISR 2 3"},
+    {"the next one is down", {1, 2, 3}, 1, {1, 3}, What::unavailable, 1, "leader 3, ISR 2 3"},
+    {"the next one is not in sync", {1, 3}, 1, {1, 2, 3}, What::unavailable, 1, "leader 3, ISR 3, ELR 1"},
+    {"a follower goes", {1, 2, 3}, 1, {1, 2, 3}, What::unavailable, 3, "ISR 1 2"},
+    {"a follower goes that is not in sync", {1, 2}, 1, {1, 2, 3}, What::unavailable, 3, kUnchanged},
+    {"too few are left", {1, 2}, 1, {1, 2, 3}, What::unavailable, 2, "ISR 1, ELR 2"},
+    {"the last one in sync goes", {1}, 1, {1, 2, 3}, What::unavailable, 1, "leader -1, ISR, ELR 1, last 1"},
+    {"an ELR member is alive", {1}, 1, {1, 2, 3}, What::unavailable, 1, "leader 2, ISR 2, ELR 1", {2}},
+    {"no other is alive", {1, 2}, 1, {1}, What::unavailable, 1, "leader -1, ISR 2, ELR 1, last 1"},
+    {"one that waits goes for good", {}, kNone, {2, 3}, What::unavailable, 1, kUnchanged, {1}, {1}},
 
-    {"a leader stops", {1, 2}, 1, {1, 2, 3}, What::stops, 1, "leader 2, ISR 2, ELR 1"},
-    {"the last one in sync stops, and leads until then", {1}, 1, {1, 2, 3}, What::stops, 1, kUnchanged},
+    {"a leader stops", {1, 2}, 1, {1, 2, 3}, What::controlled_shutdown, 1, "leader 2, ISR 2, ELR 1"},
+    {"the last one in sync stops, and leads until then", {1}, 1, {1, 2, 3}, What::controlled_shutdown, 1, kUnchanged},
 
     {"a leader has lost power", {1, 2}, 1, {1, 2, 3}, What::restarted, 1, "leader 2, ISR 2"},
     {"a follower has lost power", {1, 2}, 1, {1, 2, 3}, What::restarted, 2, "ISR 1"},
@@ -107,7 +107,8 @@ TEST(PartitionChange, follows_the_table) {
     SCOPED_TRACE(row.scenario);
     LiveBrokers live;
     for (const int32_t id : row.live) live.push_back({BrokerId(id)});
-    EXPECT_EQ(text(change(partition_of(row), live, {.min_isr_size = 2}, {row.what, {BrokerId(row.broker)}})), row.becomes);
+    EXPECT_EQ(text(change(partition_of(row), live, {.min_isr_size = 2}, {row.what, {BrokerId(row.broker)}})),
+              row.becomes);
   }
 }
 
@@ -137,7 +138,7 @@ TEST(PartitionChange, elects_the_most_complete_replica_if_that_is_known) {
 TEST(PartitionChange, elects_no_broker_without_the_directory_that_has_its_replica) {
   const auto directory = [](uint8_t number) { return Uuid{{number}}; };
   const auto partition = [&](const Ids& in_sync, int32_t leader) {
-    PartitionImage made = partition_of({"", in_sync, leader, {}, What::gone, kNone, ""});
+    PartitionImage made = partition_of({"", in_sync, leader, {}, What::unavailable, kNone, ""});
     ReplicaSets sets = *made.sets;
     for (uint8_t number = 11; number <= 13; ++number) sets.directories.push_back(directory(number));
     made.sets = std::make_shared<const ReplicaSets>(std::move(sets));
@@ -150,7 +151,7 @@ TEST(PartitionChange, elects_no_broker_without_the_directory_that_has_its_replic
   const auto becomes = [&](const Ids& in_sync, int32_t leader, PartitionEvent event) {
     return text(change(partition(in_sync, leader), live, {.min_isr_size = 2}, event));
   };
-  EXPECT_EQ(becomes({1, 2, 3}, 1, {What::gone, live[0]}), "leader 3, ISR 2 3");
+  EXPECT_EQ(becomes({1, 2, 3}, 1, {What::unavailable, live[0]}), "leader 3, ISR 2 3");
   EXPECT_EQ(becomes({1, 2, 3}, kNone, {What::election}), "leader 1");
   EXPECT_EQ(becomes({2}, kNone, {What::election}), kUnchanged);
   EXPECT_EQ(becomes({2}, kNone, {What::active, live[1]}), kUnchanged);
@@ -168,7 +169,8 @@ TEST(PartitionChange, keeps_a_replica_in_the_elr_after_a_power_loss_if_it_is_on_
     const Uuid directories[] = {Uuid{{has}}};
     const Uuid leaders[] = {Uuid{{11}}};
     const LiveBrokers live{{BrokerId(1), leaders}};
-    return text(change(partition, live, {.min_isr_size = 2}, {What::restarted, {BrokerId(2), directories}, last_shutdown}));
+    return text(
+        change(partition, live, {.min_isr_size = 2}, {What::restarted, {BrokerId(2), directories}, last_shutdown}));
   };
   EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 12), "ISR 1, ELR 2");
   EXPECT_EQ(becomes(false, ShutdownKind::power_lost, 12), "ISR 1");
@@ -200,13 +202,13 @@ TEST(PartitionChange, keeps_a_single_replica_in_the_isr) {
   EXPECT_EQ(becomes(1, What::restarted, 11), "leader 1");
   EXPECT_EQ(becomes(1, What::restarted, 22), "leader -1");
   EXPECT_EQ(becomes(kNone, What::restarted, 11), kUnchanged);
-  EXPECT_EQ(becomes(1, What::gone, 11), "leader -1");
-  EXPECT_EQ(becomes(1, What::stops, 11), kUnchanged);
+  EXPECT_EQ(becomes(1, What::unavailable, 11), "leader -1");
+  EXPECT_EQ(becomes(1, What::controlled_shutdown, 11), kUnchanged);
   EXPECT_EQ(becomes(kNone, What::active, 11), "leader 1");
   EXPECT_EQ(becomes(kNone, What::active, 22), kUnchanged);
   EXPECT_EQ(becomes(1, What::restarted, 11, true), "leader 1");
   EXPECT_EQ(becomes(kNone, What::restarted, 11, true), kUnchanged);
-  EXPECT_EQ(becomes(1, What::gone, 11, true), "leader -1");
+  EXPECT_EQ(becomes(1, What::unavailable, 11, true), "leader -1");
   EXPECT_EQ(becomes(kNone, What::active, 11, true), "leader 1");
 }
 
@@ -219,8 +221,8 @@ TEST(PartitionChange, keeps_its_leader_in_sync) {
     }
     return ids;
   };
-  constexpr What kAll[] = {What::restarted, What::gone,     What::stops,
-                           What::active,    What::election, What::preferred_election};
+  constexpr What kAll[] = {What::restarted, What::unavailable, What::controlled_shutdown,
+                           What::active,    What::election,    What::preferred_election};
   for (int in_sync = 1; in_sync < 8; ++in_sync) {
     for (int live = 0; live < 8; ++live) {
       for (int32_t leader : members(in_sync)) {

@@ -102,7 +102,7 @@ TEST(MetadataImage, a_snapshot_restores_an_equal_image) {
       const auto done = delta.apply(Offset(static_cast<int64_t>(index)), LeaderEpoch(1), records[index]);
       ASSERT_TRUE(done.ok()) << done.error().text;
     }
-    delta.reached(image->end(), image->epoch());
+    delta.advance_to(image->end(), image->epoch());
     const auto again = delta.finish();
     ASSERT_TRUE(again.ok()) << again.error().text;
     std::string expected = image->dump();

@@ -161,7 +161,7 @@ inline PersistentState persistent_state(const Node& me) {
           .log = position(me.log)};
 }
 
-// The candidate's request to the node with this id. It names the directory that its own log known.
+// The candidate's request to the node with this id. It names the directory that its own log has.
 inline std::optional<Candidacy> candidacy(const Node& candidate, int id) {
   const Voter* target = voters(latest_voters(candidate.log)).find(BrokerId(id));
   if (target == nullptr) return std::nullopt;
@@ -172,7 +172,7 @@ inline std::optional<Candidacy> candidacy(const Node& candidate, int id) {
                    .log = position(candidate.log)};
 }
 
-// What the leader known. Votes and progress are not recorded here. They are read off the other nodes' disks, because a
+// What the leader knows. Votes and progress are not recorded here. They are read off the other nodes' disks, because a
 // leader that receives a response late is like one that acts on it late.
 using Nodes = std::array<SyncedNode, kNodes>;
 inline Nodes synced_nodes(const Node& leader, const Node* nodes) {
@@ -189,7 +189,7 @@ inline Leadership leadership(const Node& me, const ModelOptions& options) {
   int epoch_start = 0;
   while (epoch_start < me.log.end && me.log.entries[epoch_start].epoch != me.epoch) ++epoch_start;
   const int changed = voters_end(me.log);
-  // A later leader known that the first batch is committed, if that happened before the beginning.
+  // A later leader knows that the first batch is committed, if that happened before the beginning.
   const int committed = std::max<int>(me.committed_end, options.bootstrapped && me.epoch > 1 ? 1 : 0);
   return {.self = voter(me),
           .epoch_start = Offset(epoch_start),

@@ -107,7 +107,7 @@ TEST_F(DataDirectories, those_with_other_files_are_refused_and_left_unchanged) {
   write(0, "thesis.txt", "years of work");
   EXPECT_THAT(open({0}), HasSubstr("is not empty (it has thesis.txt)"));
   EXPECT_EQ(read(0, kMetaPropertiesFile), "none");
-  // A fresh file system has this folder, and still counts as empty.
+  // A fresh file system has this directory, and still counts as empty.
   ASSERT_TRUE(disk(1).make_directory("lost+found").ok());
   EXPECT_EQ(open({1}), "");
 }

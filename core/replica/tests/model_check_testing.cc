@@ -28,14 +28,15 @@ void cut(Broker& broker, int end) {
 int high_watermark(int now, const State& s, int b) {
   const Partition& partition = image(s, b);
   return static_cast<int>(
-      next_high_watermark(Offset(now), known(s.brokers[b], partition), min_isr_size(partition), partition.persisted).value());
+      next_high_watermark(Offset(now), known(s.brokers[b], partition), min_isr_size(partition), partition.persisted)
+          .value());
 }
 
 // After any change here: the high watermark may rise, and producers get their responses.
 void advance(State& s, int b) {
   Broker& broker = s.brokers[b];
   const Partition& partition = image(s, b);
-  if (leads(s, b)) {
+  if (is_leader(s, b)) {
     broker.reported[b] = packed(ends(broker));
     broker.high_watermark = static_cast<uint8_t>(high_watermark(broker.high_watermark, s, b));
     const int synced = partition.persisted && latest(s).persisted ? high_watermark(0, s, b) : 0;
@@ -50,7 +51,7 @@ void advance(State& s, int b) {
     if (!waiting.waits || waiting.broker != b) continue;
     // The epoch comes first: in a later one the high watermark covers another record at that offset.
     const Record there = broker.log[waiting.offset];
-    const bool leads_in_its_epoch = leads(s, b) && there.id == id && there.epoch == partition.leader_epoch;
+    const bool leads_in_its_epoch = is_leader(s, b) && there.id == id && there.epoch == partition.leader_epoch;
     if (leads_in_its_epoch && broker.high_watermark <= waiting.offset) continue;
     if (leads_in_its_epoch && there.id != id) s.false_ack = 1;
     waiting = {};
@@ -122,7 +123,7 @@ class World {
           advance(next, b);
         });
       }
-      leads(now_, b) ? leader(b) : follower(b);
+      is_leader(now_, b) ? leader(b) : follower(b);
     }
   }
 
@@ -316,7 +317,7 @@ class World {
     if (image(next, b).leader_epoch != image(now_, b).leader_epoch) begin_epoch(next.brokers[b]);
     if (!has(image(next, b).assigned, b)) cut(next.brokers[b], 0);
     advance(next, b);
-    const bool begins = leads(next, b) && !leads(now_, b);
+    const bool begins = is_leader(next, b) && !is_leader(now_, b);
     emit_(Text{begins ? "%d begins to lead" : "%d gets new metadata", b}, normalize(next, options_));
   }
 
@@ -372,7 +373,7 @@ class World {
     const Broker& broker = now_.brokers[b];
     const Partition& partition = image(now_, b);
     const int l = partition.leader;
-    if (!has(partition.assigned, b) || !leads(now_, l)) return;
+    if (!has(partition.assigned, b) || !is_leader(now_, l)) return;
     if (image(now_, l).leader_epoch != partition.leader_epoch) return;
     if (!broker.follows) return open_stream(b, l);
     const Broker& leader = now_.brokers[l];
@@ -452,7 +453,7 @@ const char* violation(const State& s) {
       const Readable& readable = s.readable[offset];
       const Record here = broker.log[offset];
       if (offset < broker.high_watermark && !(here == readable.record)) return "logs differ below the high watermark";
-      const bool must = readable.record.id != 0 && leads(s, b) && image(s, b).leader_epoch > readable.epoch;
+      const bool must = readable.record.id != 0 && is_leader(s, b) && image(s, b).leader_epoch > readable.epoch;
       if (must && !(here == readable.record)) return "a later leader lacks an acknowledged record";
       for (int other = 0; other < b; ++other) {
         const Record there = s.brokers[other].log[offset];

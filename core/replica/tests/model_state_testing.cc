@@ -15,7 +15,7 @@ State normalize(State s, const ModelOptions& options) {
     Broker& broker = s.brokers[b];
     if (broker.incarnation != up) broker.image = s.latest;
     // A follower looks at nothing but the leader, and at its own place in the assignment.
-    while (broker.image < s.latest && !leads(s, b) && !options.reassignments &&
+    while (broker.image < s.latest && !is_leader(s, b) && !options.reassignments &&
            s.versions[broker.image + 1].leader_epoch == image(s, b).leader_epoch) {
       ++broker.image;
     }

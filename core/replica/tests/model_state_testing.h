@@ -81,7 +81,7 @@ struct State {
 
 inline const Partition& latest(const State& s) { return s.versions[s.latest]; }
 inline const Partition& image(const State& s, int b) { return s.versions[s.brokers[b].image]; }
-inline bool leads(const State& s, int b) {
+inline bool is_leader(const State& s, int b) {
   return s.brokers[b].incarnation == up && image(s, b).has_leader && image(s, b).leader == b;
 }
 

@@ -58,9 +58,9 @@ class History {
     return world_.running();
   }
 
-  using Place = std::pair<std::string, int32_t>;
+  using PartitionKey = std::pair<std::string, int32_t>;
 
-  std::optional<Place> some_partition() {
+  std::optional<PartitionKey> some_partition() {
     if (model_.empty()) return std::nullopt;
     auto at = model_.begin();
     std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(model_.size())));
@@ -69,18 +69,18 @@ class History {
 
   void one_step() {
     const uint64_t die = prng_.below(100);
-    const auto place = some_partition();
-    if (die < 6 || !place.has_value()) {
+    const auto key = some_partition();
+    if (die < 6 || !key.has_value()) {
       create();
     } else if (die < 8) {
-      remove(place->first);
+      remove(key->first);
     } else if (die < 50) {
-      append(*place);
+      append(*key);
     } else if (die < 56) {
-      delete_records(*place);
+      delete_records(*key);
     } else if (die < 59) {
       trace_ += " epoch";
-      world_.next_epoch(place->first, place->second);
+      world_.next_epoch(key->first, key->second);
     } else if (die < 80) {
       for (uint64_t left = prng_.below(15); left > 0 && is_powered(); --left) {
         world_.step();
@@ -137,18 +137,18 @@ class History {
     std::erase_if(model_, [&](const auto& one) { return one.first.first == name; });
   }
 
-  Replica* usable(const Place& place) {
-    Replica* replica = world_.find(place.first, place.second);
+  Replica* usable(const PartitionKey& key) {
+    Replica* replica = world_.find(key.first, key.second);
     for (int turn = 0; turn < 1000 && replica != nullptr && !replica->ready() && world_.step(); ++turn) {
-      replica = world_.find(place.first, place.second);
+      replica = world_.find(key.first, key.second);
     }
     return replica != nullptr && replica->ready() ? replica : nullptr;
   }
 
-  void append(const Place& place) {
-    Replica* replica = usable(place);
+  void append(const PartitionKey& key) {
+    Replica* replica = usable(key);
     if (replica == nullptr) return;
-    Expected& expected = model_[place];
+    Expected& expected = model_[key];
     const bool again = expected.last.has_value() && prng_.chance(1, 6);
     if (!again) {
       const bool idempotent = prng_.chance(1, 2);
@@ -196,10 +196,10 @@ class History {
     }
   }
 
-  void delete_records(const Place& place) {
-    Replica* replica = usable(place);
+  void delete_records(const PartitionKey& key) {
+    Replica* replica = usable(key);
     if (replica == nullptr) return;
-    Expected& expected = model_[place];
+    Expected& expected = model_[key];
     const Offset to =
         replica->log_start() +
         static_cast<int64_t>(prng_.below(static_cast<uint64_t>(replica->high_watermark() - replica->log_start()) + 1));
@@ -211,9 +211,9 @@ class History {
   // Everything that readers were shown is committed.
   void note() {
     if (!world_.running()) return;
-    for (auto& [place, expected] : model_) {
-      const TopicImage* topic = world_.image->find_topic(place.first);
-      const Log* log = world_.replicas().find_log(*topic, PartitionIndex(place.second));
+    for (auto& [key, expected] : model_) {
+      const TopicImage* topic = world_.image->find_topic(key.first);
+      const Log* log = world_.replicas().find_log(*topic, PartitionIndex(key.second));
       Replica* replica = log == nullptr ? nullptr : world_.replicas().find(log->number());
       if (replica == nullptr) continue;
       if (replica->high_watermark() > expected.committed_end) expected.committed_end = replica->high_watermark();
@@ -244,7 +244,7 @@ class History {
       violation_ = "does not start: " + world_.refused();
       return;
     }
-    for (auto& [place, expected] : model_) {
+    for (auto& [key, expected] : model_) {
       if (!violation_.empty()) return;
       if (!prng_.chance(2, 3)) {
         // This partition is checked after a later start.
@@ -252,7 +252,7 @@ class History {
         continue;
       }
       const bool crashed = std::exchange(expected.unchecked_crash, false) || after_crash;
-      check(place, expected, crashed);
+      check(key, expected, crashed);
       if (is_powered()) continue;
       // The power failed during the check, which therefore says nothing. The next start is checked instead.
       expected.unchecked_crash = true;
@@ -261,15 +261,15 @@ class History {
     }
   }
 
-  void check(const Place& place, Expected& expected, bool after_crash) {
-    const std::string at = place.first + "-" + std::to_string(place.second) + " ";
-    Replica* replica = usable(place);
+  void check(const PartitionKey& key, Expected& expected, bool after_crash) {
+    const std::string at = key.first + "-" + std::to_string(key.second) + " ";
+    Replica* replica = usable(key);
     for (int second = 0; second < 3 && replica == nullptr; ++second) {
       world_.pass(Duration::from_s(1));
-      replica = usable(place);
+      replica = usable(key);
     }
     if (replica == nullptr) {
-      const Replica* there = world_.find(place.first, place.second);
+      const Replica* there = world_.find(key.first, key.second);
       violation_ = at + "is not ready: " + (there == nullptr ? "not there" : there->failure_reason());
       return;
     }
@@ -330,7 +330,7 @@ class History {
   ReplicaWorld world_;
   Prng prng_;
   HistoryCounts& counts_;
-  std::map<Place, Expected> model_;
+  std::map<PartitionKey, Expected> model_;
   uint64_t next_value_ = 0;
   bool sync_may_fail_ =
       false;  // what a failed sync and then a kill leave cannot be predicted (see core/raft's history)

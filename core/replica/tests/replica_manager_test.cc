@@ -122,7 +122,7 @@ TEST(ReplicaManager, sets_aside_a_log_of_another_topic_of_the_same_name) {
   }
 }
 
-// The disk refused to rename the folder when the topic was deleted.
+// The disk refused to rename the directory when the topic was deleted.
 TEST(ReplicaManager, sets_aside_an_old_log_that_could_not_be_deleted) {
   ReplicaWorld world(26);
   world.create_topic("t", 1);

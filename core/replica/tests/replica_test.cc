@@ -48,7 +48,7 @@ TEST(Replica, shows_readers_unsynced_records_of_a_replicated_topic) {
 TEST(Replica, syncs_a_replicated_topic_only_with_a_checkpoint) {
   ReplicaWorld world(21);
   world.create_topic("t", 1, {{"ottla.durability", "replicated"}});
-  world.settle();  // the name of its folder is durable
+  world.settle();  // the name of its directory is durable
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.settle();
   EXPECT_EQ(world.find("t")->log().synced_end(), Offset(0));

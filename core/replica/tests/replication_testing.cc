@@ -277,7 +277,7 @@ std::string run_replication(uint64_t seed, ReplicationCounts& counts) {
 OperationContext ReplicationWorld::context() { return {*latest_, node_, sessions_, entropy_, latest_->end()}; }
 
 ControllerResponse ReplicationWorld::call_controller(const ControllerRequest& request) {
-  Outcome outcome = perform(context(), request);
+  ControllerResult outcome = perform(context(), request);
   EXPECT_EQ(outcome.response.error, ErrorCode::none) << outcome.response.message;
   commit(std::move(outcome.records));
   return std::move(outcome.response);
@@ -406,7 +406,7 @@ void ReplicationWorld::produce(size_t broker) {
   for (int32_t index = 0; index < kPartitions; ++index) {
     if (!prng.chance(1, 4)) continue;
     Replica* replica = world.find(kTopic, index);
-    if (replica == nullptr || !replica->leads() || !replica->ready() || !replica->has_min_isr()) continue;
+    if (replica == nullptr || !replica->is_leader() || !replica->ready() || !replica->has_min_isr()) continue;
     const std::string value = std::to_string(++written_);
     const auto appended =
         replica->append({.batch = batch_of({value}, {}, world.wall), .max_timestamp = world.wall, .now = world.wall});
@@ -425,7 +425,7 @@ void ReplicationWorld::check_producers() {
     const Broker& broker = brokers_[sent.broker];
     if (!broker.is_up || broker.incarnation != sent.incarnation) return true;
     const Replica* replica = broker.world->find(kTopic, sent.partition);
-    if (replica == nullptr || !replica->leads() || replica->leader_epoch() != sent.epoch) return true;
+    if (replica == nullptr || !replica->is_leader() || replica->leader_epoch() != sent.epoch) return true;
     if (replica->high_watermark() <= sent.offset) return false;
     ++acknowledged;
     const auto [stored, is_new] = stored_[static_cast<size_t>(sent.partition)].emplace(sent.offset.value(), sent.value);
@@ -439,7 +439,7 @@ void ReplicationWorld::check_leaders(size_t broker) {
   Broker& it = brokers_[broker];
   for (int32_t index = 0; index < kPartitions; ++index) {
     const Replica* replica = it.world->find(kTopic, index);
-    if (replica == nullptr || !replica->leads() || !replica->ready()) continue;
+    if (replica == nullptr || !replica->is_leader() || !replica->ready()) continue;
     const auto [known, is_new] = it.led.try_emplace(index, replica->leader_epoch());
     if (!is_new && known->second == replica->leader_epoch()) continue;
     known->second = replica->leader_epoch();

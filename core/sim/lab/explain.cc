@@ -77,7 +77,7 @@ std::string explain_partition(LabWorld& world, const TopicPartition& partition, 
            ": the controller has not detected its failure yet.";
   }
   const Replica* replica = BrokerView(world.machine(image.leader).broker()).replica(partition);
-  if (replica == nullptr || !replica->ready() || !replica->leads()) {
+  if (replica == nullptr || !replica->ready() || !replica->is_leader()) {
     return capitalized(node_name(image.leader)) + " was elected to lead " + name + ", and is about to begin.";
   }
   return explain_high_watermark(world, partition, image, *replica);

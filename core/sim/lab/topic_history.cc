@@ -57,7 +57,7 @@ void TopicHistory::record_state(BrokerId node) {
   const Replica* replica = now.alive ? BrokerView(world_.machine(node).broker()).replica(partition_) : nullptr;
   if (replica != nullptr && replica->ready()) {
     now = {.alive = true,
-           .role = replica->leads() ? Role::leader : Role::follower,
+           .role = replica->is_leader() ? Role::leader : Role::follower,
            .epoch = replica->leader_epoch(),
            .log_start = replica->log_start(),
            .log_end = replica->log_end(),

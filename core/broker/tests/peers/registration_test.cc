@@ -92,7 +92,7 @@ TEST_F(RegistrationTest, serves_only_when_its_own_image_has_it_unfenced) {
   join_cluster(Offset(9));
   EXPECT_FALSE(registration_.may_serve(*image_));
   MetadataDelta delta(image_);
-  delta.reached(Offset(9), LeaderEpoch(1));
+  delta.advance_to(Offset(9), LeaderEpoch(1));
   EXPECT_TRUE(registration_.may_serve(**delta.finish()));
 }
 
