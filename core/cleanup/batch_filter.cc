@@ -9,13 +9,12 @@
 
 namespace ottla {
 
-Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& batch, size_t size_max,
-                                                              BytesBuffer& out) {
+Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& batch, size_t size_max, BytesBuffer& out) {
   ++counts_.batches_read;
   const bool control = batch.attributes().control();
   const bool mapped = batch.last_offset() < rules_.mapped_end;
   const std::optional<Timestamp> old_horizon = batch.delete_horizon();
-  bool discards = false;       // all records are removed
+  bool discards = false;              // all records are removed
   bool needs_delete_horizon = false;  // a later pass will remove something in the batch
   std::optional<AbortedTransaction> still_aborted;
   if (control) {
@@ -83,7 +82,7 @@ Result<std::optional<ControlRecordType>, BatchErrorKind> BatchFilter::control_ty
   RecordIterator records(batch, scratch_);
   RecordView record;
   const auto more = records.next(record);
-  if (!more.ok()) return Failure(more.error().flaw);
+  if (!more.ok()) return Failure(more.error().kind);
   if (!*more) return std::optional<ControlRecordType>();
   if (!record.has_key()) return Failure(BatchErrorKind::control_key_too_short);
   OTTLA_TRY(const ControlRecordType type, read_control_key(*record.key()));
@@ -137,7 +136,7 @@ bool BatchFilter::is_last_of_producer(const BatchView& batch) const {
 }
 
 Result<BytesView, BatchError> BatchFilter::rebuild(const BatchView& batch, std::optional<Timestamp> horizon,
-                                                     BytesBuffer& out) {
+                                                   BytesBuffer& out) {
   const BatchAttributes attributes = batch.attributes();
   BatchOptions options;
   options.base_offset = batch.base_offset();

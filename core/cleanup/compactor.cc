@@ -24,7 +24,7 @@ Offset compactable_below(const Log& log, Offset high_watermark) {
   return log.stable_end(std::min(high_watermark, log.synced_end()));
 }
 
-// Makes the names in the folders durable, then writes what relies on them.
+// Makes the names in the directories durable, then writes what relies on them.
 class SaveCompactedEnds final : public Job {
  public:
   static constexpr std::string_view kName = "save compacted ends";
@@ -200,7 +200,7 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
 }
 
 void Compactor::continue_pass(std::unique_ptr<CompactionPass> pass, Instant at) {
-  // It counts as a job of its log, so that the folder keeps its name until the job ends.
+  // It counts as a job of its log, so that the partition directory keeps its name until the job ends.
   job_ = directory_.start(log_, std::make_unique<CompactionJob>(std::move(pass), throttler_.bytes_per_interval()));
   job_started_at_ = at;
 }

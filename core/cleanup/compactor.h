@@ -100,7 +100,7 @@ class Compactor {
   uint64_t generation_ = 0;
   std::optional<JobId> save_job_;
   bool save_again_ = false;
-  std::set<TopicPartition> unsynced_;  // partitions whose folders may have names that are not durable
+  std::set<TopicPartition> unsynced_;  // partitions whose directories may have names that are not durable
   uint64_t passes_count_ = 0;
 };
 

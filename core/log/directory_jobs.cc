@@ -17,7 +17,7 @@ Job::Step SyncJob::step() {
     if (!synced.ok()) std::fill(succeeded_.begin(), succeeded_.end(), false);
     return Step::done;
   }
-  // The names of new partitions' folders go first, with one sync for all of them.
+  // The names of new partitions' directories go first, with one sync for all of them.
   if (!root_synced_) {
     root_synced_ = true;
     const auto is_new = [](const SyncItem& item) { return item.directory_is_new; };
@@ -60,8 +60,8 @@ Job::Step DeleteDirectoryJob::step() {
     auto entries = disk_.list(directory_);
     if (!entries.ok()) return fail(entries.error());
     entries_ = std::move(*entries);
-    // The folder's new name must be durable first. Otherwise a crash could give the rest of the folder back to the
-    // partition.
+    // The partition directory's new name must be durable first. Otherwise a crash could give the rest of the partition
+    // directory back to the partition.
     if (const auto synced = disk_.sync_directory(""); !synced.ok()) return fail(synced.error());
     return Step::more;
   }

@@ -12,7 +12,7 @@
 
 namespace ottla {
 
-// A part of a sync round: the files and folders of some logs. Each log has a result of its own.
+// A part of a sync round: the files and directories of some logs. Each log has a result of its own.
 class SyncJob final : public Job {
  public:
   static constexpr std::string_view kName = "sync";
@@ -43,7 +43,8 @@ class ReplaceFilesJob final : public Job {
  public:
   static constexpr std::string_view kName = "replace files";
 
-  ReplaceFilesJob(Disk& disk, std::vector<std::pair<std::string, Bytes>> files) : disk_(disk), files_(std::move(files)) {}
+  ReplaceFilesJob(Disk& disk, std::vector<std::pair<std::string, Bytes>> files)
+      : disk_(disk), files_(std::move(files)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }

@@ -19,7 +19,7 @@
 // again from memory (unsynced_batches.h). Readers never notice. If memory does not have them, the log goes offline.
 //
 // Jobs never touch a Log. They get values, and completed() applies their results. A result is dropped when the log was
-// truncated, or rewritten after a failed sync, since the job began: its generation is over.
+// truncated, or rewritten after a failed sync, since the job began: its generation is stale.
 //
 // The parts: DormantLog (what is known while no file is open), PendingLoad (a load or truncation that is planned or
 // runs), SyncProgress (what the disk has), Unsealed (what is not written beside the batches yet), SegmentDeletionQueue
@@ -63,13 +63,14 @@ enum class TimestampSearch : uint8_t;
 
 class Log {
  public:
-  // A dormant log, of a partition whose folder exists.
+  // A dormant log, of a partition whose directory exists.
   Log(LogHost& host, LogNumber number, CheckpointedLogState origin, LogSettingsPtr settings);
   ~Log();
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;
 
-  // A new partition: makes its folder, metadata file and first segment, which begins at `start`. Ready when it returns.
+  // A new partition: makes its directory, metadata file and first segment, which begins at `start`. Ready when it
+  // returns.
   static LogResult<std::unique_ptr<Log>> create(LogHost& host, LogNumber number, TopicPartition partition,
                                                 TopicId topic_id, LogSettingsPtr settings, Offset start = Offset(0));
 
@@ -79,7 +80,7 @@ class Log {
   [[nodiscard]] const LogSettings& settings() const { return *settings_; }
   void set_settings(LogSettingsPtr settings);
   [[nodiscard]] std::string directory() const { return partition_.text(); }
-  // The topic id that a dormant log must turn out to have, as read from its folder. Another one is damage when it
+  // The topic id that a dormant log must turn out to have, as read from its directory. Another one is damage when it
   // loads. If the directory's checkpoint described another topic, the log discards that entry.
   void expect_topic(const TopicId& topic_id);
 
@@ -215,10 +216,10 @@ class Log {
   // should end. Null while a seal runs, because that may unlink replacement notes (compaction_pass.h).
   std::shared_ptr<const std::atomic<bool>> begin_compaction();
   void end_compaction();
-  // Puts `compacted` in the place of the closed segments with bases in [first, end). Its file is durable in the folder
-  // as "<first>.log.cleaned", beside its replacement note, and gets its name here. The originals' files are deleted
-  // like those of released segments. Fails with not_ready when the log's generation is not `generation`: the next pass
-  // or startup removes the file.
+  // Puts `compacted` in the place of the closed segments with bases in [first, end). Its file is durable in the
+  // partition directory as "<first>.log.cleaned", beside its replacement note, and gets its name here. The originals'
+  // files are deleted like those of released segments. Fails with not_ready when the log's generation is not
+  // `generation`: the next pass or startup removes the file.
   LogResult<> replace_segments(uint64_t generation, Offset first, Offset end, LoadedSegment compacted, Instant now);
   // Compaction may have dropped tombstones and transaction markers below this offset. A replica that ends lower may
   // lack them, and keep what they would have removed. After a restart it is unknown, so it covers all closed segments.
@@ -232,7 +233,9 @@ class Log {
   // A job of this log ended. False when the log does not wait for it.
   bool completed(JobId id, Job& job);
   // A truncation that waits for the checkpoints does not count: that may take long, and nothing was truncated yet.
-  [[nodiscard]] bool has_running_jobs() const { return pending_load_.is_running() || seal_job_.has_value() || syncing(); }
+  [[nodiscard]] bool has_running_jobs() const {
+    return pending_load_.is_running() || seal_job_.has_value() || syncing();
+  }
   // Frees memory that only a busy partition needs.
   void trim_memory();
 
@@ -277,7 +280,8 @@ class Log {
   LogError lookup_failed(const Segment& segment, IoError error);
   JobId start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max, bool whole);
   void cold_read_done(ColdRead& job);
-  LogResult<JobId> start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp, Offset end);
+  LogResult<JobId> start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp,
+                                Offset end);
   void search_done(const OffsetForTime& job);
 
   // log_sync.cc, log.cc, log_load.cc
@@ -292,7 +296,7 @@ class Log {
   LogHost& host_;
   const LogNumber number_;
   const TopicPartition partition_;
-  TopicId topic_id_;  // zero until the folder was read, if no checkpoint knew it
+  TopicId topic_id_;  // zero until the partition directory was read, if no checkpoint knew it
   LogSettingsPtr settings_;
   LogState state_ = LogState::dormant;
   std::string failure_reason_;

@@ -236,7 +236,7 @@ LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offse
                               : 0;
   const Timestamp first = content.first_timestamp();
   const Timestamp at = largest.ms() >= 0 ? largest : now;
-  // Until the first round has synced the folder, the log rolls only where it must: see sync_progress.h.
+  // Until the first round has synced the partition directory, the log rolls only where it must: see sync_progress.h.
   const bool may_wait =
       !sync_.directory_is_durable() && segments_.size() == 1 && content.size() + size <= limits::kSegmentSizeMax;
   if (!may_wait && content.size() + size > settings_->segment_size_max) {

@@ -65,8 +65,8 @@ LogResult<Log*> LogDirectory::create(const TopicPartition& partition, const Topi
   return created;
 }
 
-// The folder is renamed first. After a crash it is either the whole partition or one to be deleted, and never a part of
-// a partition.
+// The partition directory is renamed first. After a crash it is either the whole partition or one to be deleted, and
+// never a part of a partition.
 LogResult<> LogDirectory::remove(const TopicPartition& partition) {
   const std::string renamed = deleted_directory_name(partition, Uuid::random(entropy_));
   OTTLA_TRY_DONE(detach(partition, renamed));
@@ -370,11 +370,11 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
       started_clean_ = stopped_clean && checkpoint->clean;
       for (PartitionCheckpoint& one : checkpoint->partitions) {
         CheckpointedLogState origin{.partition = one.partition,
-                         .topic_id = one.topic_id,
-                         .log_start = one.log_start,
-                         .recovery_point = one.recovery_point,
-                         .high_watermark = one.high_watermark,
-                         .exact = std::nullopt};
+                                    .topic_id = one.topic_id,
+                                    .log_start = one.log_start,
+                                    .recovery_point = one.recovery_point,
+                                    .high_watermark = one.high_watermark,
+                                    .exact = std::nullopt};
         // A partition that had failed at the shutdown has no exact end.
         if (one.recovery_point == one.log_end) {
           if (started_clean_) {
@@ -419,7 +419,7 @@ IoResult<> LogDirectory::read_offsets(std::string_view file, Offset Checkpointed
   return {};
 }
 
-// Lists the data directory once to find the partitions. No folder is opened.
+// Lists the data directory once to find the partitions. No directory is opened.
 IoResult<> LogDirectory::add_dormant(Origins& origins) {
   OTTLA_TRY(const auto entries, disk.list(""));
   for (const DirectoryEntry& entry : entries) {
@@ -431,10 +431,10 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
     auto partition = parse_partition_directory(entry.name);
     if (!partition.has_value() || partition->text() != entry.name) continue;
     CheckpointedLogState origin{.partition = *partition,
-                     .topic_id = {},
-                     .log_start = Offset(0),
-                     .recovery_point = Offset(0),
-                     .exact = std::nullopt};
+                                .topic_id = {},
+                                .log_start = Offset(0),
+                                .recovery_point = Offset(0),
+                                .exact = std::nullopt};
     if (const auto known = origins.find(*partition); known != origins.end()) {
       origin = std::move(known->second);
       origins.erase(known);
@@ -512,7 +512,8 @@ void LogDirectory::checkpoints_done(bool succeeded) {
     for (const LogNumber number : lowered) awaiting_next_checkpoint_.push_back(number);
     if (!awaiting_next_checkpoint_.empty()) next_checkpoint_ = std::min(next_checkpoint_, now_ + kRetryDelay);
     checkpointing_.clear();
-    if (shutdown_phase_ == ShutdownPhase::checkpointing) shutdown_phase_ = ShutdownPhase::stopped;  // the next startup takes longer
+    if (shutdown_phase_ == ShutdownPhase::checkpointing)
+      shutdown_phase_ = ShutdownPhase::stopped;  // the next startup takes longer
     return;
   }
   std::erase_if(removed_logs_, [&](const auto& one) { return one.second.checkpoint < last_checkpoint_; });

@@ -80,11 +80,11 @@ class LogDirectory final : public LogHost {
   // reassigned away and back: the next startup would miss records that the new log never had.
   LogResult<Log*> create(const TopicPartition& partition, const TopicId& topic_id, LogSettingsPtr settings,
                          Offset start = Offset(0));
-  // Renames the folder so that it counts as deleted, and starts a job that deletes it. The Log is gone when this
-  // returns.
+  // Renames the partition directory so that it counts as deleted, and starts a job that deletes it. The Log is gone
+  // when this returns.
   LogResult<> remove(const TopicPartition& partition);
-  // The same, but keeps the files: the folder gets Kafka's name for a stray one, and stays for an operator to inspect.
-  // Returns that name.
+  // The same, but keeps the files: the partition directory gets Kafka's name for a stray one, and stays for an operator
+  // to inspect. Returns that name.
   LogResult<std::string> mark_stray(const TopicPartition& partition);
   // The shutdown before this startup was clean, so the ends of dormant logs are exact.
   [[nodiscard]] bool started_clean() const { return started_clean_; }
@@ -185,7 +185,7 @@ class LogDirectory final : public LogHost {
     uint64_t checkpoint = 0;  // the last one that may name it
   };
   std::map<TopicPartition, RemovedLog> removed_logs_;
-  uint64_t last_checkpoint_ = 0;          // counts those that have begun
+  uint64_t last_checkpoint_ = 0;                     // counts those that have begun
   std::vector<LogNumber> awaiting_checkpoint_;       // logs that wait for the checkpoints being written
   std::vector<LogNumber> awaiting_next_checkpoint_;  // logs that wait for the ones after those
 

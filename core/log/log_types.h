@@ -76,8 +76,8 @@ struct SyncItem {
   std::vector<Offset> bases;  // of the segments among the files
   std::vector<FilePtr> files;
   std::string directory;          // to be synced, because names in it are not durable yet; empty: they are
-  bool directory_is_new = false;  // the folder's own name must be synced too
-  bool all = false;            // sync the whole disk: there were too many new partitions to keep a file of each open
+  bool directory_is_new = false;  // the partition directory's own name must be synced too
+  bool all = false;               // sync the whole disk: there were too many new partitions to keep a file of each open
 };
 
 // What startup knows of a log from the checkpoints, before it opens any of its files.

@@ -105,8 +105,8 @@ class ProducerState {
   // Whether this batch may be appended now. Changes nothing. A client's batch that opens a transaction needs a `guard`
   // when `verification_required`, as in Kafka.
   [[nodiscard]] LogResult<ProducerCheckResult> check(const ProducerBatch& batch, BatchOrigin origin,
-                                                 VerificationGuard guard = VerificationGuard(0),
-                                                 bool verification_required = false) const;
+                                                     VerificationGuard guard = VerificationGuard(0),
+                                                     bool verification_required = false) const;
   // To be called when the batch was written at its offsets. Allocates only for a new producer.
   std::optional<CompletedTransaction> apply(const ProducerBatch& batch);
 
@@ -124,9 +124,9 @@ class ProducerState {
   [[nodiscard]] bool has_open_transaction(ProducerId producer, ProducerEpoch epoch) const;
 
   // The first offset that readers of committed data must not see yet: the start of the earliest transaction that is
-  // open, or whose marker is not below the high watermark. None when all are decided.
+  // open, or whose marker is not below the high watermark. None when there is no such transaction.
   [[nodiscard]] std::optional<Offset> first_unstable_offset(Offset high_watermark) const;
-  // The high watermark rose: decided transactions below it are forgotten.
+  // The high watermark advanced: removes the completed transactions below it.
   void remove_replicated_transactions(Offset high_watermark);
   [[nodiscard]] size_t unreplicated_transaction_count() const { return unreplicated_.size(); }
   // The last stable offset once `ended` is done. An aborted index stores it beside the abort.
@@ -213,7 +213,7 @@ class ProducerState {
   size_t producers_max_;
   HashMap<ProducerId, Producer> producers_;
   HashMap<ProducerId, Verification> verifications_;
-  std::vector<OpenTransaction> open_;      // by first offset
+  std::vector<OpenTransaction> open_;               // by first offset
   std::vector<CompletedTransaction> unreplicated_;  // whose end is not below the high watermark yet; by last offset
   Offset map_end_{0};
   uint64_t next_guard_ = 1;

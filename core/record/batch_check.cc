@@ -25,7 +25,7 @@ class RecordValidator {
         last_offset_delta_(batch.last_offset_delta()),
         gaps_allowed_(compacted) {}
 
-  // If false, `flaw` says why.
+  // If false, `kind` says why.
   [[gnu::always_inline]] bool take(const RecordFields& record, BatchErrorKind& flaw) {
     const bool in_order = gaps_allowed_
                               ? record.offset_delta >= next_offset_delta_ && record.offset_delta <= last_offset_delta_
@@ -86,7 +86,7 @@ class RecordValidator {
 // Reads a record's length. If it is too short for the record's fields, reading these will find out.
 bool read_length(ContiguousCursor& in, int32_t& length, BatchErrorKind& flaw) {
   if (!in.varint(length)) {
-    flaw = in.flaw() == BatchErrorKind::record_cut_off ? BatchErrorKind::records_missing : in.flaw();
+    flaw = in.error() == BatchErrorKind::record_cut_off ? BatchErrorKind::records_missing : in.error();
     return false;
   }
   if (length < 0) {
@@ -106,7 +106,7 @@ Result<ValidatedBatchInfo, BatchError> walk_in_place(const BatchView& batch, Rec
     if (length > body.end() - at.position()) return Failure(BatchError(BatchErrorKind::records_missing, i));
     RecordFields record;
     ContiguousCursor in(at.position(), at.position() + length);
-    if (!read_fields(in, record)) return Failure(BatchError(in.flaw(), i));
+    if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
     if (!validator.take(record, flaw)) return Failure(BatchError(flaw, i));
     at = ContiguousCursor(in.position(), body.end());
   }
@@ -115,11 +115,11 @@ Result<ValidatedBatchInfo, BatchError> walk_in_place(const BatchView& batch, Rec
 }
 
 Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, RecordValidator validator,
-                                             DecompressionScratch& scratch, size_t uncompressed_size_max) {
+                                                   DecompressionScratch& scratch, size_t uncompressed_size_max) {
   RecordWindow window(scratch, batch, uncompressed_size_max);
   BatchErrorKind flaw{};
   for (int32_t i = 0; i < batch.record_count(); ++i) {
-    if (!window.fill(kVarintMax)) return Failure(BatchError(window.flaw(), i));
+    if (!window.fill(kVarintMax)) return Failure(BatchError(window.error(), i));
     ContiguousCursor at(window.data(), window.data() + window.size());
     int32_t length = 0;
     if (!read_length(at, length, flaw)) return Failure(BatchError(flaw, i));
@@ -128,25 +128,25 @@ Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, Recor
     RecordFields record;
     const auto size = static_cast<size_t>(length);
     if (size <= RecordWindow::kSize) {
-      if (!window.fill(size)) return Failure(BatchError(window.flaw(), i));
+      if (!window.fill(size)) return Failure(BatchError(window.error(), i));
       if (window.size() < size) return Failure(BatchError(BatchErrorKind::records_missing, i));
       ContiguousCursor in(window.data(), window.data() + size);
-      if (!read_fields(in, record)) return Failure(BatchError(in.flaw(), i));
+      if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
       window.consume(size);
     } else {
       WindowCursor in(window, size);
-      if (!read_fields(in, record)) return Failure(BatchError(in.flaw(), i));
+      if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
     }
     if (!validator.take(record, flaw)) return Failure(BatchError(flaw, i));
   }
   // Only the end of the stream proves that its checksums are right and that nothing follows.
-  if (!window.fill(1)) return Failure(window.flaw());
+  if (!window.fill(1)) return Failure(window.error());
   if (window.size() > 0) return Failure(BatchErrorKind::bytes_after_records);
   return validator.facts(batch, window.total_size());
 }
 
 Result<ValidatedBatchInfo, BatchError> walk(const BatchView& batch, const RecordValidator& validator,
-                                      DecompressionScratch& scratch, size_t uncompressed_size_max) {
+                                            DecompressionScratch& scratch, size_t uncompressed_size_max) {
   if (batch.record_count() == 0 || batch.compression() == CompressionType::none) return walk_in_place(batch, validator);
   return walk_stream(batch, validator, scratch, uncompressed_size_max);
 }
@@ -156,11 +156,13 @@ std::optional<BatchErrorKind> validate_header(const BatchView& batch) {
   const int64_t base = batch.base_offset().value();
   const int32_t last_delta = batch.last_offset_delta();
   if (batch.record_count() < 0) return BatchErrorKind::record_count_invalid;
-  if (last_delta < 0 || batch.record_count() > int64_t{last_delta} + 1) return BatchErrorKind::last_offset_delta_mismatch;
+  if (last_delta < 0 || batch.record_count() > int64_t{last_delta} + 1)
+    return BatchErrorKind::last_offset_delta_mismatch;
   if (base < 0 || base >= std::numeric_limits<int64_t>::max() - last_delta) return BatchErrorKind::offset_out_of_range;
   if (batch.producer_id() < kNoProducer) return BatchErrorKind::producer_id_invalid;
   if (batch.has_producer() && batch.producer_epoch().value() < 0) return BatchErrorKind::producer_epoch_invalid;
-  if (batch.attributes().transactional() && !batch.has_producer()) return BatchErrorKind::transactional_without_producer;
+  if (batch.attributes().transactional() && !batch.has_producer())
+    return BatchErrorKind::transactional_without_producer;
   return std::nullopt;
 }
 
@@ -188,7 +190,7 @@ void AppendConstraints::bound_timestamps(Timestamp now, int64_t before_max_ms, i
 }
 
 Result<ValidatedBatchInfo, BatchError> check_append(const BatchView& batch, const AppendConstraints& rules,
-                                              DecompressionScratch& scratch) {
+                                                    DecompressionScratch& scratch) {
   if (batch.size() > rules.batch_size_max) return Failure(BatchErrorKind::size_too_large);
   if (!batch.crc_matches()) return Failure(BatchErrorKind::crc_mismatch);
   if (const auto flaw = validate_producer_fields(batch, rules)) return Failure(*flaw);
@@ -197,7 +199,7 @@ Result<ValidatedBatchInfo, BatchError> check_append(const BatchView& batch, cons
 }
 
 Result<ValidatedBatchInfo, BatchError> check_stored(const BatchView& batch, DecompressionScratch& scratch,
-                                              size_t uncompressed_size_max) {
+                                                    size_t uncompressed_size_max) {
   if (!batch.crc_matches()) return Failure(BatchErrorKind::crc_mismatch);
   if (const auto flaw = validate_header(batch)) return Failure(*flaw);
   return walk(batch, RecordValidator(batch, AppendConstraints(), /*compacted=*/true), scratch, uncompressed_size_max);

@@ -33,7 +33,7 @@ struct AppendConstraints {
   void bound_timestamps(Timestamp now, int64_t before_max_ms, int64_t after_max_ms);
 };
 
-// Facts that the check found itself. The header only claims them.
+// Values that validation computed from the records. The header's own values are not trusted.
 struct ValidatedBatchInfo {
   int32_t record_count = 0;
   // The latest timestamp of the records, -1 if none has one. The header may have another, which Kafka's broker corrects
@@ -45,9 +45,9 @@ struct ValidatedBatchInfo {
 };
 
 Result<ValidatedBatchInfo, BatchError> check_append(const BatchView& batch, const AppendConstraints& rules,
-                                              DecompressionScratch& scratch);
+                                                    DecompressionScratch& scratch);
 
 Result<ValidatedBatchInfo, BatchError> check_stored(const BatchView& batch, DecompressionScratch& scratch,
-                                              size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax);
+                                                    size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax);
 
 }  // namespace ottla

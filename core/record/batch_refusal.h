@@ -1,5 +1,5 @@
-// The reasons to refuse a batch. Each flaw is a row of one table: its name, the Kafka error that the producer gets, and
-// a sentence for people (in ProduceResponse's error_message, logs and `ottla log dump`).
+// The reasons to reject a batch. Each error is a row of one table: its name, the Kafka error that the producer gets,
+// and a message for people (in ProduceResponse's error_message, logs and `ottla log dump`).
 #pragma once
 
 #include <cstddef>
@@ -57,18 +57,19 @@ inline constexpr size_t kBatchErrorKindCount = static_cast<size_t>(BatchErrorKin
 
 struct BatchError {
   BatchErrorKind flaw;
-  int32_t record_index = -1;  // the record that has the flaw, counted from 0; -1: not a record's
+  int32_t record_index = -1;  // the record that has the error, counted from 0; -1: not a record's
 
-  constexpr BatchError(BatchErrorKind why, int32_t record = -1)  // NOLINT(google-explicit-constructor): a flaw is one
+  constexpr BatchError(BatchErrorKind why,
+                       int32_t record = -1)  // NOLINT(google-explicit-constructor): implicit on purpose
       : flaw(why), record_index(record) {}
 
   friend constexpr bool operator==(const BatchError&, const BatchError&) = default;
 };
 
 // Never `none` and never unknown_server_error. Only corrupt_message is retriable: the bytes may have been damaged on
-// their way. With any other flaw, the producer would send the same wrong bytes again.
+// their way. With any other error, the producer would send the same wrong bytes again.
 ErrorCode error_code(BatchErrorKind flaw);
-std::string_view batch_error_name(BatchErrorKind flaw);      // "crc_mismatch"
+std::string_view batch_error_name(BatchErrorKind flaw);     // "crc_mismatch"
 std::string_view batch_error_message(BatchErrorKind flaw);  // "The batch's checksum does not match its bytes."
 
 }  // namespace ottla

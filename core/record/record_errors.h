@@ -1,4 +1,4 @@
-// Every record of a producer's batch that breaks a rule of the topic (KIP-467). check_append stops at the first flaw,
+// Every record of a producer's batch that breaks a rule of the topic (KIP-467). check_append stops at the first error,
 // which is all that a good batch needs. The producer of a bad one needs each record's error, so that it can drop those
 // records and send the others again.
 #pragma once
@@ -9,7 +9,7 @@
 
 namespace ottla {
 
-// Whether the flaw is a single record's violation of a topic's rule: the batch can be read all the same.
+// Whether the error is a single record's violation of a topic's rule: the batch can be read all the same.
 constexpr bool is_record_error(BatchErrorKind flaw) {
   return flaw == BatchErrorKind::key_missing || flaw == BatchErrorKind::timestamp_out_of_range;
 }
@@ -18,6 +18,6 @@ constexpr bool is_record_error(BatchErrorKind flaw) {
 // that breaks both rules is listed for its key, as in Kafka. Fails where the batch turns out to be unreadable further
 // on.
 Result<std::vector<BatchError>, BatchError> find_record_errors(const BatchView& batch, const AppendConstraints& rules,
-                                                                   DecompressionScratch& scratch, size_t count_max);
+                                                               DecompressionScratch& scratch, size_t count_max);
 
 }  // namespace ottla

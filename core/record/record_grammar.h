@@ -2,7 +2,7 @@
 // other module uses it.
 //
 // A cursor covers exactly the bytes that the record's length claims, and checks every read against them. If a step
-// fails, flaw() says why.
+// fails, error() says why.
 #pragma once
 
 #include <algorithm>
@@ -31,7 +31,7 @@ class ContiguousCursor {
 
   [[nodiscard]] const uint8_t* position() const { return at_; }
   [[nodiscard]] bool at_end() const { return at_ == end_; }
-  [[nodiscard]] BatchErrorKind flaw() const { return error_; }
+  [[nodiscard]] BatchErrorKind error() const { return error_; }
   bool fail(BatchErrorKind flaw) {
     error_ = flaw;
     return false;
@@ -84,7 +84,8 @@ class ContiguousCursor {
   template <class T>
   bool take(Varint<T> read, size_t longest, T& out) {
     // The number was cut off, unless there was room for the longest number of its type.
-    if (read.used == 0) return fail(left() < longest ? BatchErrorKind::record_cut_off : BatchErrorKind::varint_overflow);
+    if (read.used == 0)
+      return fail(left() < longest ? BatchErrorKind::record_cut_off : BatchErrorKind::varint_overflow);
     out = read.value;
     at_ += read.used;
     return true;

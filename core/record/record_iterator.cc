@@ -37,7 +37,7 @@ Result<bool, BatchError> RecordIterator::next(RecordView& out) {
   OTTLA_TRY(const BytesView body, next_body(length_size));
 
   ContiguousCursor in(body.begin(), body.end());
-  if (!read_fields(in, out.fields_)) return Failure(BatchError(in.flaw(), index_));
+  if (!read_fields(in, out.fields_)) return Failure(BatchError(in.error(), index_));
   out.size_ = length_size + body.size();
   out.headers_ = BytesView(out.fields_.headers, static_cast<size_t>(body.end() - out.fields_.headers));
   out.offset_ = batch_.offset_at(out.fields_.offset_delta);
@@ -57,20 +57,20 @@ Result<bool, BatchError> RecordIterator::next(RecordView& out) {
 Result<BytesView, BatchError> RecordIterator::next_body(size_t& length_size) {
   if (window_.has_value()) {
     window_->consume(std::exchange(pending_, 0));
-    if (!window_->fill(kVarintMax)) return Failure(BatchError(window_->flaw(), index_));
+    if (!window_->fill(kVarintMax)) return Failure(BatchError(window_->error(), index_));
     rest_ = BytesView(window_->data(), window_->size());
   }
   ContiguousCursor at(rest_.begin(), rest_.end());
   int32_t length = 0;
   if (!at.varint(length)) {
-    const bool cut_off = at.flaw() == BatchErrorKind::record_cut_off;
-    return Failure(BatchError(cut_off ? BatchErrorKind::records_missing : at.flaw(), index_));
+    const bool cut_off = at.error() == BatchErrorKind::record_cut_off;
+    return Failure(BatchError(cut_off ? BatchErrorKind::records_missing : at.error(), index_));
   }
   if (length < 0) return Failure(BatchError(BatchErrorKind::negative_size, index_));
   const auto size = static_cast<size_t>(length);
   length_size = static_cast<size_t>(at.position() - rest_.begin());
   if (window_.has_value()) {
-    if (!window_->fill_growing(length_size + size)) return Failure(BatchError(window_->flaw(), index_));
+    if (!window_->fill_growing(length_size + size)) return Failure(BatchError(window_->error(), index_));
     rest_ = BytesView(window_->data(), window_->size());
     pending_ = length_size + size;
   }

@@ -12,7 +12,7 @@
 // the next call. Nothing is allocated for uncompressed batches. For compressed ones, memory is allocated only if a
 // record is larger than the scratch's buffer.
 //
-// A batch that passed a check yields no error. Any other batch yields its records up to the first flaw. The iterator
+// A batch that passed a check yields no error. Any other batch yields its records up to the first error. The iterator
 // does not check the header: only batch_check.h finds a wrong count or offset in it.
 #pragma once
 

@@ -27,12 +27,12 @@ class RecordWindow {
   [[nodiscard]] size_t total_size() const { return total_; }  // all bytes that were decompressed so far
   void consume(size_t size) { begin_ += size; }
 
-  // Reads on until the window has `wanted` bytes, or all remaining ones if there are fewer. If false, see flaw(). The
+  // Reads on until the window has `wanted` bytes, or all remaining ones if there are fewer. If false, see error(). The
   // bytes may move, so get data() again.
   bool fill(size_t wanted) { return size() >= wanted || fill_slow_path(wanted); }
   // Like fill(), for more than kSize bytes. The window grows as bytes arrive, to at most twice their number.
   bool fill_growing(size_t wanted);
-  [[nodiscard]] BatchErrorKind flaw() const { return error_; }
+  [[nodiscard]] BatchErrorKind error() const { return error_; }
 
  private:
   bool fill_slow_path(size_t wanted);
@@ -58,7 +58,7 @@ class WindowCursor {
 
   [[nodiscard]] static const uint8_t* position() { return nullptr; }
   [[nodiscard]] bool at_end() const { return left_ == 0; }
-  [[nodiscard]] BatchErrorKind flaw() const { return error_; }
+  [[nodiscard]] BatchErrorKind error() const { return error_; }
   bool fail(BatchErrorKind flaw) {
     error_ = flaw;
     return false;
@@ -78,7 +78,7 @@ class WindowCursor {
     if (rest > left_) return fail(BatchErrorKind::record_cut_off);
     left_ -= rest;
     while (rest > 0) {
-      if (!window_->fill(1)) return fail(window_->flaw());
+      if (!window_->fill(1)) return fail(window_->error());
       if (window_->size() == 0) return fail(BatchErrorKind::records_missing);
       const size_t part = std::min(rest, window_->size());
       window_->consume(part);
@@ -92,10 +92,10 @@ class WindowCursor {
   template <class Read>
   bool read(size_t longest, Read field) {
     const size_t wanted = std::min(longest, left_);
-    if (!window_->fill(wanted)) return fail(window_->flaw());
+    if (!window_->fill(wanted)) return fail(window_->error());
     if (window_->size() < wanted) return fail(BatchErrorKind::records_missing);
     ContiguousCursor in(window_->data(), window_->data() + wanted);
-    if (!field(in)) return fail(in.flaw());
+    if (!field(in)) return fail(in.error());
     const auto used = static_cast<size_t>(in.position() - window_->data());
     window_->consume(used);
     left_ -= used;

@@ -75,7 +75,7 @@ class SegmentDump {
 
   bool refuse(BatchError refusal, int64_t left) {
     std::string what(batch_error_message(refusal.kind));
-    // These flaws leave the size of the batch intact, so the next one can be found.
+    // These errors leave the size of the batch intact, so the next one can be found.
     const bool can_continue = refusal.kind == BatchErrorKind::crc_mismatch ||
                               refusal.kind == BatchErrorKind::unknown_compression ||
                               refusal.kind == BatchErrorKind::reserved_attributes;

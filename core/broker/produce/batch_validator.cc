@@ -11,7 +11,7 @@ namespace {
 
 BatchValidationError to_error(BatchError refusal) {
   BatchValidationError problem{
-      .code = error_code(refusal.flaw), .message = batch_error_message(refusal.flaw), .records = {}};
+      .code = error_code(refusal.kind), .message = batch_error_message(refusal.kind), .records = {}};
   if (refusal.record_index >= 0) problem.records.push_back(refusal);
   return problem;
 }
@@ -20,12 +20,12 @@ BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_la
 
 }  // namespace
 
-// The check stops at the first flaw. A record that breaks a rule of the topic may be one of many, and the response
+// The check stops at the first error. A record that breaks a rule of the topic may be one of many, and the response
 // lists them all.
 BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendConstraints& rules,
                                                 BatchError refusal, Where where) {
   std::vector<BatchError> record_errors;
-  if (is_record_error(refusal.flaw)) {
+  if (is_record_error(refusal.kind)) {
     auto found = find_record_errors(batch, rules, scratch_, limits::kRecordErrorsMax);
     if (found.ok()) {
       record_errors = std::move(*found);
@@ -33,14 +33,14 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
       refusal = found.error();
     }
   }
-  if (refusal.flaw == BatchErrorKind::uncompressed_too_large && where == Where::event_loop) return needs_job();
+  if (refusal.kind == BatchErrorKind::uncompressed_too_large && where == Where::event_loop) return needs_job();
   if (record_errors.empty()) return to_error(refusal);
   // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
   const auto timestamp_error = std::find_if(
       record_errors.begin(), record_errors.end(),
-      [](const BatchError& record_error) { return record_error.flaw == BatchErrorKind::timestamp_out_of_range; });
+      [](const BatchError& record_error) { return record_error.kind == BatchErrorKind::timestamp_out_of_range; });
   const BatchErrorKind flaw =
-      timestamp_error != record_errors.end() ? timestamp_error->flaw : record_errors.front().flaw;
+      timestamp_error != record_errors.end() ? timestamp_error->kind : record_errors.front().kind;
   return {.code = error_code(flaw), .message = batch_error_message(flaw), .records = std::move(record_errors)};
 }
 

@@ -23,7 +23,7 @@ BytesView whole_batches(BytesView bytes) {
   while (!rest.empty()) {
     const auto batch = BatchView::first_of(rest);
     if (!batch.ok()) {
-      const bool is_partial = batch.error().flaw == BatchErrorKind::truncated && rest.size() < bytes.size();
+      const bool is_partial = batch.error().kind == BatchErrorKind::truncated && rest.size() < bytes.size();
       return is_partial ? bytes.first(bytes.size() - rest.size()) : bytes;
     }
     rest = rest.from(batch->size());

@@ -58,12 +58,12 @@ struct OffsetFileName {
 };
 std::optional<OffsetFileName> parse_offset_file_name(std::string_view name);
 
-// Parses "topic-7". Nothing when the folder is not a partition's, as one that ends in "-delete".
+// Parses "topic-7". Nothing when the partition directory is not a partition's, as one that ends in "-delete".
 std::optional<TopicPartition> parse_partition_directory(std::string_view name);
 // "topic-7.<32 hex digits>-delete". The topic is truncated where the name would be too long for a file system.
 std::string deleted_directory_name(const TopicPartition& partition, const Uuid& unique);
 bool is_deleted_directory(std::string_view name);
-// "topic-7.<32 hex digits>-stray": the folder of a partition that does not belong to this broker.
+// "topic-7.<32 hex digits>-stray": the partition directory of a partition that does not belong to this broker.
 std::string stray_directory_name(const TopicPartition& partition, const Uuid& unique);
 
 // --- Kafka's offset checkpoints: "0\n<count>\n", then "<topic> <partition> <offset>\n" for each partition

@@ -2,8 +2,8 @@
 // stands for several. While the note is there, the segment's file is either the new one or the one before. The note
 // describes both, so recovery can tell which it found and whether it is whole.
 //
-// Originals that the file stands for may still lie in the folder. They must not count again: they may hold a value
-// whose tombstone is gone. The same holds for the file before, where an earlier pass made it.
+// Originals that the file stands for may still lie in the partition directory. They must not count again: they may hold
+// a value whose tombstone is gone. The same holds for the file before, where an earlier pass made it.
 #pragma once
 
 #include <string_view>

@@ -11,7 +11,7 @@
 
 namespace ottla {
 
-// "folder/00000000000000000042.index"
+// "directory/00000000000000000042.index"
 std::string segment_file_path(const std::string& directory, Offset base, std::string_view suffix);
 
 // Reads the index files of a segment. Null where one is missing, does not have the checksum that the side file gives,

@@ -18,8 +18,8 @@ LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const To
   }
   const auto id = decode_partition_metadata(bytes.ok() ? BytesView(*bytes) : BytesView());
   if (!id.ok()) {
-    // Missing: the folder was made and the crash came before the file in it was durable, or somebody deleted it.
-    // Damaged: the file's name survived the crash and its bytes did not, or they were corrupted.
+    // Missing: the partition directory was made and the crash came before the file in it was durable, or somebody
+    // deleted it. Damaged: the file's name survived the crash and its bytes did not, or they were corrupted.
     const bool missing = !bytes.ok() && bytes.error() == IoError::not_found;
     directory.marks.hit(missing ? Mark::metadata_missing : Mark::metadata_damaged);
     if (wanted.is_zero()) return wanted;
@@ -64,7 +64,8 @@ LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionDirecto
 
 // Epoch entries below the trusted end were durable before the recovery point passed them. Their file has no checksum,
 // so the side file has it. If the checksum differs, the lines are rebuilt from the batches' own epochs.
-IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& directory, const SideFileContent* side_file) {
+IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& directory,
+                                                  const SideFileContent* side_file) {
   const auto bytes = read_whole_file(directory.disk, directory.path(kLeaderEpochFile), limits::kLeaderEpochFileSizeMax);
   if (!bytes.ok() && bytes.error() != IoError::not_found && !is_unreadable(bytes.error())) {
     return Failure(bytes.error());

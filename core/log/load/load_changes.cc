@@ -45,7 +45,7 @@ std::vector<RecoveryTruncation> truncations_of(const PartitionFiles& files, cons
 }  // namespace
 
 FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles& files, Offset log_start, Marks& marks,
-                                     LoadState& read) {
+                                      LoadState& read) {
   LoadedLog& log = read.log;
   FileOperations changes;
   std::vector<Offset> dropped = plan.dropped;
@@ -99,14 +99,16 @@ FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles
   changes.push_back({.kind = Kind::unlink_note, .at = last.base});
   sync_replayed_segments(read, changes);
   if (!plan.exact) {
-    // A segment that a killed process created may have its name in the page cache alone, and so may the folder.
+    // A segment that a killed process created may have its name in the page cache alone, and so may the partition
+    // directory.
     changes.push_back({.kind = Kind::sync_partition_directory});
     changes.push_back({.kind = Kind::sync_data_directory});
   }
   return changes;
 }
 
-FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files, LoadState& read) {
+FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files,
+                           LoadState& read) {
   FileOperations changes;
   for (const Offset base : bases) changes.push_back({.kind = Kind::unlink_segment, .at = base});
   changes.push_back({.kind = Kind::unlink_side_file});
@@ -126,7 +128,8 @@ FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const
   return changes;
 }
 
-void truncate_auxiliary_state(const PartitionFiles& files, Offset newest_snapshot, LoadState& read, FileOperations& changes) {
+void truncate_auxiliary_state(const PartitionFiles& files, Offset newest_snapshot, LoadState& read,
+                              FileOperations& changes) {
   LoadedLog& log = read.log;
   for (const Offset at : files.snapshots) {
     if (at > newest_snapshot) changes.push_back({.kind = Kind::unlink_snapshot, .at = at});
@@ -177,7 +180,8 @@ IoResult<> begin_file(const PartitionDirectory& directory, Offset base) {
 
 }  // namespace
 
-IoResult<> apply(const FileOperation& change, const PartitionDirectory& directory, const std::vector<OpenSegment>& open) {
+IoResult<> apply(const FileOperation& change, const PartitionDirectory& directory,
+                 const std::vector<OpenSegment>& open) {
   const auto file = [&]() -> File& {
     const auto found =
         std::find_if(open.begin(), open.end(), [&](const OpenSegment& one) { return one.base == change.at; });
@@ -200,7 +204,8 @@ IoResult<> apply(const FileOperation& change, const PartitionDirectory& director
     case Kind::unlink_snapshot: return unlink_if_exists(directory.disk, directory.path(change.at, kSnapshotSuffix));
     case Kind::unlink_side_file: return unlink_if_exists(directory.disk, directory.path(kSideFile));
     case Kind::write_side_file: return replace_file(directory.disk, directory.path(kSideFile), change.bytes);
-    case Kind::write_metadata: return replace_file(directory.disk, directory.path(kPartitionMetadataFile), change.bytes);
+    case Kind::write_metadata:
+      return replace_file(directory.disk, directory.path(kPartitionMetadataFile), change.bytes);
     case Kind::sync_partition_directory: return directory.sync();
     case Kind::sync_data_directory: return directory.disk.sync_directory("");
   }

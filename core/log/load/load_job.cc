@@ -44,8 +44,8 @@ Job::Step LoadJob::step() {
   return phase_ == Phase::over ? Step::done : Step::more;
 }
 
-// Recovery finds out which topic the folder belongs to. A truncation first syncs what the loaded log has not synced
-// yet.
+// Recovery finds out which topic the partition directory belongs to. A truncation first syncs what the loaded log has
+// not synced yet.
 LoadJob::Next LoadJob::prepare() {
   if (!input_.known.has_value()) {
     OTTLA_TRY(read_.log.topic_id, identify_topic(directory_, input_.topic_id, input_.exact.has_value()));
@@ -91,10 +91,10 @@ LoadJob::Next LoadJob::plan_recovery() {
   }
   auxiliary.active_indexes_are_valid = active_indexes != nullptr;
   const CheckpointedOffsets known{.log_start = input_.log_start,
-                        .trusted_end = input_.trusted_end,
-                        .exact = input_.exact,
-                        .is_reload = input_.is_reload,
-                        .synced = input_.synced};
+                                  .trusted_end = input_.trusted_end,
+                                  .exact = input_.exact,
+                                  .is_reload = input_.is_reload,
+                                  .synced = input_.synced};
   OTTLA_TRY(plan_, ottla::plan_recovery(directory_.name, listing_.files, auxiliary, known, directory_.marks));
   if (plan_.segments.empty()) return start_empty_at(input_.log_start);
   return begin_replay(std::move(active_indexes));

@@ -16,7 +16,7 @@
 // The phases, and where to read on:
 //
 //   prepare   recovery identifies the topic; a truncation syncs the log        load_auxiliary_files.h
-//   settle    recovery finishes or removes what was under way at the crash     load_folder.h
+//   resolve   recovery finishes or removes what was under way at the crash     load_folder.h
 //   plan      what is read, trusted and dropped: pure functions              load_plan.h, load_truncation.cc
 //   replay    reads batches; checks where they end                            load_replay.h, load_tail.cc
 //   change    truncates, unlinks and syncs, from a list that pure functions made   load_changes.h, load_truncation.cc
@@ -54,7 +54,7 @@ class LoadJob final : public Job {
     Disk* disk = nullptr;
     Marks* marks = nullptr;
     std::string directory;
-    TopicId topic_id;  // zero: any, and the folder says which
+    TopicId topic_id;  // zero: any, and the partition directory says which
     LogSettingsPtr settings;
     Offset log_start;
     Offset trusted_end;  // below, everything is synced

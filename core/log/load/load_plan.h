@@ -1,6 +1,6 @@
 // Decides, before any batch is read, which segments of a partition are read, which are taken as they are recorded,
-// which are deleted, and where producer state starts. These are pure functions of what lies in the folder and of what
-// was recorded about it, so every case is a row of a table in load_plan_test.cc.
+// which are deleted, and where producer state starts. These are pure functions of what lies in the partition directory
+// and of what was recorded about it, so every case is a row of a table in load_plan_test.cc.
 //
 // There are two kinds of plan. Recovery (load_plan.cc) runs after a shutdown or a crash and trusts little. Truncation
 // (load_truncation.cc) knows the log and removes its tail. Both plans are read by the same LogReplay.
@@ -82,7 +82,7 @@ struct PlannedSegment {
 };
 
 struct LoadPlan {
-  std::vector<PlannedSegment> segments;  // by base; none: the log restarts empty, empty
+  std::vector<PlannedSegment> segments;  // by base; none: the log restarts empty
   std::vector<Offset> dropped;           // segments that are deleted whole, the oldest first
   Offset trusted_end;                    // everything below was synced: something missing or wrong there is damage
   std::optional<Offset> truncate_to;     // only for a truncation: a batch that reaches it does not count
@@ -106,13 +106,13 @@ struct LoadPlan {
   }
   // Plans to read every batch from `offset` on.
   void read_from(Offset offset);
-  // Fills `snapshots` with those of the folder that producer state may start from.
+  // Fills `snapshots` with those of the partition directory that producer state may start from.
   void choose_snapshots(const std::vector<Offset>& in_directory);
 };
 
 // The plan of a recovery. It points into the side file.
-LoadResult<LoadPlan> plan_recovery(const std::string& directory, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
-                                   const CheckpointedOffsets& known, Marks& marks);
+LoadResult<LoadPlan> plan_recovery(const std::string& directory, const PartitionFiles& files,
+                                   const AuxiliaryFiles& auxiliary, const CheckpointedOffsets& known, Marks& marks);
 
 // The plan of a truncation: `segments` and `epochs` are the loaded log's. It points into `segments`.
 LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const LeaderEpochs& epochs, Offset truncate_to,

@@ -82,8 +82,8 @@ class TailChecker {
   // Normally a segment ends at the base of the next one: a roll begins the next one at the log end, and compaction
   // keeps the last batch of the segments that it merges. There are three exceptions. While originals are left,
   // compaction's file has its replacement note, or is listed in the side file, which says what must be there. Kafka's
-  // compaction does not keep last batches; its folders have no side file. And offsets may jump further than an index
-  // can express.
+  // compaction does not keep last batches; its directories have no side file. And offsets may jump further than an
+  // index can express.
   [[nodiscard]] bool may_end_before_next() const {
     if (!plan_.has_side_file || segment_.replaced || segment_.listed != nullptr) return true;
     return next_base_ - segment_.base > std::numeric_limits<int32_t>::max() / 2;
@@ -153,7 +153,7 @@ class TailChecker {
 }  // namespace
 
 LoadResult<ContinueReplay> check_segment_end(const std::string& directory, const LoadPlan& plan, size_t index,
-                                           const SegmentRead& read, Marks& marks) {
+                                             const SegmentRead& read, Marks& marks) {
   const TailChecker checker(directory, plan, index, read, marks);
   return plan.truncate_to.has_value() ? checker.after_truncation() : checker.after_recovery(directory);
 }

@@ -1,5 +1,5 @@
 // Truncates a loaded log: removes everything at and above `truncate_to`. The plan comes first. When its segments are
-// read, the changes to the folder follow.
+// read, the changes to the partition directory follow.
 //
 // The log is known, so little needs to be read: the segment that will be the last, up to the truncation, and those
 // before it from which producer state is replayed. Readers may still hold slices of what is truncated. Their bytes stay
@@ -32,7 +32,7 @@ LoadPlan plan_truncation(const std::vector<SegmentSummary>& segments, const Lead
 }
 
 FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFiles& files, const Truncation& truncation,
-                                       Marks& marks, LoadState& read) {
+                                        Marks& marks, LoadState& read) {
   LoadedLog& log = read.log;
   FileOperations changes;
   std::vector<Offset> dropped = plan.dropped;

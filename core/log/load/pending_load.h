@@ -8,7 +8,7 @@
 //
 //   plan()        the log is loading. The job may begin when waits_for_checkpoints() is false
 //   begun(job)    the job has the files
-//   ended(job)    it came back. After a failure the plan stays: the next load() tries the same again
+//   ended(job)    the job has ended. After a failure the plan stays: the next load() tries the same again
 //   done()        the log has what the job found, and nothing is pending
 //   give_up()     the log was quarantined or went offline, at any point of this
 #pragma once

@@ -23,7 +23,7 @@ struct SegmentIndexes {
   AbortedIndex aborted;
 };
 
-// The facts about a batch that its first bytes in the file give.
+// The fields of a batch's header, as it is stored in the file.
 struct StoredBatchHeader {
   // The size of the part that the batch's own checksum leaves out.
   static constexpr size_t kUncheckedSize = batch_format::kAttributes;

@@ -75,7 +75,7 @@ std::optional<SegmentScan::Stop> SegmentScan::take_batch() {
   const auto parsed = BatchView::first_of(rest);
   if (!parsed.ok()) {
     if (is_zero_filled(rest)) return Stop::zeros;
-    return parsed.error().flaw == BatchErrorKind::truncated ? Stop::incomplete_batch : Stop::damaged;
+    return parsed.error().kind == BatchErrorKind::truncated ? Stop::incomplete_batch : Stop::damaged;
   }
   const BatchView& batch = *parsed;
   if (batch.base_offset() < Offset(0) || batch.last_offset_delta() < 0 || batch.last_offset() < batch.base_offset() ||

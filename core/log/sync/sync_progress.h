@@ -1,4 +1,4 @@
-// How far the disk has a log: the synced end, what no sync round has taken yet, and the batches that memory keeps in
+// How much of a log is durable: the synced end, what no sync round has taken yet, and the batches that memory keeps in
 // case a sync fails. Each Segment knows itself whether its file has unsynced bytes (segment.h).
 //
 // A round takes what is dirty (begin) and reports how it went (ended, then succeeded). One runs at a time, and what
@@ -23,7 +23,7 @@ class SyncProgress {
 
   // Everything below is on the disk.
   [[nodiscard]] Offset end() const { return end_; }
-  // Nothing is dirty, and the disk has everything up to `end`: a load saw to that. The batches in memory stay until
+  // Nothing is dirty, and the disk has everything up to `end`: a load has synced it. The batches in memory stay until
   // they are written again or dropped.
   void set_end(Offset end);
 
@@ -45,7 +45,7 @@ class SyncProgress {
   bool succeeded(const SyncItem& item);
   // Whether the unsynced batches can be written again after a failed sync. `persisted`: the log keeps them.
   [[nodiscard]] bool can_rewrite(bool persisted) const { return persisted && batches_.complete(); }
-  // Counts a failure. True when there were so many in a row that the disk is taken for broken.
+  // Counts a failure. True when there were so many in a row that the disk counts as failed.
   bool record_failure() { return ++failures_ > kFailuresMax; }
   // Closes the metadata file, because no round will come any more.
   void give_up();

@@ -203,7 +203,7 @@ TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint
   ASSERT_TRUE(world.directory().remove(partition).ok());
   crash_with_one_record();
 
-  // The same, but the folder is deleted before the crash and the checkpoint is not written.
+  // The same, but the partition directory is deleted before the crash and the checkpoint is not written.
   world.append(world.ready(), {"b", "c"});
   checkpoint();
   ASSERT_TRUE(world.directory().remove(partition).ok());

@@ -210,7 +210,7 @@ TEST(BatchView, finds_one_batch_after_another) {
     rest = rest.from(batch.size());
   }
   EXPECT_EQ(expected, Offset(30));
-  EXPECT_EQ(BatchView::only(out.view()).error().flaw, BatchErrorKind::trailing_bytes);
+  EXPECT_EQ(BatchView::only(out.view()).error().kind, BatchErrorKind::trailing_bytes);
 }
 
 TEST(BatchPatch, sets_offset_and_epoch_without_touching_the_checksum) {

@@ -31,7 +31,7 @@ Result<ValidatedBatchInfo, BatchError> store(const std::string& bytes) {
   return check_stored(batch, scratch);
 }
 
-// A wrong batch and the flaw that it must be refused with. Its checksum is right, unless that is the flaw.
+// A wrong batch and the error that it must be refused with. Its checksum is right, unless that is the error.
 struct BadBatch {
   BatchErrorKind flaw;
   RawBatch batch;
@@ -73,7 +73,8 @@ std::vector<BadBatch> bad_headers() {
       {BatchErrorKind::size_too_small, with([](RawBatch& b) { b.length = 48; })},
       {BatchErrorKind::size_too_small, with([](RawBatch& b) { b.length = -1; })},
       {BatchErrorKind::size_too_large, with([](RawBatch& b) { b.length = std::numeric_limits<int32_t>::max(); })},
-      {BatchErrorKind::size_too_large, with([](RawBatch&) {}), rules_with([](AppendConstraints& r) { r.batch_size_max = 61; })},
+      {BatchErrorKind::size_too_large, with([](RawBatch&) {}),
+       rules_with([](AppendConstraints& r) { r.batch_size_max = 61; })},
       {BatchErrorKind::truncated, with([](RawBatch& b) { b.length = 500; })},
       {BatchErrorKind::trailing_bytes, with([](RawBatch& b) { b.length = 52; })},
       {BatchErrorKind::legacy_format, with([](RawBatch& b) { b.magic = 0; })},
@@ -108,7 +109,7 @@ std::vector<BadBatch> bad_headers() {
   };
 }
 
-// These flaws are in the records, so they are tried with every codec.
+// These errors are in the records, so they are tried with every codec.
 std::vector<BadBatch> bad_records() {
   const std::string one = RawRecord().encode();
   const std::string overflowing = "\xff\xff\xff\xff\x7f";
@@ -175,10 +176,10 @@ std::vector<BadBatch> bad_records() {
 
 TEST(BatchCheck, refuses_each_wrong_header_with_its_own_flaw) {
   for (const BadBatch& bad : bad_headers()) {
-    SCOPED_TRACE(batch_error_name(bad.flaw));
+    SCOPED_TRACE(batch_error_name(bad.kind));
     const auto facts = append(bad.batch.encode(), bad.rules);
     ASSERT_FALSE(facts.ok());
-    EXPECT_EQ(batch_error_name(facts.error().flaw), batch_error_name(bad.flaw));
+    EXPECT_EQ(batch_error_name(facts.error().kind), batch_error_name(bad.kind));
     EXPECT_EQ(facts.error().record_index, bad.record_index);
   }
 }
@@ -187,17 +188,17 @@ TEST(BatchCheck, refuses_each_wrong_record_in_every_codec) {
   for (const CompressionType type : kAllTypes) {
     SCOPED_TRACE(compression_name(type));
     for (const BadBatch& bad : bad_records()) {
-      SCOPED_TRACE(batch_error_name(bad.flaw));
+      SCOPED_TRACE(batch_error_name(bad.kind));
       const RawBatch batch = type == CompressionType::none ? bad.batch : bad.batch.compressed(type);
       const auto facts = append(batch.encode(), bad.rules);
       ASSERT_FALSE(facts.ok());
-      EXPECT_EQ(batch_error_name(facts.error().flaw), batch_error_name(bad.flaw));
+      EXPECT_EQ(batch_error_name(facts.error().kind), batch_error_name(bad.kind));
       EXPECT_EQ(facts.error().record_index, bad.record_index);
     }
   }
 }
 
-// In a record larger than the window, the same flaws meet another reader.
+// In a record larger than the window, the same errors meet another reader.
 TEST(BatchCheck, refuses_wrong_records_that_do_not_fit_the_window) {
   for (const CompressionType type : kAllTypes) {
     SCOPED_TRACE(compression_name(type));
@@ -206,7 +207,7 @@ TEST(BatchCheck, refuses_wrong_records_that_do_not_fit_the_window) {
     const auto error_of = [&](const RawRecord& record) {
       const RawBatch batch = with_body(record.encode());
       const auto facts = append((type == CompressionType::none ? batch : batch.compressed(type)).encode());
-      return facts.ok() ? "none" : batch_error_name(facts.error().flaw);
+      return facts.ok() ? "none" : batch_error_name(facts.error().kind);
     };
     EXPECT_EQ(error_of(large), "none");
     RawRecord bad = large;
@@ -237,7 +238,8 @@ TEST(BatchCheck, refuses_wrong_records_that_do_not_fit_the_window) {
 TEST(BatchCheck, refuses_flaws_that_only_a_stored_batch_can_have) {
   const std::vector<BadBatch> bad_batches = {
       {BatchErrorKind::offset_out_of_range, with([](RawBatch& b) { b.base_offset = -1; })},
-      {BatchErrorKind::offset_out_of_range, with([](RawBatch& b) { b.base_offset = std::numeric_limits<int64_t>::max(); })},
+      {BatchErrorKind::offset_out_of_range,
+       with([](RawBatch& b) { b.base_offset = std::numeric_limits<int64_t>::max(); })},
       {BatchErrorKind::record_count_invalid, with([](RawBatch& b) { b.record_count = -1; })},
       {BatchErrorKind::last_offset_delta_mismatch, with([](RawBatch& b) { b.record_count = 2; })},
       {BatchErrorKind::bytes_after_records, with([](RawBatch& b) { b.record_count = 0; })},
@@ -245,18 +247,19 @@ TEST(BatchCheck, refuses_flaws_that_only_a_stored_batch_can_have) {
   };
   for (const BadBatch& bad : bad_batches) {
     const auto facts = store(bad.batch.encode());
-    ASSERT_FALSE(facts.ok()) << batch_error_name(bad.flaw);
-    EXPECT_EQ(batch_error_name(facts.error().flaw), batch_error_name(bad.flaw));
+    ASSERT_FALSE(facts.ok()) << batch_error_name(bad.kind);
+    EXPECT_EQ(batch_error_name(facts.error().kind), batch_error_name(bad.kind));
     EXPECT_EQ(facts.error().record_index, bad.record_index);
   }
 }
 
 TEST(BatchCheck, every_flaw_has_a_test) {
   std::set<BatchErrorKind> described = {BatchErrorKind::control_value_too_short,
-                                   BatchErrorKind::control_version_invalid,  // control_records
-                                   BatchErrorKind::control_key_too_short, BatchErrorKind::offset_out_of_range};  // stored batches
-  for (const BadBatch& bad : bad_headers()) described.insert(bad.flaw);
-  for (const BadBatch& bad : bad_records()) described.insert(bad.flaw);
+                                        BatchErrorKind::control_version_invalid,  // control_records
+                                        BatchErrorKind::control_key_too_short,
+                                        BatchErrorKind::offset_out_of_range};  // stored batches
+  for (const BadBatch& bad : bad_headers()) described.insert(bad.kind);
+  for (const BadBatch& bad : bad_records()) described.insert(bad.kind);
   for (size_t i = 0; i < kBatchErrorKindCount; ++i) {
     EXPECT_TRUE(described.contains(static_cast<BatchErrorKind>(i))) << batch_error_name(static_cast<BatchErrorKind>(i));
   }
@@ -288,7 +291,8 @@ TEST(BatchCheck, returns_the_latest_timestamp_even_if_the_header_is_wrong) {
   RawBatch batch = with_body(RawRecord().encode() + late.encode() + early.encode(), 3);
   batch.max_timestamp = 99;
   for (const CompressionType type : kAllTypes) {
-    const ValidatedBatchInfo facts = append((type == CompressionType::none ? batch : batch.compressed(type)).encode()).value();
+    const ValidatedBatchInfo facts =
+        append((type == CompressionType::none ? batch : batch.compressed(type)).encode()).value();
     EXPECT_EQ(facts.max_timestamp.ms(), 1500);
     EXPECT_EQ(facts.max_timestamp_offset_delta, 1);
     EXPECT_EQ(facts.record_count, 3);
@@ -345,7 +349,7 @@ TEST(BatchCheck, accepts_stored_batches_that_no_producer_may_send) {
   compacted.attributes = 0x48;
   EXPECT_TRUE(store(compacted.encode()).ok());
   compacted.last_offset_delta = 3;
-  EXPECT_EQ(store(compacted.encode()).error().flaw, BatchErrorKind::offset_delta_mismatch);
+  EXPECT_EQ(store(compacted.encode()).error().kind, BatchErrorKind::offset_delta_mismatch);
 }
 
 }  // namespace

@@ -25,9 +25,9 @@ TEST(BatchView, unknown_attributes_under_a_wrong_checksum_are_damage) {
   RawBatch batch;
   batch.crc = 7;
   batch.attributes = 0x80;
-  EXPECT_EQ(try_append(batch.encode()).error().flaw, BatchErrorKind::crc_mismatch);
+  EXPECT_EQ(try_append(batch.encode()).error().kind, BatchErrorKind::crc_mismatch);
   batch.attributes = 5;
-  EXPECT_EQ(try_append(batch.encode()).error().flaw, BatchErrorKind::crc_mismatch);
+  EXPECT_EQ(try_append(batch.encode()).error().kind, BatchErrorKind::crc_mismatch);
 }
 
 std::string sample_batch(CompressionType type) {
@@ -50,13 +50,13 @@ TEST(BatchCheck, refuses_a_batch_that_is_cut_at_any_byte) {
     for (size_t size = 0; size < whole.size(); ++size) {
       const auto facts = try_append(whole.substr(0, size));
       ASSERT_FALSE(facts.ok()) << size;
-      EXPECT_EQ(facts.error().flaw, BatchErrorKind::truncated) << size;
+      EXPECT_EQ(facts.error().kind, BatchErrorKind::truncated) << size;
       // The same with a header whose length agrees.
       if (size < batch_format::kHeaderSize) continue;
       std::string bytes = whole.substr(0, size);
       store_be(reinterpret_cast<uint8_t*>(bytes.data()) + batch_format::kLength,
                static_cast<int32_t>(size - batch_format::kLengthEnd));
-      EXPECT_EQ(try_append(bytes).error().flaw, BatchErrorKind::crc_mismatch) << size;
+      EXPECT_EQ(try_append(bytes).error().kind, BatchErrorKind::crc_mismatch) << size;
     }
   }
 }

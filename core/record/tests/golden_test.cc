@@ -110,12 +110,12 @@ TEST(GoldenBatches, read_as_kafka_reads_them) {
     const auto batch = BatchView::only(bytes_of(golden.bytes));
     if (golden.expected.contains("legacy")) {
       ASSERT_FALSE(batch.ok());
-      EXPECT_EQ(batch.error().flaw, BatchErrorKind::legacy_format);
+      EXPECT_EQ(batch.error().kind, BatchErrorKind::legacy_format);
       continue;
     }
-    ASSERT_TRUE(batch.ok()) << batch_error_name(batch.error().flaw);
+    ASSERT_TRUE(batch.ok()) << batch_error_name(batch.error().kind);
     const auto facts = check_stored(*batch, scratch);
-    ASSERT_TRUE(facts.ok()) << batch_error_name(facts.error().flaw);
+    ASSERT_TRUE(facts.ok()) << batch_error_name(facts.error().kind);
     EXPECT_EQ(describe(*batch, golden.expected, scratch), golden.expected);
     if (batch->record_count() > 0) {
       EXPECT_EQ(facts->max_timestamp, batch->max_timestamp());

@@ -138,13 +138,13 @@ TEST(RecordMemory, refuses_decompression_bombs_in_little_memory) {
     DecompressionScratch scratch;
     const auto facts = check_append(view, AppendConstraints(), scratch);
     ASSERT_FALSE(facts.ok());
-    EXPECT_EQ(facts.error().flaw, BatchErrorKind::uncompressed_too_large) << compression_name(type);
+    EXPECT_EQ(facts.error().kind, BatchErrorKind::uncompressed_too_large) << compression_name(type);
     EXPECT_LT(heap_size() - before, 8 * limits::kMiB) << compression_name(type);
 
     // An iterator returns whole records, so it may use memory up to the bound. It frees it at the next batch.
     RecordIterator records(view, scratch, 32 * limits::kMiB);
     RecordView record;
-    EXPECT_EQ(records.next(record).error().flaw, BatchErrorKind::uncompressed_too_large);
+    EXPECT_EQ(records.next(record).error().kind, BatchErrorKind::uncompressed_too_large);
     EXPECT_LT(heap_size() - before, 72 * limits::kMiB) << compression_name(type);
   }
 }

@@ -83,7 +83,7 @@ void rebuild(const BatchView& batch, const Reading& expected, BatchBuilder& buil
 void run(BytesView bytes, DecompressionScratch& scratch, BatchBuilder& builder) {
   const auto batch = BatchView::first_of(bytes);
   if (!batch.ok()) {
-    OTTLA_ASSERT(error_code(batch.error().flaw) != ErrorCode::none);
+    OTTLA_ASSERT(error_code(batch.error().kind) != ErrorCode::none);
     return;
   }
   AppendConstraints rules;

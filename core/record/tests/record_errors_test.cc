@@ -43,13 +43,14 @@ TEST(RecordErrors, lists_every_record_that_breaks_a_rule) {
     DecompressionScratch scratch;
     const auto first = check_append(*batch, strict_constraints(), scratch);
     ASSERT_FALSE(first.ok());
-    EXPECT_TRUE(is_record_error(first.error().flaw));
+    EXPECT_TRUE(is_record_error(first.error().kind));
 
     const auto all = find_record_errors(*batch, strict_constraints(), scratch, 100);
     ASSERT_TRUE(all.ok());
-    EXPECT_THAT(*all, ElementsAre(BatchError(BatchErrorKind::key_missing, 0), BatchError(BatchErrorKind::key_missing, 3),
-                                  BatchError(BatchErrorKind::key_missing, 6), BatchError(BatchErrorKind::key_missing, 9),
-                                  BatchError(BatchErrorKind::timestamp_out_of_range, 11)));
+    EXPECT_THAT(*all,
+                ElementsAre(BatchError(BatchErrorKind::key_missing, 0), BatchError(BatchErrorKind::key_missing, 3),
+                            BatchError(BatchErrorKind::key_missing, 6), BatchError(BatchErrorKind::key_missing, 9),
+                            BatchError(BatchErrorKind::timestamp_out_of_range, 11)));
     EXPECT_EQ(find_record_errors(*batch, strict_constraints(), scratch, 2)->size(), 2U);
     EXPECT_TRUE(find_record_errors(*batch, AppendConstraints(), scratch, 100)->empty());
   }
@@ -62,7 +63,7 @@ TEST(RecordErrors, reports_a_batch_that_decompresses_to_too_much) {
   DecompressionScratch scratch;
   const auto found = find_record_errors(BatchView::only(bytes).value(), rules, scratch, 100);
   ASSERT_FALSE(found.ok());
-  EXPECT_EQ(found.error().flaw, BatchErrorKind::uncompressed_too_large);
+  EXPECT_EQ(found.error().kind, BatchErrorKind::uncompressed_too_large);
 }
 
 }  // namespace

@@ -139,7 +139,7 @@ std::vector<SampleRecord> read_samples(const BatchView& batch, DecompressionScra
   for (;;) {
     const auto more = iterator.next(record);
     if (!more.ok()) {
-      ADD_FAILURE() << "record " << more.error().record_index << ": " << batch_error_name(more.error().flaw);
+      ADD_FAILURE() << "record " << more.error().record_index << ": " << batch_error_name(more.error().kind);
       return records;
     }
     if (!*more) return records;

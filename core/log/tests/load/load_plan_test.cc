@@ -1,4 +1,4 @@
-// Tables of plans. Each row has the files in a folder, what was recorded about them, and the plan that follows. See
+// Tables of plans. Each row has the files in a directory, what was recorded about them, and the plan that follows. See
 // load_testing.h for the notation. A plan does one of three things with a segment: it trusts what was recorded,
 // reads the file, or drops it.
 #include "core/log/load/load_plan.h"
