@@ -69,7 +69,7 @@ OffsetUse GroupCoordinator::use_of_offsets(std::string_view id) const {
   return use;
 }
 
-void GroupCoordinator::topics_deleted(const std::set<std::string, std::less<>>& topics) {
+void GroupCoordinator::on_topics_deleted(const std::set<std::string, std::less<>>& topics) {
   (void)offsets_.remove_topics(topics);  // offsets that could not be removed expire
 }
 
@@ -82,7 +82,7 @@ void GroupCoordinator::join(const wire::JoinGroupRequest& request, const GroupCl
     if (!consumers_.is_empty(group)) return consumers_.classic_join(request, client, std::move(reply));
     error = client_error_of_write(remove_consumer_group(group));
   }
-  if (error != ErrorCode::none) return refuse_join(journal_, std::move(reply), request.member_id.view(), error);
+  if (error != ErrorCode::none) return refuse_join(writer_, std::move(reply), request.member_id.view(), error);
   classic_.join(request, client, std::move(reply));
 }
 
@@ -120,14 +120,14 @@ ErrorCode GroupCoordinator::delete_group(std::string_view id, ReplyPtr& reply) {
   if (!offsets_.remove_group(id)) return ErrorCode::coordinator_not_available;
   ErrorCode error = classic_.remove(id);
   if (error == ErrorCode::none && consumers_.has(id)) error = remove_consumer_group(id);
-  if (error == ErrorCode::none) journal_.respond(std::move(reply));
+  if (error == ErrorCode::none) writer_.respond(std::move(reply));
   return client_error_of_write(error);
 }
 
 ErrorCode GroupCoordinator::remove_consumer_group(std::string_view group) {
   CoordinatorRecords records;
   consumers_.add_tombstones(records, group);
-  const ErrorCode error = journal_.write(records);
+  const ErrorCode error = writer_.write(records);
   if (error == ErrorCode::none) consumers_.forget(group);
   return error;
 }

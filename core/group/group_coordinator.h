@@ -40,13 +40,13 @@ struct ListedGroup {
 
 class GroupCoordinator final : public CoordinatorShard {
  public:
-  GroupCoordinator(GroupContext& context, Timeline& timeline, Journal& journal)
+  GroupCoordinator(GroupContext& context, Timeline& timeline, CoordinatorWriter& writer)
       : context_(context),
-        journal_(journal),
+        writer_(writer),
         hard_(timeline),
-        offsets_(context, journal, hard_),
-        classic_(context, journal, hard_),
-        consumers_(context, journal, hard_, [this](std::string_view group, std::string_view leaving) {
+        offsets_(context, writer, hard_),
+        classic_(context, writer, hard_),
+        consumers_(context, writer, hard_, [this](std::string_view group, std::string_view leaving) {
           return downgrade_without(group, leaving);
         }) {}
 
@@ -55,7 +55,7 @@ class GroupCoordinator final : public CoordinatorShard {
   void commit_offsets(const wire::TxnOffsetCommitRequest& request, GroupReplyPtr reply);
   void delete_offsets(const wire::OffsetDeleteRequest& request, GroupReplyPtr reply);
   // Deletes the offsets of deleted topics.
-  void topics_deleted(const std::set<std::string, std::less<>>& topics);
+  void on_topics_deleted(const std::set<std::string, std::less<>>& topics);
 
   // --- Members of groups
   void join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
@@ -113,7 +113,7 @@ class GroupCoordinator final : public CoordinatorShard {
   bool downgrade_without(std::string_view group, std::string_view leaving);
 
   GroupContext& context_;
-  Journal& journal_;
+  CoordinatorWriter& writer_;
   GroupState hard_;
   CommittedOffsets offsets_;
   ClassicGroups classic_;

@@ -30,9 +30,9 @@ using GroupReplyPtr = std::unique_ptr<GroupReply>;
 
 // Sends the response when everything that was written so far is committed.
 template <wire::WireMessage M>
-void respond_with(const M& response, Journal& journal, GroupReplyPtr reply) {
+void respond_with(const M& response, CoordinatorWriter& writer, GroupReplyPtr reply) {
   reply->prepare(response);
-  journal.respond(std::move(reply));
+  writer.respond(std::move(reply));
 }
 
 // The client that sends a request, as DescribeGroups shows it.

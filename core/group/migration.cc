@@ -63,7 +63,7 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
   }
   add_consumer_group(records, id, {.epoch = group.generation, .metadata_hash = 0});
   add_consumer_target(records, id, {.epoch = group.generation, .made_at = wall_});
-  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+  if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write that a group changes to the consumer protocol",
                         {{"group", id}, {"why", error_name(error)}});
     return false;
@@ -107,7 +107,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
   CoordinatorRecords records;
   consumers_.add_all_tombstones(records, group);
   add_classic_group(records, group, made->record());
-  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+  if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write that a group changes to the classic protocol",
                         {{"group", group}, {"why", error_name(error)}});
     return false;

@@ -32,7 +32,7 @@
 
 namespace ottla {
 
-class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journal {
+class CoordinatorRuntime final : private ReplicatedLog::Observer, private CoordinatorWriter {
  public:
   struct Options {
     std::string name;                            // for log lines: "__consumer_offsets-7"
@@ -74,7 +74,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Journa
     OTTLA_ASSERT(state_ == State::serving);
     return *shard_;
   }
-  [[nodiscard]] Journal& journal() { return *this; }
+  [[nodiscard]] CoordinatorWriter& writer() { return *this; }
   [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
 

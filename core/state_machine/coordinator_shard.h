@@ -7,7 +7,7 @@
 //   soft state   sessions and waiting requests; loaded() and rolled_back() make it from the hard state
 //   timers       there are none: a shard reports when it needs its next tick
 //
-// An operation reads the newest hard state, writes what it has decided (Journal::write), and gives its reply to the
+// An operation reads the newest hard state, writes what it has decided (CoordinatorWriter::write), and gives its reply to the
 // journal. The reply goes out when everything that was written so far is committed, because the operation may have
 // looked at all of it. An operation that reads only committed state may respond at once.
 //
@@ -82,9 +82,9 @@ struct ProducerIdAndEpoch {
   friend bool operator==(const ProducerIdAndEpoch&, const ProducerIdAndEpoch&) = default;
 };
 
-class Journal {
+class CoordinatorWriter {
  public:
-  virtual ~Journal() = default;
+  virtual ~CoordinatorWriter() = default;
   // Writes all the records, or none of them. Without an error they have been replayed. They may still be lost; then
   // rolled_back() is called. message_too_large: they are more than one batch can hold, and nothing has happened.
   virtual ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction = {}) = 0;
@@ -94,7 +94,7 @@ class Journal {
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
 };
 
-// The error for the client when Journal::write refused its operation. message_too_large would speak of a batch that the
+// The error for the client when CoordinatorWriter::write refused its operation. message_too_large would speak of a batch that the
 // client sent, but this batch is ours; `too_large` is what the operation returns instead.
 [[nodiscard]] constexpr ErrorCode client_error_of_write(ErrorCode error,
                                                         ErrorCode too_large = ErrorCode::unknown_server_error) {
@@ -138,7 +138,7 @@ class CoordinatorShardFactory {
  public:
   virtual ~CoordinatorShardFactory() = default;
   // Both outlive the shard.
-  virtual std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) = 0;
+  virtual std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) = 0;
 };
 
 }  // namespace ottla

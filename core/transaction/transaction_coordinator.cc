@@ -21,8 +21,8 @@ constexpr int16_t kTaggedRecordsSince = 1;  // a level of the feature transactio
 
 }  // namespace
 
-TransactionCoordinator::TransactionCoordinator(TransactionContext& context, Timeline& timeline, Journal& journal)
-    : context_(context), journal_(journal), hard_(timeline), self_(std::make_shared<TransactionCoordinator*>(this)) {}
+TransactionCoordinator::TransactionCoordinator(TransactionContext& context, Timeline& timeline, CoordinatorWriter& writer)
+    : context_(context), writer_(writer), hard_(timeline), self_(std::make_shared<TransactionCoordinator*>(this)) {}
 
 TransactionPtr TransactionCoordinator::find(std::string_view id) const {
   const TransactionPtr* found = hard_.transactions.find(id);
@@ -46,7 +46,7 @@ ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
   add_transaction(records, id, next, tagged ? 1 : 0);
   const bool opens = next.status == TransactionStatus::ongoing;
   if (opens && records.size_in_batch() > limits::kTransactionRecordSizeMax) return ErrorCode::message_too_large;
-  const ErrorCode error = journal_.write(records);
+  const ErrorCode error = writer_.write(records);
   if (error == ErrorCode::none) update_soft_state(id);
   return error;
 }
@@ -365,7 +365,7 @@ ErrorCode TransactionCoordinator::fence(std::string_view id, const Transaction& 
 
 ErrorCode TransactionCoordinator::write_decision(std::string_view id, Transaction next) {
   const ErrorCode error = write(id, std::move(next));
-  if (error == ErrorCode::none) journal_.respond(std::make_unique<DecisionWaiter>(*this, id));
+  if (error == ErrorCode::none) writer_.respond(std::make_unique<DecisionWaiter>(*this, id));
   return error;
 }
 
@@ -407,7 +407,7 @@ void TransactionCoordinator::send_markers(const std::string& id, const Transacti
   if (ending.unwritten.empty()) return complete(id);
   TransactionMarkers markers{.producer = {transaction->producer, transaction->epoch},
                              .commit = transaction->status == TransactionStatus::prepare_commit,
-                             .coordinator_epoch = journal_.epoch(),
+                             .coordinator_epoch = writer_.epoch(),
                              .transaction_version = transaction->client_version,
                              .partitions = {ending.unwritten.begin(), ending.unwritten.end()}};
   ending.request_id = ++marker_request_count_;
@@ -480,7 +480,7 @@ void TransactionCoordinator::expire_ids() {
   for (size_t i = 0; i < gone.size(); ++i) {
     add_transaction_tombstone(records, gone[i]);
     if (records.size() < kTombstonesPerBatch && i + 1 < gone.size()) continue;
-    if (journal_.write(records) != ErrorCode::none) return;
+    if (writer_.write(records) != ErrorCode::none) return;
     records.clear();
   }
 }

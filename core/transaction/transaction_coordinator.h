@@ -42,7 +42,7 @@ using TransactionReplyPtr = std::unique_ptr<TransactionReply>;
 
 class TransactionCoordinator final : public CoordinatorShard {
  public:
-  TransactionCoordinator(TransactionContext& context, Timeline& timeline, Journal& journal);
+  TransactionCoordinator(TransactionContext& context, Timeline& timeline, CoordinatorWriter& writer);
   ~TransactionCoordinator() override { *self_ = nullptr; }
   TransactionCoordinator(const TransactionCoordinator&) = delete;
   TransactionCoordinator& operator=(const TransactionCoordinator&) = delete;
@@ -79,7 +79,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   }
 
   [[nodiscard]] const TransactionState& hard() const { return hard_; }
-  [[nodiscard]] LeaderEpoch epoch() const { return journal_.epoch(); }
+  [[nodiscard]] LeaderEpoch epoch() const { return writer_.epoch(); }
 
   // --- CoordinatorShard
   bool replay(const ReplayedRecord& record) override { return hard_.replay(record, arena_); }
@@ -120,7 +120,7 @@ class TransactionCoordinator final : public CoordinatorShard {
 
   void respond(TransactionReplyPtr reply, const TransactionResult& result) {
     reply->prepare(result);
-    journal_.respond(std::move(reply));
+    writer_.respond(std::move(reply));
   }
   void respond(TransactionReplyPtr reply, ErrorCode error) { respond(std::move(reply), TransactionResult{error}); }
 
@@ -149,7 +149,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   void expire_ids();
 
   TransactionContext& context_;
-  Journal& journal_;
+  CoordinatorWriter& writer_;
   TransactionState hard_;
   std::optional<Instant> rolled_back_at_;  // when an append last failed
   Soft soft_;

@@ -23,8 +23,8 @@ GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timest
                .commit_timeout = Duration::from_ms(options.node->get(settings::kOffsetsCommitTimeoutMs))},
               now, wall) {}
 
-std::unique_ptr<CoordinatorShard> GroupCoordinators::make(Timeline& timeline, Journal& journal) {
-  return std::make_unique<GroupCoordinator>(context_, timeline, journal);
+std::unique_ptr<CoordinatorShard> GroupCoordinators::make(Timeline& timeline, CoordinatorWriter& writer) {
+  return std::make_unique<GroupCoordinator>(context_, timeline, writer);
 }
 
 void GroupCoordinators::reconfigure() { context_.settings = GroupSettings(*options_.node); }
@@ -41,7 +41,7 @@ void GroupCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta)
   }
   if (!gone.empty()) {
     for (CoordinatorShard* coordinator : shards_.serving())
-      static_cast<GroupCoordinator*>(coordinator)->topics_deleted(gone);
+      static_cast<GroupCoordinator*>(coordinator)->on_topics_deleted(gone);
   }
   shards_.apply(image, delta);
 }

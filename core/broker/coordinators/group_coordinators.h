@@ -59,7 +59,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
 
  private:
   static Access access(const CoordinatorShards::Access& found);
-  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
 
   const Options options_;
   GroupContext context_;

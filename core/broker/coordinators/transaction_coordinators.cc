@@ -32,8 +32,8 @@ TransactionCoordinators::TransactionCoordinators(const Options& options, Instant
                .sink = options.sink},
               now, wall) {}
 
-std::unique_ptr<CoordinatorShard> TransactionCoordinators::make(Timeline& timeline, Journal& journal) {
-  return std::make_unique<TransactionCoordinator>(context_, timeline, journal);
+std::unique_ptr<CoordinatorShard> TransactionCoordinators::make(Timeline& timeline, CoordinatorWriter& writer) {
+  return std::make_unique<TransactionCoordinator>(context_, timeline, writer);
 }
 
 std::optional<ProducerId> TransactionCoordinators::take() {

@@ -51,7 +51,7 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
 
  private:
   static Access access(const CoordinatorShards::Access& found);
-  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
   std::optional<ProducerId> take() override;
 
   const Options options_;

@@ -49,7 +49,7 @@ ErrorCode ClassicGroups::remove(std::string_view group) {
   if (hard_.classic.find(id) != nullptr) {
     CoordinatorRecords records;
     add_classic_tombstone(records, id);
-    if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) return error;
+    if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) return error;
   }
   if (find(id) != nullptr) drop(id);
   return ErrorCode::none;
@@ -149,14 +149,14 @@ void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClien
   const std::string id(request.group_id.view());  // an immediate response frees the request
   const std::string_view member = request.member_id.view();
   if (find(id) == nullptr && !member.empty()) {
-    return refuse_join(journal_, std::move(reply), member, ErrorCode::unknown_member_id);
+    return refuse_join(writer_, std::move(reply), member, ErrorCode::unknown_member_id);
   }
   ClassicGroup& group = soft_.groups.try_emplace(id, id).first->second;
   if (!can_accept_member(group, member)) {
     group.remove(member);
-    refuse_join(journal_, std::move(reply), {}, ErrorCode::group_max_size_reached);
+    refuse_join(writer_, std::move(reply), {}, ErrorCode::group_max_size_reached);
   } else if (!group.supports_protocols(request.protocol_type.view(), request.protocols)) {
-    refuse_join(journal_, std::move(reply), member, ErrorCode::inconsistent_group_protocol);
+    refuse_join(writer_, std::move(reply), member, ErrorCode::inconsistent_group_protocol);
   } else if (member.empty()) {
     join_new(group, request, client, std::move(reply));
   } else {
@@ -192,7 +192,7 @@ void ClassicGroups::join_new(ClassicGroup& group, const wire::JoinGroupRequest& 
   if (!requires_known_member_id(request, reply->version()))
     return add_member(group, request, client, id, std::move(reply));
   group.pending[id] = now_ + Duration::from_ms(request.session_timeout_ms);
-  refuse_join(journal_, std::move(reply), id, ErrorCode::member_id_required);
+  refuse_join(writer_, std::move(reply), id, ErrorCode::member_id_required);
 }
 
 void ClassicGroups::rejoin(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
@@ -202,7 +202,7 @@ void ClassicGroups::rejoin(ClassicGroup& group, const wire::JoinGroupRequest& re
     return add_member(group, request, client, id, std::move(reply));
   }
   if (const ErrorCode error = group.check_member(id, request.group_instance_id); error != ErrorCode::none) {
-    return refuse_join(journal_, std::move(reply), id, error);
+    return refuse_join(writer_, std::move(reply), id, error);
   }
   ClassicMember& member = *group.find(id);
   renew_session(group, member);
@@ -251,12 +251,12 @@ void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinG
   reply = std::move(member.joining);
   CoordinatorRecords records;
   add_classic_group(records, group.id(), group.record());
-  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+  if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     member.protocols = old_protocols;
     member.rebalance_timeout = old_rebalance;
     member.session_timeout = old_session;
     group.rename(new_id, old_id);
-    return refuse_join(journal_, std::move(reply), {}, client_error_of_write(error));
+    return refuse_join(writer_, std::move(reply), {}, client_error_of_write(error));
   }
   // If the member is the leader, it must not assign anything now. Older clients do not support skip_assignment, so we
   // name the previous leader's id, which no member has any more.
@@ -287,7 +287,7 @@ void ClassicGroups::update_member(ClassicMember& member, const wire::JoinGroupRe
   member.session_timeout = Duration::from_ms(request.session_timeout_ms);
   member.protocols = protocols_of(request);
   if (member.joining != nullptr) {
-    refuse_join(journal_, std::move(member.joining), member.id, ErrorCode::rebalance_in_progress);
+    refuse_join(writer_, std::move(member.joining), member.id, ErrorCode::rebalance_in_progress);
   }
   member.joining = std::move(reply);
 }
@@ -312,7 +312,7 @@ void ClassicGroups::send_join_response(const ClassicGroup& group, const ClassicM
     }
     response.members = members;
   }
-  respond_with(response, journal_, std::move(reply));
+  respond_with(response, writer_, std::move(reply));
 }
 
 // --- Rebalance: the group waits for its members, then a new generation begins
@@ -370,7 +370,7 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
   if (group.state == ClassicGroupState::empty) {
     CoordinatorRecords records;
     add_classic_group(records, group.id(), group.record());
-    if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+    if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
       // A load restores the previous generation. Its members' sessions then time out.
       context_.sink->warn("could not write that a group is empty", {{"group", group.id()}, {"why", error_name(error)}});
     }
@@ -406,9 +406,9 @@ bool contradicts(const wire::Nullable<wire::String>& received, const std::option
 
 void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply) {
   const std::string_view id = request.member_id.view();
-  if (request.group_id.empty()) return refuse_sync(journal_, std::move(reply), ErrorCode::invalid_group_id);
+  if (request.group_id.empty()) return refuse_sync(writer_, std::move(reply), ErrorCode::invalid_group_id);
   if (is_empty(request.group_id.view())) {
-    return refuse_sync(journal_, std::move(reply), ErrorCode::unknown_member_id);
+    return refuse_sync(writer_, std::move(reply), ErrorCode::unknown_member_id);
   }
   ClassicGroup& group = *find_mutable(request.group_id.view());
   ErrorCode error = group.check_member(id, request.group_instance_id);
@@ -418,7 +418,7 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr re
     error = ErrorCode::inconsistent_group_protocol;
   }
   if (error == ErrorCode::none && group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
-  if (error != ErrorCode::none) return refuse_sync(journal_, std::move(reply), error);
+  if (error != ErrorCode::none) return refuse_sync(writer_, std::move(reply), error);
 
   group.unsynced.erase(std::string(id));
   ClassicMember& member = *group.find(id);
@@ -427,7 +427,7 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr re
     send_sync_response(group, member, std::move(reply));
   } else {
     if (member.syncing != nullptr) {
-      refuse_sync(journal_, std::move(member.syncing), ErrorCode::rebalance_in_progress);
+      refuse_sync(writer_, std::move(member.syncing), ErrorCode::rebalance_in_progress);
     }
     member.syncing = std::move(reply);
     if (group.is_leader(id)) store_assignment(group, request);
@@ -444,7 +444,7 @@ void ClassicGroups::store_assignment(ClassicGroup& group, const wire::SyncGroupR
   group.since = wall_;
   CoordinatorRecords records;
   add_classic_group(records, group.id(), group.record());
-  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+  if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write an assignment", {{"group", group.id()}, {"why", error_name(error)}});
     refuse_syncing(group, client_error_of_write(error));
     return prepare_rebalance(group, "the assignment could not be written");
@@ -461,7 +461,7 @@ void ClassicGroups::send_sync_response(const ClassicGroup& group, const ClassicM
   response.protocol_type = wire::String(std::string_view(*group.protocol_type));
   response.protocol_name = wire::String(std::string_view(*group.protocol));
   response.assignment = BytesView::of(member.assignment);
-  respond_with(response, journal_, std::move(reply));
+  respond_with(response, writer_, std::move(reply));
 }
 
 void ClassicGroups::refuse_syncing(ClassicGroup& group, ErrorCode error) {
@@ -469,7 +469,7 @@ void ClassicGroups::refuse_syncing(ClassicGroup& group, ErrorCode error) {
     member.assignment.clear();
     if (member.syncing == nullptr) continue;
     renew_session(group, member);
-    refuse_sync(journal_, std::move(member.syncing), error);
+    refuse_sync(writer_, std::move(member.syncing), error);
   }
 }
 
@@ -482,9 +482,9 @@ void ClassicGroups::renew_session(ClassicGroup& group, ClassicMember& member) {
 
 void ClassicGroups::heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply) {
   const std::string_view member = request.member_id.view();
-  if (request.group_id.empty()) return send_heartbeat_response(journal_, std::move(reply), ErrorCode::invalid_group_id);
+  if (request.group_id.empty()) return send_heartbeat_response(writer_, std::move(reply), ErrorCode::invalid_group_id);
   if (is_empty(request.group_id.view())) {
-    return send_heartbeat_response(journal_, std::move(reply), ErrorCode::unknown_member_id);
+    return send_heartbeat_response(writer_, std::move(reply), ErrorCode::unknown_member_id);
   }
   ClassicGroup& group = *find_mutable(request.group_id.view());
   ErrorCode error = group.check_member(member, request.group_instance_id);
@@ -493,7 +493,7 @@ void ClassicGroups::heartbeat(const wire::HeartbeatRequest& request, GroupReplyP
     renew_session(group, *group.find(member));
     if (group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
   }
-  send_heartbeat_response(journal_, std::move(reply), error);
+  send_heartbeat_response(writer_, std::move(reply), error);
 }
 
 // --- Offset commits
@@ -530,7 +530,7 @@ void ClassicGroups::leave(const wire::LeaveGroupRequest& request, GroupReplyPtr 
     } else {
       response = leave_each(request, *reply, [](const auto&) { return ErrorCode::unknown_member_id; });
     }
-    return respond_with(response, journal_, std::move(reply));
+    return respond_with(response, writer_, std::move(reply));
   }
   bool any_left = false;
   const auto response = leave_each(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
@@ -540,7 +540,7 @@ void ClassicGroups::leave(const wire::LeaveGroupRequest& request, GroupReplyPtr 
   });
   if (any_left && group->state != ClassicGroupState::empty) rebalance_or_complete(*group, "members left");
   schedule(*group);
-  respond_with(response, journal_, std::move(reply));
+  respond_with(response, writer_, std::move(reply));
   drop_if_unused(id);
 }
 
@@ -562,8 +562,8 @@ ErrorCode ClassicGroups::leave_one(ClassicGroup& group, const wire::LeaveGroupRe
 }
 
 void ClassicGroups::refuse_member(ClassicMember& member, std::string_view member_id, ErrorCode error) {
-  if (member.joining != nullptr) refuse_join(journal_, std::move(member.joining), member_id, error);
-  if (member.syncing != nullptr) refuse_sync(journal_, std::move(member.syncing), error);
+  if (member.joining != nullptr) refuse_join(writer_, std::move(member.joining), member_id, error);
+  if (member.syncing != nullptr) refuse_sync(writer_, std::move(member.syncing), error);
 }
 
 // --- Timeouts

@@ -27,8 +27,8 @@ namespace ottla {
 
 class ClassicGroups {
  public:
-  ClassicGroups(GroupContext& context, Journal& journal, const GroupState& hard)
-      : context_(context), journal_(journal), hard_(hard) {}
+  ClassicGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard)
+      : context_(context), writer_(writer), hard_(hard) {}
 
   // --- Requests of members, for groups that are not consumer groups. join() needs a request that check_join() accepts.
   void join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
@@ -114,7 +114,7 @@ class ClassicGroups {
   void renew_session(ClassicGroup& group, ClassicMember& member);
 
   GroupContext& context_;
-  Journal& journal_;
+  CoordinatorWriter& writer_;
   const GroupState& hard_;
   Soft soft_;
   Instant now_;

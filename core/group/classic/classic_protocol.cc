@@ -44,25 +44,25 @@ Duration rebalance_timeout_of(const wire::JoinGroupRequest& request) {
                                                               : request.rebalance_timeout_ms);
 }
 
-void refuse_join(Journal& journal, GroupReplyPtr reply, std::string_view member, ErrorCode error) {
+void refuse_join(CoordinatorWriter& writer, GroupReplyPtr reply, std::string_view member, ErrorCode error) {
   constexpr wire::Version kNullProtocolSince = 7;
   wire::JoinGroupResponse response;
   response.error_code = static_cast<int16_t>(error);
   response.member_id = member;
   if (reply->version() >= kNullProtocolSince) response.protocol_name = wire::null;
-  respond_with(response, journal, std::move(reply));
+  respond_with(response, writer, std::move(reply));
 }
 
-void refuse_sync(Journal& journal, GroupReplyPtr reply, ErrorCode error) {
+void refuse_sync(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error) {
   wire::SyncGroupResponse response;
   response.error_code = static_cast<int16_t>(error);
-  respond_with(response, journal, std::move(reply));
+  respond_with(response, writer, std::move(reply));
 }
 
-void send_heartbeat_response(Journal& journal, GroupReplyPtr reply, ErrorCode error) {
+void send_heartbeat_response(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error) {
   wire::HeartbeatResponse response;
   response.error_code = static_cast<int16_t>(error);
-  respond_with(response, journal, std::move(reply));
+  respond_with(response, writer, std::move(reply));
 }
 
 }  // namespace ottla

@@ -27,9 +27,9 @@ namespace ottla {
 
 [[nodiscard]] Duration rebalance_timeout_of(const wire::JoinGroupRequest& request);
 
-void refuse_join(Journal& journal, GroupReplyPtr reply, std::string_view member, ErrorCode error);
-void refuse_sync(Journal& journal, GroupReplyPtr reply, ErrorCode error);
-void send_heartbeat_response(Journal& journal, GroupReplyPtr reply, ErrorCode error);
+void refuse_join(CoordinatorWriter& writer, GroupReplyPtr reply, std::string_view member, ErrorCode error);
+void refuse_sync(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
+void send_heartbeat_response(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
 
 // The response to a LeaveGroup. `leave_one` removes one member and returns its error. Before version 3 a request has
 // one member, whose error is the top-level error.

@@ -21,12 +21,12 @@ void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const G
                                   GroupReplyPtr reply) {
   const std::string new_id = new_member_id(request, client, *context_.entropy);
   if (requires_known_member_id(request, reply->version())) {
-    return refuse_join(journal_, std::move(reply), new_id, ErrorCode::member_id_required);
+    return refuse_join(writer_, std::move(reply), new_id, ErrorCode::member_id_required);
   }
   MemberUpdate update;
   update.client = reply.get();
   if (const ErrorCode error = apply_classic_join(request, client, new_id, update); error != ErrorCode::none) {
-    return refuse_join(journal_, std::move(reply), request.member_id.view(), error);
+    return refuse_join(writer_, std::move(reply), request.member_id.view(), error);
   }
   const bool is_static = !request.group_instance_id.is_null();
   wire::JoinGroupResponse response;
@@ -34,7 +34,7 @@ void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const G
   response.protocol_type = request.protocol_type;
   response.protocol_name = request.protocols[0].name;
   response.member_id = std::string_view(update.id);
-  respond_with(response, journal_, std::move(reply));
+  respond_with(response, writer_, std::move(reply));
   // A static member may have been the last one of the consumer protocol, and have rejoined with the classic one.
   if (is_static) (void)downgrade_(update.group, {});
 }
@@ -151,7 +151,7 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
   const std::string_view group = request.group_id.view();
   const std::string_view id = request.member_id.view();
   if (const ErrorCode error = check_sync(request); error != ErrorCode::none) {
-    return refuse_sync(journal_, std::move(reply), error);
+    return refuse_sync(writer_, std::move(reply), error);
   }
   const ConsumerMember& member = *hard_.consumer_members.find(MemberKeyView(group, id));
   const CurrentAssignment& current = *hard_.current_assignments.find(MemberKeyView(group, id));
@@ -159,7 +159,7 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
   const bool is_behind = hard_.consumer_groups.find(group)->epoch > current.epoch;
   if (is_behind && current.state != CurrentAssignment::State::unrevoked) {
     schedule_join_timeout(group, id);
-    return refuse_sync(journal_, std::move(reply), ErrorCode::rebalance_in_progress);
+    return refuse_sync(writer_, std::move(reply), ErrorCode::rebalance_in_progress);
   }
   Session& session = soft_.sessions[MemberKey(MemberKeyView(group, id))];
   session = {.expires = now_ + member.classic->session_timeout};
@@ -173,7 +173,7 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
   response.protocol_type = wire::String("consumer");
   response.protocol_name = wire::String(std::string_view(protocol.name));
   response.assignment = BytesView::of(assignment);
-  respond_with(response, journal_, std::move(reply));
+  respond_with(response, writer_, std::move(reply));
 }
 
 // The member must rejoin when the group has a newer epoch, when it has to revoke partitions, and when partitions that
@@ -183,7 +183,7 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, Gr
   const std::string_view id = request.member_id.view();
   if (const ErrorCode error = check_classic(group, id, request.group_instance_id, request.generation_id);
       error != ErrorCode::none) {
-    return send_heartbeat_response(journal_, std::move(reply), error);
+    return send_heartbeat_response(writer_, std::move(reply), error);
   }
   const ConsumerMember& member = *hard_.consumer_members.find(MemberKeyView(group, id));
   const CurrentAssignment& current = *hard_.current_assignments.find(MemberKeyView(group, id));
@@ -194,7 +194,7 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, Gr
   const bool may_have_more = current.state == CurrentAssignment::State::unreleased && !waits_for_others(group, id);
   const bool must_rejoin = is_behind || current.state == CurrentAssignment::State::unrevoked || may_have_more;
   if (must_rejoin) schedule_join_timeout(group, id);
-  send_heartbeat_response(journal_, std::move(reply), must_rejoin ? ErrorCode::rebalance_in_progress : ErrorCode::none);
+  send_heartbeat_response(writer_, std::move(reply), must_rejoin ? ErrorCode::rebalance_in_progress : ErrorCode::none);
 }
 
 // --- LeaveGroup
@@ -203,7 +203,7 @@ void ConsumerGroups::classic_leave(const wire::LeaveGroupRequest& request, Group
   const auto response = leave_each(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
     return leave_classic(request.group_id.view(), leaving);
   });
-  respond_with(response, journal_, std::move(reply));
+  respond_with(response, writer_, std::move(reply));
 }
 
 ErrorCode ConsumerGroups::leave_classic(std::string_view group, const wire::LeaveGroupRequest::Member& leaving) {

@@ -70,7 +70,7 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
   if (update.was == nullptr || update.replaced || update.current != update.before) {
     add_current_assignment(update.records, {update.group, update.id}, update.current);
   }
-  const ErrorCode error = journal_.write(update.records);
+  const ErrorCode error = writer_.write(update.records);
   if (error != ErrorCode::none) {
     soft_.groups.erase(update.group);  // it reflects changes that were not written
     return client_error_of_write(error);
@@ -282,7 +282,7 @@ void ConsumerGroups::send_response(const wire::ConsumerGroupHeartbeatRequest& re
     response.assignment = arena.make(assignment);
   }
   reply->prepare(response);
-  journal_.respond(std::move(reply));
+  writer_.respond(std::move(reply));
 }
 
 void ConsumerGroups::refuse(GroupReplyPtr reply, const Failure& failure) {
@@ -290,7 +290,7 @@ void ConsumerGroups::refuse(GroupReplyPtr reply, const Failure& failure) {
   response.error_code = static_cast<int16_t>(failure.error);
   if (!failure.message.empty()) response.error_message = wire::String(std::string_view(failure.message));
   reply->prepare(response);
-  journal_.respond(std::move(reply));
+  writer_.respond(std::move(reply));
 }
 
 // --- Subscriptions by name and by regular expression. The topics that an expression matches are written to the log, so
@@ -459,7 +459,7 @@ void ConsumerGroups::leave(const wire::ConsumerGroupHeartbeatRequest& request, G
     away.state = CurrentAssignment::State::stable;
     CoordinatorRecords records;
     add_current_assignment(records, {group, id}, away);
-    if (const ErrorCode error = journal_.write(records); error != ErrorCode::none)
+    if (const ErrorCode error = writer_.write(records); error != ErrorCode::none)
       return refuse(std::move(reply), {error});
   } else if (!remove(group, id)) {
     return refuse(std::move(reply), {ErrorCode::coordinator_not_available});
@@ -468,7 +468,7 @@ void ConsumerGroups::leave(const wire::ConsumerGroupHeartbeatRequest& request, G
   response.member_id = wire::String(std::string_view(id));
   response.member_epoch = request.member_epoch;
   reply->prepare(response);
-  journal_.respond(std::move(reply));
+  writer_.respond(std::move(reply));
 }
 
 void ConsumerGroups::add_member_tombstones(CoordinatorRecords& records, std::string_view group,
@@ -489,7 +489,7 @@ bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
     ++next.epoch;
     add_consumer_group(records, group, next);
   }
-  if (journal_.write(records) != ErrorCode::none) return false;
+  if (writer_.write(records) != ErrorCode::none) return false;
   soft_.sessions.erase(MemberKey(MemberKeyView(group, member)));
   Soft::Seen& seen = soft_.groups[std::string(group)];
   seen.changed = now_;

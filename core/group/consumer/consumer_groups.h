@@ -45,8 +45,8 @@ class ConsumerGroups {
   // Called before a member is removed. True: the group was downgraded to the classic protocol, without that member.
   using Downgrade = std::function<bool(std::string_view group, std::string_view leaving)>;
 
-  ConsumerGroups(GroupContext& context, Journal& journal, const GroupState& hard, Downgrade downgrade)
-      : context_(context), journal_(journal), hard_(hard), downgrade_(std::move(downgrade)) {}
+  ConsumerGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard, Downgrade downgrade)
+      : context_(context), writer_(writer), hard_(hard), downgrade_(std::move(downgrade)) {}
 
   // `is_classic`: there is a group with this id, and all its members are of the classic protocol.
   void heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client, bool is_classic,
@@ -188,7 +188,7 @@ class ConsumerGroups {
   void schedule_join_timeout(std::string_view group, std::string_view member);
 
   GroupContext& context_;
-  Journal& journal_;
+  CoordinatorWriter& writer_;
   const GroupState& hard_;
   Downgrade downgrade_;
   Soft soft_;

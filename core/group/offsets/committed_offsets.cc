@@ -71,10 +71,10 @@ void CommittedOffsets::commit(const Request& request, ErrorCode refused, const P
     }
   }
   const ErrorCode written =
-      client_error_of_write(journal_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
+      client_error_of_write(writer_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
   const auto response = make_offset_commit_response<Response>(
       reply->arena(), request, [&](size_t at) { return errors[at] == ErrorCode::none ? written : errors[at]; });
-  respond_with(response, journal_, std::move(reply));
+  respond_with(response, writer_, std::move(reply));
 }
 
 // --- OffsetFetch
@@ -165,7 +165,7 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
   using Response = wire::OffsetDeleteResponse;
   Response response;
   response.error_code = static_cast<int16_t>(refused);
-  if (refused != ErrorCode::none) return respond_with(response, journal_, std::move(reply));
+  if (refused != ErrorCode::none) return respond_with(response, writer_, std::move(reply));
   wire::Arena& arena = reply->arena();
   CoordinatorRecords records;
   const auto topics = arena.array<Response::Topic>(request.topics.size());
@@ -195,11 +195,11 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
     topics[t].partitions = partitions;
   }
   response.topics = topics;
-  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) {
+  if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     response = Response();
     response.error_code = static_cast<int16_t>(client_error_of_write(error));
   }
-  respond_with(response, journal_, std::move(reply));
+  respond_with(response, writer_, std::move(reply));
 }
 
 bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& topics) {
@@ -233,7 +233,7 @@ bool CommittedOffsets::remove_all(const std::vector<OffsetKey>& gone) {
   for (size_t i = 0; i < gone.size(); ++i) {
     add_offset_tombstone(records, gone[i]);
     if (records.size() < kPartSize && i + 1 < gone.size()) continue;
-    if (journal_.write(records) != ErrorCode::none) return false;
+    if (writer_.write(records) != ErrorCode::none) return false;
     records.clear();
   }
   return true;

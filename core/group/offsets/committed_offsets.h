@@ -30,8 +30,8 @@ struct OffsetUse {
 
 class CommittedOffsets {
  public:
-  CommittedOffsets(const GroupContext& context, Journal& journal, const GroupState& hard)
-      : context_(context), journal_(journal), hard_(hard) {}
+  CommittedOffsets(const GroupContext& context, CoordinatorWriter& writer, const GroupState& hard)
+      : context_(context), writer_(writer), hard_(hard) {}
 
   // `refused` is the group's validation of the client. An error there is returned for every partition.
   void commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
@@ -62,7 +62,7 @@ class CommittedOffsets {
   bool remove_all(const std::vector<OffsetKey>& gone);
 
   const GroupContext& context_;
-  Journal& journal_;
+  CoordinatorWriter& writer_;
   const GroupState& hard_;
 };
 

@@ -22,8 +22,8 @@ void GroupFixture::set_image(ImagePtr image) {
   context.topics_changed = context.topics_changed + 1;
 }
 
-std::unique_ptr<CoordinatorShard> GroupFixture::make(Timeline& timeline, Journal& journal) {
-  return std::make_unique<GroupCoordinator>(context, timeline, journal);
+std::unique_ptr<CoordinatorShard> GroupFixture::make(Timeline& timeline, CoordinatorWriter& writer) {
+  return std::make_unique<GroupCoordinator>(context, timeline, writer);
 }
 
 void GroupFixture::expect_replay_matches_at_every_batch() {

@@ -117,7 +117,7 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
   GroupContext context;
 
  private:
-  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
   std::string dump() override { return groups().hard().dump(); }
 };
 

@@ -133,7 +133,7 @@ TEST(GroupOffsets, are_deleted_with_their_topic) {
   GroupFixture fixture;
   fixture.commit_offset(kStandalone, kTopicA, 0, 5);
   fixture.commit_offset(kStandalone, kTopicB, 0, 6);
-  fixture.groups().topics_deleted({kTopicA});
+  fixture.groups().on_topics_deleted({kTopicA});
   fixture.commit();
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicB, 0), 6);
@@ -220,7 +220,7 @@ TEST(GroupOffsets, that_were_deleted_do_not_come_back_when_a_transaction_ends) {
   end_transaction(fixture, 7, true);
   EXPECT_EQ(fixture.groups().hard().dump(), "");
   fixture.commit_in_transaction(8, kStandalone, kTopicA, 1, 10);
-  fixture.groups().topics_deleted({kTopicA});
+  fixture.groups().on_topics_deleted({kTopicA});
   fixture.commit();
   EXPECT_EQ(fixture.groups().hard().dump(), "");
   fixture.expect_replay_matches_at_every_batch();

@@ -18,10 +18,10 @@ void Counters::set(const std::vector<std::pair<std::string, int>>& values, Outco
   CoordinatorRecords records;
   for (const auto& [name, value] : values) records.add(text_of("=" + name), text_of(std::to_string(value)));
   auto reply = std::make_unique<OutcomeReply>(outcome);
-  if (const ErrorCode error = journal_.write(records, of); error != ErrorCode::none) return reply->refuse(error);
-  journal_.respond(std::move(reply));
+  if (const ErrorCode error = writer_.write(records, of); error != ErrorCode::none) return reply->refuse(error);
+  writer_.respond(std::move(reply));
   for (const auto& [name, value] : values) {
-    for (ReplyPtr& one : waiting_[name]) journal_.respond(std::move(one));
+    for (ReplyPtr& one : waiting_[name]) writer_.respond(std::move(one));
     waiting_.erase(name);
   }
 }
@@ -30,8 +30,8 @@ void Counters::remove(const std::string& name, Outcome& outcome) {
   CoordinatorRecords records;
   records.add_tombstone(text_of("=" + name));
   auto reply = std::make_unique<OutcomeReply>(outcome);
-  if (const ErrorCode error = journal_.write(records); error != ErrorCode::none) return reply->refuse(error);
-  journal_.respond(std::move(reply));
+  if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) return reply->refuse(error);
+  writer_.respond(std::move(reply));
 }
 
 void Counters::wait(const std::string& name, Outcome& outcome) {

@@ -32,14 +32,14 @@ class OutcomeReply final : public Reply {
 
 class Counters final : public CoordinatorShard {
  public:
-  Counters(Timeline& timeline, Journal& journal) : values_(timeline), journal_(journal) {}
+  Counters(Timeline& timeline, CoordinatorWriter& writer) : values_(timeline), writer_(writer) {}
 
   // Writes all of them, or none.
   void set(const std::vector<std::pair<std::string, int>>& values, Outcome& outcome, const ProducerIdAndEpoch& of = {});
   void remove(const std::string& name, Outcome& outcome);
   // Gets its response when the counter is set next.
   void wait(const std::string& name, Outcome& outcome);
-  void read(Outcome& outcome) { journal_.respond(std::make_unique<OutcomeReply>(outcome)); }
+  void read(Outcome& outcome) { writer_.respond(std::make_unique<OutcomeReply>(outcome)); }
 
   [[nodiscard]] std::map<std::string, int> newest() const;
   [[nodiscard]] std::map<std::string, int> committed() const;
@@ -58,7 +58,7 @@ class Counters final : public CoordinatorShard {
   void refuse_waiting(ErrorCode why);
 
   TimelineMap<std::string, int> values_;
-  Journal& journal_;
+  CoordinatorWriter& writer_;
   std::map<std::string, std::vector<ReplyPtr>> waiting_;
   std::map<int64_t, std::vector<std::pair<std::string, int>>>
       open_;  // by producer; tests with transactions roll nothing back
@@ -68,9 +68,9 @@ class Counters final : public CoordinatorShard {
 
 class CountersFactory final : public CoordinatorShardFactory {
  public:
-  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override {
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override {
     ++made;
-    return std::make_unique<Counters>(timeline, journal);
+    return std::make_unique<Counters>(timeline, writer);
   }
   int made = 0;
 };

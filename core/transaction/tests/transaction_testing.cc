@@ -91,8 +91,8 @@ void TransactionFixture::set_level(int16_t level) {
   context.image = metadata_testing::applied(context.image, records);
 }
 
-std::unique_ptr<CoordinatorShard> TransactionFixture::make(Timeline& timeline, Journal& journal) {
-  return std::make_unique<TransactionCoordinator>(context, timeline, journal);
+std::unique_ptr<CoordinatorShard> TransactionFixture::make(Timeline& timeline, CoordinatorWriter& writer) {
+  return std::make_unique<TransactionCoordinator>(context, timeline, writer);
 }
 
 std::optional<ProducerId> TransactionFixture::take() {
@@ -240,7 +240,7 @@ TransactionPtr TransactionFixture::find(const std::string& id) {
 void TransactionFixture::inject(const std::string& id, const Transaction& transaction) {
   CoordinatorRecords records;
   add_transaction(records, id, transaction, 1);
-  EXPECT_EQ(runtime->journal().write(records), ErrorCode::none);
+  EXPECT_EQ(runtime->writer().write(records), ErrorCode::none);
   fail_over();
 }
 

@@ -109,7 +109,7 @@ class TransactionFixture final : public coordinator_testing::CoordinatorFixture,
   int ids_left = 1'000'000;  // producer ids that can still be given out
 
  private:
-  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, Journal& journal) override;
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
   std::string dump() override { return coordinator().hard().dump(); }
   std::optional<ProducerId> take() override;
 
