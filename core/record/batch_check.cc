@@ -26,23 +26,23 @@ class RecordValidator {
         gaps_allowed_(compacted) {}
 
   // If false, `kind` says why.
-  [[gnu::always_inline]] bool take(const RecordFields& record, BatchErrorKind& flaw) {
+  [[gnu::always_inline]] bool take(const RecordFields& record, BatchErrorKind& kind) {
     const bool in_order = gaps_allowed_
                               ? record.offset_delta >= next_offset_delta_ && record.offset_delta <= last_offset_delta_
                               : record.offset_delta == next_offset_delta_;
     if (!in_order) [[unlikely]] {
-      flaw = BatchErrorKind::offset_delta_mismatch;
+      kind = BatchErrorKind::offset_delta_mismatch;
       return false;
     }
     next_offset_delta_ = int64_t{record.offset_delta} + 1;
 
     int64_t timestamp = 0;
     if (__builtin_add_overflow(base_timestamp_, record.timestamp_delta, &timestamp)) [[unlikely]] {
-      flaw = BatchErrorKind::timestamp_overflow;
+      kind = BatchErrorKind::timestamp_overflow;
       return false;
     }
     if ((timestamp < earliest_ || timestamp > latest_) && timestamp != Timestamp::none().ms()) [[unlikely]] {
-      flaw = BatchErrorKind::timestamp_out_of_range;
+      kind = BatchErrorKind::timestamp_out_of_range;
       return false;
     }
     if (timestamp > max_timestamp_) {
@@ -50,7 +50,7 @@ class RecordValidator {
       max_timestamp_offset_delta_ = record.offset_delta;
     }
     if (record.key_size < key_size_min_) [[unlikely]] {
-      flaw = short_key_;
+      kind = short_key_;
       return false;
     }
     return true;
@@ -84,13 +84,13 @@ class RecordValidator {
 };
 
 // Reads a record's length. If it is too short for the record's fields, reading these will find out.
-bool read_length(ContiguousCursor& in, int32_t& length, BatchErrorKind& flaw) {
+bool read_length(ContiguousCursor& in, int32_t& length, BatchErrorKind& kind) {
   if (!in.varint(length)) {
-    flaw = in.error() == BatchErrorKind::record_cut_off ? BatchErrorKind::records_missing : in.error();
+    kind = in.error() == BatchErrorKind::record_cut_off ? BatchErrorKind::records_missing : in.error();
     return false;
   }
   if (length < 0) {
-    flaw = BatchErrorKind::negative_size;
+    kind = BatchErrorKind::negative_size;
     return false;
   }
   return true;
@@ -99,15 +99,15 @@ bool read_length(ContiguousCursor& in, int32_t& length, BatchErrorKind& flaw) {
 Result<ValidatedBatchInfo, BatchError> walk_in_place(const BatchView& batch, RecordValidator validator) {
   const BytesView body = batch.body();
   ContiguousCursor at(body.begin(), body.end());
-  BatchErrorKind flaw{};
+  BatchErrorKind kind{};
   for (int32_t i = 0; i < batch.record_count(); ++i) {
     int32_t length = 0;
-    if (!read_length(at, length, flaw)) return Failure(BatchError(flaw, i));
+    if (!read_length(at, length, kind)) return Failure(BatchError(kind, i));
     if (length > body.end() - at.position()) return Failure(BatchError(BatchErrorKind::records_missing, i));
     RecordFields record;
     ContiguousCursor in(at.position(), at.position() + length);
     if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
-    if (!validator.take(record, flaw)) return Failure(BatchError(flaw, i));
+    if (!validator.take(record, kind)) return Failure(BatchError(kind, i));
     at = ContiguousCursor(in.position(), body.end());
   }
   if (!at.at_end()) return Failure(BatchErrorKind::bytes_after_records);
@@ -117,12 +117,12 @@ Result<ValidatedBatchInfo, BatchError> walk_in_place(const BatchView& batch, Rec
 Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, RecordValidator validator,
                                                    DecompressionScratch& scratch, size_t uncompressed_size_max) {
   RecordWindow window(scratch, batch, uncompressed_size_max);
-  BatchErrorKind flaw{};
+  BatchErrorKind kind{};
   for (int32_t i = 0; i < batch.record_count(); ++i) {
     if (!window.fill(kVarintMax)) return Failure(BatchError(window.error(), i));
     ContiguousCursor at(window.data(), window.data() + window.size());
     int32_t length = 0;
-    if (!read_length(at, length, flaw)) return Failure(BatchError(flaw, i));
+    if (!read_length(at, length, kind)) return Failure(BatchError(kind, i));
     window.consume(static_cast<size_t>(at.position() - window.data()));
 
     RecordFields record;
@@ -137,7 +137,7 @@ Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, Recor
       WindowCursor in(window, size);
       if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
     }
-    if (!validator.take(record, flaw)) return Failure(BatchError(flaw, i));
+    if (!validator.take(record, kind)) return Failure(BatchError(kind, i));
   }
   // Only the end of the stream proves that its checksums are right and that nothing follows.
   if (!window.fill(1)) return Failure(window.error());
@@ -193,15 +193,15 @@ Result<ValidatedBatchInfo, BatchError> check_append(const BatchView& batch, cons
                                                     DecompressionScratch& scratch) {
   if (batch.size() > rules.batch_size_max) return Failure(BatchErrorKind::size_too_large);
   if (!batch.crc_matches()) return Failure(BatchErrorKind::crc_mismatch);
-  if (const auto flaw = validate_producer_fields(batch, rules)) return Failure(*flaw);
-  if (const auto flaw = validate_header(batch)) return Failure(*flaw);
+  if (const auto kind = validate_producer_fields(batch, rules)) return Failure(*kind);
+  if (const auto kind = validate_header(batch)) return Failure(*kind);
   return walk(batch, RecordValidator(batch, rules, /*compacted=*/false), scratch, rules.uncompressed_size_max);
 }
 
 Result<ValidatedBatchInfo, BatchError> check_stored(const BatchView& batch, DecompressionScratch& scratch,
                                                     size_t uncompressed_size_max) {
   if (!batch.crc_matches()) return Failure(BatchErrorKind::crc_mismatch);
-  if (const auto flaw = validate_header(batch)) return Failure(*flaw);
+  if (const auto kind = validate_header(batch)) return Failure(*kind);
   return walk(batch, RecordValidator(batch, AppendConstraints(), /*compacted=*/true), scratch, uncompressed_size_max);
 }
 

@@ -8,14 +8,14 @@ namespace ottla {
 namespace {
 
 struct Row {
-  BatchErrorKind flaw;
+  BatchErrorKind kind;
   ErrorCode code;
   std::string_view name;
-  std::string_view sentence;
+  std::string_view message;
 };
 
-#define OTTLA_BATCH_ERROR(name, code, sentence) \
-  Row { BatchErrorKind::name, ErrorCode::code, #name, sentence }
+#define OTTLA_BATCH_ERROR(name, code, message) \
+  Row { BatchErrorKind::name, ErrorCode::code, #name, message }
 
 // The codes are the ones that Kafka's broker returns for the same bytes. In two cases it returns unknown_server_error
 // (an unknown codec, a stream that does not decompress), and in some no error at all. There we use the nearest
@@ -86,16 +86,16 @@ constexpr bool rows_follow_the_enumeration() {
 }
 static_assert(rows_follow_the_enumeration());
 
-const Row& row(BatchErrorKind flaw) {
-  const auto index = static_cast<size_t>(flaw);
+const Row& row(BatchErrorKind kind) {
+  const auto index = static_cast<size_t>(kind);
   OTTLA_ASSERT(index < kRows.size(), index);
   return kRows[index];
 }
 
 }  // namespace
 
-ErrorCode error_code(BatchErrorKind flaw) { return row(flaw).code; }
-std::string_view batch_error_name(BatchErrorKind flaw) { return row(flaw).name; }
-std::string_view batch_error_message(BatchErrorKind flaw) { return row(flaw).sentence; }
+ErrorCode error_code(BatchErrorKind kind) { return row(kind).code; }
+std::string_view batch_error_name(BatchErrorKind kind) { return row(kind).name; }
+std::string_view batch_error_message(BatchErrorKind kind) { return row(kind).message; }
 
 }  // namespace ottla

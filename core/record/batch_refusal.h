@@ -56,20 +56,20 @@ enum class BatchErrorKind : uint8_t {
 inline constexpr size_t kBatchErrorKindCount = static_cast<size_t>(BatchErrorKind::control_version_invalid) + 1;
 
 struct BatchError {
-  BatchErrorKind flaw;
+  BatchErrorKind kind;
   int32_t record_index = -1;  // the record that has the error, counted from 0; -1: not a record's
 
   constexpr BatchError(BatchErrorKind why,
                        int32_t record = -1)  // NOLINT(google-explicit-constructor): implicit on purpose
-      : flaw(why), record_index(record) {}
+      : kind(why), record_index(record) {}
 
   friend constexpr bool operator==(const BatchError&, const BatchError&) = default;
 };
 
 // Never `none` and never unknown_server_error. Only corrupt_message is retriable: the bytes may have been damaged on
 // their way. With any other error, the producer would send the same wrong bytes again.
-ErrorCode error_code(BatchErrorKind flaw);
-std::string_view batch_error_name(BatchErrorKind flaw);     // "crc_mismatch"
-std::string_view batch_error_message(BatchErrorKind flaw);  // "The batch's checksum does not match its bytes."
+ErrorCode error_code(BatchErrorKind kind);
+std::string_view batch_error_name(BatchErrorKind kind);     // "crc_mismatch"
+std::string_view batch_error_message(BatchErrorKind kind);  // "The batch's checksum does not match its bytes."
 
 }  // namespace ottla

@@ -10,8 +10,8 @@
 namespace ottla {
 
 // Whether the error is a single record's violation of a topic's rule: the batch can be read all the same.
-constexpr bool is_record_error(BatchErrorKind flaw) {
-  return flaw == BatchErrorKind::key_missing || flaw == BatchErrorKind::timestamp_out_of_range;
+constexpr bool is_record_error(BatchErrorKind kind) {
+  return kind == BatchErrorKind::key_missing || kind == BatchErrorKind::timestamp_out_of_range;
 }
 
 // Walks the batch once more and lists the record errors, at most `count_max`, in the order of the records. A record

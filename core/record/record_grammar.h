@@ -32,8 +32,8 @@ class ContiguousCursor {
   [[nodiscard]] const uint8_t* position() const { return at_; }
   [[nodiscard]] bool at_end() const { return at_ == end_; }
   [[nodiscard]] BatchErrorKind error() const { return error_; }
-  bool fail(BatchErrorKind flaw) {
-    error_ = flaw;
+  bool fail(BatchErrorKind kind) {
+    error_ = kind;
     return false;
   }
 

@@ -59,8 +59,8 @@ class WindowCursor {
   [[nodiscard]] static const uint8_t* position() { return nullptr; }
   [[nodiscard]] bool at_end() const { return left_ == 0; }
   [[nodiscard]] BatchErrorKind error() const { return error_; }
-  bool fail(BatchErrorKind flaw) {
-    error_ = flaw;
+  bool fail(BatchErrorKind kind) {
+    error_ = kind;
     return false;
   }
 

@@ -39,9 +39,9 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
   const auto timestamp_error = std::find_if(
       record_errors.begin(), record_errors.end(),
       [](const BatchError& record_error) { return record_error.kind == BatchErrorKind::timestamp_out_of_range; });
-  const BatchErrorKind flaw =
+  const BatchErrorKind kind =
       timestamp_error != record_errors.end() ? timestamp_error->kind : record_errors.front().kind;
-  return {.code = error_code(flaw), .message = batch_error_message(flaw), .records = std::move(record_errors)};
+  return {.code = error_code(kind), .message = batch_error_message(kind), .records = std::move(record_errors)};
 }
 
 Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where) {

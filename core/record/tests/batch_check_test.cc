@@ -33,7 +33,7 @@ Result<ValidatedBatchInfo, BatchError> store(const std::string& bytes) {
 
 // A wrong batch and the error that it must be refused with. Its checksum is right, unless that is the error.
 struct BadBatch {
-  BatchErrorKind flaw;
+  BatchErrorKind kind;
   RawBatch batch;
   AppendConstraints rules = {};
   int32_t record_index = -1;
@@ -267,12 +267,12 @@ TEST(BatchCheck, every_flaw_has_a_test) {
 
 TEST(BatchError, its_code_tells_the_producer_whether_to_try_again) {
   for (size_t i = 0; i < kBatchErrorKindCount; ++i) {
-    const auto flaw = static_cast<BatchErrorKind>(i);
-    EXPECT_NE(error_code(flaw), ErrorCode::none);
-    EXPECT_NE(error_code(flaw), ErrorCode::unknown_server_error);
-    EXPECT_FALSE(is_local(error_code(flaw)));
-    EXPECT_EQ(is_retriable(error_code(flaw)), error_code(flaw) == ErrorCode::corrupt_message);
-    EXPECT_TRUE(batch_error_message(flaw).ends_with('.'));
+    const auto kind = static_cast<BatchErrorKind>(i);
+    EXPECT_NE(error_code(kind), ErrorCode::none);
+    EXPECT_NE(error_code(kind), ErrorCode::unknown_server_error);
+    EXPECT_FALSE(is_local(error_code(kind)));
+    EXPECT_EQ(is_retriable(error_code(kind)), error_code(kind) == ErrorCode::corrupt_message);
+    EXPECT_TRUE(batch_error_message(kind).ends_with('.'));
   }
   EXPECT_EQ(static_cast<int>(error_code(BatchErrorKind::crc_mismatch)), 2);
   EXPECT_EQ(static_cast<int>(error_code(BatchErrorKind::size_too_large)), 10);
