@@ -135,7 +135,7 @@ ErrorCode GroupCoordinator::remove_consumer_group(std::string_view group) {
 // Offsets expire first. An empty group is deleted when it has none left. After an error the next check continues.
 void GroupCoordinator::expire() {
   std::set<std::string> groups;
-  hard_.offsets.for_each([&](const OffsetKey& key, const auto&) {
+  hard_state_.offsets.for_each([&](const OffsetKey& key, const auto&) {
     groups.insert(groups.end(), key.group);
     return true;
   });
@@ -143,8 +143,8 @@ void GroupCoordinator::expire() {
     groups.insert(id);
     return true;
   };
-  hard_.classic.for_each(add);
-  hard_.consumer_groups.for_each(add);
+  hard_state_.classic.for_each(add);
+  hard_state_.consumer_groups.for_each(add);
   for (const std::string& id : groups) {
     if (!offsets_.expire(id, use_of_offsets(id), wall_)) return;
     if (offsets_.has(id)) continue;
@@ -158,17 +158,17 @@ void GroupCoordinator::expire() {
 
 // --- Soft state and time
 
-void GroupCoordinator::loaded(Instant now, Timestamp wall) {
+void GroupCoordinator::on_loaded(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  classic_.loaded(now, wall);
-  consumers_.loaded(now, wall);
+  classic_.on_loaded(now, wall);
+  consumers_.on_loaded(now, wall);
   expire_at_ = now + context_.settings.offset_check_interval;
 }
 
-void GroupCoordinator::rolled_back(ErrorCode why) {
-  classic_.refuse_waiting(why);
-  loaded(now_, wall_);
+void GroupCoordinator::on_rolled_back(ErrorCode reason) {
+  classic_.refuse_waiting(reason);
+  on_loaded(now_, wall_);
 }
 
 void GroupCoordinator::tick(Instant now, Timestamp wall) {
@@ -183,7 +183,7 @@ void GroupCoordinator::tick(Instant now, Timestamp wall) {
 
 Instant GroupCoordinator::next_deadline() const {
   const Instant next = std::min(classic_.next_deadline(), consumers_.next_deadline());
-  const bool may_expire = !hard_.offsets.empty() || !hard_.classic.empty() || !hard_.consumer_groups.empty();
+  const bool may_expire = !hard_state_.offsets.empty() || !hard_state_.classic.empty() || !hard_state_.consumer_groups.empty();
   return may_expire ? std::min(next, expire_at_) : next;
 }
 
@@ -208,7 +208,7 @@ void GroupCoordinator::describe(std::string_view id, wire::Version version, wire
   out.group_id = id;
   if (const ClassicGroup* group = classic_.find(id)) return ClassicGroups::describe(*group, arena, out);
   // A client that commits offsets without being a member creates a simple group, which has only offsets.
-  const bool has_only_offsets = !consumers_.has(id) && hard_.has_offsets(id, true);
+  const bool has_only_offsets = !consumers_.has(id) && hard_state_.has_offsets(id, true);
   out.group_state = has_only_offsets ? "Empty" : "Dead";
   if (has_only_offsets || version < kNotFoundSince) return;
   out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
@@ -217,14 +217,14 @@ void GroupCoordinator::describe(std::string_view id, wire::Version version, wire
 
 std::vector<ListedGroup> GroupCoordinator::list() const {
   std::map<std::string, ListedGroup> groups;
-  hard_.offsets.for_each_committed([&](const OffsetKey& key, const auto&) {
+  hard_state_.offsets.for_each_committed([&](const OffsetKey& key, const auto&) {
     if (!groups.contains(key.group)) groups[key.group] = {key.group, "", "Empty", "Classic"};
     return true;
   });
   for (const auto& [id, group] : classic_.all()) {
     groups[id] = {id, group.protocol_type.value_or(""), text(group.state), "Classic"};
   }
-  hard_.consumer_groups.for_each([&](const std::string& id, const ConsumerGroup&) {
+  hard_state_.consumer_groups.for_each([&](const std::string& id, const ConsumerGroup&) {
     groups[id] = {id, "consumer", consumers_.state(id), "Consumer"};
     return true;
   });

@@ -43,10 +43,10 @@ class GroupCoordinator final : public CoordinatorShard {
   GroupCoordinator(GroupContext& context, Timeline& timeline, CoordinatorWriter& writer)
       : context_(context),
         writer_(writer),
-        hard_(timeline),
-        offsets_(context, writer, hard_),
-        classic_(context, writer, hard_),
-        consumers_(context, writer, hard_, [this](std::string_view group, std::string_view leaving) {
+        hard_state_(timeline),
+        offsets_(context, writer, hard_state_),
+        classic_(context, writer, hard_state_),
+        consumers_(context, writer, hard_state_, [this](std::string_view group, std::string_view leaving) {
           return downgrade_without(group, leaving);
         }) {}
 
@@ -81,18 +81,18 @@ class GroupCoordinator final : public CoordinatorShard {
   // still there, perhaps without some of its offsets.
   ErrorCode delete_group(std::string_view group, ReplyPtr& reply);
 
-  [[nodiscard]] const GroupState& hard() const { return hard_; }
+  [[nodiscard]] const GroupState& hard() const { return hard_state_; }
   [[nodiscard]] const ConsumerGroups& consumers() const { return consumers_; }
   [[nodiscard]] const ClassicGroup* classic_group(std::string_view id) const { return classic_.find(id); }
 
   // --- CoordinatorShard
-  bool replay(const ReplayedRecord& record) override { return hard_.replay(record, arena_); }
-  void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) override {
-    hard_.transaction_ended(transaction, committed);
+  bool replay(const ReplayedRecord& record) override { return hard_state_.replay(record, arena_); }
+  void replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed) override {
+    hard_state_.replay_end_transaction_marker(transaction, committed);
   }
-  void loaded(Instant now, Timestamp wall) override;
-  void rolled_back(ErrorCode why) override;
-  void unloaded(ErrorCode why) override { classic_.refuse_waiting(why); }
+  void on_loaded(Instant now, Timestamp wall) override;
+  void on_rolled_back(ErrorCode reason) override;
+  void on_unloaded(ErrorCode reason) override { classic_.refuse_waiting(reason); }
   void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
 
@@ -114,7 +114,7 @@ class GroupCoordinator final : public CoordinatorShard {
 
   GroupContext& context_;
   CoordinatorWriter& writer_;
-  GroupState hard_;
+  GroupState hard_state_;
   CommittedOffsets offsets_;
   ClassicGroups classic_;
   ConsumerGroups consumers_;

@@ -27,7 +27,7 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
   }
   const std::string id = group.id();
   CoordinatorRecords records;
-  if (hard_.classic.find(id) != nullptr) add_classic_tombstone(records, id);
+  if (hard_state_.classic.find(id) != nullptr) add_classic_tombstone(records, id);
   for (const auto& [member_id, member] : group.members) {
     if (member.protocols.empty()) return false;
     const std::string_view chosen = group.protocol ? member.metadata(*group.protocol) : std::string_view();
@@ -77,7 +77,7 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
 bool GroupCoordinator::downgrade_without(std::string_view group, std::string_view leaving) {
   if (!context_.settings.may_downgrade || !consumers_.has_only_classic_but(group, leaving)) return false;
   std::vector<ClassicMember> members;
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& was) {
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& was) {
     if (key.group != group) return false;
     if (key.member == leaving) return true;
     ClassicMember& member = members.emplace_back();
@@ -91,7 +91,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
     member.expires = now_ + member.session_timeout;
     // Its target may lack partitions that it still owns. If the group is soon upgraded again, nobody else may get
     // those.
-    const CurrentAssignment* current = hard_.current_assignments.find(key);
+    const CurrentAssignment* current = hard_state_.current_assignments.find(key);
     const auto subscription =
         member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
     if (current != nullptr) {
@@ -100,7 +100,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
     }
     return true;
   });
-  const int32_t epoch = hard_.consumer_groups.find(group)->epoch;
+  const int32_t epoch = hard_state_.consumer_groups.find(group)->epoch;
   std::optional<ClassicGroup> made = ClassicGroup::of_members(std::string(group), epoch, std::move(members), wall_);
   if (!made || made->members.size() > context_.settings.size_max) return false;
 

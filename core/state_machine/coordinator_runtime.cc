@@ -15,8 +15,8 @@ ErrorCode client_error_of(LogError error) {
   return error == LogError::epoch_too_old ? ErrorCode::not_coordinator : ErrorCode::coordinator_not_available;
 }
 
-auto refuse_with(ErrorCode why) {
-  return [why](const ReplyPtr& reply) { reply->refuse(why); };
+auto refuse_with(ErrorCode reason) {
+  return [reason](const ReplyPtr& reply) { reply->refuse(reason); };
 }
 
 }  // namespace
@@ -34,8 +34,8 @@ void CoordinatorRuntime::abandon() {
   unload(ErrorCode::not_coordinator);
 }
 
-void CoordinatorRuntime::stop(ErrorCode why) {
-  unload(why);
+void CoordinatorRuntime::stop(ErrorCode reason) {
+  unload(reason);
   if (log_ != nullptr) std::exchange(log_, nullptr)->observe(nullptr);
 }
 
@@ -44,14 +44,14 @@ void CoordinatorRuntime::tick(Instant now, Timestamp wall) {
   wall_ = wall;
   roll_back_lost();
   if (state_ == State::loading) load_step();
-  if (state_ != State::serving) return;
+  if (state_ != State::active) return;
   waiting_.expire(now_, refuse_with(ErrorCode::coordinator_not_available));
   shard_->tick(now, wall);
 }
 
 Instant CoordinatorRuntime::next_deadline() const {
   if (state_ == State::loading) return may_read_ ? now_ : Instant::never();
-  if (state_ != State::serving) return Instant::never();
+  if (state_ != State::active) return Instant::never();
   return std::min(waiting_.next_deadline(), shard_->next_deadline());
 }
 
@@ -61,7 +61,7 @@ ErrorCode CoordinatorRuntime::check() {
     case State::idle:
     case State::failed: return ErrorCode::not_coordinator;
     case State::loading: return ErrorCode::coordinator_load_in_progress;
-    case State::serving: return ErrorCode::none;
+    case State::active: return ErrorCode::none;
   }
   OTTLA_UNREACHABLE("a state without an error code");
 }
@@ -102,10 +102,10 @@ void CoordinatorRuntime::load_step() {
   if (position_ < load_end_) return;
   timeline_->commit(load_end_);
   written_end_ = position_;
-  state_ = State::serving;
+  state_ = State::active;
   options_.sink->debug("loaded a coordinator",
                        {{"log", options_.name}, {"end", position_.value()}, {"unknown", unknown_count_}});
-  shard_->loaded(now_, wall_);
+  shard_->on_loaded(now_, wall_);
 }
 
 bool CoordinatorRuntime::replay_batches(BytesView batches) {
@@ -159,7 +159,7 @@ bool CoordinatorRuntime::replay_control(const BatchView& batch) {
     if (!type.ok()) return false;
     if (*type != ControlRecordType::abort && *type != ControlRecordType::commit) continue;
     timeline_->advance(record.offset());
-    shard_->transaction_ended({batch.producer_id(), batch.producer_epoch()}, *type == ControlRecordType::commit);
+    shard_->replay_end_transaction_marker({batch.producer_id(), batch.producer_epoch()}, *type == ControlRecordType::commit);
   }
 }
 
@@ -175,7 +175,7 @@ void CoordinatorRuntime::replay(const ReplayedRecord& record) {
 // --- Writing
 
 ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction) {
-  OTTLA_ASSERT(state_ == State::serving);
+  OTTLA_ASSERT(state_ == State::active);
   if (records.empty()) return ErrorCode::none;
   const size_t size = records.size_in_batch();
   if (size + batch_format::kHeaderSize > options_.batch_size_max) return ErrorCode::message_too_large;
@@ -183,7 +183,7 @@ ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const Pro
     append_batch();
   }
   if (!gathering_ && !lost_) begin_batch(transaction);
-  if (lost_) return lost_->why;
+  if (lost_) return lost_->reason;
   for (size_t index = 0; index < records.size(); ++index) {
     const CoordinatorRecords::View record = records[index];
     builder_.append({.timestamp = wall_, .key = record.key, .value = record.value});
@@ -229,10 +229,10 @@ void CoordinatorRuntime::append_batch() {
 }
 
 ErrorCode CoordinatorRuntime::end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply) {
-  OTTLA_ASSERT(state_ == State::serving);
+  OTTLA_ASSERT(state_ == State::active);
   append_batch();
   if (!lost_) check_for_foreign_writes();
-  if (lost_) return lost_->why;
+  if (lost_) return lost_->reason;
   end.timestamp = wall_;
   end.offset = written_end_;
   end.leader_epoch = epoch_;
@@ -247,7 +247,7 @@ ErrorCode CoordinatorRuntime::end_transaction(TransactionEnd end, int16_t transa
   OTTLA_ASSERT(appended->first_offset == written_end_, appended->first_offset, written_end_);
   timeline_->advance(written_end_);
   ++written_end_;
-  shard_->transaction_ended({end.producer_id, end.producer_epoch}, end.type == ControlRecordType::commit);
+  shard_->replay_end_transaction_marker({end.producer_id, end.producer_epoch}, end.type == ControlRecordType::commit);
   respond(std::move(reply));
   return ErrorCode::none;
 }
@@ -263,16 +263,16 @@ void CoordinatorRuntime::roll_back_lost() {
   if (!lost_) return;
   const Lost lost = *std::exchange(lost_, std::nullopt);
   options_.sink->warn("rolls back a batch that the log refused",
-                      {{"log", options_.name}, {"offset", lost.from.value()}, {"why", error_name(lost.why)}});
-  if (lost.why == ErrorCode::not_coordinator) return unload(lost.why);
-  if (lost.why == ErrorCode::coordinator_load_in_progress) {
-    unload(lost.why);
+                      {{"log", options_.name}, {"offset", lost.from.value()}, {"why", error_name(lost.reason)}});
+  if (lost.reason == ErrorCode::not_coordinator) return unload(lost.reason);
+  if (lost.reason == ErrorCode::coordinator_load_in_progress) {
+    unload(lost.reason);
     return begin_load();
   }
   timeline_->roll_back(lost.from);
   written_end_ = lost.from;
-  waiting_.refuse_above(lost.from, refuse_with(lost.why));
-  shard_->rolled_back(lost.why);
+  waiting_.refuse_above(lost.from, refuse_with(lost.reason));
+  shard_->on_rolled_back(lost.reason);
 }
 
 void CoordinatorRuntime::respond(ReplyPtr reply) {
@@ -290,7 +290,7 @@ void CoordinatorRuntime::committed(Offset end) {
     return load_step();
   }
   roll_back_lost();
-  if (state_ != State::serving) return;
+  if (state_ != State::active) return;
   timeline_->commit(committed_end_);
   waiting_.release(committed_end_, [](const ReplyPtr& reply) { reply->send(); });
 }
@@ -320,20 +320,20 @@ void CoordinatorRuntime::failed(LogError error) { fail(std::string(text(error.co
 
 // --- Unloading
 
-void CoordinatorRuntime::unload(ErrorCode why) {
+void CoordinatorRuntime::unload(ErrorCode reason) {
   state_ = State::idle;
   lost_.reset();
   if (std::exchange(gathering_, false)) builder_.abandon();
-  waiting_.refuse_all(refuse_with(why));
-  if (shard_ != nullptr) shard_->unloaded(why);
+  waiting_.refuse_all(refuse_with(reason));
+  if (shard_ != nullptr) shard_->on_unloaded(reason);
   shard_.reset();
   timeline_.reset();
 }
 
-void CoordinatorRuntime::fail(std::string why) {
-  options_.sink->error("a coordinator's log cannot be followed", {{"log", options_.name}, {"why", why}});
+void CoordinatorRuntime::fail(std::string reason) {
+  options_.sink->error("a coordinator's log cannot be followed", {{"log", options_.name}, {"why", reason}});
   unload(ErrorCode::not_coordinator);
-  failure_ = std::move(why);
+  failure_ = std::move(reason);
   state_ = State::failed;
 }
 

@@ -44,7 +44,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     Duration commit_timeout = Duration::from_s(5);
     size_t load_step = size_t{1} << 20;  // bytes to read in one turn
   };
-  enum class State : uint8_t { idle, loading, serving, failed };
+  enum class State : uint8_t { idle, loading, active, failed };
 
   // Observes the log from now on.
   CoordinatorRuntime(Options options, Instant now, Timestamp wall);
@@ -64,14 +64,14 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   // The log has gone, or will go before the next call. Refuses everything that waits, and never touches the log again.
   void abandon();
   // Refuses everything that waits, and serves nothing from now on.
-  void stop(ErrorCode why);
+  void stop(ErrorCode reason);
 
   [[nodiscard]] State state() const { return state_; }
   // To be called before each operation. An error is the response to the request: the operation cannot begin.
   [[nodiscard]] ErrorCode check();
   // While serving.
   [[nodiscard]] CoordinatorShard& shard() {
-    OTTLA_ASSERT(state_ == State::serving);
+    OTTLA_ASSERT(state_ == State::active);
     return *shard_;
   }
   [[nodiscard]] CoordinatorWriter& writer() { return *this; }
@@ -101,12 +101,12 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   bool replay_control(const BatchView& batch);
   void replay(const ReplayedRecord& record);
 
-  void unload(ErrorCode why);
+  void unload(ErrorCode reason);
   void begin_batch(const ProducerIdAndEpoch& transaction);
   void append_batch();
   void check_for_foreign_writes();
   void roll_back_lost();
-  void fail(std::string why);
+  void fail(std::string reason);
 
   const Options options_;
   ReplicatedLog* log_;  // null: abandoned
@@ -131,7 +131,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   // Records that the log refused, and that have yet to be rolled back.
   struct Lost {
     Offset from;
-    ErrorCode why;
+    ErrorCode reason;
   };
   std::optional<Lost> lost_;
   // --- The batch that is being gathered

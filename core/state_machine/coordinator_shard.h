@@ -3,8 +3,8 @@
 // records, and only their replay changes hard state, both now and after every load. So a coordinator knows exactly what
 // its log says, after every prefix.
 //
-//   hard state   lies in TimelineMaps; only replay() and transaction_ended() change it
-//   soft state   sessions and waiting requests; loaded() and rolled_back() make it from the hard state
+//   hard state   lies in TimelineMaps; only replay() and replay_end_transaction_marker() change it
+//   soft state   sessions and waiting requests; on_loaded() and on_rolled_back() make it from the hard state
 //   timers       there are none: a shard reports when it needs its next tick
 //
 // An operation reads the newest hard state, writes what it has decided (CoordinatorWriter::write), and gives its reply to the
@@ -86,7 +86,7 @@ class CoordinatorWriter {
  public:
   virtual ~CoordinatorWriter() = default;
   // Writes all the records, or none of them. Without an error they have been replayed. They may still be lost; then
-  // rolled_back() is called. message_too_large: they are more than one batch can hold, and nothing has happened.
+  // on_rolled_back() is called. message_too_large: they are more than one batch can hold, and nothing has happened.
   virtual ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction = {}) = 0;
   // Sends the reply when everything written so far is committed. Refuses it when that is lost or takes too long.
   virtual void respond(ReplyPtr reply) = 0;
@@ -116,19 +116,19 @@ class CoordinatorShard {
   // --- Hard state
   // False: the record is of an unknown kind, probably written by a newer version. It is ignored.
   virtual bool replay(const ReplayedRecord& record) = 0;
-  virtual void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) {
+  virtual void replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed) {
     (void)transaction;
     (void)committed;
   }
 
   // --- Soft state
   // The hard state is complete. Operations may follow.
-  virtual void loaded(Instant now, Timestamp wall) = 0;
+  virtual void on_loaded(Instant now, Timestamp wall) = 0;
   // Records that could not be appended are gone from the hard state again. The shard refuses the requests that wait in
   // its soft state and rebuilds that state, because it may rest on those records.
-  virtual void rolled_back(ErrorCode why) = 0;
+  virtual void on_rolled_back(ErrorCode reason) = 0;
   // The shard ends, and refuses the requests that wait in its soft state.
-  virtual void unloaded(ErrorCode why) = 0;
+  virtual void on_unloaded(ErrorCode reason) = 0;
 
   virtual void tick(Instant now, Timestamp wall) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;

@@ -22,15 +22,15 @@ constexpr int16_t kTaggedRecordsSince = 1;  // a level of the feature transactio
 }  // namespace
 
 TransactionCoordinator::TransactionCoordinator(TransactionContext& context, Timeline& timeline, CoordinatorWriter& writer)
-    : context_(context), writer_(writer), hard_(timeline), self_(std::make_shared<TransactionCoordinator*>(this)) {}
+    : context_(context), writer_(writer), hard_state_(timeline), self_(std::make_shared<TransactionCoordinator*>(this)) {}
 
 TransactionPtr TransactionCoordinator::find(std::string_view id) const {
-  const TransactionPtr* found = hard_.transactions.find(id);
+  const TransactionPtr* found = hard_state_.transactions.find(id);
   return found == nullptr ? nullptr : *found;
 }
 
 bool TransactionCoordinator::is_committed(std::string_view id, const TransactionPtr& transaction) const {
-  const TransactionPtr* found = hard_.transactions.find_committed(id);
+  const TransactionPtr* found = hard_state_.transactions.find_committed(id);
   return found != nullptr && *found == transaction;
 }
 
@@ -53,28 +53,28 @@ ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
 
 // --- Soft state
 
-void TransactionCoordinator::loaded(Instant now, Timestamp wall) {
+void TransactionCoordinator::on_loaded(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   rebuild_soft_state();
 }
 
 // What was due is due again at once. A second rollback in a short time means that the log keeps failing: back off.
-void TransactionCoordinator::rolled_back(ErrorCode) {
+void TransactionCoordinator::on_rolled_back(ErrorCode) {
   rebuild_soft_state();
   const auto before = std::exchange(rolled_back_at_, now_);
-  if (before.has_value() && now_ - *before < kRollbackBackoff) soft_.backoff_until = now_ + kRollbackBackoff;
+  if (before.has_value() && now_ - *before < kRollbackBackoff) soft_state_.backoff_until = now_ + kRollbackBackoff;
 }
 
-void TransactionCoordinator::unloaded(ErrorCode) {
+void TransactionCoordinator::on_unloaded(ErrorCode) {
   *self_ = nullptr;
-  soft_ = Soft();
+  soft_state_ = SoftState();
 }
 
 void TransactionCoordinator::rebuild_soft_state() {
-  soft_ = Soft();
-  soft_.expire_at = now_ + context_.settings.id_check_interval;
-  hard_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
+  soft_state_ = SoftState();
+  soft_state_.expire_at = now_ + context_.settings.id_check_interval;
+  hard_state_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
     if (transaction->open()) update_soft_state(id);
     if (transaction->ending()) wake_at(id, now_);
     return true;
@@ -85,26 +85,26 @@ void TransactionCoordinator::rebuild_soft_state() {
 void TransactionCoordinator::update_soft_state(std::string_view id) {
   const TransactionPtr now = find(id);
   if (!now->ending()) {
-    if (const auto found = soft_.endings.find(id); found != soft_.endings.end()) soft_.endings.erase(found);
+    if (const auto found = soft_state_.endings.find(id); found != soft_state_.endings.end()) soft_state_.endings.erase(found);
     if (now->status != TransactionStatus::ongoing) return wake_at(id, Instant::never());
     const Duration left = now->started_at + now->timeout - wall_;
     return wake_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), now->timeout)));
   }
-  soft_.endings[std::string(id)] = {{now->partitions.begin(), now->partitions.end()}, 0, kMarkerBackoffMin};
+  soft_state_.endings[std::string(id)] = {{now->partitions.begin(), now->partitions.end()}, 0, kMarkerBackoffMin};
   wake_at(id, now_ + kMarkerBackoffMax);
 }
 
 void TransactionCoordinator::wake_at(std::string_view id, Instant at) {
-  const auto found = soft_.wake.find(id);
-  if (found != soft_.wake.end()) {
-    soft_.due.erase({found->second, found->first});
+  const auto found = soft_state_.wake.find(id);
+  if (found != soft_state_.wake.end()) {
+    soft_state_.due.erase({found->second, found->first});
     if (at == Instant::never()) {
-      soft_.wake.erase(found);
+      soft_state_.wake.erase(found);
     } else {
-      soft_.due.emplace(found->second = at, found->first);
+      soft_state_.due.emplace(found->second = at, found->first);
     }
   } else if (at != Instant::never()) {
-    soft_.due.emplace(at, soft_.wake.emplace(id, at).first->first);
+    soft_state_.due.emplace(at, soft_state_.wake.emplace(id, at).first->first);
   }
 }
 
@@ -113,9 +113,9 @@ void TransactionCoordinator::wake_at(std::string_view id, Instant at) {
 void TransactionCoordinator::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  if (now_ < soft_.backoff_until) return;
-  while (!soft_.due.empty() && soft_.due.begin()->first <= now_) {
-    const std::string id = soft_.due.begin()->second;
+  if (now_ < soft_state_.backoff_until) return;
+  while (!soft_state_.due.empty() && soft_state_.due.begin()->first <= now_) {
+    const std::string id = soft_state_.due.begin()->second;
     const TransactionPtr transaction = find(id);
     if (transaction->ending()) {
       send_markers(id, transaction);
@@ -123,14 +123,14 @@ void TransactionCoordinator::tick(Instant now, Timestamp wall) {
       timed_out(id, *transaction);
     }
   }
-  if (now_ < soft_.expire_at) return;
-  soft_.expire_at = now_ + context_.settings.id_check_interval;
+  if (now_ < soft_state_.expire_at) return;
+  soft_state_.expire_at = now_ + context_.settings.id_check_interval;
   expire_ids();
 }
 
 Instant TransactionCoordinator::next_deadline() const {
-  const Instant next = soft_.due.empty() ? Instant::never() : soft_.due.begin()->first;
-  return std::max(soft_.backoff_until, hard_.transactions.empty() ? next : std::min(next, soft_.expire_at));
+  const Instant next = soft_state_.due.empty() ? Instant::never() : soft_state_.due.begin()->first;
+  return std::max(soft_state_.backoff_until, hard_state_.transactions.empty() ? next : std::min(next, soft_state_.expire_at));
 }
 
 // --- InitProducerId
@@ -168,7 +168,7 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
   Transaction next;
   bool new_id = now == nullptr;
   if (now == nullptr) {
-    if (hard_.transactions.size() >= limits::kTransactionalIdsMax) {
+    if (hard_state_.transactions.size() >= limits::kTransactionalIdsMax) {
       return respond(std::move(reply), ErrorCode::policy_violation);
     }
   } else {
@@ -251,7 +251,7 @@ void TransactionCoordinator::add_partitions(std::string_view id, const ProducerI
 ErrorCode TransactionCoordinator::verify(std::string_view id, const ProducerIdAndEpoch& producer,
                                          const TopicPartition& partition) const {
   if (id.empty()) return ErrorCode::invalid_request;
-  const TransactionPtr* found = hard_.transactions.find_committed(id);
+  const TransactionPtr* found = hard_state_.transactions.find_committed(id);
   const Transaction* now = found == nullptr ? nullptr : found->get();
   const ErrorCode refused = check_producer(now, producer);
   if (refused != ErrorCode::none) return refused;
@@ -396,13 +396,13 @@ class TransactionCoordinator::MarkerHandler final : public MarkerReply {
 };
 
 void TransactionCoordinator::prepared(const std::string& id) {
-  const auto found = soft_.endings.find(id);
-  if (found != soft_.endings.end() && found->second.request_id == 0) wake_at(id, now_);
+  const auto found = soft_state_.endings.find(id);
+  if (found != soft_state_.endings.end() && found->second.request_id == 0) wake_at(id, now_);
 }
 
 void TransactionCoordinator::send_markers(const std::string& id, const TransactionPtr& transaction) {
   if (!is_committed(id, transaction)) return wake_at(id, now_ + kMarkerBackoffMax);
-  Ending& ending = soft_.endings.find(id)->second;
+  Ending& ending = soft_state_.endings.find(id)->second;
   std::erase_if(ending.unwritten, [&](const TopicPartition& partition) { return is_gone(partition); });
   if (ending.unwritten.empty()) return complete(id);
   TransactionMarkers markers{.producer = {transaction->producer, transaction->epoch},
@@ -423,8 +423,8 @@ bool TransactionCoordinator::is_gone(const TopicPartition& partition) const {
 
 void TransactionCoordinator::on_marker_result(const std::string& id, uint64_t request_id,
                                               const TopicPartition& partition, ErrorCode error) {
-  const auto found = soft_.endings.find(id);
-  if (found == soft_.endings.end() || found->second.request_id != request_id) return;
+  const auto found = soft_state_.endings.find(id);
+  if (found == soft_state_.endings.end() || found->second.request_id != request_id) return;
   if (error != ErrorCode::none) {
     context_.sink->debug("a partition refused a marker",
                          {{"id", id}, {"partition", partition.text()}, {"why", error_name(error)}});
@@ -435,8 +435,8 @@ void TransactionCoordinator::on_marker_result(const std::string& id, uint64_t re
 }
 
 void TransactionCoordinator::on_marker_request_ended(const std::string& id, uint64_t request_id) {
-  const auto found = soft_.endings.find(id);
-  if (found == soft_.endings.end() || found->second.request_id != request_id) return;
+  const auto found = soft_state_.endings.find(id);
+  if (found == soft_state_.endings.end() || found->second.request_id != request_id) return;
   Ending& ending = found->second;
   ending.request_id = 0;
   wake_at(id, now_ + ending.backoff);
@@ -469,7 +469,7 @@ constexpr size_t kTombstonesPerBatch = 500;
 // A tombstone that cannot be written now is written at the next check.
 void TransactionCoordinator::expire_ids() {
   std::vector<std::string> gone;
-  hard_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
+  hard_state_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
     const bool unused = wall_ - transaction->updated_at >= context_.settings.id_retention;
     if (!transaction->open() && unused) gone.push_back(id);
     return true;
@@ -491,7 +491,7 @@ void TransactionCoordinator::expire_ids() {
 void TransactionCoordinator::describe(std::string_view id, wire::Arena& arena,
                                       wire::DescribeTransactionsResponse::TransactionState& described) const {
   described.transactional_id = arena.copy(id);
-  const TransactionPtr* found = hard_.transactions.find_committed(id);
+  const TransactionPtr* found = hard_state_.transactions.find_committed(id);
   if (id.empty() || found == nullptr) {
     described.error_code =
         static_cast<int16_t>(id.empty() ? ErrorCode::invalid_request : ErrorCode::transactional_id_not_found);
@@ -503,8 +503,8 @@ void TransactionCoordinator::describe(std::string_view id, wire::Arena& arena,
   described.transaction_start_time_ms = transaction.started_at.ms();
   described.producer_id = transaction.producer.value();
   described.producer_epoch = transaction.epoch.value();
-  const auto ending = soft_.endings.find(id);
-  const bool ends = transaction.ending() && ending != soft_.endings.end();
+  const auto ending = soft_state_.endings.find(id);
+  const bool ends = transaction.ending() && ending != soft_state_.endings.end();
   const auto waits = [&](const TopicPartition& partition) {
     return !ends || ending->second.unwritten.contains(partition);
   };

@@ -72,20 +72,20 @@ class TransactionCoordinator final : public CoordinatorShard {
   // Calls visit(const std::string& id, const Transaction&) in the order of ids. Both stay valid until the next turn.
   template <class Visit>
   void list(Visit&& visit) const {
-    hard_.transactions.for_each_committed([&](const std::string& id, const TransactionPtr& transaction) {
+    hard_state_.transactions.for_each_committed([&](const std::string& id, const TransactionPtr& transaction) {
       visit(id, *transaction);
       return true;
     });
   }
 
-  [[nodiscard]] const TransactionState& hard() const { return hard_; }
+  [[nodiscard]] const TransactionState& hard() const { return hard_state_; }
   [[nodiscard]] LeaderEpoch epoch() const { return writer_.epoch(); }
 
   // --- CoordinatorShard
-  bool replay(const ReplayedRecord& record) override { return hard_.replay(record, arena_); }
-  void loaded(Instant now, Timestamp wall) override;
-  void rolled_back(ErrorCode why) override;
-  void unloaded(ErrorCode why) override;
+  bool replay(const ReplayedRecord& record) override { return hard_state_.replay(record, arena_); }
+  void on_loaded(Instant now, Timestamp wall) override;
+  void on_rolled_back(ErrorCode reason) override;
+  void on_unloaded(ErrorCode reason) override;
   void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
 
@@ -97,7 +97,7 @@ class TransactionCoordinator final : public CoordinatorShard {
     Duration backoff;                    // before the next request, if this one leaves markers unwritten
   };
   // Rebuilt from the hard state after a load or a rollback.
-  struct Soft {
+  struct SoftState {
     std::map<std::string, Ending, std::less<>> endings;
     // When to check a transaction next: at its timeout while it is ongoing, at the next marker request while it ends.
     std::map<std::string, Instant, std::less<>> wake;
@@ -150,9 +150,9 @@ class TransactionCoordinator final : public CoordinatorShard {
 
   TransactionContext& context_;
   CoordinatorWriter& writer_;
-  TransactionState hard_;
+  TransactionState hard_state_;
   std::optional<Instant> rolled_back_at_;  // when an append last failed
-  Soft soft_;
+  SoftState soft_state_;
   uint64_t marker_request_count_ = 0;
   std::shared_ptr<TransactionCoordinator*> self_;  // points to null once this coordinator has gone
   wire::Arena arena_;                              // for replay()

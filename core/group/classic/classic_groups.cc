@@ -8,13 +8,13 @@
 namespace ottla {
 
 const ClassicGroup* ClassicGroups::find(std::string_view group) const {
-  const auto found = soft_.groups.find(group);
-  return found == soft_.groups.end() ? nullptr : &found->second;
+  const auto found = soft_state_.groups.find(group);
+  return found == soft_state_.groups.end() ? nullptr : &found->second;
 }
 
 ClassicGroup* ClassicGroups::find_mutable(std::string_view group) {
-  const auto found = soft_.groups.find(group);
-  return found == soft_.groups.end() ? nullptr : &found->second;
+  const auto found = soft_state_.groups.find(group);
+  return found == soft_state_.groups.end() ? nullptr : &found->second;
 }
 
 bool ClassicGroups::is_empty(std::string_view group) const {
@@ -46,7 +46,7 @@ void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire
 
 ErrorCode ClassicGroups::remove(std::string_view group) {
   const std::string id(group);
-  if (hard_.classic.find(id) != nullptr) {
+  if (hard_state_.classic.find(id) != nullptr) {
     CoordinatorRecords records;
     add_classic_tombstone(records, id);
     if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) return error;
@@ -65,7 +65,7 @@ void ClassicGroups::on_upgrade(std::string_view group) {
 
 void ClassicGroups::on_downgrade(ClassicGroup group) {
   const std::string id = group.id();
-  ClassicGroup& added = soft_.groups.insert_or_assign(id, std::move(group)).first->second;
+  ClassicGroup& added = soft_state_.groups.insert_or_assign(id, std::move(group)).first->second;
   prepare_rebalance(added, "the group changed to the classic protocol");
   schedule(added);
 }
@@ -73,32 +73,32 @@ void ClassicGroups::on_downgrade(ClassicGroup group) {
 void ClassicGroups::drop_if_unused(const std::string& id) {
   const ClassicGroup* group = find(id);
   if (group == nullptr || !group->members.empty() || !group->pending.empty()) return;
-  if (hard_.classic.find(id) == nullptr) drop(id);
+  if (hard_state_.classic.find(id) == nullptr) drop(id);
 }
 
 void ClassicGroups::drop(const std::string& id) {
   const ClassicGroup& group = *find(id);
-  if (group.wake != Instant::never()) soft_.due.erase({group.wake, id});
-  soft_.groups.erase(id);
+  if (group.wake != Instant::never()) soft_state_.due.erase({group.wake, id});
+  soft_state_.groups.erase(id);
 }
 
 // --- Soft state
 
-void ClassicGroups::loaded(Instant now, Timestamp wall) {
+void ClassicGroups::on_loaded(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  soft_ = Soft();
-  hard_.classic.for_each([&](const std::string& id, const ClassicGroupRecordPtr& written) {
-    schedule(soft_.groups.try_emplace(id, id, *written, now_).first->second);
+  soft_state_ = SoftState();
+  hard_state_.classic.for_each([&](const std::string& id, const ClassicGroupRecordPtr& written) {
+    schedule(soft_state_.groups.try_emplace(id, id, *written, now_).first->second);
     return true;
   });
 }
 
-void ClassicGroups::refuse_waiting(ErrorCode why) {
-  for (auto& [id, group] : soft_.groups) {
+void ClassicGroups::refuse_waiting(ErrorCode reason) {
+  for (auto& [id, group] : soft_state_.groups) {
     for (auto& [member_id, member] : group.members) {
-      if (member.joining != nullptr) std::exchange(member.joining, nullptr)->refuse(why);
-      if (member.syncing != nullptr) std::exchange(member.syncing, nullptr)->refuse(why);
+      if (member.joining != nullptr) std::exchange(member.joining, nullptr)->refuse(reason);
+      if (member.syncing != nullptr) std::exchange(member.syncing, nullptr)->refuse(reason);
     }
   }
 }
@@ -106,10 +106,10 @@ void ClassicGroups::refuse_waiting(ErrorCode why) {
 void ClassicGroups::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  while (!soft_.due.empty() && soft_.due.begin()->first <= now_) {
-    const std::string id = soft_.due.begin()->second;
+  while (!soft_state_.due.empty() && soft_state_.due.begin()->first <= now_) {
+    const std::string id = soft_state_.due.begin()->second;
     ClassicGroup& group = *find_mutable(id);
-    soft_.due.erase(soft_.due.begin());
+    soft_state_.due.erase(soft_state_.due.begin());
     group.wake = Instant::never();
     check_timeouts(group);
     schedule(group);
@@ -121,9 +121,9 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
 void ClassicGroups::schedule(ClassicGroup& group) {
   const Instant at = group.next_deadline();
   if (at >= group.wake) return;
-  if (group.wake != Instant::never()) soft_.due.erase({group.wake, group.id()});
+  if (group.wake != Instant::never()) soft_state_.due.erase({group.wake, group.id()});
   group.wake = at;
-  soft_.due.emplace(at, group.id());
+  soft_state_.due.emplace(at, group.id());
 }
 
 // --- JoinGroup
@@ -151,7 +151,7 @@ void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClien
   if (find(id) == nullptr && !member.empty()) {
     return refuse_join(writer_, std::move(reply), member, ErrorCode::unknown_member_id);
   }
-  ClassicGroup& group = soft_.groups.try_emplace(id, id).first->second;
+  ClassicGroup& group = soft_state_.groups.try_emplace(id, id).first->second;
   if (!can_accept_member(group, member)) {
     group.remove(member);
     refuse_join(writer_, std::move(reply), {}, ErrorCode::group_max_size_reached);
@@ -317,19 +317,19 @@ void ClassicGroups::send_join_response(const ClassicGroup& group, const ClassicM
 
 // --- Rebalance: the group waits for its members, then a new generation begins
 
-void ClassicGroups::rebalance_or_complete(ClassicGroup& group, std::string_view why) {
+void ClassicGroups::rebalance_or_complete(ClassicGroup& group, std::string_view reason) {
   if (group.state == ClassicGroupState::preparing) return complete_if_all_joined(group);
-  prepare_rebalance(group, why);
+  prepare_rebalance(group, reason);
 }
 
-void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view why) {
+void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view reason) {
   if (group.state == ClassicGroupState::completing) refuse_syncing(group, ErrorCode::rebalance_in_progress);
   group.unsynced.clear();
   group.sync_deadline = Instant::never();
   group.initial = group.state == ClassicGroupState::empty;
   group.state = ClassicGroupState::preparing;
   group.since = wall_;
-  context_.sink->debug("begins a rebalance", {{"group", group.id()}, {"generation", group.generation}, {"why", why}});
+  context_.sink->debug("begins a rebalance", {{"group", group.id()}, {"generation", group.generation}, {"why", reason}});
   if (!group.initial) {
     group.join_deadline = now_ + group.rebalance_timeout();
     return complete_if_all_joined(group);

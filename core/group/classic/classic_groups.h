@@ -28,7 +28,7 @@ namespace ottla {
 class ClassicGroups {
  public:
   ClassicGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard)
-      : context_(context), writer_(writer), hard_(hard) {}
+      : context_(context), writer_(writer), hard_state_(hard) {}
 
   // --- Requests of members, for groups that are not consumer groups. join() needs a request that check_join() accepts.
   void join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
@@ -41,7 +41,7 @@ class ClassicGroups {
   // True when the group has no members, and when there is no such group.
   [[nodiscard]] bool is_empty(std::string_view group) const;
   // In the order of their ids.
-  [[nodiscard]] const std::map<std::string, ClassicGroup, std::less<>>& all() const { return soft_.groups; }
+  [[nodiscard]] const std::map<std::string, ClassicGroup, std::less<>>& all() const { return soft_state_.groups; }
   // Whether the client may commit offsets in a group that has members.
   [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
   // An offset commit renews the member's session.
@@ -59,15 +59,15 @@ class ClassicGroups {
 
   // --- Soft state
   // Starts a new session for every member in the records.
-  void loaded(Instant now, Timestamp wall);
-  void refuse_waiting(ErrorCode why);
+  void on_loaded(Instant now, Timestamp wall);
+  void refuse_waiting(ErrorCode reason);
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const {
-    return soft_.due.empty() ? Instant::never() : soft_.due.begin()->first;
+    return soft_state_.due.empty() ? Instant::never() : soft_state_.due.begin()->first;
   }
 
  private:
-  struct Soft {
+  struct SoftState {
     std::map<std::string, ClassicGroup, std::less<>> groups;
     std::set<std::pair<Instant, std::string>> due;  // ClassicGroup::wake of every group that has one
   };
@@ -95,8 +95,8 @@ class ClassicGroups {
   [[nodiscard]] bool can_accept_member(const ClassicGroup& group, std::string_view member) const;
 
   // Rebalance
-  void rebalance_or_complete(ClassicGroup& group, std::string_view why);
-  void prepare_rebalance(ClassicGroup& group, std::string_view why);
+  void rebalance_or_complete(ClassicGroup& group, std::string_view reason);
+  void prepare_rebalance(ClassicGroup& group, std::string_view reason);
   void complete_if_all_joined(ClassicGroup& group);
   void complete_join(ClassicGroup& group);
   void on_initial_delay_elapsed(ClassicGroup& group);
@@ -115,8 +115,8 @@ class ClassicGroups {
 
   GroupContext& context_;
   CoordinatorWriter& writer_;
-  const GroupState& hard_;
-  Soft soft_;
+  const GroupState& hard_state_;
+  SoftState soft_state_;
   Instant now_;
   Timestamp wall_;
 };

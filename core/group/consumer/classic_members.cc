@@ -75,7 +75,7 @@ bool ConsumerGroups::supports_protocols(std::string_view group, const wire::Join
   if (request.protocol_type != "consumer") return false;
   return std::any_of(request.protocols.begin(), request.protocols.end(), [&](const auto& offered) {
     bool all = true;
-    hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
+    hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
       if (key.group != group) return false;
       if (!member.classic || key.member == request.member_id.view()) return true;
       const auto& protocols = member.classic->protocols;
@@ -101,13 +101,13 @@ ErrorCode ConsumerGroups::find_classic(const wire::JoinGroupRequest& request, st
     }
   }
   const MemberKeyView key(update.group, update.id);
-  update.was = hard_.consumer_members.find(key);
+  update.was = hard_state_.consumer_members.find(key);
   if (update.was == nullptr) {
     const bool is_full = member_count(update.group) >= context_.settings.consumer_size_max;
     return is_full ? ErrorCode::group_max_size_reached : ErrorCode::none;
   }
   update.member = *update.was;
-  if (const CurrentAssignment* current = hard_.current_assignments.find(key)) update.current = *current;
+  if (const CurrentAssignment* current = hard_state_.current_assignments.find(key)) update.current = *current;
   return ErrorCode::none;
 }
 
@@ -120,17 +120,17 @@ ErrorCode ConsumerGroups::check_classic(std::string_view group, std::string_view
     if (holder == nullptr) return ErrorCode::unknown_member_id;
     if (*holder != member) return ErrorCode::fenced_instance_id;
   }
-  const ConsumerMember* known = hard_.consumer_members.find(MemberKeyView(group, member));
-  const CurrentAssignment* current = hard_.current_assignments.find(MemberKeyView(group, member));
+  const ConsumerMember* known = hard_state_.consumer_members.find(MemberKeyView(group, member));
+  const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, member));
   if (known == nullptr || !known->classic || current == nullptr) return ErrorCode::unknown_member_id;
   return current->epoch == generation ? ErrorCode::none : ErrorCode::illegal_generation;
 }
 
 // The member must rejoin. Its rebalance timeout runs from the first REBALANCE_IN_PROGRESS that it gets.
 void ConsumerGroups::schedule_join_timeout(std::string_view group, std::string_view member) {
-  Session& session = soft_.sessions[MemberKey(MemberKeyView(group, member))];
+  Session& session = soft_state_.sessions[MemberKey(MemberKeyView(group, member))];
   if (session.rebalance_deadline != Instant::never()) return;
-  session.rebalance_deadline = now_ + hard_.consumer_members.find(MemberKeyView(group, member))->rebalance_timeout;
+  session.rebalance_deadline = now_ + hard_state_.consumer_members.find(MemberKeyView(group, member))->rebalance_timeout;
   schedule(session);
 }
 
@@ -139,7 +139,7 @@ ErrorCode ConsumerGroups::check_sync(const wire::SyncGroupRequest& request) cons
   const std::string_view id = request.member_id.view();
   const ErrorCode error = check_classic(group, id, request.group_instance_id, request.generation_id);
   if (error != ErrorCode::none) return error;
-  const auto& protocols = hard_.consumer_members.find(MemberKeyView(group, id))->classic->protocols;
+  const auto& protocols = hard_state_.consumer_members.find(MemberKeyView(group, id))->classic->protocols;
   if (protocols.empty() || differs(request.protocol_type, "consumer") ||
       differs(request.protocol_name, protocols.front().name)) {
     return ErrorCode::inconsistent_group_protocol;
@@ -153,15 +153,15 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
   if (const ErrorCode error = check_sync(request); error != ErrorCode::none) {
     return refuse_sync(writer_, std::move(reply), error);
   }
-  const ConsumerMember& member = *hard_.consumer_members.find(MemberKeyView(group, id));
-  const CurrentAssignment& current = *hard_.current_assignments.find(MemberKeyView(group, id));
+  const ConsumerMember& member = *hard_state_.consumer_members.find(MemberKeyView(group, id));
+  const CurrentAssignment& current = *hard_state_.current_assignments.find(MemberKeyView(group, id));
   // A member that has to revoke partitions has joined already. It rejoins when it has revoked them.
-  const bool is_behind = hard_.consumer_groups.find(group)->epoch > current.epoch;
+  const bool is_behind = hard_state_.consumer_groups.find(group)->epoch > current.epoch;
   if (is_behind && current.state != CurrentAssignment::State::unrevoked) {
     schedule_join_timeout(group, id);
     return refuse_sync(writer_, std::move(reply), ErrorCode::rebalance_in_progress);
   }
-  Session& session = soft_.sessions[MemberKey(MemberKeyView(group, id))];
+  Session& session = soft_state_.sessions[MemberKey(MemberKeyView(group, id))];
   session = {.expires = now_ + member.classic->session_timeout};
   schedule(session);
 
@@ -185,12 +185,12 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, Gr
       error != ErrorCode::none) {
     return send_heartbeat_response(writer_, std::move(reply), error);
   }
-  const ConsumerMember& member = *hard_.consumer_members.find(MemberKeyView(group, id));
-  const CurrentAssignment& current = *hard_.current_assignments.find(MemberKeyView(group, id));
-  Session& session = soft_.sessions[MemberKey(MemberKeyView(group, id))];
+  const ConsumerMember& member = *hard_state_.consumer_members.find(MemberKeyView(group, id));
+  const CurrentAssignment& current = *hard_state_.current_assignments.find(MemberKeyView(group, id));
+  Session& session = soft_state_.sessions[MemberKey(MemberKeyView(group, id))];
   session.expires = now_ + member.classic->session_timeout;
   schedule(session);
-  const bool is_behind = hard_.consumer_groups.find(group)->epoch > current.epoch;
+  const bool is_behind = hard_state_.consumer_groups.find(group)->epoch > current.epoch;
   const bool may_have_more = current.state == CurrentAssignment::State::unreleased && !waits_for_others(group, id);
   const bool must_rejoin = is_behind || current.state == CurrentAssignment::State::unrevoked || may_have_more;
   if (must_rejoin) schedule_join_timeout(group, id);
@@ -214,7 +214,7 @@ ErrorCode ConsumerGroups::leave_classic(std::string_view group, const wire::Leav
     if (!id.empty() && *holder != id) return ErrorCode::fenced_instance_id;
     id = *holder;
   }
-  const ConsumerMember* member = hard_.consumer_members.find(MemberKeyView(group, id));
+  const ConsumerMember* member = hard_state_.consumer_members.find(MemberKeyView(group, id));
   if (member == nullptr || !member->classic) return ErrorCode::unknown_member_id;
   return remove(group, id) ? ErrorCode::none : ErrorCode::coordinator_not_available;
 }
@@ -222,7 +222,7 @@ ErrorCode ConsumerGroups::leave_classic(std::string_view group, const wire::Leav
 bool ConsumerGroups::has_only_classic_but(std::string_view group, std::string_view leaving) const {
   size_t others = 0;
   bool only = true;
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != group) return false;
     if (key.member == leaving) {
       only = !member.classic;  // a classic member that leaves causes no downgrade

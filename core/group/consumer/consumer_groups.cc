@@ -57,13 +57,13 @@ void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& reques
 // the member's assignment, and writes all records.
 ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::optional<Partitions>& owned) {
   maybe_bump_group_epoch(update);
-  const TargetAssignmentMetadata* made = hard_.consumer_targets.find(update.group);
+  const TargetAssignmentMetadata* made = hard_state_.consumer_targets.find(update.group);
   Partitions target;
   int32_t target_epoch = made == nullptr ? 0 : made->epoch;
   if (update.group_epoch > target_epoch) {
     target = compute_target_assignment(update);
     target_epoch = update.group_epoch;
-  } else if (const Partitions* known = hard_.member_targets.find(MemberKeyView(update.group, update.known_as()))) {
+  } else if (const Partitions* known = hard_state_.member_targets.find(MemberKeyView(update.group, update.known_as()))) {
     target = *known;
   }
   reconcile(update, target, target_epoch, owned);
@@ -72,10 +72,10 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
   }
   const ErrorCode error = writer_.write(update.records);
   if (error != ErrorCode::none) {
-    soft_.groups.erase(update.group);  // it reflects changes that were not written
+    soft_state_.groups.erase(update.group);  // it reflects changes that were not written
     return client_error_of_write(error);
   }
-  if (update.replaced) soft_.sessions.erase(MemberKey{update.group, *update.replaced});
+  if (update.replaced) soft_state_.sessions.erase(MemberKey{update.group, *update.replaced});
   renew_session(update);
   return error;
 }
@@ -93,7 +93,7 @@ ConsumerGroups::Failure ConsumerGroups::check(const wire::ConsumerGroupHeartbeat
 ConsumerGroups::Failure ConsumerGroups::validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
                                                          wire::Version version) const {
   constexpr size_t kMax = limits::kGroupStringSizeMax;
-  const auto invalid = [](std::string why) { return Failure{ErrorCode::invalid_request, std::move(why)}; };
+  const auto invalid = [](std::string reason) { return Failure{ErrorCode::invalid_request, std::move(reason)}; };
   if (request.group_id.empty()) return invalid("GroupId can't be empty.");
   if (request.group_id.size() > kMax || request.member_id.size() > kMax ||
       request.instance_id.or_empty().size() > kMax) {
@@ -133,7 +133,7 @@ ConsumerGroups::Failure ConsumerGroups::validate_request(const wire::ConsumerGro
 }
 
 void ConsumerGroups::begin(MemberUpdate& update) const {
-  const ConsumerGroup* group = hard_.consumer_groups.find(update.group);
+  const ConsumerGroup* group = hard_state_.consumer_groups.find(update.group);
   update.group_epoch = group == nullptr ? 0 : group->epoch;
 }
 
@@ -141,9 +141,9 @@ void ConsumerGroups::begin(MemberUpdate& update) const {
 void ConsumerGroups::replace(MemberUpdate& update, const std::string& holder) const {
   const MemberKeyView key(update.group, holder);
   update.replaced = holder;
-  update.was = hard_.consumer_members.find(key);
+  update.was = hard_state_.consumer_members.find(key);
   update.member = *update.was;
-  if (const CurrentAssignment* held = hard_.current_assignments.find(key)) update.current = *held;
+  if (const CurrentAssignment* held = hard_state_.current_assignments.find(key)) update.current = *held;
   update.current.epoch = 0;
   update.current.previous_epoch = 0;
   update.current.state = CurrentAssignment::State::stable;
@@ -162,15 +162,15 @@ ConsumerGroups::Failure ConsumerGroups::find_member(const wire::ConsumerGroupHea
   }
   if (holder != nullptr && *holder != update.id) {
     const MemberKeyView held(update.group, *holder);
-    const CurrentAssignment* current = hard_.current_assignments.find(held);
+    const CurrentAssignment* current = hard_state_.current_assignments.find(held);
     const bool released = current == nullptr || current->epoch == kStaticLeaveEpoch;
-    if (!released && !hard_.consumer_members.find(held)->classic) {
+    if (!released && !hard_state_.consumer_members.find(held)->classic) {
       return {ErrorCode::unreleased_instance_id, "Another member still holds this instance id."};
     }
     replace(update, *holder);
     return {};
   }
-  update.was = hard_.consumer_members.find(MemberKeyView(update.group, update.id));
+  update.was = hard_state_.consumer_members.find(MemberKeyView(update.group, update.id));
   if (update.was == nullptr) {
     if (!joins) return {ErrorCode::unknown_member_id, "The group does not know this member."};
     if (member_count(update.group) >= context_.settings.consumer_size_max) {
@@ -179,7 +179,7 @@ ConsumerGroups::Failure ConsumerGroups::find_member(const wire::ConsumerGroupHea
     return {};
   }
   update.member = *update.was;
-  if (const CurrentAssignment* current = hard_.current_assignments.find(MemberKeyView(update.group, update.id))) {
+  if (const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(update.group, update.id))) {
     update.current = *current;
   }
   if (joins) {  // it has revoked everything, and starts again
@@ -219,12 +219,12 @@ void ConsumerGroups::apply_request(const wire::ConsumerGroupHeartbeatRequest& re
 
 // Bumps the group epoch if the member's subscription or the subscribed topics have changed.
 void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
-  const ConsumerGroup* group = hard_.consumer_groups.find(update.group);
+  const ConsumerGroup* group = hard_state_.consumer_groups.find(update.group);
   const MemberKeyView key(update.group, update.id);
-  Soft::Seen& seen = soft_.groups[update.group];
+  SoftState::Seen& seen = soft_state_.groups[update.group];
   if (update.replaced) {
     add_member_tombstones(update.records, update.group, *update.replaced);
-    if (const Partitions* target = hard_.member_targets.find(MemberKeyView(update.group, *update.replaced))) {
+    if (const Partitions* target = hard_state_.member_targets.find(MemberKeyView(update.group, *update.replaced))) {
       add_consumer_target_member(update.records, key, *target);
     }
   }
@@ -248,9 +248,9 @@ void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
 
 Duration ConsumerGroups::interval(const MemberUpdate& update) const {
   const Duration usual = context_.consumer_timeouts(update.group).heartbeat_interval;
-  const auto seen = soft_.groups.find(update.group);
+  const auto seen = soft_state_.groups.find(update.group);
   const bool recently =
-      seen != soft_.groups.end() && seen->second.changed_here && now_ - seen->second.changed < kRecentChangeWindow;
+      seen != soft_state_.groups.end() && seen->second.changed_here && now_ - seen->second.changed < kRecentChangeWindow;
   const bool settled = update.current.state == CurrentAssignment::State::stable && !recently;
   return settled ? usual : std::min(usual, kRebalanceHeartbeatInterval);
 }
@@ -304,7 +304,7 @@ bool ConsumerGroups::resolve_patterns(MemberUpdate& update, bool topics_changed)
   bool changed = false;
   for (const std::string& pattern : used) {
     const PatternKeyView key(update.group, pattern);
-    const ConsumerPattern* known = hard_.consumer_patterns.find(key);
+    const ConsumerPattern* known = hard_state_.consumer_patterns.find(key);
     if (known != nullptr && !topics_changed) {
       update.patterns[pattern] = known->topics;
       continue;
@@ -336,7 +336,7 @@ std::vector<std::string> ConsumerGroups::matching_topics(std::string_view text, 
 
 std::set<std::string> ConsumerGroups::patterns_in_use(std::string_view group, std::string_view except) const {
   std::set<std::string> used;
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}),
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}),
                                        [&](const MemberKey& key, const ConsumerMember& member) {
                                          if (key.group != group) return false;
                                          if (key.member != except && member.pattern) used.insert(*member.pattern);
@@ -347,7 +347,7 @@ std::set<std::string> ConsumerGroups::patterns_in_use(std::string_view group, st
 
 void ConsumerGroups::drop_unused_patterns(CoordinatorRecords& records, std::string_view group,
                                           const std::set<std::string>& used) const {
-  hard_.consumer_patterns.for_each_from(PatternKeyView(group, {}), [&](const PatternKey& key, const auto&) {
+  hard_state_.consumer_patterns.for_each_from(PatternKeyView(group, {}), [&](const PatternKey& key, const auto&) {
     if (key.group != group) return false;
     if (!used.contains(key.pattern)) add_consumer_pattern_tombstone(records, key);
     return true;
@@ -357,7 +357,7 @@ void ConsumerGroups::drop_unused_patterns(CoordinatorRecords& records, std::stri
 std::set<std::string_view> ConsumerGroups::subscribed(const MemberUpdate& update) const {
   std::set<std::string_view> topics(update.member.topics.begin(), update.member.topics.end());
   for (const auto& [pattern, found] : update.patterns) topics.insert(found.begin(), found.end());
-  hard_.consumer_members.for_each_from(MemberKeyView(update.group, {}), [&](const MemberKey& key, const auto& member) {
+  hard_state_.consumer_members.for_each_from(MemberKeyView(update.group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != update.group) return false;
     if (!update.is(key.member)) topics.insert(member.topics.begin(), member.topics.end());
     return true;
@@ -367,13 +367,13 @@ std::set<std::string_view> ConsumerGroups::subscribed(const MemberUpdate& update
 
 bool ConsumerGroups::reads(std::string_view group, std::string_view topic) const {
   bool found = false;
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != group) return false;
     found = std::binary_search(member.topics.begin(), member.topics.end(), topic);
     return !found;
   });
   if (found) return true;
-  hard_.consumer_patterns.for_each_from(PatternKeyView(group, {}), [&](const PatternKey& key, const auto& pattern) {
+  hard_state_.consumer_patterns.for_each_from(PatternKeyView(group, {}), [&](const PatternKey& key, const auto& pattern) {
     if (key.group != group) return false;
     found = std::binary_search(pattern.topics.begin(), pattern.topics.end(), topic);
     return !found;
@@ -401,7 +401,7 @@ bool ConsumerGroups::is_empty(std::string_view group) const { return member_coun
 
 size_t ConsumerGroups::member_count(std::string_view group) const {
   size_t count = 0;
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto&) {
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto&) {
     count += key.group == group ? 1 : 0;
     return key.group == group;
   });
@@ -410,7 +410,7 @@ size_t ConsumerGroups::member_count(std::string_view group) const {
 
 const std::string* ConsumerGroups::static_member(std::string_view group, std::string_view instance) const {
   const std::string* found = nullptr;
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}),
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}),
                                        [&](const MemberKey& key, const ConsumerMember& member) {
                                          if (key.group != group) return false;
                                          if (member.instance == instance) found = &key.member;
@@ -421,8 +421,8 @@ const std::string* ConsumerGroups::static_member(std::string_view group, std::st
 
 ErrorCode ConsumerGroups::check_member(std::string_view group, std::string_view member, int32_t epoch) const {
   if (epoch < 0 && is_empty(group)) return ErrorCode::none;
-  const CurrentAssignment* current = hard_.current_assignments.find(MemberKeyView(group, member));
-  const ConsumerMember* known = hard_.consumer_members.find(MemberKeyView(group, member));
+  const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, member));
+  const ConsumerMember* known = hard_state_.consumer_members.find(MemberKeyView(group, member));
   if (current == nullptr || known == nullptr) return ErrorCode::unknown_member_id;
   if (current->epoch == epoch) return ErrorCode::none;
   return known->classic ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
@@ -440,7 +440,7 @@ ErrorCode ConsumerGroups::check_commit(const Committer& by) const {
 void ConsumerGroups::leave(const wire::ConsumerGroupHeartbeatRequest& request, GroupReplyPtr reply) {
   const std::string_view group = request.group_id.view();
   std::string id(request.member_id.view());
-  const ConsumerMember* member = hard_.consumer_members.find(MemberKeyView(group, id));
+  const ConsumerMember* member = hard_state_.consumer_members.find(MemberKeyView(group, id));
   if (request.instance_id) {
     const std::string* holder = static_member(group, request.instance_id->view());
     if (holder == nullptr)
@@ -453,7 +453,7 @@ void ConsumerGroups::leave(const wire::ConsumerGroupHeartbeatRequest& request, G
   if (request.member_epoch == kStaticLeaveEpoch) {
     // The member keeps its assignment until it rejoins, or until its session times out.
     CurrentAssignment away;
-    if (const CurrentAssignment* current = hard_.current_assignments.find(MemberKeyView(group, id))) away = *current;
+    if (const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, id))) away = *current;
     away.epoch = kStaticLeaveEpoch;
     away.revoking.clear();
     away.state = CurrentAssignment::State::stable;
@@ -484,14 +484,14 @@ bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
   CoordinatorRecords records;
   add_member_tombstones(records, group, member);
   drop_unused_patterns(records, group, patterns_in_use(group, member));
-  if (const ConsumerGroup* known = hard_.consumer_groups.find(group)) {
+  if (const ConsumerGroup* known = hard_state_.consumer_groups.find(group)) {
     ConsumerGroup next = *known;
     ++next.epoch;
     add_consumer_group(records, group, next);
   }
   if (writer_.write(records) != ErrorCode::none) return false;
-  soft_.sessions.erase(MemberKey(MemberKeyView(group, member)));
-  Soft::Seen& seen = soft_.groups[std::string(group)];
+  soft_state_.sessions.erase(MemberKey(MemberKeyView(group, member)));
+  SoftState::Seen& seen = soft_state_.groups[std::string(group)];
   seen.changed = now_;
   seen.changed_here = true;
   return true;
@@ -499,12 +499,12 @@ bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
 
 void ConsumerGroups::add_tombstones(CoordinatorRecords& records, std::string_view group) const {
   drop_unused_patterns(records, group, {});
-  if (hard_.consumer_targets.find(group) != nullptr) add_consumer_target_tombstone(records, group);
+  if (hard_state_.consumer_targets.find(group) != nullptr) add_consumer_target_tombstone(records, group);
   add_consumer_group_tombstone(records, group);
 }
 
 void ConsumerGroups::add_all_tombstones(CoordinatorRecords& records, std::string_view group) const {
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto&) {
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto&) {
     if (key.group != group) return false;
     add_member_tombstones(records, group, key.member);
     return true;
@@ -513,15 +513,15 @@ void ConsumerGroups::add_all_tombstones(CoordinatorRecords& records, std::string
 }
 
 void ConsumerGroups::forget(std::string_view group) {
-  auto at = soft_.sessions.lower_bound(MemberKeyView(group, {}));
-  while (at != soft_.sessions.end() && at->first.group == group) at = soft_.sessions.erase(at);
-  if (const auto seen = soft_.groups.find(group); seen != soft_.groups.end()) soft_.groups.erase(seen);
+  auto at = soft_state_.sessions.lower_bound(MemberKeyView(group, {}));
+  while (at != soft_state_.sessions.end() && at->first.group == group) at = soft_state_.sessions.erase(at);
+  if (const auto seen = soft_state_.groups.find(group); seen != soft_state_.groups.end()) soft_state_.groups.erase(seen);
 }
 
 void ConsumerGroups::adopt(std::string_view group) {
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != group) return false;
-    Session& session = soft_.sessions[key];
+    Session& session = soft_state_.sessions[key];
     session = {.expires = now_ + session_timeout(key.group, member)};
     schedule(session);
     return true;
@@ -530,25 +530,25 @@ void ConsumerGroups::adopt(std::string_view group) {
 
 // --- Sessions
 
-void ConsumerGroups::loaded(Instant now, Timestamp wall) {
+void ConsumerGroups::on_loaded(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  soft_ = Soft();
+  soft_state_ = SoftState();
   next_ = Instant::never();
-  hard_.consumer_members.for_each([&](const MemberKey& key, const ConsumerMember& member) {
+  hard_state_.consumer_members.for_each([&](const MemberKey& key, const ConsumerMember& member) {
     Session session{.expires = now + session_timeout(key.group, member)};
-    const CurrentAssignment* current = hard_.current_assignments.find(key);
+    const CurrentAssignment* current = hard_state_.current_assignments.find(key);
     if (current != nullptr && current->state == CurrentAssignment::State::unrevoked) {
       session.rebalance_deadline = now + member.rebalance_timeout;
     }
     schedule(session);
-    soft_.sessions[key] = session;
+    soft_state_.sessions[key] = session;
     return true;
   });
 }
 
 void ConsumerGroups::renew_session(const MemberUpdate& update) {
-  Session& session = soft_.sessions[MemberKey{update.group, update.id}];
+  Session& session = soft_state_.sessions[MemberKey{update.group, update.id}];
   session.expires = now_ + session_timeout(update.group, update.member);
   if (update.member.classic) {
     session.rebalance_deadline = now_ + update.member.rebalance_timeout;  // it has to sync until then
@@ -569,18 +569,18 @@ void ConsumerGroups::tick(Instant now, Timestamp wall) {
   wall_ = wall;
   if (now_ < next_) return;
   std::vector<MemberKey> gone;
-  for (const auto& [key, session] : soft_.sessions) {
+  for (const auto& [key, session] : soft_state_.sessions) {
     if (std::min(session.expires, session.rebalance_deadline) <= now_) gone.push_back(key);
   }
   for (const MemberKey& key : gone) {
-    if (!soft_.sessions.contains(key)) continue;  // its group was just downgraded
+    if (!soft_state_.sessions.contains(key)) continue;  // its group was just downgraded
     context_.sink->debug("fences a member after its session or rebalance timeout",
                          {{"group", key.group}, {"member", key.member}});
     if (remove(key.group, key.member)) continue;
-    soft_.sessions[key] = {.expires = now_ + Duration::from_s(1)};  // the next attempt
+    soft_state_.sessions[key] = {.expires = now_ + Duration::from_s(1)};  // the next attempt
   }
   next_ = Instant::never();
-  for (const auto& [key, session] : soft_.sessions) schedule(session);
+  for (const auto& [key, session] : soft_state_.sessions) schedule(session);
 }
 
 // --- ConsumerGroupDescribe
@@ -593,11 +593,11 @@ using Described = wire::ConsumerGroupDescribeResponse;
 
 std::string_view ConsumerGroups::state(std::string_view group) const {
   if (is_empty(group)) return "Empty";
-  const TargetAssignmentMetadata* target = hard_.consumer_targets.find(group);
-  const int32_t epoch = hard_.consumer_groups.find(group)->epoch;
+  const TargetAssignmentMetadata* target = hard_state_.consumer_targets.find(group);
+  const int32_t epoch = hard_state_.consumer_groups.find(group)->epoch;
   if (target == nullptr || target->epoch < epoch) return "Assigning";
   bool reconciled = true;
-  hard_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& current) {
+  hard_state_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& current) {
     if (key.group != group) return false;
     reconciled = current.state == CurrentAssignment::State::stable && current.epoch == epoch;
     return reconciled;
@@ -607,7 +607,7 @@ std::string_view ConsumerGroups::state(std::string_view group) const {
 
 void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Described::Group& out) const {
   out.group_id = group;
-  const ConsumerGroup* known = hard_.consumer_groups.find(group);
+  const ConsumerGroup* known = hard_state_.consumer_groups.find(group);
   if (known == nullptr) {
     out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
     out.error_message = wire::String("There is no such consumer group.");
@@ -632,14 +632,14 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Descri
     assignment.topic_partitions = topics.first(count);
     return assignment;
   };
-  const TargetAssignmentMetadata* target = hard_.consumer_targets.find(group);
+  const TargetAssignmentMetadata* target = hard_state_.consumer_targets.find(group);
   out.group_state = state(group);
   out.group_epoch = known->epoch;
   out.assignment_epoch = target == nullptr ? 0 : target->epoch;
   out.assignor_name = std::string_view(context_.settings.consumer_assignors.front());
   const auto members = arena.array<Described::Member>(member_count(group));
   size_t at = 0;
-  hard_.consumer_members.for_each_from(MemberKeyView(group, {}),
+  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}),
                                        [&](const MemberKey& key, const ConsumerMember& member) {
                                          if (key.group != group) return false;
                                          Described::Member& one = members[at++];
@@ -655,10 +655,10 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Descri
                                          one.subscribed_topic_names = names;
                                          if (member.pattern)
                                            one.subscribed_topic_regex = wire::String(std::string_view(*member.pattern));
-                                         const CurrentAssignment* current = hard_.current_assignments.find(key);
+                                         const CurrentAssignment* current = hard_state_.current_assignments.find(key);
                                          if (current != nullptr) one.member_epoch = current->epoch;
                                          one.assignment = list(current == nullptr ? nullptr : &current->assigned);
-                                         one.target_assignment = list(hard_.member_targets.find(key));
+                                         one.target_assignment = list(hard_state_.member_targets.find(key));
                                          one.member_type = member.classic ? 0 : 1;
                                          if (member.assignor) out.assignor_name = std::string_view(*member.assignor);
                                          return true;

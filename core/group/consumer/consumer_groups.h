@@ -46,7 +46,7 @@ class ConsumerGroups {
   using Downgrade = std::function<bool(std::string_view group, std::string_view leaving)>;
 
   ConsumerGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard, Downgrade downgrade)
-      : context_(context), writer_(writer), hard_(hard), downgrade_(std::move(downgrade)) {}
+      : context_(context), writer_(writer), hard_state_(hard), downgrade_(std::move(downgrade)) {}
 
   // `is_classic`: there is a group with this id, and all its members are of the classic protocol.
   void heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client, bool is_classic,
@@ -73,7 +73,7 @@ class ConsumerGroups {
   void adopt(std::string_view group);
 
   // --- For the rest of the coordinator
-  [[nodiscard]] bool has(std::string_view group) const { return hard_.consumer_groups.find(group) != nullptr; }
+  [[nodiscard]] bool has(std::string_view group) const { return hard_state_.consumer_groups.find(group) != nullptr; }
   [[nodiscard]] bool is_empty(std::string_view group) const;
   [[nodiscard]] size_t member_count(std::string_view group) const;
   [[nodiscard]] bool reads(std::string_view group, std::string_view topic) const;
@@ -87,7 +87,7 @@ class ConsumerGroups {
   void add_tombstones(CoordinatorRecords& records, std::string_view group) const;
 
   // --- Soft state: sessions
-  void loaded(Instant now, Timestamp wall);
+  void on_loaded(Instant now, Timestamp wall);
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const { return next_; }
 
@@ -96,7 +96,7 @@ class ConsumerGroups {
     Instant expires;
     Instant rebalance_deadline = Instant::never();  // to revoke partitions; for a classic member: to join, or to sync
   };
-  struct Soft {
+  struct SoftState {
     std::map<MemberKey, Session, MemberKeyLess> sessions;
     // For each group: the topics that its subscriptions were last compared with, and when its epoch last changed.
     struct Seen {
@@ -189,9 +189,9 @@ class ConsumerGroups {
 
   GroupContext& context_;
   CoordinatorWriter& writer_;
-  const GroupState& hard_;
+  const GroupState& hard_state_;
   Downgrade downgrade_;
-  Soft soft_;
+  SoftState soft_state_;
   Instant next_ = Instant::never();
   Instant now_;
   Timestamp wall_;

@@ -101,14 +101,14 @@ Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
   std::vector<std::string> ids;
   std::map<std::string, size_t> votes;
   const auto add = [&](const std::string& id, const ConsumerMember& member, std::string_view known_as) {
-    const Partitions* target = hard_.member_targets.find(MemberKeyView(update.group, known_as));
+    const Partitions* target = hard_state_.member_targets.find(MemberKeyView(update.group, known_as));
     const auto matched = member.pattern ? update.patterns.find(*member.pattern) : update.patterns.end();
     input.add(id, member, matched == update.patterns.end() ? nullptr : &matched->second,
               target == nullptr ? Partitions() : *target);
     ids.push_back(id);
     if (member.assignor) ++votes[*member.assignor];
   };
-  hard_.consumer_members.for_each_from(MemberKeyView(update.group, {}), [&](const MemberKey& key, const auto& member) {
+  hard_state_.consumer_members.for_each_from(MemberKeyView(update.group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != update.group) return false;
     if (!update.is(key.member)) add(key.member, member, key.member);
     return true;
@@ -119,7 +119,7 @@ Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
       input.assign(preferred_assignor(votes, context_.settings.consumer_assignors.front()));
   for (size_t i = 0; i < ids.size(); ++i) {
     const MemberKeyView key(update.group, ids[i]);
-    const Partitions* known = hard_.member_targets.find(key);
+    const Partitions* known = hard_state_.member_targets.find(key);
     if (known == nullptr || *known != assignments[i]) add_consumer_target_member(update.records, key, assignments[i]);
   }
   add_consumer_target(update.records, update.group, {.epoch = update.group_epoch, .made_at = wall_});
@@ -165,7 +165,7 @@ Partitions ConsumerGroups::held_by_others(const Partitions& wanted, std::string_
                                           const std::function<bool(std::string_view)>& is_member) const {
   Partitions held;
   if (wanted.empty()) return held;
-  hard_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& other) {
+  hard_state_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& other) {
     if (key.group != group) return false;
     if (is_member(key.member)) return true;
     held = sum(held, intersection(wanted, other.assigned));
@@ -176,8 +176,8 @@ Partitions ConsumerGroups::held_by_others(const Partitions& wanted, std::string_
 }
 
 bool ConsumerGroups::waits_for_others(std::string_view group, std::string_view member) const {
-  const CurrentAssignment& current = *hard_.current_assignments.find(MemberKeyView(group, member));
-  const Partitions* target = hard_.member_targets.find(MemberKeyView(group, member));
+  const CurrentAssignment& current = *hard_state_.current_assignments.find(MemberKeyView(group, member));
+  const Partitions* target = hard_state_.member_targets.find(MemberKeyView(group, member));
   if (target == nullptr) return false;
   const Partitions wanted = difference(*target, current.assigned);
   return !held_by_others(wanted, group, [&](std::string_view other) { return other == member; }).empty();

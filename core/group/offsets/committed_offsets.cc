@@ -118,10 +118,10 @@ void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_st
                                        wire::OffsetFetchResponse::Partition& out) const {
   // An open transaction may be about to replace the offset. Its marker may also be written here and not be committed
   // yet.
-  if (require_stable && (hard_.unstable.find(key) != nullptr || hard_.unstable.find_committed(key) != nullptr)) {
+  if (require_stable && (hard_state_.unstable.find(key) != nullptr || hard_state_.unstable.find_committed(key) != nullptr)) {
     return fill_no_offset(key.partition.value(), out, ErrorCode::unstable_offset_commit);
   }
-  const CommittedOffset* committed = hard_.offsets.find_committed(key);
+  const CommittedOffset* committed = hard_state_.offsets.find_committed(key);
   if (committed == nullptr) return fill_no_offset(key.partition.value(), out);
   out.partition_index = key.partition.value();
   out.committed_offset = committed->offset.value();
@@ -141,7 +141,7 @@ void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, wi
     partitions.clear();
   };
   const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
-  hard_.offsets.for_each_committed_from(first, [&](const OffsetKey& key, const CommittedOffset&) {
+  hard_state_.offsets.for_each_committed_from(first, [&](const OffsetKey& key, const CommittedOffset&) {
     if (key.group != group) return false;
     if (topics.empty() || topics.back().name.view() != key.topic) {
       end_topic();
@@ -185,7 +185,7 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
       } else if (is_read) {
         error = ErrorCode::group_subscribed_to_topic;
       } else if (const OffsetKeyView key(request.group_id.view(), topic.name.view(), index);
-                 hard_.offsets.find(key) != nullptr || hard_.unstable.find(key) != nullptr) {
+                 hard_state_.offsets.find(key) != nullptr || hard_state_.unstable.find(key) != nullptr) {
         add_offset_tombstone(records, key);
       }
       partitions[p].partition_index = index.value();
@@ -203,7 +203,7 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
 }
 
 bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& topics) {
-  std::vector<OffsetKey> gone = hard_.offset_keys(std::nullopt);
+  std::vector<OffsetKey> gone = hard_state_.offset_keys(std::nullopt);
   std::erase_if(gone, [&](const OffsetKey& key) { return !topics.contains(key.topic); });
   return remove_all(gone);
 }
@@ -214,12 +214,12 @@ bool CommittedOffsets::expire(std::string_view group, const OffsetUse& use, Time
   if (!use.may_expire) return true;
   std::vector<OffsetKey> gone;
   const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
-  hard_.offsets.for_each_from(first, [&](const OffsetKey& key, const CommittedOffset& committed) {
+  hard_state_.offsets.for_each_from(first, [&](const OffsetKey& key, const CommittedOffset& committed) {
     if (key.group != group) return false;
     const Timestamp from = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
     const bool is_old =
         committed.expires_at ? wall >= *committed.expires_at : wall - from >= context_.settings.offset_retention;
-    if (is_old && !use.reads(key.topic) && hard_.unstable.find(key) == nullptr) gone.push_back(key);
+    if (is_old && !use.reads(key.topic) && hard_state_.unstable.find(key) == nullptr) gone.push_back(key);
     return true;
   });
   if (gone.empty()) return true;

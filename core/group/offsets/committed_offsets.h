@@ -31,7 +31,7 @@ struct OffsetUse {
 class CommittedOffsets {
  public:
   CommittedOffsets(const GroupContext& context, CoordinatorWriter& writer, const GroupState& hard)
-      : context_(context), writer_(writer), hard_(hard) {}
+      : context_(context), writer_(writer), hard_state_(hard) {}
 
   // `refused` is the group's validation of the client. An error there is returned for every partition.
   void commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
@@ -45,12 +45,12 @@ class CommittedOffsets {
   // `refused`: as in commit().
   void remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUse& use, GroupReplyPtr reply);
   // These three write in batches. False: a batch could not be written, and the rest is still there.
-  bool remove_group(std::string_view group) { return remove_all(hard_.offset_keys(group)); }
+  bool remove_group(std::string_view group) { return remove_all(hard_state_.offset_keys(group)); }
   bool remove_topics(const std::set<std::string, std::less<>>& topics);
   bool expire(std::string_view group, const OffsetUse& use, Timestamp wall);
 
   // Offsets in open transactions count too.
-  [[nodiscard]] bool has(std::string_view group) const { return hard_.has_offsets(group); }
+  [[nodiscard]] bool has(std::string_view group) const { return hard_state_.has_offsets(group); }
 
  private:
   template <class Request, class Response>
@@ -63,7 +63,7 @@ class CommittedOffsets {
 
   const GroupContext& context_;
   CoordinatorWriter& writer_;
-  const GroupState& hard_;
+  const GroupState& hard_state_;
 };
 
 }  // namespace ottla

@@ -120,7 +120,7 @@ void GroupState::forget_staged(const OffsetKeyView& at) {
 }
 
 // An offset that was committed outside the transaction, after the transaction had staged its own, is newer and stays.
-void GroupState::transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) {
+void GroupState::replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed) {
   std::vector<std::pair<OffsetKey, CommittedOffset>> staged;
   pending.for_each_from(transaction.producer, [&](const PendingKey& key, const CommittedOffset& offset) {
     if (key.producer != transaction.producer) return false;

@@ -12,7 +12,7 @@
 // A group exists when it has a record of any kind. A client that commits without being a member makes a "simple" group,
 // which has only offsets.
 //
-// Only replay() and transaction_ended() change this state.
+// Only replay() and replay_end_transaction_marker() change this state.
 #pragma once
 
 #include <memory>
@@ -113,7 +113,7 @@ struct GroupState {
         consumer_patterns(timeline) {}
 
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
-  void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed);
+  void replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed);
 
   // Whether the group has any offset, pending ones included. `committed`: considers only committed records.
   [[nodiscard]] bool has_offsets(std::string_view group, bool committed = false) const;

@@ -52,7 +52,7 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
           exchanges.push_back(joining.back().exchange);
           break;
         }
-        case 4: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(15'000)))); break;
+        case 4: fixture.advance_time(Duration::from_ms(static_cast<int64_t>(prng.below(15'000)))); break;
         case 5:
           if (!members.empty()) {
             const Member& member = prng.pick(std::span(members));
@@ -94,7 +94,7 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
       stable_seen += fixture.state_of("g") == "Stable" ? 1 : 0;
       fixture.commit();
     }
-    fixture.pass(Duration::from_s(400));  // all sessions time out
+    fixture.advance_time(Duration::from_s(400));  // all sessions time out
     for (const ExchangePtr& exchange : exchanges) EXPECT_EQ(exchange->response_count, 1);
     EXPECT_EQ(fixture.groups().hard().dump(), "") << "all members have gone and all offsets have expired";
     fixture.expect_replay_matches_at_every_batch();

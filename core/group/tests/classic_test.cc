@@ -23,7 +23,7 @@ TEST(ClassicGroup, members_of_a_new_group_join_together_and_the_leader_assigns_p
   const auto second = fixture.join_new({});
   EXPECT_EQ(fixture.state_of("g"), "PreparingRebalance");
   EXPECT_FALSE(first->has_response());
-  fixture.pass(kInitialDelay + kInitialDelay);  // the second member prolonged the wait
+  fixture.advance_time(kInitialDelay + kInitialDelay);  // the second member prolonged the wait
   const Member leader = member_of({}, first);
   const Member other = member_of({}, second);
   EXPECT_EQ(leader.generation, 1);
@@ -46,16 +46,16 @@ TEST(ClassicGroup, members_of_a_new_group_join_together_and_the_leader_assigns_p
 TEST(ClassicGroup, the_first_member_alone_waits_the_initial_delay) {
   GroupFixture fixture;
   const auto exchange = fixture.join_new({});
-  fixture.pass(kInitialDelay - Duration::from_ms(200));
+  fixture.advance_time(kInitialDelay - Duration::from_ms(200));
   EXPECT_FALSE(exchange->has_response());
-  fixture.pass(Duration::from_ms(300));
+  fixture.advance_time(Duration::from_ms(300));
   EXPECT_TRUE(exchange->has_response());
 }
 
 TEST(ClassicGroup, members_get_an_assignment_only_when_it_is_committed) {
   GroupFixture fixture;
   const auto exchange = fixture.join_new({});
-  fixture.pass(kInitialDelay);
+  fixture.advance_time(kInitialDelay);
   const Member member = member_of({}, exchange);
   fixture.log.fail_next_append(LogError::no_space);
   const auto lost = fixture.sync(member, {{member.id, "a"}});
@@ -68,7 +68,7 @@ TEST(ClassicGroup, members_get_an_assignment_only_when_it_is_committed) {
 TEST(ClassicGroup, an_assignment_that_no_batch_can_hold_is_refused) {
   GroupFixture fixture;
   const auto exchange = fixture.join_new({});
-  fixture.pass(kInitialDelay);
+  fixture.advance_time(kInitialDelay);
   const Member member = member_of({}, exchange);
   const auto refused = fixture.sync(member, {{member.id, std::string(1'000'000, 'a')}});
   EXPECT_EQ(error_of(refused), ErrorCode::unknown_server_error);
@@ -92,9 +92,9 @@ TEST(ClassicGroup, a_member_that_does_not_rejoin_within_the_rebalance_timeout_is
   const auto members = fixture.stable_group(2, {.session_ms = 200'000});
   const auto third = fixture.join_new({.session_ms = 200'000});
   const auto again = fixture.join({.member = members[1].id, .session_ms = 200'000});
-  fixture.pass(Duration::from_s(59));
+  fixture.advance_time(Duration::from_s(59));
   EXPECT_FALSE(third->has_response());
-  fixture.pass(Duration::from_s(2));
+  fixture.advance_time(Duration::from_s(2));
   EXPECT_EQ(member_of({}, third).generation, members[0].generation + 1);
   EXPECT_EQ(fixture.groups().classic_group("g")->members.size(), 2U);
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::unknown_member_id);
@@ -105,10 +105,10 @@ TEST(ClassicGroup, a_member_is_removed_after_its_session_timeout) {
   GroupFixture fixture;
   const auto members = fixture.stable_group(2, {.session_ms = 10'000});
   for (int i = 0; i < 4; ++i) {
-    fixture.pass(Duration::from_s(2));
+    fixture.advance_time(Duration::from_s(2));
     ASSERT_EQ(fixture.heartbeat(members[0]), ErrorCode::none) << i;
   }
-  fixture.pass(Duration::from_s(3));
+  fixture.advance_time(Duration::from_s(3));
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::rebalance_in_progress);
   const auto again = fixture.join({.member = members[0].id});
   EXPECT_EQ(again->read<Joined>().members.size(), 1U);
@@ -134,7 +134,7 @@ TEST(ClassicGroup, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_
   fixture.fail_over();
   EXPECT_EQ(fixture.state_of("g"), "Empty");
   const auto next = fixture.join_new({});
-  fixture.pass(kInitialDelay);
+  fixture.advance_time(kInitialDelay);
   EXPECT_EQ(member_of({}, next).generation, members[0].generation + 2) << "the empty group had a generation of its own";
   fixture.expect_replay_matches_at_every_batch();
 }
@@ -142,7 +142,7 @@ TEST(ClassicGroup, when_the_last_member_leaves_the_group_is_empty_and_has_a_new_
 TEST(ClassicGroup, old_clients_join_without_member_id_required) {
   GroupFixture fixture;
   const auto exchange = fixture.join({.version = 3});
-  fixture.pass(kInitialDelay);
+  fixture.advance_time(kInitialDelay);
   EXPECT_EQ(exchange->read<Joined>().error_code, 0);
   EXPECT_EQ(exchange->read<Joined>().generation_id, 1);
 }
@@ -151,7 +151,7 @@ TEST(ClassicGroup, a_member_id_expires_when_no_client_joins_with_it) {
   GroupFixture fixture;
   EXPECT_EQ(error_of(fixture.join({})), ErrorCode::member_id_required);
   ASSERT_NE(fixture.groups().classic_group("g"), nullptr);
-  fixture.pass(Duration::from_s(11));
+  fixture.advance_time(Duration::from_s(11));
   EXPECT_EQ(fixture.groups().classic_group("g"), nullptr) << "the group is dropped with it";
 }
 
@@ -197,7 +197,7 @@ TEST(ClassicGroup, the_protocol_is_the_most_preferred_one_that_all_members_suppo
   const auto a = fixture.join_new({.protocols = {{"sticky", ""}, {"range", ""}}});
   const auto b = fixture.join_new({.protocols = {{"range", ""}, {"sticky", ""}, {"robin", ""}}});
   const auto c = fixture.join_new({.protocols = {{"robin", ""}, {"range", ""}, {"sticky", ""}}});
-  fixture.pass(Duration::from_s(10));
+  fixture.advance_time(Duration::from_s(10));
   EXPECT_EQ(a->read<Joined>().protocol_name->view(), "range")
       << "a prefers sticky, b prefers range, and c cannot have robin";
   EXPECT_EQ(b->read<Joined>().protocol_name->view(), c->read<Joined>().protocol_name->view());
@@ -208,10 +208,10 @@ TEST(ClassicGroup, members_that_do_not_sync_are_removed) {
   const JoinAs patient{.session_ms = 300'000};
   const auto a = fixture.join_new(patient);
   const auto b = fixture.join_new(patient);
-  fixture.pass(Duration::from_s(10));
+  fixture.advance_time(Duration::from_s(10));
   const Member leader = member_of(patient, a);
   fixture.sync(leader, {});
-  fixture.pass(Duration::from_s(61));
+  fixture.advance_time(Duration::from_s(61));
   EXPECT_EQ(fixture.heartbeat(leader), ErrorCode::rebalance_in_progress);
   EXPECT_EQ(fixture.heartbeat(member_of(patient, b)), ErrorCode::unknown_member_id);
 }
@@ -234,7 +234,7 @@ TEST(StaticMember, gets_back_its_assignment_without_a_rebalance_when_it_returns)
   const JoinAs as{.instance = "one"};
   const auto first = fixture.join(as);
   const auto other = fixture.join_new({});
-  fixture.pass(Duration::from_s(10));
+  fixture.advance_time(Duration::from_s(10));
   const Member member = member_of(as, first);
   const Member follower = member_of({}, other);
   fixture.sync(member, {{member.id, "a"}, {follower.id, "b"}});
@@ -265,7 +265,7 @@ TEST(StaticMember, starts_a_rebalance_if_it_returns_and_had_partitions_to_revoke
                     .instance = "one",
                     .protocols = {{"cooperative-sticky", subscription_to({kTopicA}, all, image)}}};
     const auto first = fixture.join(as);
-    fixture.pass(kInitialDelay);
+    fixture.advance_time(kInitialDelay);
     const Member member = member_of(as, first);
     const Partitions kept{all.begin(), all.end() - (revokes ? 1 : 0)};
     fixture.sync(member, {{member.id, write_assignment(kept, 1, image)}});
@@ -279,7 +279,7 @@ TEST(StaticMember, as_leader_with_an_old_client_gets_the_previous_leaders_id) {
   GroupFixture fixture;
   const JoinAs as{.instance = "one", .version = 8};
   const auto first = fixture.join(as);
-  fixture.pass(kInitialDelay);
+  fixture.advance_time(kInitialDelay);
   const Member member = member_of(as, first);
   fixture.sync(member, {{member.id, "a"}});
   const auto back = fixture.join(as);
@@ -293,7 +293,7 @@ TEST(StaticMember, replaces_an_earlier_member_with_its_instance_id_while_the_gro
   const auto first = fixture.join(as);
   const auto second = fixture.join(as);
   EXPECT_EQ(error_of(first), ErrorCode::fenced_instance_id);
-  fixture.pass(Duration::from_s(10));
+  fixture.advance_time(Duration::from_s(10));
   EXPECT_EQ(second->read<Joined>().members.size(), 1U);
 }
 
@@ -302,14 +302,14 @@ TEST(StaticMember, stays_in_the_group_through_a_rebalance_while_its_session_last
   const JoinAs as{.instance = "one", .session_ms = 300'000};
   const auto first = fixture.join(as);
   const auto other = fixture.join_new({.session_ms = 300'000});
-  fixture.pass(Duration::from_s(10));
+  fixture.advance_time(Duration::from_s(10));
   const Member follower = member_of({}, other);
   const Member member = member_of(as, first);
   fixture.sync(member, {{member.id, "a"}, {follower.id, "b"}});
   fixture.sync(follower);
   const auto third = fixture.join_new({.session_ms = 300'000});
   fixture.join({.member = follower.id, .session_ms = 300'000});
-  fixture.pass(Duration::from_s(61));
+  fixture.advance_time(Duration::from_s(61));
   ASSERT_TRUE(third->has_response());
   EXPECT_EQ(fixture.groups().classic_group("g")->members.size(), 3U);
 }
@@ -318,7 +318,7 @@ TEST(StaticMember, can_be_removed_by_an_administrator_who_names_its_instance_id)
   GroupFixture fixture;
   const JoinAs as{.instance = "one"};
   const auto first = fixture.join(as);
-  fixture.pass(kInitialDelay);
+  fixture.advance_time(kInitialDelay);
   fixture.sync(member_of(as, first), {});
   const auto left = fixture.leave("g", {{"", "one"}, {"", "two"}});
   EXPECT_EQ(left->read<Left>().members[0].error_code, 0);
@@ -335,7 +335,7 @@ TEST(ClassicGroup, members_stay_in_the_group_under_a_new_coordinator) {
   EXPECT_EQ(fixture.state_of("g"), "Stable");
   for (const Member& member : members) EXPECT_EQ(fixture.heartbeat(member), ErrorCode::none);
   EXPECT_EQ(assignment_of(fixture.sync(members[1])), "part of " + members[1].id);
-  fixture.pass(Duration::from_s(11));
+  fixture.advance_time(Duration::from_s(11));
   EXPECT_EQ(fixture.heartbeat(members[0]), ErrorCode::unknown_member_id)
       << "sessions time out under the new coordinator too";
 }

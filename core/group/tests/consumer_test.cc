@@ -45,7 +45,7 @@ TEST(ConsumerGroup, the_heartbeat_interval_is_short_during_a_rebalance) {
   Consumer a(fixture, "a", {kTopicA});
   a.join();
   EXPECT_EQ(a.interval_ms(), 500);
-  fixture.pass(Duration::from_s(31));
+  fixture.advance_time(Duration::from_s(31));
   a.heartbeat();
   EXPECT_EQ(a.interval_ms(), 5000);
 }
@@ -63,7 +63,7 @@ TEST(ConsumerGroup, a_second_member_has_its_assignment_within_a_second) {
     Consumer a(fixture, "a", {kTopicA});
     a.join();
     for (int i = 0; i < 4; ++i) {
-      fixture.pass(Duration::from_s(10));
+      fixture.advance_time(Duration::from_s(10));
       a.heartbeat();
     }
     Consumer b(fixture, "b", {kTopicA});
@@ -78,7 +78,7 @@ TEST(ConsumerGroup, a_second_member_has_its_assignment_within_a_second) {
         one.due =
             fixture.now + (one.member->owned() == had ? Duration::from_ms(one.member->interval_ms()) : Duration());
       }
-      if (b.owned().size() < 2) fixture.pass(Duration::from_ms(50));
+      if (b.owned().size() < 2) fixture.advance_time(Duration::from_ms(50));
     }
     EXPECT_LE((fixture.now - start).ms(), 1'000) << phase_ms;
     EXPECT_EQ(a.owned().size(), 2U);
@@ -100,7 +100,7 @@ TEST(ConsumerGroup, partitions_of_members_that_leave_or_time_out_go_to_the_other
   EXPECT_EQ(a.owned().size() + b.owned().size() + c.owned().size(), 4U);
   EXPECT_EQ(c.leave(), ErrorCode::none);
   for (int i = 0; i < 5; ++i) {
-    fixture.pass(Duration::from_s(10));
+    fixture.advance_time(Duration::from_s(10));
     EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   }
   EXPECT_EQ(a.owned().size(), 4U) << "b sent no heartbeat for 45 s";
@@ -116,7 +116,7 @@ TEST(ConsumerGroup, a_member_that_does_not_revoke_within_the_rebalance_timeout_i
   for (int i = 0; i < 5; ++i) {
     EXPECT_EQ(a.heartbeat(false, false), ErrorCode::none);
     b.heartbeat();
-    fixture.pass(Duration::from_s(13));
+    fixture.advance_time(Duration::from_s(13));
   }
   EXPECT_EQ(a.heartbeat(), ErrorCode::unknown_member_id) << "its rebalance timeout of 60 s is over";
   b.heartbeat();
@@ -228,18 +228,18 @@ TEST(ConsumerGroup, without_members_is_deleted_once_it_has_no_offsets) {
   EXPECT_EQ(a.join(), ErrorCode::none);
   fixture.commit_offset(a.as_member(), kTopicA, 0, 5);
   fixture.commit();
-  fixture.pass(Duration::from_s(20));
+  fixture.advance_time(Duration::from_s(20));
   EXPECT_TRUE(fixture.groups().consumers().has("g")) << "it has a member";
   EXPECT_EQ(a.leave(), ErrorCode::none);
-  fixture.pass(Duration::from_s(60));
+  fixture.advance_time(Duration::from_s(60));
   EXPECT_TRUE(fixture.groups().consumers().has("g")) << "it has an offset";
-  fixture.pass(Duration::from_s(40));
+  fixture.advance_time(Duration::from_s(40));
   EXPECT_EQ(fixture.groups().hard().dump(), "");
   fixture.expect_replay_matches_at_every_batch();
 
   EXPECT_EQ(a.join(), ErrorCode::none) << "the group is created again";
   EXPECT_EQ(a.leave(), ErrorCode::none);
-  fixture.pass(Duration::from_s(10));
+  fixture.advance_time(Duration::from_s(10));
   EXPECT_EQ(fixture.groups().hard().dump(), "") << "there is nothing to expire first";
 }
 
@@ -281,7 +281,7 @@ TEST(ConsumerGroup, random_histories_never_give_a_partition_two_owners_and_settl
         case 3:
           if (prng.chance(1, 4)) fixture.fail_over();
           break;
-        case 4: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(2'000)))); break;
+        case 4: fixture.advance_time(Duration::from_ms(static_cast<int64_t>(prng.below(2'000)))); break;
         default:
           if (!alive.empty()) {
             EXPECT_EQ(alive[prng.below(alive.size())]->heartbeat(), ErrorCode::none);
@@ -296,7 +296,7 @@ TEST(ConsumerGroup, random_histories_never_give_a_partition_two_owners_and_settl
     }
     if (alive.empty()) continue;
     for (int i = 0; i < 12; ++i) {
-      fixture.pass(Duration::from_s(8));
+      fixture.advance_time(Duration::from_s(8));
       for (Consumer* one : alive) EXPECT_EQ(one->heartbeat(), ErrorCode::none);
       expect_one_owner();
     }

@@ -40,7 +40,7 @@ void GroupFixture::expect_replay_matches_at_every_batch() {
       timeline.advance(record.offset());
       if (batch.attributes().control()) {
         const auto type = read_control_key(*record.key());
-        if (of.producer != kNoProducer) state.transaction_ended(of, *type == ControlRecordType::commit);
+        if (of.producer != kNoProducer) state.replay_end_transaction_marker(of, *type == ControlRecordType::commit);
         continue;
       }
       EXPECT_TRUE(state.replay({record.offset(), record.timestamp(), *record.key(), record.value(), of}, arena));
@@ -178,7 +178,7 @@ std::string GroupFixture::state_of(const std::string& group) {
 std::vector<Member> GroupFixture::stable_group(size_t count, const JoinAs& as) {
   std::vector<ExchangePtr> joins;
   for (size_t i = 0; i < count; ++i) joins.push_back(join_new(as));
-  pass(Duration::from_s(10));
+  advance_time(Duration::from_s(10));
   std::vector<Member> members;
   std::vector<std::pair<std::string, std::string>> assignments;
   for (const ExchangePtr& exchange : joins) {

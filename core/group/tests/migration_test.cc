@@ -12,7 +12,7 @@ namespace {
 void settle(GroupFixture& fixture, const std::vector<ClassicConsumer*>& classic,
             const std::vector<Consumer*>& consumers, int rounds = 12) {
   for (int i = 0; i < rounds; ++i) {
-    fixture.pass(Duration::from_ms(500));
+    fixture.advance_time(Duration::from_ms(500));
     for (ClassicConsumer* one : classic) one->step();
     for (Consumer* one : consumers) EXPECT_EQ(one->heartbeat(), ErrorCode::none);
   }
@@ -100,7 +100,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
   settle(fixture, {&a}, {&c});
   EXPECT_EQ(a.owned().size(), 2U);
   for (int i = 0; i < 120; ++i) {
-    fixture.pass(Duration::from_ms(500));
+    fixture.advance_time(Duration::from_ms(500));
     a.step();
   }
   EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
@@ -216,7 +216,7 @@ TEST(MixedGroup, a_classic_member_that_does_not_rejoin_in_time_is_removed) {
     EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::rebalance_in_progress) << i;
     EXPECT_EQ(c.heartbeat(), ErrorCode::none);
     EXPECT_EQ(d.heartbeat(), ErrorCode::none);
-    fixture.pass(Duration::from_s(5));
+    fixture.advance_time(Duration::from_s(5));
   }
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::unknown_member_id) << "its 60 s are over";
   settle(fixture, {}, {&c, &d});
@@ -308,7 +308,7 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
         case 4:
           if (prng.chance(1, 4)) fixture.fail_over();
           break;
-        case 5: fixture.pass(Duration::from_ms(static_cast<int64_t>(prng.below(1'500)))); break;
+        case 5: fixture.advance_time(Duration::from_ms(static_cast<int64_t>(prng.below(1'500)))); break;
         default:
           if (!consumers.empty() && prng.chance(1, 2)) heartbeat(*consumers[prng.below(consumers.size())]);
           if (!classic.empty() && prng.chance(1, 2)) classic[prng.below(classic.size())]->step();
@@ -324,7 +324,7 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
     }
     if (consumers.empty() && classic.empty()) continue;
     for (int i = 0; i < 200; ++i) {
-      fixture.pass(Duration::from_ms(700));
+      fixture.advance_time(Duration::from_ms(700));
       everyone();
       owned_by_all(classic, consumers);
     }

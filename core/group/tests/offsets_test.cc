@@ -85,15 +85,15 @@ TEST(GroupOffsets, expire_some_time_after_the_last_member_left) {
   fixture.commit_offset(members[0], kTopicA, 0, 5);
   fixture.commit();
   for (int i = 0; i < 30; ++i) {
-    fixture.pass(Duration::from_s(5));
+    fixture.advance_time(Duration::from_s(5));
     ASSERT_EQ(fixture.heartbeat(members[0]), ErrorCode::none);
   }
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 5) << "a member reads the topic";
   fixture.leave("g", {{members[0].id, std::nullopt}});
   EXPECT_EQ(fixture.state_of("g"), "Empty");
-  fixture.pass(Duration::from_s(80));
+  fixture.advance_time(Duration::from_s(80));
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 5);
-  fixture.pass(Duration::from_s(40));
+  fixture.advance_time(Duration::from_s(40));
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
   EXPECT_EQ(fixture.state_of("g"), "Dead") << "the group goes with its last offset";
   fixture.expect_replay_matches_at_every_batch();
@@ -236,12 +236,12 @@ TEST(GroupOffsets, do_not_expire_while_an_open_transaction_has_an_offset_for_the
   fixture.commit_offset(members[0], kTopicA, 1, 5);
   fixture.leave("g", {{members[0].id, std::nullopt}});
   fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
-  fixture.pass(Duration::from_s(200));
+  fixture.advance_time(Duration::from_s(200));
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 5);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1), std::nullopt);
   EXPECT_EQ(fixture.state_of("g"), "Empty");
   end_transaction(fixture, 7, false);
-  fixture.pass(Duration::from_s(20));
+  fixture.advance_time(Duration::from_s(20));
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
   EXPECT_EQ(fixture.state_of("g"), "Dead");
   fixture.expect_replay_matches_at_every_batch();

@@ -110,7 +110,7 @@ TEST(ConsumerPattern, offsets_in_a_matching_topic_do_not_expire) {
   fixture.commit_offset(a.as_member(), kTopicA, 0, 7);
   fixture.commit_offset(a.as_member(), kTopicB, 0, 8);
   for (int i = 0; i < 8; ++i) {
-    fixture.pass(Duration::from_s(20));
+    fixture.advance_time(Duration::from_s(20));
     ASSERT_EQ(a.heartbeat(), ErrorCode::none);
   }
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 7);

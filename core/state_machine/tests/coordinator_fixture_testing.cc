@@ -33,7 +33,7 @@ void CoordinatorFixture::commit() {
   log.commit();
 }
 
-void CoordinatorFixture::pass(Duration time) {
+void CoordinatorFixture::advance_time(Duration time) {
   const Instant end = now + time;
   while (now < end) {
     const Duration step = std::min(end - now, step_);

@@ -24,7 +24,7 @@ class CoordinatorFixture : protected CoordinatorShardFactory {
   // Appends and commits everything that was written. Responses that waited for that go out.
   void commit();
   // Lets time pass in small steps, and commits what was written after each.
-  void pass(Duration time);
+  void advance_time(Duration time);
   // Another broker takes over the partition, and then this one again. Soft state is lost.
   void fail_over();
 
@@ -41,7 +41,7 @@ class CoordinatorFixture : protected CoordinatorShardFactory {
   void start(std::string name);
   CoordinatorShard& shard();
   [[nodiscard]] virtual std::string dump() = 0;
-  // Called after each step of pass().
+  // Called after each step of advance_time().
   virtual void settle() { commit(); }
 
   // Commits everything. `replay` gets each batch of the log in turn. After each, `compare` gets the dump of the live

@@ -69,23 +69,23 @@ bool Counters::replay(const ReplayedRecord& record) {
   return true;
 }
 
-void Counters::transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) {
+void Counters::replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed) {
   if (committed) {
     for (const auto& [name, value] : open_[transaction.producer.value()]) values_.set(name, value);
   }
   open_.erase(transaction.producer.value());
 }
 
-void Counters::rolled_back(ErrorCode why) {
+void Counters::on_rolled_back(ErrorCode reason) {
   ++rolled_back_count_;
-  refuse_waiting(why);
+  refuse_waiting(reason);
 }
 
-void Counters::unloaded(ErrorCode why) { refuse_waiting(why); }
+void Counters::on_unloaded(ErrorCode reason) { refuse_waiting(reason); }
 
-void Counters::refuse_waiting(ErrorCode why) {
+void Counters::refuse_waiting(ErrorCode reason) {
   for (auto& [name, replies] : waiting_) {
-    for (ReplyPtr& reply : replies) reply->refuse(why);
+    for (ReplyPtr& reply : replies) reply->refuse(reason);
   }
   waiting_.clear();
 }

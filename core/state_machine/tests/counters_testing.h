@@ -47,15 +47,15 @@ class Counters final : public CoordinatorShard {
   [[nodiscard]] int rolled_back_count() const { return rolled_back_count_; }
 
   bool replay(const ReplayedRecord& record) override;
-  void transaction_ended(const ProducerIdAndEpoch& transaction, bool committed) override;
-  void loaded(Instant, Timestamp) override { ++loaded_count_; }
-  void rolled_back(ErrorCode why) override;
-  void unloaded(ErrorCode why) override;
+  void replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed) override;
+  void on_loaded(Instant, Timestamp) override { ++loaded_count_; }
+  void on_rolled_back(ErrorCode reason) override;
+  void on_unloaded(ErrorCode reason) override;
   void tick(Instant, Timestamp) override {}
   [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
 
  private:
-  void refuse_waiting(ErrorCode why);
+  void refuse_waiting(ErrorCode reason);
 
   TimelineMap<std::string, int> values_;
   CoordinatorWriter& writer_;

@@ -296,8 +296,8 @@ TEST(CoordinatorRuntime, a_marker_that_the_log_refuses_changes_nothing) {
       {LogError::coordinator_fenced, ErrorCode::transaction_coordinator_fenced},
       {LogError::no_space, ErrorCode::coordinator_not_available},
       {LogError::epoch_too_old, ErrorCode::not_coordinator}};
-  for (const auto& [why, expected] : refusals) {
-    fixture.log.fail_next_append(why);
+  for (const auto& [reason, expected] : refusals) {
+    fixture.log.fail_next_append(reason);
     Outcome marker;
     ReplyPtr reply = std::make_unique<OutcomeReply>(marker);
     EXPECT_EQ(fixture.runtime.end_transaction(end_of(transaction, true), 0, reply), expected);

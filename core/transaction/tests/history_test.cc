@@ -36,7 +36,7 @@ class History {
         if (!clients_.empty()) end(client(), prng_.chance(2, 3));
         return;
       case 8:
-        return fixture.pass(Duration::from_ms(static_cast<int64_t>(prng_.below(prng_.chance(1, 3) ? 12'000 : 2'000))));
+        return fixture.advance_time(Duration::from_ms(static_cast<int64_t>(prng_.below(prng_.chance(1, 3) ? 12'000 : 2'000))));
       case 9:
         if (prng_.chance(1, 3)) fixture.fail_over();
         return;
@@ -72,7 +72,7 @@ class History {
     fixture.markers.hold = false;
     fixture.markers.refusals.clear();
     fixture.markers.take_waiting();
-    fixture.pass(Duration::from_s(30));
+    fixture.advance_time(Duration::from_s(30));
     for (const char* id : {"t", "u"}) {
       const TransactionPtr last = fixture.find(id);
       if (last != nullptr) {

@@ -16,14 +16,14 @@ TEST(TransactionMarkers, are_retried_after_an_error) {
   fixture.end("t", producer, true);
   EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), true);
   EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kB1));
-  fixture.pass(Duration::from_s(10));
+  fixture.advance_time(Duration::from_s(10));
   EXPECT_EQ(fixture.status("t"), "PrepareCommit");
   // The backoff grows from 20 ms to a second.
   EXPECT_GT(fixture.markers.requests().size(), 10U);
   EXPECT_LT(fixture.markers.requests().size(), 20U);
   EXPECT_THAT(fixture.markers.requests().back().partitions, ElementsAre(kB1));
   fixture.markers.refusals.clear();
-  fixture.pass(Duration::from_s(2));
+  fixture.advance_time(Duration::from_s(2));
   EXPECT_EQ(fixture.markers.end_of(bumped(producer), kB1), true);
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 }
@@ -33,11 +33,11 @@ TEST(TransactionMarkers, are_retried_when_no_response_comes) {
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
   fixture.markers.hold = true;
   fixture.end("t", producer, false);
-  fixture.pass(Duration::from_s(60));
+  fixture.advance_time(Duration::from_s(60));
   EXPECT_EQ(fixture.markers.requests().size(), 1U);  // one request at a time
   fixture.markers.hold = false;
   fixture.markers.drop_waiting();
-  fixture.pass(Duration::from_s(1));
+  fixture.advance_time(Duration::from_s(1));
   EXPECT_EQ(fixture.status("t"), "CompleteAbort");
 }
 
@@ -56,10 +56,10 @@ TEST(TransactionMarkers, are_given_up_when_their_partition_is_deleted) {
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
   fixture.markers.refusals = {{kB1, ErrorCode::unknown_topic_or_partition}};
   fixture.end("t", producer, true);
-  fixture.pass(Duration::from_s(5));
+  fixture.advance_time(Duration::from_s(5));
   EXPECT_EQ(fixture.status("t"), "PrepareCommit");  // the coordinator's image still has it
   fixture.context.image = metadata_testing::cluster_of(1, 4);
-  fixture.pass(Duration::from_s(2));
+  fixture.advance_time(Duration::from_s(2));
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 }
 
@@ -106,7 +106,7 @@ TEST(TransactionMarkers, complete_the_transaction_after_its_last_record_was_lost
   fixture.runtime->flush();  // loses the CompleteCommit record
   EXPECT_EQ(fixture.status("t"), "PrepareCommit");
   fixture.markers.hold = false;
-  fixture.pass(Duration::from_s(2));
+  fixture.advance_time(Duration::from_s(2));
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 }
 
@@ -114,10 +114,10 @@ TEST(TransactionTimeouts, abort_the_transaction_and_fence_its_producer) {
   for (const int16_t level : {int16_t{0}, int16_t{1}, kTransactionsV2}) {
     TransactionFixture fixture(level);
     const ProducerIdAndEpoch producer = fixture.begin("t", {kA0}, Duration::from_s(10));
-    fixture.pass(Duration::from_ms(9'500));
+    fixture.advance_time(Duration::from_ms(9'500));
     EXPECT_EQ(fixture.add("t", producer, {kB1})->error(), ErrorCode::none);  // does not prolong it
     EXPECT_EQ(fixture.status("t"), "Ongoing");
-    fixture.pass(Duration::from_ms(500));
+    fixture.advance_time(Duration::from_ms(500));
     EXPECT_EQ(fixture.status("t"), "CompleteAbort");
     EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), false);
     EXPECT_EQ(fixture.markers.end_of(bumped(producer), kB1), false);
@@ -132,17 +132,17 @@ TEST(TransactionTimeouts, abort_the_transaction_and_fence_its_producer) {
 TEST(TransactionTimeouts, survive_a_coordinator_failover_and_a_wall_clock_that_jumps) {
   TransactionFixture fixture;
   fixture.begin("t", {kA0}, Duration::from_s(10));
-  fixture.pass(Duration::from_s(6));
+  fixture.advance_time(Duration::from_s(6));
   fixture.fail_over();
-  fixture.pass(Duration::from_ms(3'500));
+  fixture.advance_time(Duration::from_ms(3'500));
   EXPECT_EQ(fixture.status("t"), "Ongoing");
-  fixture.pass(Duration::from_ms(500));
+  fixture.advance_time(Duration::from_ms(500));
   EXPECT_EQ(fixture.status("t"), "CompleteAbort");
 
   fixture.begin("u", {kA0}, Duration::from_s(10));
   fixture.wall = fixture.wall + Duration::from_s(-100'000);
   fixture.fail_over();
-  fixture.pass(Duration::from_s(10));
+  fixture.advance_time(Duration::from_s(10));
   EXPECT_EQ(fixture.status("u"), "CompleteAbort");
 }
 
@@ -152,10 +152,10 @@ TEST(TransactionTimeouts, wait_for_a_new_producer_id_when_the_epoch_is_exhausted
   fixture.inject("t", {.producer = last.producer, .epoch = last.epoch, .timeout = Duration::from_s(1)});
   EXPECT_EQ(fixture.add("t", last, {kA0})->error(), ErrorCode::none);
   fixture.ids_left = 0;
-  fixture.pass(Duration::from_s(5));
+  fixture.advance_time(Duration::from_s(5));
   EXPECT_EQ(fixture.status("t"), "Ongoing");
   fixture.ids_left = 1;
-  fixture.pass(Duration::from_s(2));
+  fixture.advance_time(Duration::from_s(2));
   EXPECT_EQ(fixture.status("t"), "CompleteAbort");
   EXPECT_EQ(fixture.find("t")->epoch, ProducerEpoch(0));
   EXPECT_EQ(fixture.markers.end_of(bumped(last), kA0), false);

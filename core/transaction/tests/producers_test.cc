@@ -143,14 +143,14 @@ TEST(TransactionalProducers, expire_unless_they_have_an_open_transaction) {
   fixture.fail_over();  // intervals count from a load
   fixture.init("unused");
   const ProducerIdAndEpoch producer = fixture.begin("open", {kA0}, Duration::from_s(900));
-  fixture.pass(Duration::from_s(90));
+  fixture.advance_time(Duration::from_s(90));
   EXPECT_EQ(fixture.status("unused"), "Empty");
-  fixture.pass(Duration::from_s(30));
+  fixture.advance_time(Duration::from_s(30));
   EXPECT_EQ(fixture.status("unused"), "TRANSACTIONAL_ID_NOT_FOUND");
   EXPECT_EQ(fixture.status("open"), "Ongoing");
   EXPECT_EQ(fixture.end("open", producer, true)->error(), ErrorCode::none);
   EXPECT_EQ(fixture.status("open"), "CompleteCommit");
-  fixture.pass(Duration::from_s(120));
+  fixture.advance_time(Duration::from_s(120));
   EXPECT_EQ(fixture.status("open"), "TRANSACTIONAL_ID_NOT_FOUND");
   fixture.expect_replay_matches_at_every_batch();
 }

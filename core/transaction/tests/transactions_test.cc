@@ -23,7 +23,7 @@ TEST(Transactions, have_a_partition_once_its_record_is_committed) {
   EXPECT_EQ(fixture.coordinator().verify("t", producer, kA3), ErrorCode::transaction_abortable);
   EXPECT_EQ(fixture.status("t"), "Ongoing");
   const Timestamp began = fixture.find("t")->started_at;
-  fixture.pass(Duration::from_s(1));
+  fixture.advance_time(Duration::from_s(1));
   EXPECT_EQ(fixture.add("t", producer, {kA3})->error(), ErrorCode::none);
   EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kA0, kA3, kB1));
   EXPECT_EQ(fixture.find("t")->started_at, began);
@@ -146,7 +146,7 @@ TEST(Transactions, end_by_a_decision_that_was_committed_after_its_request_had_ti
   EXPECT_EQ(late->error(), ErrorCode::coordinator_not_available);
   EXPECT_THAT(fixture.markers.requests(), IsEmpty());
   fixture.commit();
-  fixture.pass(Duration::from_s(2));
+  fixture.advance_time(Duration::from_s(2));
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
   EXPECT_EQ(fixture.end("t", producer, true)->producer(), bumped(producer));
 }
@@ -277,7 +277,7 @@ TEST(Transactions, end_even_when_they_are_open_in_the_last_epoch) {
                          .timeout = Duration::from_ms(-5),
                          .status = TransactionStatus::ongoing,
                          .partitions = {kA0, {"nowhere", PartitionIndex(-1)}}});
-    fixture.pass(Duration::from_s(1));
+    fixture.advance_time(Duration::from_s(1));
     EXPECT_EQ(fixture.status("t"), "CompleteAbort");
     EXPECT_NE(fixture.init("t")->producer().producer, ProducerId(5));
   }
