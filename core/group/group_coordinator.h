@@ -81,7 +81,7 @@ class GroupCoordinator final : public CoordinatorShard {
   // still there, perhaps without some of its offsets.
   ErrorCode delete_group(std::string_view group, ReplyPtr& reply);
 
-  [[nodiscard]] const GroupState& hard() const { return hard_state_; }
+  [[nodiscard]] const GroupState& hard_state() const { return hard_state_; }
   [[nodiscard]] const ConsumerGroups& consumers() const { return consumers_; }
   [[nodiscard]] const ClassicGroup* classic_group(std::string_view id) const { return classic_.find(id); }
 

@@ -78,7 +78,7 @@ class TransactionCoordinator final : public CoordinatorShard {
     });
   }
 
-  [[nodiscard]] const TransactionState& hard() const { return hard_state_; }
+  [[nodiscard]] const TransactionState& hard_state() const { return hard_state_; }
   [[nodiscard]] LeaderEpoch epoch() const { return writer_.epoch(); }
 
   // --- CoordinatorShard

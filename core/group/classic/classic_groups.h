@@ -27,8 +27,8 @@ namespace ottla {
 
 class ClassicGroups {
  public:
-  ClassicGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard)
-      : context_(context), writer_(writer), hard_state_(hard) {}
+  ClassicGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state)
+      : context_(context), writer_(writer), hard_state_(hard_state) {}
 
   // --- Requests of members, for groups that are not consumer groups. join() needs a request that check_join() accepts.
   void join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);

@@ -45,8 +45,8 @@ class ConsumerGroups {
   // Called before a member is removed. True: the group was downgraded to the classic protocol, without that member.
   using Downgrade = std::function<bool(std::string_view group, std::string_view leaving)>;
 
-  ConsumerGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard, Downgrade downgrade)
-      : context_(context), writer_(writer), hard_state_(hard), downgrade_(std::move(downgrade)) {}
+  ConsumerGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state, Downgrade downgrade)
+      : context_(context), writer_(writer), hard_state_(hard_state), downgrade_(std::move(downgrade)) {}
 
   // `is_classic`: there is a group with this id, and all its members are of the classic protocol.
   void heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client, bool is_classic,

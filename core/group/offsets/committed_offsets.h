@@ -30,8 +30,8 @@ struct OffsetUse {
 
 class CommittedOffsets {
  public:
-  CommittedOffsets(const GroupContext& context, CoordinatorWriter& writer, const GroupState& hard)
-      : context_(context), writer_(writer), hard_state_(hard) {}
+  CommittedOffsets(const GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state)
+      : context_(context), writer_(writer), hard_state_(hard_state) {}
 
   // `refused` is the group's validation of the client. An error there is returned for every partition.
   void commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);

@@ -96,7 +96,7 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
     }
     fixture.advance_time(Duration::from_s(400));  // all sessions time out
     for (const ExchangePtr& exchange : exchanges) EXPECT_EQ(exchange->response_count, 1);
-    EXPECT_EQ(fixture.groups().hard().dump(), "") << "all members have gone and all offsets have expired";
+    EXPECT_EQ(fixture.groups().hard_state().dump(), "") << "all members have gone and all offsets have expired";
     fixture.expect_replay_matches_at_every_batch();
     if (testing::Test::HasFailure()) return;
   }

@@ -201,7 +201,7 @@ TEST(ConsumerGroup, invalid_requests_are_refused) {
   EXPECT_EQ(error({.member = "m", .epoch = 5, .topics = {}, .owned = {}}), ErrorCode::group_id_not_found);
   EXPECT_EQ(error({.member = "m", .topics = std::vector<std::string>{}, .owned = Partitions(), .assignor = "mine"}),
             ErrorCode::unsupported_assignor);
-  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "");
 }
 
 TEST(ConsumerGroup, a_group_has_one_protocol_and_may_change_it_when_it_is_empty) {
@@ -234,13 +234,13 @@ TEST(ConsumerGroup, without_members_is_deleted_once_it_has_no_offsets) {
   fixture.advance_time(Duration::from_s(60));
   EXPECT_TRUE(fixture.groups().consumers().has("g")) << "it has an offset";
   fixture.advance_time(Duration::from_s(40));
-  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   fixture.expect_replay_matches_at_every_batch();
 
   EXPECT_EQ(a.join(), ErrorCode::none) << "the group is created again";
   EXPECT_EQ(a.leave(), ErrorCode::none);
   fixture.advance_time(Duration::from_s(10));
-  EXPECT_EQ(fixture.groups().hard().dump(), "") << "there is nothing to expire first";
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "") << "there is nothing to expire first";
 }
 
 // Members join, lag, leave and crash, and the coordinator fails over. Two members never own the same partition at the

@@ -118,7 +118,7 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
 
  private:
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
-  std::string dump() override { return groups().hard().dump(); }
+  std::string dump() override { return groups().hard_state().dump(); }
 };
 
 // The bytes of a subscription as "consumer" members send them.

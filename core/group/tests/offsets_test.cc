@@ -124,7 +124,7 @@ TEST(GroupOffsets, are_deleted_with_their_group_which_must_be_empty) {
   EXPECT_EQ(fixture.delete_group("h"), ErrorCode::group_id_not_found);
   fixture.leave("g", {{members[0].id, std::nullopt}});
   EXPECT_EQ(fixture.delete_group("g"), ErrorCode::none);
-  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   EXPECT_EQ(fixture.state_of("g"), "Dead");
   fixture.expect_replay_matches_at_every_batch();
 }
@@ -216,13 +216,13 @@ TEST(GroupOffsets, that_were_deleted_do_not_come_back_when_a_transaction_ends) {
   EXPECT_EQ(fixture.fetch_offset("g", kTopicB, 0, true), std::nullopt);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), GroupFixture::kUnstable);
   EXPECT_EQ(fixture.delete_group("g"), ErrorCode::none);
-  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   end_transaction(fixture, 7, true);
-  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   fixture.commit_in_transaction(8, kStandalone, kTopicA, 1, 10);
   fixture.groups().on_topics_deleted({kTopicA});
   fixture.commit();
-  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   fixture.expect_replay_matches_at_every_batch();
 }
 

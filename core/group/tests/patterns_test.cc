@@ -58,14 +58,14 @@ TEST(ConsumerPattern, the_matching_topics_are_hard_state) {
   Consumer b(fixture, "b", {kTopicA});
   a.join();
   b.join();
-  EXPECT_NE(fixture.groups().hard().dump().find("pattern \"g\"\".*-0*1\" topics \"" + kTopicB), std::string::npos)
-      << fixture.groups().hard().dump();
+  EXPECT_NE(fixture.groups().hard_state().dump().find("pattern \"g\"\".*-0*1\" topics \"" + kTopicB), std::string::npos)
+      << fixture.groups().hard_state().dump();
   fixture.fail_over();
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
   EXPECT_EQ(a.epoch(), 2) << "the next coordinator finds the topics that were written";
   EXPECT_EQ(a.leave(), ErrorCode::none);
-  EXPECT_EQ(fixture.groups().hard().dump().find("pattern \"g\""), std::string::npos)
+  EXPECT_EQ(fixture.groups().hard_state().dump().find("pattern \"g\""), std::string::npos)
       << "no member subscribes by it any more";
   fixture.expect_replay_matches_at_every_batch();
 }
@@ -90,7 +90,7 @@ TEST(ConsumerPattern, an_invalid_expression_is_refused_with_the_reason) {
   Consumer a(fixture, "a", {}, {}, "topic-(");
   EXPECT_EQ(a.join(), ErrorCode::invalid_regular_expression);
   EXPECT_EQ(a.message(), "SubscribedTopicRegex is not a regular expression: a group is not closed, at 6.");
-  EXPECT_EQ(fixture.groups().hard().dump(), "");
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   Consumer bomb(fixture, "b", {}, {}, "((a{1000}){1000}){1000}");
   EXPECT_EQ(bomb.join(), ErrorCode::invalid_regular_expression);
   Consumer fine(fixture, "c", {}, {}, "topic-.*");

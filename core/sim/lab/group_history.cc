@@ -41,7 +41,7 @@ std::vector<std::string> GroupHistory::members() const {
   std::vector<std::string> found;
   const GroupCoordinator* group = coordinator();
   if (group == nullptr) return found;
-  group->hard().consumer_members.for_each_from(MemberKeyView(group_, ""), [&](const MemberKey& key, const auto& one) {
+  group->hard_state().consumer_members.for_each_from(MemberKeyView(group_, ""), [&](const MemberKey& key, const auto& one) {
     if (key.group == group_) found.push_back(one.client_id);
     return key.group == group_;
   });
@@ -65,7 +65,7 @@ GroupHistory::Ownership GroupHistory::ownership(const TopicPartition& partition)
 std::optional<Offset> GroupHistory::committed(const TopicPartition& partition) const {
   const GroupCoordinator* group = coordinator();
   if (group == nullptr) return std::nullopt;
-  const auto* found = group->hard().offsets.find_committed(OffsetKeyView(group_, partition.topic, partition.partition));
+  const auto* found = group->hard_state().offsets.find_committed(OffsetKeyView(group_, partition.topic, partition.partition));
   return found == nullptr ? std::nullopt : std::optional(found->offset);
 }
 

@@ -233,7 +233,7 @@ std::vector<TopicPartition> TransactionFixture::described_partitions(const std::
 }
 
 TransactionPtr TransactionFixture::find(const std::string& id) {
-  const TransactionPtr* found = coordinator().hard().transactions.find(id);
+  const TransactionPtr* found = coordinator().hard_state().transactions.find(id);
   return found == nullptr ? nullptr : *found;
 }
 

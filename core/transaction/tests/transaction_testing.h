@@ -110,7 +110,7 @@ class TransactionFixture final : public coordinator_testing::CoordinatorFixture,
 
  private:
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
-  std::string dump() override { return coordinator().hard().dump(); }
+  std::string dump() override { return coordinator().hard_state().dump(); }
   std::optional<ProducerId> take() override;
 
   int64_t next_producer_ = 1000;
