@@ -117,23 +117,23 @@ void Log::set_state(LogState state) {
 void Log::go_offline(std::string what) {
   if (state_ == LogState::offline) return;
   host_.sink.error("took a partition offline", {{"partition", partition_.text()}, {"reason", what}});
-  give_up(LogState::offline, std::move(what));
+  abandon(LogState::offline, std::move(what));
 }
 
 void Log::quarantine(std::string what) {
   if (state_ == LogState::quarantined || state_ == LogState::offline) return;
   host_.sink.error("quarantined a partition", {{"partition", partition_.text()}, {"reason", what}});
-  give_up(LogState::quarantined, std::move(what));
+  abandon(LogState::quarantined, std::move(what));
 }
 
 // A planned truncation is dropped: it would make the log ready again, with batches below its end that the disk never
 // got.
-void Log::give_up(LogState state, std::string why) {
+void Log::abandon(LogState state, std::string why) {
   failure_reason_ = std::move(why);
   ++generation_;
-  pending_load_.give_up();
+  pending_load_.abandon();
   // No more syncs will be started, so no file has to stay open to receive a write-back error.
-  sync_.give_up();
+  sync_.abandon();
   deletions_.close();
   for (const auto& segment : segments_) {
     segment->file.close();

@@ -10,7 +10,7 @@
 //   begun(job)    the job has the files
 //   ended(job)    the job has ended. After a failure the plan stays: the next load() tries the same again
 //   done()        the log has what the job found, and nothing is pending
-//   give_up()     the log was quarantined or went offline, at any point of this
+//   abandon()     the log was quarantined or went offline, at any point of this
 #pragma once
 
 #include <algorithm>
@@ -70,7 +70,7 @@ class PendingLoad {
     recovery_point_max_.reset();
   }
   // The recovery point stays low, because a job that runs may have truncated the files already.
-  void give_up() {
+  void abandon() {
     plan_ = {};
     planned_ = false;
   }

@@ -44,7 +44,7 @@ bool SyncProgress::succeeded(const SyncItem& item) {
   return true;
 }
 
-void SyncProgress::give_up() {
+void SyncProgress::abandon() {
   metadata_.close();
   bytes_dirty_ = false;
 }

@@ -48,7 +48,7 @@ class SyncProgress {
   // Counts a failure. True when there were so many in a row that the disk counts as failed.
   bool record_failure() { return ++failures_ > kFailuresMax; }
   // Closes the metadata file, because no round will come any more.
-  void give_up();
+  void abandon();
 
   [[nodiscard]] UnsyncedBatches& batches() { return batches_; }
 

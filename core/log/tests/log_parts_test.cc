@@ -50,7 +50,7 @@ TEST(PendingLoad, holds_the_recovery_point_down_after_it_was_given_up) {
   PendingLoad load(Offset(0));
   load.plan({.truncate_to = Offset(30)}, Offset(20));
   load.begun(JobId(7));
-  load.give_up();
+  load.abandon();
   EXPECT_TRUE(load.is_running()) << "and the job may truncate the files";
   EXPECT_EQ(load.bounded(Offset(40)), Offset(20));
 }
