@@ -42,21 +42,21 @@ void CoordinatorRuntime::stop(ErrorCode reason) {
 void CoordinatorRuntime::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  roll_back_lost();
+  roll_back_failed_append();
   if (state_ == State::loading) load_step();
   if (state_ != State::active) return;
-  waiting_.expire(now_, refuse_with(ErrorCode::coordinator_not_available));
+  deferred_replies_.expire(now_, refuse_with(ErrorCode::coordinator_not_available));
   shard_->tick(now, wall);
 }
 
 Instant CoordinatorRuntime::next_deadline() const {
-  if (state_ == State::loading) return may_read_ ? now_ : Instant::never();
+  if (state_ == State::loading) return read_ready_ ? now_ : Instant::never();
   if (state_ != State::active) return Instant::never();
-  return std::min(waiting_.next_deadline(), shard_->next_deadline());
+  return std::min(deferred_replies_.next_deadline(), shard_->next_deadline());
 }
 
 ErrorCode CoordinatorRuntime::check() {
-  roll_back_lost();
+  roll_back_failed_append();
   switch (state_) {
     case State::idle:
     case State::failed: return ErrorCode::not_coordinator;
@@ -76,7 +76,7 @@ void CoordinatorRuntime::begin_load() {
   load_end_ = log_->log_end();
   position_ = log_->log_start();
   committed_end_ = log_->committed_end();
-  may_read_ = true;
+  read_ready_ = true;
   unknown_count_ = 0;
   timeline_ = std::make_unique<Timeline>();
   shard_ = options_.factory->make(*timeline_, *this);
@@ -84,7 +84,7 @@ void CoordinatorRuntime::begin_load() {
 
 // Reads once a turn, so that a long log does not hold up everything else on this thread.
 void CoordinatorRuntime::load_step() {
-  if (!std::exchange(may_read_, false)) return;
+  if (!std::exchange(read_ready_, false)) return;
   load_end_ = log_->log_end();
   const Offset end = std::min(committed_end_, load_end_);
   timeline_->commit(end);
@@ -92,7 +92,7 @@ void CoordinatorRuntime::load_step() {
     const auto records = log_->read(position_, options_.load_step);
     if (!records.ok()) return fail(std::string(text(records.error().code())));
     if (!*records) return;  // readable() is called when they are here
-    may_read_ = true;
+    read_ready_ = true;
     if ((*records)->batches.empty()) {
       position_ = end;  // compaction has removed the rest
     } else if (!replay_batches((*records)->batches)) {
@@ -119,7 +119,7 @@ bool CoordinatorRuntime::replay_batches(BytesView batches) {
       fail("a batch at offset " + std::to_string(position_.value()) + " is out of place");
       return false;
     }
-    if (!(batch->attributes().control() ? replay_control(*batch) : replay_batch(*batch))) {
+    if (!(batch->attributes().control() ? replay_control_batch(*batch) : replay_batch(*batch))) {
       fail("the batch at offset " + std::to_string(batch->base_offset().value()) + " cannot be read");
       return false;
     }
@@ -147,7 +147,7 @@ bool CoordinatorRuntime::replay_batch(const BatchView& batch) {
   }
 }
 
-bool CoordinatorRuntime::replay_control(const BatchView& batch) {
+bool CoordinatorRuntime::replay_control_batch(const BatchView& batch) {
   RecordIterator records(batch, scratch_);
   RecordView record;
   for (;;) {
@@ -179,11 +179,11 @@ ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const Pro
   if (records.empty()) return ErrorCode::none;
   const size_t size = records.size_in_batch();
   if (size + batch_format::kHeaderSize > options_.batch_size_max) return ErrorCode::message_too_large;
-  if (gathering_ && (batch_transaction_ != transaction || builder_.uncompressed_size() + size > options_.batch_size_max)) {
+  if (batch_open_ && (batch_transaction_ != transaction || builder_.uncompressed_size() + size > options_.batch_size_max)) {
     append_batch();
   }
-  if (!gathering_ && !lost_) begin_batch(transaction);
-  if (lost_) return lost_->reason;
+  if (!batch_open_ && !failed_append_) begin_batch(transaction);
+  if (failed_append_) return failed_append_->reason;
   for (size_t index = 0; index < records.size(); ++index) {
     const CoordinatorRecords::View record = records[index];
     builder_.append({.timestamp = wall_, .key = record.key, .value = record.value});
@@ -199,7 +199,7 @@ ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const Pro
 
 void CoordinatorRuntime::begin_batch(const ProducerIdAndEpoch& transaction) {
   check_for_foreign_writes();
-  if (lost_) return;
+  if (failed_append_) return;
   batch_base_ = written_end_;
   batch_transaction_ = transaction;
   batch_.clear();
@@ -210,29 +210,29 @@ void CoordinatorRuntime::begin_batch(const ProducerIdAndEpoch& transaction) {
                   .producer_epoch = transaction.epoch,
                   .transactional = transaction.producer != kNoProducer},
                  batch_);
-  gathering_ = true;
+  batch_open_ = true;
 }
 
 void CoordinatorRuntime::check_for_foreign_writes() {
-  if (log_->log_end() != written_end_) lost_ = {written_end_, ErrorCode::coordinator_load_in_progress};
+  if (log_->log_end() != written_end_) failed_append_ = {written_end_, ErrorCode::coordinator_load_in_progress};
 }
 
 void CoordinatorRuntime::append_batch() {
-  if (!std::exchange(gathering_, false)) return;
+  if (!std::exchange(batch_open_, false)) return;
   builder_.finish();
   const auto appended = log_->append(epoch_, batch_.freeze());
   if (!appended.ok()) {
-    lost_ = {batch_base_, client_error_of(appended.error())};
+    failed_append_ = {batch_base_, client_error_of(appended.error())};
   } else if (appended->first_offset != batch_base_) {
-    lost_ = {batch_base_, ErrorCode::coordinator_load_in_progress};
+    failed_append_ = {batch_base_, ErrorCode::coordinator_load_in_progress};
   }
 }
 
 ErrorCode CoordinatorRuntime::end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply) {
   OTTLA_ASSERT(state_ == State::active);
   append_batch();
-  if (!lost_) check_for_foreign_writes();
-  if (lost_) return lost_->reason;
+  if (!failed_append_) check_for_foreign_writes();
+  if (failed_append_) return failed_append_->reason;
   end.timestamp = wall_;
   end.offset = written_end_;
   end.leader_epoch = epoch_;
@@ -253,32 +253,32 @@ ErrorCode CoordinatorRuntime::end_transaction(TransactionEnd end, int16_t transa
 }
 
 bool CoordinatorRuntime::flush() {
-  const bool moved = gathering_ || lost_.has_value();
+  const bool moved = batch_open_ || failed_append_.has_value();
   append_batch();
-  roll_back_lost();
+  roll_back_failed_append();
   return moved;
 }
 
-void CoordinatorRuntime::roll_back_lost() {
-  if (!lost_) return;
-  const Lost lost = *std::exchange(lost_, std::nullopt);
+void CoordinatorRuntime::roll_back_failed_append() {
+  if (!failed_append_) return;
+  const FailedAppend failure_to_undo = *std::exchange(failed_append_, std::nullopt);
   options_.sink->warn("rolls back a batch that the log refused",
-                      {{"log", options_.name}, {"offset", lost.from.value()}, {"why", error_name(lost.reason)}});
-  if (lost.reason == ErrorCode::not_coordinator) return unload(lost.reason);
-  if (lost.reason == ErrorCode::coordinator_load_in_progress) {
-    unload(lost.reason);
+                      {{"log", options_.name}, {"offset", failure_to_undo.from.value()}, {"why", error_name(failure_to_undo.reason)}});
+  if (failure_to_undo.reason == ErrorCode::not_coordinator) return unload(failure_to_undo.reason);
+  if (failure_to_undo.reason == ErrorCode::coordinator_load_in_progress) {
+    unload(failure_to_undo.reason);
     return begin_load();
   }
-  timeline_->roll_back(lost.from);
-  written_end_ = lost.from;
-  waiting_.refuse_above(lost.from, refuse_with(lost.reason));
-  shard_->on_rolled_back(lost.reason);
+  timeline_->roll_back(failure_to_undo.from);
+  written_end_ = failure_to_undo.from;
+  deferred_replies_.refuse_above(failure_to_undo.from, refuse_with(failure_to_undo.reason));
+  shard_->on_rolled_back(failure_to_undo.reason);
 }
 
 void CoordinatorRuntime::respond(ReplyPtr reply) {
   const Offset until = written_end_;
   if (until <= committed_end_) return reply->send();
-  waiting_.push(until, now_ + options_.commit_timeout, std::move(reply));
+  deferred_replies_.push(until, now_ + options_.commit_timeout, std::move(reply));
 }
 
 // --- ReplicatedLog::Observer
@@ -286,13 +286,13 @@ void CoordinatorRuntime::respond(ReplyPtr reply) {
 void CoordinatorRuntime::committed(Offset end) {
   committed_end_ = std::max(committed_end_, end);
   if (state_ == State::loading) {
-    may_read_ = true;
+    read_ready_ = true;
     return load_step();
   }
-  roll_back_lost();
+  roll_back_failed_append();
   if (state_ != State::active) return;
   timeline_->commit(committed_end_);
-  waiting_.release(committed_end_, [](const ReplyPtr& reply) { reply->send(); });
+  deferred_replies_.release(committed_end_, [](const ReplyPtr& reply) { reply->send(); });
 }
 
 void CoordinatorRuntime::leadership_gained(LeaderEpoch epoch, Offset) {
@@ -312,7 +312,7 @@ void CoordinatorRuntime::snapshot_needed(Offset) {
 
 void CoordinatorRuntime::readable(Offset) {
   if (state_ != State::loading) return;
-  may_read_ = true;
+  read_ready_ = true;
   load_step();
 }
 
@@ -322,9 +322,9 @@ void CoordinatorRuntime::failed(LogError error) { fail(std::string(text(error.co
 
 void CoordinatorRuntime::unload(ErrorCode reason) {
   state_ = State::idle;
-  lost_.reset();
-  if (std::exchange(gathering_, false)) builder_.abandon();
-  waiting_.refuse_all(refuse_with(reason));
+  failed_append_.reset();
+  if (std::exchange(batch_open_, false)) builder_.abandon();
+  deferred_replies_.refuse_all(refuse_with(reason));
   if (shard_ != nullptr) shard_->on_unloaded(reason);
   shard_.reset();
   timeline_.reset();

@@ -76,7 +76,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   }
   [[nodiscard]] CoordinatorWriter& writer() { return *this; }
   [[nodiscard]] const std::string& failure() const { return failure_; }
-  [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
+  [[nodiscard]] size_t waiting_count() const { return deferred_replies_.size(); }
 
  private:
   // --- ReplicatedLog::Observer
@@ -98,14 +98,14 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   void load_step();
   bool replay_batches(BytesView batches);
   bool replay_batch(const BatchView& batch);
-  bool replay_control(const BatchView& batch);
+  bool replay_control_batch(const BatchView& batch);
   void replay(const ReplayedRecord& record);
 
   void unload(ErrorCode reason);
   void begin_batch(const ProducerIdAndEpoch& transaction);
   void append_batch();
   void check_for_foreign_writes();
-  void roll_back_lost();
+  void roll_back_failed_append();
   void fail(std::string reason);
 
   const Options options_;
@@ -118,7 +118,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   LeaderEpoch epoch_ = kNoLeaderEpoch;  // of our leadership, unless idle
   Offset load_end_{0};                  // where the log ended when we became its leader
   Offset position_{0};                  // how far the load has come
-  bool may_read_ = false;
+  bool read_ready_ = false;
   size_t unknown_count_ = 0;
 
   std::unique_ptr<Timeline> timeline_;
@@ -126,16 +126,16 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
 
   Offset written_end_{0};  // after everything that was written, appended or not
   Offset committed_end_{0};
-  CommitQueue<ReplyPtr> waiting_;
+  CommitQueue<ReplyPtr> deferred_replies_;
 
   // Records that the log refused, and that have yet to be rolled back.
-  struct Lost {
+  struct FailedAppend {
     Offset from;
     ErrorCode reason;
   };
-  std::optional<Lost> lost_;
+  std::optional<FailedAppend> failed_append_;
   // --- The batch that is being gathered
-  bool gathering_ = false;
+  bool batch_open_ = false;
   Offset batch_base_{0};
   ProducerIdAndEpoch batch_transaction_;
   BytesBuffer batch_;
