@@ -109,7 +109,7 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
       std::optional<ProducerBatch> producer;
       if (batch.has_producer()) {
         // The leader accepted it, and the caller's check rejects a marker that cannot be read.
-        if (auto facts = ProducerBatch::of(batch); facts.ok()) producer = *facts;
+        if (auto producer_batch = ProducerBatch::of(batch); producer_batch.ok()) producer = *producer_batch;
       }
       BatchHeader header;
       std::copy_n(batch.bytes().data(), batch_format::kHeaderSize, header.begin());

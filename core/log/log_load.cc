@@ -232,9 +232,9 @@ std::optional<ProducerBatch> producer_of(const UnsyncedBatch& batch) {
   const auto view = BatchView::only(whole.view());
   OTTLA_ASSERT(view.ok());
   if (!view->has_producer()) return std::nullopt;
-  auto facts = ProducerBatch::of(*view);
-  if (!facts.ok()) return std::nullopt;
-  return *facts;
+  auto producer_batch = ProducerBatch::of(*view);
+  if (!producer_batch.ok()) return std::nullopt;
+  return *producer_batch;
 }
 
 }  // namespace

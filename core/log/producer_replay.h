@@ -26,9 +26,9 @@ class ProducerReplay : public SegmentScan::Visitor {
   bool accept(const BatchView& batch) override {
     batch_.reset();
     if (!batch.has_producer() || batch.base_offset() < producers_.map_end()) return true;
-    auto facts = ProducerBatch::of(batch);
-    if (!facts.ok()) return false;
-    batch_ = *facts;
+    auto producer_batch = ProducerBatch::of(batch);
+    if (!producer_batch.ok()) return false;
+    batch_ = *producer_batch;
     return true;
   }
   void visit(const BatchView& batch, SegmentContent& content) override {
