@@ -50,29 +50,29 @@ class CoordinatorRecords {
     write_key(bytes_);
     const size_t key_end = bytes_.size();
     write_value(bytes_);
-    places_.push_back({key_end, bytes_.size(), false});
+    record_bounds_.push_back({key_end, bytes_.size(), false});
   }
   template <class WriteKey>
   void add_tombstone(WriteKey&& write_key) {
     write_key(bytes_);
-    places_.push_back({bytes_.size(), bytes_.size(), true});
+    record_bounds_.push_back({bytes_.size(), bytes_.size(), true});
   }
 
-  [[nodiscard]] size_t size() const { return places_.size(); }
-  [[nodiscard]] bool empty() const { return places_.empty(); }
+  [[nodiscard]] size_t size() const { return record_bounds_.size(); }
+  [[nodiscard]] bool empty() const { return record_bounds_.empty(); }
   [[nodiscard]] View operator[](size_t index) const;
   // An upper bound for the room that the records take in a batch.
   [[nodiscard]] size_t size_in_batch() const;
   void clear();
 
  private:
-  struct Place {
+  struct RecordBounds {
     size_t key_end;
     size_t value_end;
     bool tombstone;
   };
   BytesBuffer bytes_;
-  std::vector<Place> places_;
+  std::vector<RecordBounds> record_bounds_;
 };
 
 // The transaction that a record belongs to. Most records belong to none.

@@ -8,7 +8,7 @@ void Timeline::commit(Offset end) {
   while (!changes_.empty() && changes_.front().at < end) {
     const Change change = changes_.front();
     changes_.pop_front();
-    change.store->forget_oldest(change.entry);
+    change.store->commit_oldest(change.entry);
   }
 }
 
@@ -19,7 +19,7 @@ void Timeline::roll_back(Offset end) {
     changes_.pop_back();
     change.store->undo_newest(change.entry);
   }
-  at_ = end;
+  current_offset_ = end;
 }
 
 }  // namespace ottla

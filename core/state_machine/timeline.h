@@ -34,8 +34,8 @@ class Timeline {
 
   // The following changes come from the record at this offset.
   void advance(Offset at) {
-    OTTLA_ASSERT(at >= at_, at, at_);
-    at_ = at;
+    OTTLA_ASSERT(at >= current_offset_, at, current_offset_);
+    current_offset_ = at;
   }
   // Records below `end` can no longer be rolled back. Before a load, `end` is the end of what will be read.
   void commit(Offset end);
@@ -51,7 +51,7 @@ class Timeline {
 
   class Store {
    public:
-    virtual void forget_oldest(void* entry) = 0;
+    virtual void commit_oldest(void* entry) = 0;
     virtual void undo_newest(void* entry) = 0;
 
    protected:
@@ -64,13 +64,13 @@ class Timeline {
   };
 
   // Notes a change. True: the previous value has to be kept.
-  bool note(Store* store, void* entry) {
-    if (at_ < committed_end_) return false;
-    changes_.push_back({at_, store, entry});
+  bool record_change(Store* store, void* entry) {
+    if (current_offset_ < committed_end_) return false;
+    changes_.push_back({current_offset_, store, entry});
     return true;
   }
 
-  Offset at_{0};
+  Offset current_offset_{0};
   Offset committed_end_{0};
   std::deque<Change> changes_;  // those that are not committed, in their order
 };
@@ -132,13 +132,13 @@ class TimelineMap final : private Timeline::Store {
 
  private:
   // The previous values of changes that are not committed, oldest first. Values before `first` are no longer needed.
-  struct Before {
+  struct UndoLog {
     std::vector<std::optional<V>> values;
     size_t first = 0;
   };
   struct Entry {
     std::optional<V> value;
-    std::unique_ptr<Before> before;
+    std::unique_ptr<UndoLog> undo_log;
   };
   using Entries = std::map<K, Entry, Less>;
   using Node = typename Entries::value_type;
@@ -146,7 +146,7 @@ class TimelineMap final : private Timeline::Store {
   static const V* pointer(const std::optional<V>& value) { return value.has_value() ? &*value : nullptr; }
   static const V* newest(const Entry& entry) { return pointer(entry.value); }
   static const V* committed(const Entry& entry) {
-    return pointer(entry.before == nullptr ? entry.value : entry.before->values[entry.before->first]);
+    return pointer(entry.undo_log == nullptr ? entry.value : entry.undo_log->values[entry.undo_log->first]);
   }
 
   template <class At, class Which, class Visit>
@@ -162,34 +162,34 @@ class TimelineMap final : private Timeline::Store {
     size_ += value.has_value() ? 1 : 0;
     size_ -= entry.value.has_value() ? 1 : 0;
     std::swap(entry.value, value);
-    if (timeline_.note(this, &node)) {
-      if (entry.before == nullptr) entry.before = std::make_unique<Before>();
-      entry.before->values.push_back(std::move(value));
+    if (timeline_.record_change(this, &node)) {
+      if (entry.undo_log == nullptr) entry.undo_log = std::make_unique<UndoLog>();
+      entry.undo_log->values.push_back(std::move(value));
       return;
     }
-    OTTLA_ASSERT(entry.before == nullptr);
-    drop_if_nothing(node);
+    OTTLA_ASSERT(entry.undo_log == nullptr);
+    erase_if_empty(node);
   }
 
-  void forget_oldest(void* entry) override {
+  void commit_oldest(void* entry) override {
     Node& node = *static_cast<Node*>(entry);
-    Before& before = *node.second.before;
-    before.values[before.first].reset();
-    if (++before.first == before.values.size()) node.second.before.reset();
-    drop_if_nothing(node);
+    UndoLog& undo_log = *node.second.undo_log;
+    undo_log.values[undo_log.first].reset();
+    if (++undo_log.first == undo_log.values.size()) node.second.undo_log.reset();
+    erase_if_empty(node);
   }
   void undo_newest(void* entry) override {
     Node& node = *static_cast<Node*>(entry);
-    Before& before = *node.second.before;
-    size_ += before.values.back().has_value() ? 1 : 0;
+    UndoLog& undo_log = *node.second.undo_log;
+    size_ += undo_log.values.back().has_value() ? 1 : 0;
     size_ -= node.second.value.has_value() ? 1 : 0;
-    node.second.value = std::move(before.values.back());
-    before.values.pop_back();
-    if (before.first == before.values.size()) node.second.before.reset();
-    drop_if_nothing(node);
+    node.second.value = std::move(undo_log.values.back());
+    undo_log.values.pop_back();
+    if (undo_log.first == undo_log.values.size()) node.second.undo_log.reset();
+    erase_if_empty(node);
   }
-  void drop_if_nothing(const Node& node) {
-    if (node.second.value.has_value() || node.second.before != nullptr) return;
+  void erase_if_empty(const Node& node) {
+    if (node.second.value.has_value() || node.second.undo_log != nullptr) return;
     entries_.erase(entries_.find(node.first));
   }
 
