@@ -56,18 +56,18 @@ class RecordValidator {
     return true;
   }
 
-  [[nodiscard]] ValidatedBatchInfo facts(const BatchView& batch, size_t records_size) const {
-    ValidatedBatchInfo facts;
-    facts.record_count = batch.record_count();
-    facts.records_size = records_size;
+  [[nodiscard]] ValidatedBatchInfo info(const BatchView& batch, size_t records_size) const {
+    ValidatedBatchInfo info;
+    info.record_count = batch.record_count();
+    info.records_size = records_size;
     if (batch.attributes().timestamp_type() == TimestampType::log_append_time) {
-      facts.max_timestamp = batch.max_timestamp();
-      facts.max_timestamp_offset_delta = batch.record_count() > 0 ? 0 : -1;
+      info.max_timestamp = batch.max_timestamp();
+      info.max_timestamp_offset_delta = batch.record_count() > 0 ? 0 : -1;
     } else {
-      facts.max_timestamp = Timestamp::from_ms(max_timestamp_);
-      facts.max_timestamp_offset_delta = max_timestamp_offset_delta_;
+      info.max_timestamp = Timestamp::from_ms(max_timestamp_);
+      info.max_timestamp_offset_delta = max_timestamp_offset_delta_;
     }
-    return facts;
+    return info;
   }
 
  private:
@@ -111,7 +111,7 @@ Result<ValidatedBatchInfo, BatchError> walk_in_place(const BatchView& batch, Rec
     at = ContiguousCursor(in.position(), body.end());
   }
   if (!at.at_end()) return Failure(BatchErrorKind::bytes_after_records);
-  return validator.facts(batch, body.size());
+  return validator.info(batch, body.size());
 }
 
 Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, RecordValidator validator,
@@ -142,7 +142,7 @@ Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, Recor
   // Only the end of the stream proves that its checksums are right and that nothing follows.
   if (!window.fill(1)) return Failure(window.error());
   if (window.size() > 0) return Failure(BatchErrorKind::bytes_after_records);
-  return validator.facts(batch, window.total_size());
+  return validator.info(batch, window.total_size());
 }
 
 Result<ValidatedBatchInfo, BatchError> walk(const BatchView& batch, const RecordValidator& validator,

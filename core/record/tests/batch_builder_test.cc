@@ -45,10 +45,10 @@ TEST(BatchBuilder, its_batches_pass_the_check_and_read_back_the_same) {
 
     RC_ASSERT(out.view().first(6) == BytesView::of("before"));
     RC_ASSERT(out.view().from(6) == batch.bytes());
-    const auto facts = check_append(batch, AppendConstraints(), scratch);
-    RC_ASSERT(facts.ok());
-    RC_ASSERT(facts->max_timestamp == batch.max_timestamp());
-    RC_ASSERT(facts->records_size + batch_format::kHeaderSize == uncompressed_size);
+    const auto info = check_append(batch, AppendConstraints(), scratch);
+    RC_ASSERT(info.ok());
+    RC_ASSERT(info->max_timestamp == batch.max_timestamp());
+    RC_ASSERT(info->records_size + batch_format::kHeaderSize == uncompressed_size);
     RC_ASSERT(read_samples(batch, scratch) == records);
   }));
 }

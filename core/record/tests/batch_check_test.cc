@@ -177,10 +177,10 @@ std::vector<BadBatch> bad_records() {
 TEST(BatchCheck, refuses_each_wrong_header_with_its_own_flaw) {
   for (const BadBatch& bad : bad_headers()) {
     SCOPED_TRACE(batch_error_name(bad.kind));
-    const auto facts = append(bad.batch.encode(), bad.rules);
-    ASSERT_FALSE(facts.ok());
-    EXPECT_EQ(batch_error_name(facts.error().kind), batch_error_name(bad.kind));
-    EXPECT_EQ(facts.error().record_index, bad.record_index);
+    const auto info = append(bad.batch.encode(), bad.rules);
+    ASSERT_FALSE(info.ok());
+    EXPECT_EQ(batch_error_name(info.error().kind), batch_error_name(bad.kind));
+    EXPECT_EQ(info.error().record_index, bad.record_index);
   }
 }
 
@@ -190,10 +190,10 @@ TEST(BatchCheck, refuses_each_wrong_record_in_every_codec) {
     for (const BadBatch& bad : bad_records()) {
       SCOPED_TRACE(batch_error_name(bad.kind));
       const RawBatch batch = type == CompressionType::none ? bad.batch : bad.batch.compressed(type);
-      const auto facts = append(batch.encode(), bad.rules);
-      ASSERT_FALSE(facts.ok());
-      EXPECT_EQ(batch_error_name(facts.error().kind), batch_error_name(bad.kind));
-      EXPECT_EQ(facts.error().record_index, bad.record_index);
+      const auto info = append(batch.encode(), bad.rules);
+      ASSERT_FALSE(info.ok());
+      EXPECT_EQ(batch_error_name(info.error().kind), batch_error_name(bad.kind));
+      EXPECT_EQ(info.error().record_index, bad.record_index);
     }
   }
 }
@@ -206,8 +206,8 @@ TEST(BatchCheck, refuses_wrong_records_that_do_not_fit_the_window) {
     large.value = std::string(300'000, 'v');
     const auto error_of = [&](const RawRecord& record) {
       const RawBatch batch = with_body(record.encode());
-      const auto facts = append((type == CompressionType::none ? batch : batch.compressed(type)).encode());
-      return facts.ok() ? "none" : batch_error_name(facts.error().kind);
+      const auto info = append((type == CompressionType::none ? batch : batch.compressed(type)).encode());
+      return info.ok() ? "none" : batch_error_name(info.error().kind);
     };
     EXPECT_EQ(error_of(large), "none");
     RawRecord bad = large;
@@ -246,10 +246,10 @@ TEST(BatchCheck, refuses_flaws_that_only_a_stored_batch_can_have) {
       {BatchErrorKind::control_key_too_short, with([](RawBatch& b) { b.attributes = 0x20; }), {}, 0},
   };
   for (const BadBatch& bad : bad_batches) {
-    const auto facts = store(bad.batch.encode());
-    ASSERT_FALSE(facts.ok()) << batch_error_name(bad.kind);
-    EXPECT_EQ(batch_error_name(facts.error().kind), batch_error_name(bad.kind));
-    EXPECT_EQ(facts.error().record_index, bad.record_index);
+    const auto info = store(bad.batch.encode());
+    ASSERT_FALSE(info.ok()) << batch_error_name(bad.kind);
+    EXPECT_EQ(batch_error_name(info.error().kind), batch_error_name(bad.kind));
+    EXPECT_EQ(info.error().record_index, bad.record_index);
   }
 }
 
@@ -291,12 +291,12 @@ TEST(BatchCheck, returns_the_latest_timestamp_even_if_the_header_is_wrong) {
   RawBatch batch = with_body(RawRecord().encode() + late.encode() + early.encode(), 3);
   batch.max_timestamp = 99;
   for (const CompressionType type : kAllTypes) {
-    const ValidatedBatchInfo facts =
+    const ValidatedBatchInfo info =
         append((type == CompressionType::none ? batch : batch.compressed(type)).encode()).value();
-    EXPECT_EQ(facts.max_timestamp.ms(), 1500);
-    EXPECT_EQ(facts.max_timestamp_offset_delta, 1);
-    EXPECT_EQ(facts.record_count, 3);
-    EXPECT_EQ(facts.records_size, batch.body.size());
+    EXPECT_EQ(info.max_timestamp.ms(), 1500);
+    EXPECT_EQ(info.max_timestamp_offset_delta, 1);
+    EXPECT_EQ(info.record_count, 3);
+    EXPECT_EQ(info.records_size, batch.body.size());
   }
 }
 

@@ -48,9 +48,9 @@ TEST(BatchCheck, refuses_a_batch_that_is_cut_at_any_byte) {
     const std::string whole = sample_batch(type);
     ASSERT_TRUE(try_append(whole).ok());
     for (size_t size = 0; size < whole.size(); ++size) {
-      const auto facts = try_append(whole.substr(0, size));
-      ASSERT_FALSE(facts.ok()) << size;
-      EXPECT_EQ(facts.error().kind, BatchErrorKind::truncated) << size;
+      const auto info = try_append(whole.substr(0, size));
+      ASSERT_FALSE(info.ok()) << size;
+      EXPECT_EQ(info.error().kind, BatchErrorKind::truncated) << size;
       // The same with a header whose length agrees.
       if (size < batch_format::kHeaderSize) continue;
       std::string bytes = whole.substr(0, size);
@@ -93,9 +93,9 @@ TEST(BatchCheck, survives_any_flipped_bit_in_the_body) {
         byte = static_cast<char>(byte ^ (1 << bit));
         const std::string bytes = batch.encode();
         const BatchView view = BatchView::only(bytes_of(bytes)).value();
-        const auto facts = check_append(view, AppendConstraints(), scratch);
-        refused += facts.ok() ? 0 : 1;
-        if (facts.ok()) {
+        const auto info = check_append(view, AppendConstraints(), scratch);
+        refused += info.ok() ? 0 : 1;
+        if (info.ok()) {
           EXPECT_EQ(record_testing::read_samples(view, scratch).size(), 12U);
         }
       }

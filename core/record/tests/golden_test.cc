@@ -114,11 +114,11 @@ TEST(GoldenBatches, read_as_kafka_reads_them) {
       continue;
     }
     ASSERT_TRUE(batch.ok()) << batch_error_name(batch.error().kind);
-    const auto facts = check_stored(*batch, scratch);
-    ASSERT_TRUE(facts.ok()) << batch_error_name(facts.error().kind);
+    const auto info = check_stored(*batch, scratch);
+    ASSERT_TRUE(info.ok()) << batch_error_name(info.error().kind);
     EXPECT_EQ(describe(*batch, golden.expected, scratch), golden.expected);
     if (batch->record_count() > 0) {
-      EXPECT_EQ(facts->max_timestamp, batch->max_timestamp());
+      EXPECT_EQ(info->max_timestamp, batch->max_timestamp());
     }
   }
 }
@@ -132,9 +132,9 @@ TEST(GoldenBatches, batches_of_producers_pass_the_check) {
     if (e.contains("legacy")) continue;
     const bool sendable = e["baseOffset"] == 0 && !e["control"] && e["count"] == int64_t{e["lastOffsetDelta"]} + 1 &&
                           e["timestampType"] == "CreateTime" && e["deleteHorizonMs"].is_null();
-    const auto facts = check_append(BatchView::only(bytes_of(golden.bytes)).value(), AppendConstraints(), scratch);
-    EXPECT_EQ(facts.ok(), sendable);
-    passed += facts.ok() ? 1 : 0;
+    const auto info = check_append(BatchView::only(bytes_of(golden.bytes)).value(), AppendConstraints(), scratch);
+    EXPECT_EQ(info.ok(), sendable);
+    passed += info.ok() ? 1 : 0;
   }
   EXPECT_GE(passed, 30U);
 }

@@ -136,9 +136,9 @@ TEST(RecordMemory, refuses_decompression_bombs_in_little_memory) {
 
     const size_t before = heap_size();
     DecompressionScratch scratch;
-    const auto facts = check_append(view, AppendConstraints(), scratch);
-    ASSERT_FALSE(facts.ok());
-    EXPECT_EQ(facts.error().kind, BatchErrorKind::uncompressed_too_large) << compression_name(type);
+    const auto info = check_append(view, AppendConstraints(), scratch);
+    ASSERT_FALSE(info.ok());
+    EXPECT_EQ(info.error().kind, BatchErrorKind::uncompressed_too_large) << compression_name(type);
     EXPECT_LT(heap_size() - before, 8 * limits::kMiB) << compression_name(type);
 
     // An iterator returns whole records, so it may use memory up to the bound. It frees it at the next batch.

@@ -92,9 +92,9 @@ void print_row(CompressionType type, size_t value_size) {
   const BytesBuffer bytes = make_batch(type, value_size, builder);
   const BatchView batch = BatchView::only(bytes.view()).value();
   const AppendConstraints rules;
-  ValidatedBatchInfo facts;
+  ValidatedBatchInfo info;
 
-  const double check = seconds_of([&] { facts = check_append(batch, rules, scratch).value(); });
+  const double check = seconds_of([&] { info = check_append(batch, rules, scratch).value(); });
   const double crc = seconds_of([&] {
     volatile bool matches = batch.crc_matches();
     (void)matches;
@@ -104,7 +104,7 @@ void print_row(CompressionType type, size_t value_size) {
     RecordView record;
     size_t sum = 0;
     while (records.next(record).value()) sum += record.size();
-    OTTLA_ASSERT(sum == facts.records_size, sum, facts.records_size);
+    OTTLA_ASSERT(sum == info.records_size, sum, info.records_size);
   });
   BytesBuffer out;
   const double build = seconds_of([&] {
@@ -115,10 +115,10 @@ void print_row(CompressionType type, size_t value_size) {
     builder.finish();
   });
 
-  const auto count = static_cast<double>(facts.record_count);
-  const auto size = static_cast<double>(facts.records_size);
+  const auto count = static_cast<double>(info.record_count);
+  const auto size = static_cast<double>(info.records_size);
   std::printf("%-7s %6zu %8d %7.2f %10.2f %11.2f %12.2f %12.2f", compression_name(type).data(), value_size,
-              facts.record_count, size / static_cast<double>(batch.size()), size / check / 1e9,
+              info.record_count, size / static_cast<double>(batch.size()), size / check / 1e9,
               (check - crc) / count * 1e9, iterate / count * 1e9, size / build / 1e9);
   if (type == CompressionType::none) {
     const double floor = seconds_of([&] {
