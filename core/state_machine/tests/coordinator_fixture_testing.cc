@@ -40,7 +40,7 @@ void CoordinatorFixture::advance_time(Duration time) {
     now = now + step;
     wall = wall + step;
     runtime->tick(now, wall);
-    settle();
+    run_until_idle();
   }
 }
 

@@ -42,7 +42,7 @@ class CoordinatorFixture : protected CoordinatorShardFactory {
   CoordinatorShard& shard();
   [[nodiscard]] virtual std::string dump() = 0;
   // Called after each step of advance_time().
-  virtual void settle() { commit(); }
+  virtual void run_until_idle() { commit(); }
 
   // Commits everything. `replay` gets each batch of the log in turn. After each, `compare` gets the dump of the live
   // state from the moment when the log ended there.

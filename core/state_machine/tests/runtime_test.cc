@@ -291,12 +291,12 @@ TEST(CoordinatorRuntime, a_marker_that_the_log_refuses_changes_nothing) {
   Outcome outcome;
   fixture.counters().set({{"a", 1}}, outcome, transaction);
   fixture.runtime.flush();
-  const std::pair<LogError, ErrorCode> refusals[] = {
+  const std::pair<LogError, ErrorCode> injected_errors[] = {
       {LogError::producer_fenced, ErrorCode::invalid_producer_epoch},
       {LogError::coordinator_fenced, ErrorCode::transaction_coordinator_fenced},
       {LogError::no_space, ErrorCode::coordinator_not_available},
       {LogError::epoch_too_old, ErrorCode::not_coordinator}};
-  for (const auto& [reason, expected] : refusals) {
+  for (const auto& [reason, expected] : injected_errors) {
     fixture.log.fail_next_append(reason);
     Outcome marker;
     ReplyPtr reply = std::make_unique<OutcomeReply>(marker);

@@ -44,8 +44,8 @@ class History {
         fixture.markers.hold = !fixture.markers.hold;
         return prng_.chance(1, 2) ? fixture.markers.take_waiting() : fixture.markers.drop_waiting();
       case 11:
-        fixture.markers.refusals.clear();
-        if (prng_.chance(1, 3)) fixture.markers.refusals[partition()] = ErrorCode::not_leader_or_follower;
+        fixture.markers.injected_errors.clear();
+        if (prng_.chance(1, 3)) fixture.markers.injected_errors[partition()] = ErrorCode::not_leader_or_follower;
         return;
       case 12:
         if (fixture.runtime->flush()) fixture.log.commit();
@@ -64,13 +64,13 @@ class History {
       case 19:
         if (!clients_.empty()) end(client(), true);
         return;
-      default: return fixture.settle();
+      default: return fixture.run_until_idle();
     }
   }
 
   void finish() {
     fixture.markers.hold = false;
-    fixture.markers.refusals.clear();
+    fixture.markers.injected_errors.clear();
     fixture.markers.take_waiting();
     fixture.advance_time(Duration::from_s(30));
     for (const char* id : {"t", "u"}) {

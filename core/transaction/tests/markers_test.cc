@@ -12,7 +12,7 @@ using testing::IsEmpty;
 TEST(TransactionMarkers, are_retried_after_an_error) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
-  fixture.markers.refusals = {{kB1, ErrorCode::not_leader_or_follower}};
+  fixture.markers.injected_errors = {{kB1, ErrorCode::not_leader_or_follower}};
   fixture.end("t", producer, true);
   EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), true);
   EXPECT_THAT(fixture.described_partitions("t"), ElementsAre(kB1));
@@ -22,7 +22,7 @@ TEST(TransactionMarkers, are_retried_after_an_error) {
   EXPECT_GT(fixture.markers.requests().size(), 10U);
   EXPECT_LT(fixture.markers.requests().size(), 20U);
   EXPECT_THAT(fixture.markers.requests().back().partitions, ElementsAre(kB1));
-  fixture.markers.refusals.clear();
+  fixture.markers.injected_errors.clear();
   fixture.advance_time(Duration::from_s(2));
   EXPECT_EQ(fixture.markers.end_of(bumped(producer), kB1), true);
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
@@ -45,7 +45,7 @@ TEST(TransactionMarkers, are_not_needed_in_partitions_that_are_gone_or_saw_a_new
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer =
       fixture.begin("t", {kA0, {"deleted", PartitionIndex(0)}, {kA0.topic, PartitionIndex(99)}});
-  fixture.markers.refusals = {{kA0, ErrorCode::invalid_producer_epoch}};
+  fixture.markers.injected_errors = {{kA0, ErrorCode::invalid_producer_epoch}};
   fixture.end("t", producer, true);
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
   EXPECT_THAT(fixture.markers.requests().at(0).partitions, ElementsAre(kA0));
@@ -54,7 +54,7 @@ TEST(TransactionMarkers, are_not_needed_in_partitions_that_are_gone_or_saw_a_new
 TEST(TransactionMarkers, are_given_up_when_their_partition_is_deleted) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0, kB1});
-  fixture.markers.refusals = {{kB1, ErrorCode::unknown_topic_or_partition}};
+  fixture.markers.injected_errors = {{kB1, ErrorCode::unknown_topic_or_partition}};
   fixture.end("t", producer, true);
   fixture.advance_time(Duration::from_s(5));
   EXPECT_EQ(fixture.status("t"), "PrepareCommit");  // the coordinator's image still has it
@@ -66,13 +66,13 @@ TEST(TransactionMarkers, are_given_up_when_their_partition_is_deleted) {
 TEST(TransactionMarkers, carry_the_epoch_of_their_coordinator) {
   TransactionFixture fixture;
   const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
-  fixture.markers.refusals = {{kA0, ErrorCode::transaction_coordinator_fenced}};
+  fixture.markers.injected_errors = {{kA0, ErrorCode::transaction_coordinator_fenced}};
   fixture.end("t", producer, true);
   const LeaderEpoch first = fixture.markers.requests().back().coordinator_epoch;
   EXPECT_EQ(first, fixture.log.leading());
-  fixture.markers.refusals.clear();
+  fixture.markers.injected_errors.clear();
   fixture.fail_over();
-  fixture.settle();
+  fixture.run_until_idle();
   EXPECT_GT(fixture.markers.requests().back().coordinator_epoch, first);
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 }
@@ -87,7 +87,7 @@ TEST(TransactionMarkers, are_requested_by_the_next_coordinator) {
     fixture.markers.hold = false;
     fixture.markers.take_waiting();  // the old coordinator's request: nobody takes the responses
     EXPECT_EQ(fixture.status("t"), commits ? "PrepareCommit" : "PrepareAbort");
-    fixture.settle();
+    fixture.run_until_idle();
     EXPECT_EQ(fixture.status("t"), commits ? "CompleteCommit" : "CompleteAbort");
     EXPECT_EQ(fixture.markers.requests().size(), 2U);
     EXPECT_EQ(fixture.markers.end_of(next, kB1), commits);
@@ -171,7 +171,7 @@ TEST(TransactionTimeouts, abort_again_when_the_first_abort_is_lost) {
   fixture.runtime->flush();
   EXPECT_EQ(fixture.status("t"), "Ongoing");
   EXPECT_THAT(fixture.markers.requests(), IsEmpty());
-  fixture.settle();
+  fixture.run_until_idle();
   EXPECT_EQ(fixture.status("t"), "CompleteAbort");
 }
 

@@ -102,7 +102,7 @@ TEST(TransactionalProducers, abort_the_open_transaction_of_the_producer_before_t
     EXPECT_EQ(fixture.add("t", old, {kA3})->error(), ErrorCode::concurrent_transactions);
     EXPECT_EQ(fixture.end("t", old, true)->error(), ErrorCode::concurrent_transactions);
     fixture.markers.take_waiting();
-    fixture.settle();
+    fixture.run_until_idle();
     EXPECT_EQ(fixture.status("t"), "CompleteAbort");
     EXPECT_EQ(fixture.markers.end_of(bumped(old), kA0), false);
     EXPECT_EQ(fixture.markers.end_of(bumped(old), kB1), false);
@@ -132,7 +132,7 @@ TEST(TransactionalProducers, get_concurrent_transactions_while_a_transaction_is_
   EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::concurrent_transactions);
   EXPECT_EQ(fixture.coordinator().verify("t", next, kA0), ErrorCode::concurrent_transactions);
   fixture.markers.take_waiting();
-  fixture.settle();
+  fixture.run_until_idle();
   EXPECT_EQ(fixture.init("t")->producer(), bumped(next));
 }
 

@@ -44,8 +44,8 @@ void TestMarkers::write_markers(const TransactionMarkers& markers, MarkerReplyPt
 
 void TestMarkers::take(const TransactionMarkers& markers, MarkerReply& reply) {
   for (const TopicPartition& partition : markers.partitions) {
-    if (const auto refusal = refusals.find(partition); refusal != refusals.end()) {
-      reply.on_result(partition, refusal->second);
+    if (const auto injected = injected_errors.find(partition); injected != injected_errors.end()) {
+      reply.on_result(partition, injected->second);
       continue;
     }
     const Key key{{markers.producer.producer.value(), markers.producer.epoch.value()}, partition};
@@ -101,7 +101,7 @@ std::optional<ProducerId> TransactionFixture::take() {
   return ProducerId(next_producer_++);
 }
 
-void TransactionFixture::settle() {
+void TransactionFixture::run_until_idle() {
   commit();
   for (int turn = 0; runtime->next_deadline() <= now; ++turn) {
     ASSERT_LT(turn, 1000) << "something is always due";
@@ -187,20 +187,20 @@ TestRequestPtr TransactionFixture::send_end(const std::string& id, const Produce
 TestRequestPtr TransactionFixture::init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known,
                                         Duration timeout) {
   auto request = send_init(id, known, timeout);
-  settle();
+  run_until_idle();
   return request;
 }
 
 TestRequestPtr TransactionFixture::add(const std::string& id, const ProducerIdAndEpoch& producer,
                                        std::vector<TopicPartition> partitions) {
   auto request = send_add(id, producer, std::move(partitions));
-  settle();
+  run_until_idle();
   return request;
 }
 
 TestRequestPtr TransactionFixture::end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits) {
   auto request = send_end(id, producer, commits);
-  settle();
+  run_until_idle();
   return request;
 }
 

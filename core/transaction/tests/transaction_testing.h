@@ -52,7 +52,7 @@ class TestMarkers final : public MarkerChannel {
   void drop_waiting();  // requests that wait never get a response
 
   bool hold = false;                             // requests wait for take_waiting()
-  std::map<TopicPartition, ErrorCode> refusals;  // partitions that return an error instead of writing
+  std::map<TopicPartition, ErrorCode> injected_errors;  // partitions that return an error instead of writing
   [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
   // The last marker of this producer and epoch in the partition: true for a commit, false for an abort, or none.
   [[nodiscard]] std::optional<bool> end_of(const ProducerIdAndEpoch& producer, const TopicPartition& partition) const;
@@ -77,7 +77,7 @@ class TransactionFixture final : public coordinator_testing::CoordinatorFixture,
   explicit TransactionFixture(int16_t level = kTransactionsV2);
 
   TransactionCoordinator& coordinator() { return static_cast<TransactionCoordinator&>(shard()); }
-  void settle() override;  // commits what was written, and runs what is due now
+  void run_until_idle() override;  // commits what was written, and runs what is due now
   // Expects that replaying the log up to any batch gives the state that the running coordinator had there, and that a
   // compacted log gives the same.
   void expect_replay_matches_at_every_batch();
@@ -87,7 +87,7 @@ class TransactionFixture final : public coordinator_testing::CoordinatorFixture,
   TestRequestPtr send_add(const std::string& id, const ProducerIdAndEpoch& producer,
                           std::vector<TopicPartition> partitions);
   TestRequestPtr send_end(const std::string& id, const ProducerIdAndEpoch& producer, bool commits);
-  // The same three, followed by settle().
+  // The same three, followed by run_until_idle().
   TestRequestPtr init(const std::string& id, const std::optional<ProducerIdAndEpoch>& known = std::nullopt,
                       Duration timeout = Duration::from_s(60));
   TestRequestPtr add(const std::string& id, const ProducerIdAndEpoch& producer, std::vector<TopicPartition> partitions);

@@ -118,7 +118,7 @@ TEST(Transactions, respond_and_send_markers_only_when_the_decision_is_committed)
   EXPECT_FALSE(request->has_response());
   EXPECT_THAT(fixture.markers.requests(), IsEmpty());
   EXPECT_EQ(fixture.status("t"), "Ongoing");
-  fixture.settle();
+  fixture.run_until_idle();
   EXPECT_EQ(request->producer(), bumped(producer));
   EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), true);
 }
@@ -130,7 +130,7 @@ TEST(Transactions, may_end_either_way_after_the_first_decision_was_lost) {
   fixture.log.fail_next_append(LogError::no_space);
   fixture.runtime->flush();
   EXPECT_EQ(lost->error(), ErrorCode::coordinator_not_available);
-  fixture.settle();
+  fixture.run_until_idle();
   EXPECT_THAT(fixture.markers.requests(), IsEmpty());
   EXPECT_EQ(fixture.end("t", producer, false)->producer(), bumped(producer));
   EXPECT_EQ(fixture.markers.end_of(bumped(producer), kA0), false);
@@ -162,7 +162,7 @@ TEST(Transactions, accept_a_repeated_end_but_not_the_opposite_one) {
       EXPECT_EQ(fixture.end("t", producer, commits)->error(), ErrorCode::concurrent_transactions);
       EXPECT_EQ(fixture.end("t", producer, !commits)->error(), ErrorCode::concurrent_transactions);
       fixture.markers.take_waiting();
-      fixture.settle();
+      fixture.run_until_idle();
       fixture.fail_over();
       EXPECT_EQ(fixture.end("t", producer, commits)->producer(), next);
       EXPECT_EQ(fixture.end("t", producer, !commits)->error(), ErrorCode::invalid_txn_state);
@@ -182,7 +182,7 @@ TEST(Transactions, v2_let_the_next_end_retry_while_markers_are_written) {
     EXPECT_EQ(fixture.end("t", next, true)->error(), ErrorCode::concurrent_transactions);
     EXPECT_EQ(fixture.end("t", next, false)->error(), ErrorCode::concurrent_transactions);
     fixture.markers.take_waiting();
-    fixture.settle();
+    fixture.run_until_idle();
     EXPECT_EQ(fixture.end("t", next, false)->producer(), bumped(next));
     fixture.expect_replay_matches_at_every_batch();
   }
@@ -203,7 +203,7 @@ TEST(Transactions, v2_let_a_producer_with_a_new_id_retry_while_markers_are_writt
   EXPECT_EQ(fixture.end("t", next, false)->error(), ErrorCode::concurrent_transactions);
   EXPECT_EQ(fixture.init("t", next)->error(), ErrorCode::concurrent_transactions);
   fixture.markers.take_waiting();
-  fixture.settle();
+  fixture.run_until_idle();
   EXPECT_EQ(fixture.add("t", next, {kA0})->error(), ErrorCode::none);
   EXPECT_EQ(fixture.end("t", next, true)->producer(), bumped(next));
 }
