@@ -98,41 +98,41 @@ std::vector<size_t> batch_bounds(std::string_view segment) {
 }
 
 std::optional<LogView> LogView::of(LogWorld& world, Log& log, const std::vector<Timestamp>& times) {
-  LogView facts;
+  LogView view;
   auto all = world.read(log);
   auto aborted = aborted_of(world, log);
   if (all.error.has_value() || !aborted.has_value() || log.state() != LogState::ready) return std::nullopt;
-  facts.values = std::move(all.values);
-  facts.aborted = std::move(*aborted);
+  view.values = std::move(all.values);
+  view.aborted = std::move(*aborted);
   for (const Timestamp time : times) {
     const auto found = search(world, log, time);
     if (!found.has_value()) return std::nullopt;
-    facts.by_time.push_back(*found);
+    view.by_time.push_back(*found);
   }
-  facts.log_start = log.log_start();
-  facts.log_end = log.log_end();
-  facts.stable_end = log.stable_end(log.log_end());
-  facts.epochs = log.epochs().lines();
+  view.log_start = log.log_start();
+  view.log_end = log.log_end();
+  view.stable_end = log.stable_end(log.log_end());
+  view.epochs = log.epochs().lines();
   BytesBuffer bytes;
   log.producers().encode_snapshot(bytes);
-  facts.producers = std::string(bytes.view().text());
-  return facts;
+  view.producers = std::string(bytes.view().text());
+  return view;
 }
 
-std::string describe(const LogView& facts) {
-  std::string text = "[" + std::to_string(facts.log_start.value()) + ", " + std::to_string(facts.log_end.value()) +
-                     ") stable to " + std::to_string(facts.stable_end.value()) + ", aborted";
-  for (const AbortedTransaction& one : facts.aborted) {
+std::string describe(const LogView& view) {
+  std::string text = "[" + std::to_string(view.log_start.value()) + ", " + std::to_string(view.log_end.value()) +
+                     ") stable to " + std::to_string(view.stable_end.value()) + ", aborted";
+  for (const AbortedTransaction& one : view.aborted) {
     text += " " + std::to_string(one.first_offset.value()) + "-" + std::to_string(one.last_offset.value());
   }
   text += ", epochs";
-  for (const EpochStart& line : facts.epochs) {
+  for (const EpochStart& line : view.epochs) {
     text += " " + std::to_string(line.epoch.value()) + "@" + std::to_string(line.start_offset.value());
   }
   text += ", by time";
-  for (const auto& found : facts.by_time) text += " " + (found ? std::to_string(found->value()) : std::string("none"));
-  text += ", producers " + hex_encode(BytesView::of(facts.producers)) + ", values";
-  for (const auto& [offset, value] : facts.values) text += " " + std::to_string(offset) + ":" + value;
+  for (const auto& found : view.by_time) text += " " + (found ? std::to_string(found->value()) : std::string("none"));
+  text += ", producers " + hex_encode(BytesView::of(view.producers)) + ", values";
+  for (const auto& [offset, value] : view.values) text += " " + std::to_string(offset) + ":" + value;
   return text;
 }
 
@@ -175,7 +175,7 @@ void RecordedLog::end_transaction(int64_t id, bool commit) {
 
 void RecordedLog::truncate(Offset end) {
   world.truncate(log(), end);
-  std::erase_if(batch_records_, [&](const BatchRecord& batch_record) { return batch_record.facts.log_end > log().log_end(); });
+  std::erase_if(batch_records_, [&](const BatchRecord& batch_record) { return batch_record.view.log_end > log().log_end(); });
   for (auto& [id, sequence] : sequences_) {
     const auto producer = log().producers().find(ProducerId(id));
     sequence = producer.has_value() ? producer->last_sequence.value() + 1 : 0;
@@ -219,13 +219,13 @@ void RecordedLog::note(size_t start) {
                 .start = start,
                 .bytes = {},
                 .times = sample_timestamps(),
-                .facts = {}};
+                .view = {}};
   const auto file = read_whole_file(world.disk, batch_record.path, size_t{1} << 24);
   ASSERT_TRUE(file.ok());
   batch_record.bytes = std::string(file->view().text().substr(start));
-  auto facts = LogView::of(world, log(), batch_record.times);
-  ASSERT_TRUE(facts.has_value()) << log().failure_reason();
-  batch_record.facts = std::move(*facts);
+  auto view = LogView::of(world, log(), batch_record.times);
+  ASSERT_TRUE(view.has_value()) << log().failure_reason();
+  batch_record.view = std::move(*view);
   batch_records_.push_back(std::move(batch_record));
 }
 
@@ -241,7 +241,7 @@ std::optional<Offset> RecordedLog::intact_end(const DiskImage& image) const {
   std::optional<Offset> end;
   for (const BatchRecord& batch_record : batch_records_) {
     if (!has(batch_record.path, batch_record.bytes, batch_record.start)) break;
-    end = batch_record.facts.log_end;
+    end = batch_record.view.log_end;
   }
   return end;
 }
@@ -251,10 +251,10 @@ std::optional<Offset> RecordedLog::intact_end(const DiskImage& image) const {
 void RecordedLog::expect_healthy(LogWorld& again) const {
   Log& healthy = again.load("sound");
   ASSERT_EQ(text(healthy.state()), "ready") << healthy.failure_reason();
-  const auto facts = LogView::of(again, healthy, {});
-  ASSERT_TRUE(facts.has_value()) << healthy.failure_reason();
-  EXPECT_EQ(facts->values, healthy_.values);
-  EXPECT_EQ(facts->log_end, healthy_.log_end);
+  const auto view = LogView::of(again, healthy, {});
+  ASSERT_TRUE(view.has_value()) << healthy.failure_reason();
+  EXPECT_EQ(view->values, healthy_.values);
+  EXPECT_EQ(view->log_end, healthy_.log_end);
 }
 
 Found RecordedLog::start_on(const DiskImage& image) {
@@ -268,19 +268,19 @@ Found RecordedLog::start_on(const DiskImage& image) {
   expect_healthy(again);
 
   Log& log = again.load();
-  std::optional<LogView> facts;
+  std::optional<LogView> view;
   if (log.state() == LogState::ready) {
     const auto batch_record = std::find_if(batch_records_.begin(), batch_records_.end(),
-                                     [&](const BatchRecord& one) { return one.facts.log_end == log.log_end(); });
+                                     [&](const BatchRecord& one) { return one.view.log_end == log.log_end(); });
     EXPECT_NE(batch_record, batch_records_.end()) << "ends at " << log.log_end().value() << ", inside a batch";
     if (batch_record == batch_records_.end()) return {Found::served, log.log_end(), ""};
-    facts = LogView::of(again, log, batch_record->times);
-    if (facts.has_value()) {
-      EXPECT_EQ(*facts, batch_record->facts) << "\nfound   " << describe(*facts) << "\nwritten " << describe(batch_record->facts);
+    view = LogView::of(again, log, batch_record->times);
+    if (view.has_value()) {
+      EXPECT_EQ(*view, batch_record->view) << "\nfound   " << describe(*view) << "\nwritten " << describe(batch_record->view);
       std::string lines = again.lines.text();
-      expect_appends_continue(again, facts->values);
+      expect_appends_continue(again, view->values);
       expect_healthy(again);
-      return {Found::served, facts->log_end, "", std::move(lines)};
+      return {Found::served, view->log_end, "", std::move(lines)};
     }
   }
   EXPECT_EQ(text(log.state()), "quarantined") << log.failure_reason();

@@ -47,7 +47,7 @@ struct LogView {
 
   friend bool operator==(const LogView&, const LogView&) = default;
 };
-std::string describe(const LogView& facts);
+std::string describe(const LogView& view);
 
 // The result of recovery on damaged files.
 struct Found {
@@ -84,7 +84,7 @@ class RecordedLog {
   [[nodiscard]] DiskImage image() { return DiskImage::of(world.disk); }
   // Everything below was acknowledged.
   [[nodiscard]] Offset acknowledged_end() const { return acknowledged_end_; }
-  [[nodiscard]] Offset log_end() const { return batch_records_.back().facts.log_end; }
+  [[nodiscard]] Offset log_end() const { return batch_records_.back().view.log_end; }
   // The end of the last batch up to which every byte is as it was written. Nothing when bytes are damaged that were
   // written before the first noted batch.
   [[nodiscard]] std::optional<Offset> intact_end(const DiskImage& image) const;
@@ -102,7 +102,7 @@ class RecordedLog {
     size_t start = 0;
     std::string bytes;
     std::vector<Timestamp> times;
-    LogView facts;
+    LogView view;
   };
   void note(size_t start);
   [[nodiscard]] std::vector<Timestamp> sample_timestamps() const;
