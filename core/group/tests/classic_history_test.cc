@@ -19,7 +19,7 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
     std::vector<Member> members;
     std::vector<ExchangePtr> exchanges;
     struct Waiting {
-      JoinAs as;
+      JoinParams params;
       ExchangePtr exchange;
     };
     std::vector<Waiting> joining;
@@ -28,14 +28,14 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
       switch (prng.below(12)) {
         case 0:
         case 1: {
-          JoinAs as{.group = group, .protocols = {{"range", subscription_to({kTopicA})}}, .rebalance_ms = 20'000};
-          if (prng.chance(1, 3)) as.instance = "i" + std::to_string(prng.below(3));
-          ExchangePtr exchange = fixture.join(as);
-          if (!as.instance && error_of(exchange) == ErrorCode::member_id_required) {
-            as.member = std::string(exchange->read<wire::JoinGroupResponse>().member_id.view());
-            exchange = fixture.join(as);
+          JoinParams params{.group = group, .protocols = {{"range", subscription_to({kTopicA})}}, .rebalance_ms = 20'000};
+          if (prng.chance(1, 3)) params.instance = "i" + std::to_string(prng.below(3));
+          ExchangePtr exchange = fixture.join(params);
+          if (!params.instance && error_of(exchange) == ErrorCode::member_id_required) {
+            params.member = std::string(exchange->read<wire::JoinGroupResponse>().member_id.view());
+            exchange = fixture.join(params);
           }
-          joining.push_back({as, exchange});
+          joining.push_back({params, exchange});
           exchanges.push_back(exchange);
           break;
         }
@@ -43,12 +43,12 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
         case 3: {
           if (members.empty()) break;
           const Member& member = prng.pick(std::span(members));
-          const JoinAs as{.group = member.group,
+          const JoinParams params{.group = member.group,
                           .member = member.id,
                           .instance = member.instance,
                           .protocols = {{"range", subscription_to({kTopicA})}},
                           .rebalance_ms = 20'000};
-          joining.push_back({as, fixture.join(as)});
+          joining.push_back({params, fixture.join(params)});
           exchanges.push_back(joining.back().exchange);
           break;
         }
@@ -86,7 +86,7 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
           continue;
         }
         if (error_of(at->exchange) == ErrorCode::none) {
-          members.push_back(member_of(at->as, at->exchange));
+          members.push_back(member_of(at->params, at->exchange));
           if (prng.chance(3, 4)) exchanges.push_back(fixture.sync(members.back()));
         }
         at = joining.erase(at);

@@ -205,7 +205,7 @@ TEST(ClassicGroup, the_protocol_is_the_most_preferred_one_that_all_members_suppo
 
 TEST(ClassicGroup, members_that_do_not_sync_are_removed) {
   GroupFixture fixture;
-  const JoinAs patient{.session_ms = 300'000};
+  const JoinParams patient{.session_ms = 300'000};
   const auto a = fixture.join_new(patient);
   const auto b = fixture.join_new(patient);
   fixture.advance_time(Duration::from_s(10));
@@ -231,17 +231,17 @@ TEST(ClassicGroup, a_leader_that_rejoins_starts_a_rebalance_and_a_follower_does_
 
 TEST(StaticMember, gets_back_its_assignment_without_a_rebalance_when_it_returns) {
   GroupFixture fixture;
-  const JoinAs as{.instance = "one"};
-  const auto first = fixture.join(as);
+  const JoinParams params{.instance = "one"};
+  const auto first = fixture.join(params);
   const auto other = fixture.join_new({});
   fixture.advance_time(Duration::from_s(10));
-  const Member member = member_of(as, first);
+  const Member member = member_of(params, first);
   const Member follower = member_of({}, other);
   fixture.sync(member, {{member.id, "a"}, {follower.id, "b"}});
   fixture.sync(follower);
 
-  const auto back = fixture.join(as);
-  const Member again = member_of(as, back);
+  const auto back = fixture.join(params);
+  const Member again = member_of(params, back);
   EXPECT_NE(again.id, member.id);
   EXPECT_EQ(again.generation, member.generation);
   EXPECT_TRUE(back->read<Joined>().skip_assignment) << "it leads, but has nothing to assign now";
@@ -261,37 +261,37 @@ TEST(StaticMember, starts_a_rebalance_if_it_returns_and_had_partitions_to_revoke
   const Uuid topic = image.find_topic(kTopicA)->id;
   const Partitions all{{topic, PartitionIndex(0)}, {topic, PartitionIndex(1)}};
   for (const bool revokes : {true, false}) {
-    const JoinAs as{.group = revokes ? "gives-up" : "keeps",
+    const JoinParams params{.group = revokes ? "gives-up" : "keeps",
                     .instance = "one",
                     .protocols = {{"cooperative-sticky", subscription_to({kTopicA}, all, image)}}};
-    const auto first = fixture.join(as);
+    const auto first = fixture.join(params);
     fixture.advance_time(kInitialDelay);
-    const Member member = member_of(as, first);
+    const Member member = member_of(params, first);
     const Partitions kept{all.begin(), all.end() - (revokes ? 1 : 0)};
     fixture.sync(member, {{member.id, write_assignment(kept, 1, image)}});
-    const auto back = fixture.join(as);
-    EXPECT_EQ(member_of(as, back).generation, member.generation + (revokes ? 1 : 0));
+    const auto back = fixture.join(params);
+    EXPECT_EQ(member_of(params, back).generation, member.generation + (revokes ? 1 : 0));
     EXPECT_EQ(back->read<Joined>().skip_assignment, !revokes);
   }
 }
 
 TEST(StaticMember, as_leader_with_an_old_client_gets_the_previous_leaders_id) {
   GroupFixture fixture;
-  const JoinAs as{.instance = "one", .version = 8};
-  const auto first = fixture.join(as);
+  const JoinParams params{.instance = "one", .version = 8};
+  const auto first = fixture.join(params);
   fixture.advance_time(kInitialDelay);
-  const Member member = member_of(as, first);
+  const Member member = member_of(params, first);
   fixture.sync(member, {{member.id, "a"}});
-  const auto back = fixture.join(as);
+  const auto back = fixture.join(params);
   EXPECT_EQ(back->read<Joined>().leader.view(), member.id);
   EXPECT_EQ(back->read<Joined>().members.size(), 0U);
 }
 
 TEST(StaticMember, replaces_an_earlier_member_with_its_instance_id_while_the_group_waits) {
   GroupFixture fixture;
-  const JoinAs as{.instance = "one"};
-  const auto first = fixture.join(as);
-  const auto second = fixture.join(as);
+  const JoinParams params{.instance = "one"};
+  const auto first = fixture.join(params);
+  const auto second = fixture.join(params);
   EXPECT_EQ(error_of(first), ErrorCode::fenced_instance_id);
   fixture.advance_time(Duration::from_s(10));
   EXPECT_EQ(second->read<Joined>().members.size(), 1U);
@@ -299,12 +299,12 @@ TEST(StaticMember, replaces_an_earlier_member_with_its_instance_id_while_the_gro
 
 TEST(StaticMember, stays_in_the_group_through_a_rebalance_while_its_session_lasts) {
   GroupFixture fixture;
-  const JoinAs as{.instance = "one", .session_ms = 300'000};
-  const auto first = fixture.join(as);
+  const JoinParams params{.instance = "one", .session_ms = 300'000};
+  const auto first = fixture.join(params);
   const auto other = fixture.join_new({.session_ms = 300'000});
   fixture.advance_time(Duration::from_s(10));
   const Member follower = member_of({}, other);
-  const Member member = member_of(as, first);
+  const Member member = member_of(params, first);
   fixture.sync(member, {{member.id, "a"}, {follower.id, "b"}});
   fixture.sync(follower);
   const auto third = fixture.join_new({.session_ms = 300'000});
@@ -316,10 +316,10 @@ TEST(StaticMember, stays_in_the_group_through_a_rebalance_while_its_session_last
 
 TEST(StaticMember, can_be_removed_by_an_administrator_who_names_its_instance_id) {
   GroupFixture fixture;
-  const JoinAs as{.instance = "one"};
-  const auto first = fixture.join(as);
+  const JoinParams params{.instance = "one"};
+  const auto first = fixture.join(params);
   fixture.advance_time(kInitialDelay);
-  fixture.sync(member_of(as, first), {});
+  fixture.sync(member_of(params, first), {});
   const auto left = fixture.leave("g", {{"", "one"}, {"", "two"}});
   EXPECT_EQ(left->read<Left>().members[0].error_code, 0);
   EXPECT_EQ(error_from_wire(left->read<Left>().members[1].error_code), ErrorCode::unknown_member_id);

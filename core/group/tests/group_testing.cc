@@ -50,30 +50,30 @@ void GroupFixture::expect_replay_matches_at_every_batch() {
   compare_every_prefix(replay, [&](const std::string& live) { EXPECT_EQ(state.dump(), live); });
 }
 
-ExchangePtr GroupFixture::join(const JoinAs& as) {
+ExchangePtr GroupFixture::join(const JoinParams& params) {
   wire::JoinGroupRequest made;
-  made.group_id = std::string_view(as.group);
-  made.session_timeout_ms = as.session_ms;
-  made.rebalance_timeout_ms = as.rebalance_ms;
-  made.member_id = std::string_view(as.member);
-  made.group_instance_id = nullable(as.instance);
-  made.protocol_type = std::string_view(as.type);
+  made.group_id = std::string_view(params.group);
+  made.session_timeout_ms = params.session_ms;
+  made.rebalance_timeout_ms = params.rebalance_ms;
+  made.member_id = std::string_view(params.member);
+  made.group_instance_id = nullable(params.instance);
+  made.protocol_type = std::string_view(params.type);
   std::vector<wire::JoinGroupRequest::Protocol> protocols;
-  for (const auto& [name, metadata] : as.protocols) {
+  for (const auto& [name, metadata] : params.protocols) {
     protocols.push_back({std::string_view(name), BytesView::of(metadata)});
   }
   made.protocols = protocols;
-  DecodedRequest<wire::JoinGroupRequest> sent(made, as.version);
+  DecodedRequest<wire::JoinGroupRequest> sent(made, params.version);
   groups().join(*sent.request, {"client", "10.0.0.1"}, sent.reply());
   commit();
   return sent.exchange;
 }
 
-ExchangePtr GroupFixture::join_new(JoinAs as) {
-  const auto first = join(as);
+ExchangePtr GroupFixture::join_new(JoinParams params) {
+  const auto first = join(params);
   EXPECT_EQ(error_of(first), ErrorCode::member_id_required);
-  as.member = std::string(first->read<wire::JoinGroupResponse>().member_id.view());
-  return join(as);
+  params.member = std::string(first->read<wire::JoinGroupResponse>().member_id.view());
+  return join(params);
 }
 
 ExchangePtr GroupFixture::sync(const Member& member,
@@ -175,23 +175,23 @@ std::string GroupFixture::state_of(const std::string& group) {
   return std::string(response.group_state.view());
 }
 
-std::vector<Member> GroupFixture::stable_group(size_t count, const JoinAs& as) {
+std::vector<Member> GroupFixture::stable_group(size_t count, const JoinParams& params) {
   std::vector<ExchangePtr> joins;
-  for (size_t i = 0; i < count; ++i) joins.push_back(join_new(as));
+  for (size_t i = 0; i < count; ++i) joins.push_back(join_new(params));
   advance_time(Duration::from_s(10));
   std::vector<Member> members;
   std::vector<std::pair<std::string, std::string>> assignments;
   for (const ExchangePtr& exchange : joins) {
-    members.push_back(member_of(as, exchange));
+    members.push_back(member_of(params, exchange));
     assignments.emplace_back(members.back().id, "part of " + members.back().id);
   }
   for (const Member& member : members) {
-    const bool leads = joins[0]->response_count == 1 && groups().classic_group(as.group)->is_leader(member.id);
-    sync(member, leads ? assignments : std::vector<std::pair<std::string, std::string>>());
+    const bool is_leader = joins[0]->response_count == 1 && groups().classic_group(params.group)->is_leader(member.id);
+    sync(member, is_leader ? assignments : std::vector<std::pair<std::string, std::string>>());
   }
   std::stable_partition(members.begin(), members.end(),
-                        [&](const Member& member) { return groups().classic_group(as.group)->is_leader(member.id); });
-  EXPECT_EQ(state_of(as.group), "Stable");
+                        [&](const Member& member) { return groups().classic_group(params.group)->is_leader(member.id); });
+  EXPECT_EQ(state_of(params.group), "Stable");
   return members;
 }
 
@@ -225,10 +225,10 @@ ErrorCode error_of(const ExchangePtr& exchange) {
   return error_from_wire(static_cast<int16_t>(exchange->body.data()[4] << 8 | exchange->body.data()[5]));
 }
 
-Member member_of(const JoinAs& as, const ExchangePtr& joined) {
+Member member_of(const JoinParams& params, const ExchangePtr& joined) {
   const auto reply_body = joined->read<wire::JoinGroupResponse>();
   EXPECT_EQ(reply_body.error_code, 0);
-  return {as.group, std::string(reply_body.member_id.view()), reply_body.generation_id, as.instance};
+  return {params.group, std::string(reply_body.member_id.view()), reply_body.generation_id, params.instance};
 }
 
 }  // namespace ottla::group_testing

@@ -47,7 +47,7 @@ struct Exchange {
 };
 using ExchangePtr = std::shared_ptr<Exchange>;
 
-struct JoinAs {
+struct JoinParams {
   std::string group = "g";
   std::string member = "";
   std::optional<std::string> instance = {};
@@ -89,9 +89,9 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
   // with the state that the running one had at that point.
   void expect_replay_matches_at_every_batch();
 
-  ExchangePtr join(const JoinAs& as);
+  ExchangePtr join(const JoinParams& params);
   // Gets a member id with member_id_required first, then joins with it.
-  ExchangePtr join_new(JoinAs as);
+  ExchangePtr join_new(JoinParams params);
   ExchangePtr sync(const Member& member, const std::vector<std::pair<std::string, std::string>>& assignments = {});
   ErrorCode heartbeat(const Member& member);
   ExchangePtr consumer_heartbeat(const ConsumerHeartbeat& fields);
@@ -111,7 +111,7 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
   std::string state_of(const std::string& group);
 
   // A stable group with that many members. The first one in the result is the leader.
-  std::vector<Member> stable_group(size_t count, const JoinAs& as = {});
+  std::vector<Member> stable_group(size_t count, const JoinParams& params = {});
 
   sim::SeededEntropy entropy;
   GroupContext context;
@@ -127,6 +127,6 @@ std::string subscription_to(const std::vector<std::string>& topics, const Partit
                             const MetadataImage& image);
 ErrorCode error_of(const ExchangePtr& exchange);  // of a JoinGroup or a SyncGroup
 // The member that a JoinGroup made.
-Member member_of(const JoinAs& as, const ExchangePtr& joined);
+Member member_of(const JoinParams& params, const ExchangePtr& joined);
 
 }  // namespace ottla::group_testing

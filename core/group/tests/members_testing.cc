@@ -13,14 +13,14 @@ ErrorCode Consumer::join() {
   return heartbeat(true);
 }
 
-ErrorCode Consumer::heartbeat(bool whole, bool revokes) {
+ErrorCode Consumer::heartbeat(bool full_request, bool revokes) {
   const auto reply_body =
       fixture_.consumer_heartbeat({.member = id_,
                                    .epoch = epoch_,
                                    .instance = instance_,
-                                   .topics = whole ? std::optional(topics_) : std::nullopt,
+                                   .topics = full_request ? std::optional(topics_) : std::nullopt,
                                    .owned = owned_,
-                                   .pattern = whole ? std::optional(pattern_.value_or("")) : std::nullopt});
+                                   .pattern = full_request ? std::optional(pattern_.value_or("")) : std::nullopt});
   const auto response = reply_body->read<wire::ConsumerGroupHeartbeatResponse>();
   const ErrorCode error = error_from_wire(response.error_code);
   message_ = response.error_message.or_empty().view();
@@ -52,7 +52,7 @@ ErrorCode Consumer::leave(int32_t epoch) {
 
 // --- The classic protocol
 
-JoinAs ClassicConsumer::as() const {
+JoinParams ClassicConsumer::params() const {
   const std::string name = cooperative_ ? "cooperative-sticky" : "range";
   return {.member = id_,
           .instance = instance_,
@@ -63,7 +63,7 @@ JoinAs ClassicConsumer::as() const {
 void ClassicConsumer::join() {
   if (!cooperative_) owned_.clear();
   syncing_.reset();
-  joining_ = fixture_.join(as());
+  joining_ = fixture_.join(params());
   if (joining_->has_response()) joined();
 }
 
@@ -93,8 +93,8 @@ void ClassicConsumer::joined() {
   }
   id_ = response.member_id.view();
   generation_ = response.generation_id;
-  const bool leads = response.leader.view() == id_;
-  syncing_ = fixture_.sync(as_member(), leads ? assign(response) : std::vector<std::pair<std::string, std::string>>());
+  const bool is_leader = response.leader.view() == id_;
+  syncing_ = fixture_.sync(as_member(), is_leader ? assign(response) : std::vector<std::pair<std::string, std::string>>());
   if (syncing_->has_response()) synced();
 }
 

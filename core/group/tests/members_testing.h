@@ -22,7 +22,7 @@ class Consumer {
 
   ErrorCode join();
   // Sends a heartbeat. `revokes`: the member applies a new assignment at once. Otherwise apply_assignment() does that.
-  ErrorCode heartbeat(bool whole = false, bool revokes = true);
+  ErrorCode heartbeat(bool full_request = false, bool revokes = true);
   void apply_assignment() { owned_ = wanted_; }
   ErrorCode leave(int32_t epoch = kLeaveEpoch);
   void subscribe(std::vector<std::string> topics, std::optional<std::string> pattern = {}) {
@@ -64,11 +64,11 @@ class ClassicConsumer {
   void leave();
 
   [[nodiscard]] const Partitions& owned() const { return owned_; }
-  [[nodiscard]] bool settled() const { return joining_ == nullptr && syncing_ == nullptr && generation_ >= 0; }
+  [[nodiscard]] bool is_stable() const { return joining_ == nullptr && syncing_ == nullptr && generation_ >= 0; }
   [[nodiscard]] Member as_member() const { return {"g", id_, generation_, instance_}; }
 
  private:
-  [[nodiscard]] JoinAs as() const;
+  [[nodiscard]] JoinParams params() const;
   void joined();
   void synced();
   void lost();

@@ -9,7 +9,7 @@ namespace ottla::group_testing {
 namespace {
 
 // Lets every member act a few times, as its timers would make it do.
-void settle(GroupFixture& fixture, const std::vector<ClassicConsumer*>& classic,
+void run_until_stable(GroupFixture& fixture, const std::vector<ClassicConsumer*>& classic,
             const std::vector<Consumer*>& consumers, int rounds = 12) {
   for (int i = 0; i < rounds; ++i) {
     fixture.advance_time(Duration::from_ms(500));
@@ -42,14 +42,14 @@ TEST_P(Migration, a_group_is_upgraded_member_by_member) {
   ClassicConsumer b(fixture, {kTopicA, kTopicB}, GetParam());
   a.join();
   b.join();
-  settle(fixture, {&a, &b}, {});
+  run_until_stable(fixture, {&a, &b}, {});
   ASSERT_EQ(owned_by_all({&a, &b}, {}), 8U);
   EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
 
   Consumer c(fixture, "c", {kTopicA, kTopicB});
   EXPECT_EQ(c.join(), ErrorCode::none);
   EXPECT_EQ(fixture.groups().list()[0].type, "Consumer");
-  settle(fixture, {&a, &b}, {&c});
+  run_until_stable(fixture, {&a, &b}, {&c});
   EXPECT_EQ(owned_by_all({&a, &b}, {&c}), 8U);
   EXPECT_GE(c.owned().size(), 2U);
   EXPECT_GE(a.owned().size(), 2U);
@@ -58,10 +58,10 @@ TEST_P(Migration, a_group_is_upgraded_member_by_member) {
   a.leave();
   Consumer d(fixture, "d", {kTopicA, kTopicB});
   EXPECT_EQ(d.join(), ErrorCode::none);
-  settle(fixture, {&b}, {&c, &d});
+  run_until_stable(fixture, {&b}, {&c, &d});
   EXPECT_EQ(owned_by_all({&b}, {&c, &d}), 8U);
   b.leave();
-  settle(fixture, {}, {&c, &d});
+  run_until_stable(fixture, {}, {&c, &d});
   EXPECT_EQ(owned_by_all({}, {&c, &d}), 8U);
   EXPECT_EQ(c.owned().size(), 4U);
   fixture.expect_replay_matches_at_every_batch();
@@ -76,17 +76,17 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
   ClassicConsumer b(fixture, {kTopicA}, GetParam());
   a.join();
   b.join();
-  settle(fixture, {&a, &b}, {&c});
+  run_until_stable(fixture, {&a, &b}, {&c});
   EXPECT_EQ(owned_by_all({&a, &b}, {&c}), 4U);
   EXPECT_GE(a.owned().size(), 1U);
   EXPECT_EQ(c.leave(), ErrorCode::none);
   EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
   EXPECT_EQ(fixture.state_of("g"), "PreparingRebalance");
-  settle(fixture, {&a, &b}, {});
+  run_until_stable(fixture, {&a, &b}, {});
   EXPECT_EQ(owned_by_all({&a, &b}, {}), 4U);
   EXPECT_EQ(fixture.state_of("g"), "Stable");
   fixture.fail_over();
-  settle(fixture, {&a, &b}, {});
+  run_until_stable(fixture, {&a, &b}, {});
   EXPECT_EQ(owned_by_all({&a, &b}, {}), 4U);
   fixture.expect_replay_matches_at_every_batch();
 }
@@ -97,7 +97,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
   c.join();
   ClassicConsumer a(fixture, {kTopicA}, GetParam());
   a.join();
-  settle(fixture, {&a}, {&c});
+  run_until_stable(fixture, {&a}, {&c});
   EXPECT_EQ(a.owned().size(), 2U);
   for (int i = 0; i < 120; ++i) {
     fixture.advance_time(Duration::from_ms(500));
@@ -120,7 +120,7 @@ TEST_P(Migration, a_new_member_does_not_get_what_another_still_owns) {
     ClassicConsumer b(fixture, {kTopicA, kTopicB}, GetParam());
     a.join();
     b.join();
-    settle(fixture, {&a, &b}, {});
+    run_until_stable(fixture, {&a, &b}, {});
     ASSERT_EQ(owned_by_all({&a, &b}, {}), 8U);
     // One of the two has to revoke partitions when the third joins.
     ClassicConsumer late(fixture, {kTopicA, kTopicB}, GetParam());
@@ -133,7 +133,7 @@ TEST_P(Migration, a_new_member_does_not_get_what_another_still_owns) {
       EXPECT_EQ(c.heartbeat(), ErrorCode::none);
       owned_by_all({&a, &b, &late}, {&c});
     }
-    settle(fixture, {&a, &b, &late}, {&c}, 20);
+    run_until_stable(fixture, {&a, &b, &late}, {&c}, 20);
     EXPECT_EQ(owned_by_all({&a, &b, &late}, {&c}), 8U);
   }
 }
@@ -146,7 +146,7 @@ TEST(MigrationPolicy, decides_whether_upgrade_and_downgrade_are_allowed) {
   fixture.context.settings.may_upgrade = false;
   ClassicConsumer a(fixture, {kTopicA}, false);
   a.join();
-  settle(fixture, {&a}, {});
+  run_until_stable(fixture, {&a}, {});
   Consumer c(fixture, "c", {kTopicA});
   EXPECT_EQ(c.join(), ErrorCode::group_id_not_found);
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::none);
@@ -180,7 +180,7 @@ TEST(MixedGroup, classic_members_get_the_errors_of_the_classic_protocol) {
   c.join();
   ClassicConsumer a(fixture, {kTopicA}, true);
   a.join();
-  settle(fixture, {&a}, {&c});
+  run_until_stable(fixture, {&a}, {&c});
   Member wrong = a.as_member();
   ++wrong.generation;
   EXPECT_EQ(fixture.heartbeat(wrong), ErrorCode::illegal_generation);
@@ -208,7 +208,7 @@ TEST(MixedGroup, a_classic_member_that_does_not_rejoin_in_time_is_removed) {
   c.join();
   ClassicConsumer a(fixture, {kTopicA}, true);
   a.join();
-  settle(fixture, {&a}, {&c});
+  run_until_stable(fixture, {&a}, {&c});
   ASSERT_EQ(a.owned().size(), 2U);
   Consumer d(fixture, "d", {kTopicA});
   d.join();
@@ -219,7 +219,7 @@ TEST(MixedGroup, a_classic_member_that_does_not_rejoin_in_time_is_removed) {
     fixture.advance_time(Duration::from_s(5));
   }
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::unknown_member_id) << "its 60 s are over";
-  settle(fixture, {}, {&c, &d});
+  run_until_stable(fixture, {}, {&c, &d});
   EXPECT_EQ(c.owned().size() + d.owned().size(), 4U);
   // It rejoins as if it still owned its partitions. It must learn that it has lost them.
   const std::string owns = subscription_to({kTopicA}, a.owned(), *fixture.context.image);
@@ -234,7 +234,7 @@ TEST(MixedGroup, a_static_member_changes_its_protocol_and_keeps_its_partitions) 
   b.join();
   ClassicConsumer a(fixture, {kTopicA}, true, "one");
   a.join();
-  settle(fixture, {&a}, {&b});
+  run_until_stable(fixture, {&a}, {&b});
   const Partitions had = a.owned();
   ASSERT_EQ(had.size(), 2U);
   Consumer next(fixture, "next", {kTopicA}, "one");

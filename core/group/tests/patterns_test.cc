@@ -21,14 +21,14 @@ TEST(ConsumerPattern, a_member_reads_every_topic_that_matches) {
   EXPECT_EQ(a.join(), ErrorCode::none);
   EXPECT_EQ(topics_of(a).size(), 2U);
   EXPECT_EQ(a.owned().size(), 8U);
-  Consumer whole(fixture, "b", {}, {}, "opic-.*");
-  EXPECT_EQ(whole.join(), ErrorCode::none);
+  Consumer full_request(fixture, "b", {}, {}, "opic-.*");
+  EXPECT_EQ(full_request.join(), ErrorCode::none);
   for (int i = 0; i < 3; ++i) {
     a.heartbeat();
-    whole.heartbeat();
+    full_request.heartbeat();
   }
   EXPECT_EQ(a.owned().size(), 8U) << "an expression has to match the whole name";
-  EXPECT_TRUE(whole.owned().empty());
+  EXPECT_TRUE(full_request.owned().empty());
   fixture.expect_replay_matches_at_every_batch();
 }
 
