@@ -17,7 +17,7 @@ constexpr Duration kMarkerBackoffMin = Duration::from_ms(20);
 constexpr Duration kMarkerBackoffMax = Duration::from_s(1);
 
 constexpr Duration kRollbackBackoff = Duration::from_ms(500);
-constexpr int16_t kTaggedRecordsSince = 1;  // a level of the feature transaction.version
+constexpr int16_t kTaggedRecordsMinLevel = 1;  // a level of the feature transaction.version
 
 }  // namespace
 
@@ -41,7 +41,7 @@ bool TransactionCoordinator::bumps_epoch_at_end() const {
 // Refuses to let an open transaction grow so large that its prepare record would not fit into a batch.
 ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
   next.updated_at = wall_;
-  const bool tagged = context_.image->feature(kTransactionVersion) >= kTaggedRecordsSince;
+  const bool tagged = context_.image->feature(kTransactionVersion) >= kTaggedRecordsMinLevel;
   CoordinatorRecords records;
   add_transaction(records, id, next, tagged ? 1 : 0);
   const bool opens = next.status == TransactionStatus::ongoing;
@@ -53,8 +53,8 @@ ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
 
 // --- Soft state
 
-void TransactionCoordinator::on_loaded(Instant now, Timestamp wall) {
-  now_ = now;
+void TransactionCoordinator::on_loaded(Instant txn, Timestamp wall) {
+  now_ = txn;
   wall_ = wall;
   rebuild_soft_state();
 }
@@ -76,51 +76,51 @@ void TransactionCoordinator::rebuild_soft_state() {
   soft_state_.expire_at = now_ + context_.settings.id_check_interval;
   hard_state_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
     if (transaction->open()) update_soft_state(id);
-    if (transaction->ending()) wake_at(id, now_);
+    if (transaction->ending()) schedule_at(id, now_);
     return true;
   });
 }
 
 // The wall clock may jump. So the time left is at most the whole timeout, counted from now.
 void TransactionCoordinator::update_soft_state(std::string_view id) {
-  const TransactionPtr now = find(id);
-  if (!now->ending()) {
-    if (const auto found = soft_state_.endings.find(id); found != soft_state_.endings.end()) soft_state_.endings.erase(found);
-    if (now->status != TransactionStatus::ongoing) return wake_at(id, Instant::never());
-    const Duration left = now->started_at + now->timeout - wall_;
-    return wake_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), now->timeout)));
+  const TransactionPtr txn = find(id);
+  if (!txn->ending()) {
+    if (const auto found = soft_state_.pending_markers.find(id); found != soft_state_.pending_markers.end()) soft_state_.pending_markers.erase(found);
+    if (txn->status != TransactionStatus::ongoing) return schedule_at(id, Instant::never());
+    const Duration left = txn->started_at + txn->timeout - wall_;
+    return schedule_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), txn->timeout)));
   }
-  soft_state_.endings[std::string(id)] = {{now->partitions.begin(), now->partitions.end()}, 0, kMarkerBackoffMin};
-  wake_at(id, now_ + kMarkerBackoffMax);
+  soft_state_.pending_markers[std::string(id)] = {{txn->partitions.begin(), txn->partitions.end()}, 0, kMarkerBackoffMin};
+  schedule_at(id, now_ + kMarkerBackoffMax);
 }
 
-void TransactionCoordinator::wake_at(std::string_view id, Instant at) {
-  const auto found = soft_state_.wake.find(id);
-  if (found != soft_state_.wake.end()) {
-    soft_state_.due.erase({found->second, found->first});
+void TransactionCoordinator::schedule_at(std::string_view id, Instant at) {
+  const auto found = soft_state_.deadlines.find(id);
+  if (found != soft_state_.deadlines.end()) {
+    soft_state_.timer_queue.erase({found->second, found->first});
     if (at == Instant::never()) {
-      soft_state_.wake.erase(found);
+      soft_state_.deadlines.erase(found);
     } else {
-      soft_state_.due.emplace(found->second = at, found->first);
+      soft_state_.timer_queue.emplace(found->second = at, found->first);
     }
   } else if (at != Instant::never()) {
-    soft_state_.due.emplace(at, soft_state_.wake.emplace(id, at).first->first);
+    soft_state_.timer_queue.emplace(at, soft_state_.deadlines.emplace(id, at).first->first);
   }
 }
 
 // --- Time
 
-void TransactionCoordinator::tick(Instant now, Timestamp wall) {
-  now_ = now;
+void TransactionCoordinator::tick(Instant txn, Timestamp wall) {
+  now_ = txn;
   wall_ = wall;
   if (now_ < soft_state_.backoff_until) return;
-  while (!soft_state_.due.empty() && soft_state_.due.begin()->first <= now_) {
-    const std::string id = soft_state_.due.begin()->second;
+  while (!soft_state_.timer_queue.empty() && soft_state_.timer_queue.begin()->first <= now_) {
+    const std::string id = soft_state_.timer_queue.begin()->second;
     const TransactionPtr transaction = find(id);
     if (transaction->ending()) {
       send_markers(id, transaction);
     } else {
-      timed_out(id, *transaction);
+      abort_timed_out(id, *transaction);
     }
   }
   if (now_ < soft_state_.expire_at) return;
@@ -129,7 +129,7 @@ void TransactionCoordinator::tick(Instant now, Timestamp wall) {
 }
 
 Instant TransactionCoordinator::next_deadline() const {
-  const Instant next = soft_state_.due.empty() ? Instant::never() : soft_state_.due.begin()->first;
+  const Instant next = soft_state_.timer_queue.empty() ? Instant::never() : soft_state_.timer_queue.begin()->first;
   return std::max(soft_state_.backoff_until, hard_state_.transactions.empty() ? next : std::min(next, soft_state_.expire_at));
 }
 
@@ -139,60 +139,60 @@ namespace {
 
 enum class EpochMatch : uint8_t { current, retried, fenced };
 
-// Whether `known` is the id's last producer. If the response to its first request was lost, the epoch was bumped for it
+// Whether `expected` is the id's last producer. If the response to its first request was lost, the epoch was bumped for it
 // already. It may have that epoch, because previous_producer shows that no other producer took over.
-EpochMatch compare(const Transaction& now, const ProducerIdAndEpoch& known) {
-  const bool same_id = known.producer == now.producer;
-  if (same_id && known.epoch == now.epoch) return EpochMatch::current;
-  if (known.producer != now.previous_producer) return EpochMatch::fenced;
+EpochMatch match_epoch(const Transaction& txn, const ProducerIdAndEpoch& expected) {
+  const bool same_id = expected.producer == txn.producer;
+  if (same_id && expected.epoch == txn.epoch) return EpochMatch::current;
+  if (expected.producer != txn.previous_producer) return EpochMatch::fenced;
   const bool after =
-      same_id ? known.epoch + 1 == now.epoch : known.epoch.value() >= INT16_MAX - 1 && now.epoch.value() == 0;
+      same_id ? expected.epoch + 1 == txn.epoch : expected.epoch.value() >= INT16_MAX - 1 && txn.epoch.value() == 0;
   return after ? EpochMatch::retried : EpochMatch::fenced;
 }
 
 }  // namespace
 
 bool TransactionCoordinator::needs_producer_id(std::string_view id) const {
-  const TransactionPtr now = find(id);
-  return now == nullptr || now->is_epoch_exhausted();
+  const TransactionPtr txn = find(id);
+  return txn == nullptr || txn->is_epoch_exhausted();
 }
 
 void TransactionCoordinator::init_producer_id(std::string_view id, Duration timeout,
-                                              const std::optional<ProducerIdAndEpoch>& known,
+                                              const std::optional<ProducerIdAndEpoch>& expected,
                                               TransactionReplyPtr reply) {
   if (id.empty()) return respond(std::move(reply), ErrorCode::invalid_request);
   if (timeout <= Duration() || timeout > context_.settings.timeout_max) {
     return respond(std::move(reply), ErrorCode::invalid_transaction_timeout);
   }
-  const TransactionPtr now = find(id);
+  const TransactionPtr txn = find(id);
   Transaction next;
-  bool new_id = now == nullptr;
-  if (now == nullptr) {
+  bool new_id = txn == nullptr;
+  if (txn == nullptr) {
     if (hard_state_.transactions.size() >= limits::kTransactionalIdsMax) {
       return respond(std::move(reply), ErrorCode::policy_violation);
     }
   } else {
-    // While the transaction is ending, `known` may be the next producer id, so it is not compared yet.
-    if (now->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
-    const EpochMatch what = known ? compare(*now, *known) : EpochMatch::current;
-    if (what == EpochMatch::fenced) return respond(std::move(reply), ErrorCode::producer_fenced);
-    if (now->status == TransactionStatus::ongoing) {
+    // While the transaction is ending, `expected` may be the next producer id, so it is not compared yet.
+    if (txn->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
+    const EpochMatch epoch_match = expected ? match_epoch(*txn, *expected) : EpochMatch::current;
+    if (epoch_match == EpochMatch::fenced) return respond(std::move(reply), ErrorCode::producer_fenced);
+    if (txn->status == TransactionStatus::ongoing) {
       // The producer has had its response and begun a transaction since. Its old request must not end that.
-      if (what == EpochMatch::retried) return respond(std::move(reply), ErrorCode::producer_fenced);
-      const ErrorCode error = fence(id, *now);
+      if (epoch_match == EpochMatch::retried) return respond(std::move(reply), ErrorCode::producer_fenced);
+      const ErrorCode error = fence(id, *txn);
       return respond(std::move(reply), error == ErrorCode::none ? ErrorCode::concurrent_transactions : error);
     }
-    next = *now;
-    if (what == EpochMatch::current) {
-      new_id = now->is_epoch_exhausted();
-      next.epoch = now->next_epoch();
-      next.previous_producer = known ? now->producer : kNoProducer;
+    next = *txn;
+    if (epoch_match == EpochMatch::current) {
+      new_id = txn->is_epoch_exhausted();
+      next.epoch = txn->next_epoch();
+      next.previous_producer = expected ? txn->producer : kNoProducer;
     }
   }
   if (new_id) {
-    const auto fresh = context_.producer_ids->take();
-    if (!fresh) return respond(std::move(reply), ErrorCode::coordinator_load_in_progress);
-    next.producer = *fresh;
+    const auto new_producer_id = context_.producer_ids->take();
+    if (!new_producer_id) return respond(std::move(reply), ErrorCode::coordinator_load_in_progress);
+    next.producer = *new_producer_id;
     next.epoch = ProducerEpoch(0);
   }
   next.timeout = timeout;
@@ -210,11 +210,11 @@ namespace {
 
 // Whether the producer may add to a transaction now. While the last one is ending the error does not depend on id and
 // epoch: a v2 producer whose epoch is exhausted has its new id already, which becomes current only on completion.
-ErrorCode check_producer(const Transaction* now, const ProducerIdAndEpoch& producer) {
-  if (now == nullptr) return ErrorCode::invalid_producer_id_mapping;
-  if (now->ending()) return ErrorCode::concurrent_transactions;
-  if (now->producer != producer.producer) return ErrorCode::invalid_producer_id_mapping;
-  return now->is_of(producer) ? ErrorCode::none : ErrorCode::producer_fenced;
+ErrorCode check_producer(const Transaction* txn, const ProducerIdAndEpoch& producer) {
+  if (txn == nullptr) return ErrorCode::invalid_producer_id_mapping;
+  if (txn->ending()) return ErrorCode::concurrent_transactions;
+  if (txn->producer != producer.producer) return ErrorCode::invalid_producer_id_mapping;
+  return txn->is_of(producer) ? ErrorCode::none : ErrorCode::producer_fenced;
 }
 
 }  // namespace
@@ -223,20 +223,20 @@ void TransactionCoordinator::add_partitions(std::string_view id, const ProducerI
                                             std::span<const TopicPartition> partitions, int16_t client_version,
                                             TransactionReplyPtr reply) {
   if (id.empty()) return respond(std::move(reply), ErrorCode::invalid_request);
-  const TransactionPtr now = find(id);
-  const ErrorCode refused = check_producer(now.get(), producer);
-  if (refused != ErrorCode::none) return respond(std::move(reply), refused);
+  const TransactionPtr txn = find(id);
+  const ErrorCode producer_error = check_producer(txn.get(), producer);
+  if (producer_error != ErrorCode::none) return respond(std::move(reply), producer_error);
   std::vector<TopicPartition> added(partitions.begin(), partitions.end());
   std::sort(added.begin(), added.end());
   added.erase(std::unique(added.begin(), added.end()), added.end());
 
-  Transaction next = *now;
+  Transaction next = *txn;
   next.partitions.clear();
-  if (now->status == TransactionStatus::ongoing) {
-    std::set_union(now->partitions.begin(), now->partitions.end(), added.begin(), added.end(),
+  if (txn->status == TransactionStatus::ongoing) {
+    std::set_union(txn->partitions.begin(), txn->partitions.end(), added.begin(), added.end(),
                    std::back_inserter(next.partitions));
     // All of them are in it already. The response still waits until the record that says so is committed.
-    if (next.partitions.size() == now->partitions.size()) return respond(std::move(reply), ErrorCode::none);
+    if (next.partitions.size() == txn->partitions.size()) return respond(std::move(reply), ErrorCode::none);
   } else {
     next.partitions = std::move(added);
     next.started_at = wall_;
@@ -252,21 +252,21 @@ ErrorCode TransactionCoordinator::verify(std::string_view id, const ProducerIdAn
                                          const TopicPartition& partition) const {
   if (id.empty()) return ErrorCode::invalid_request;
   const TransactionPtr* found = hard_state_.transactions.find_committed(id);
-  const Transaction* now = found == nullptr ? nullptr : found->get();
-  const ErrorCode refused = check_producer(now, producer);
-  if (refused != ErrorCode::none) return refused;
-  OTTLA_ASSERT(now != nullptr);  // or check_producer() would have refused
-  return now->contains(partition) ? ErrorCode::none : ErrorCode::transaction_abortable;
+  const Transaction* txn = found == nullptr ? nullptr : found->get();
+  const ErrorCode producer_error = check_producer(txn, producer);
+  if (producer_error != ErrorCode::none) return producer_error;
+  OTTLA_ASSERT(txn != nullptr);  // or check_producer() would have refused
+  return txn->contains(partition) ? ErrorCode::none : ErrorCode::transaction_abortable;
 }
 
 // --- EndTxn, and aborts by the coordinator after a timeout or when a new producer takes over the id
 
 namespace {
 
-TransactionStatus decided(bool commit) {
+TransactionStatus prepare_status(bool commit) {
   return commit ? TransactionStatus::prepare_commit : TransactionStatus::prepare_abort;
 }
-TransactionStatus done(bool commit) {
+TransactionStatus complete_status(bool commit) {
   return commit ? TransactionStatus::complete_commit : TransactionStatus::complete_abort;
 }
 
@@ -274,12 +274,12 @@ TransactionStatus done(bool commit) {
 
 // Before v2 the epoch stays the same from one transaction to the next. So an EndTxn for a completed transaction may be
 // a retry.
-TransactionCoordinator::Decision TransactionCoordinator::decide(const Transaction& now,
+TransactionCoordinator::EndTxnValidation TransactionCoordinator::validate_end_txn(const Transaction& txn,
                                                                 const ProducerIdAndEpoch& producer, bool commit) {
-  if (now.producer != producer.producer) return {ErrorCode::invalid_producer_id_mapping};
-  if (!now.is_of(producer)) return {ErrorCode::producer_fenced};
-  if (now.status == TransactionStatus::ongoing) return {};
-  if (now.status == done(commit)) return {ErrorCode::none, true};
+  if (txn.producer != producer.producer) return {ErrorCode::invalid_producer_id_mapping};
+  if (!txn.is_of(producer)) return {ErrorCode::producer_fenced};
+  if (txn.status == TransactionStatus::ongoing) return {};
+  if (txn.status == complete_status(commit)) return {ErrorCode::none, true};
   return {ErrorCode::invalid_txn_state};
 }
 
@@ -287,16 +287,16 @@ TransactionCoordinator::Decision TransactionCoordinator::decide(const Transactio
 // one; a request for the next transaction has the current one. That transaction may be empty, since its producer sends
 // no AddPartitionsToTxn. An empty one may be aborted but not committed: records that its producer has sent may never
 // have arrived.
-TransactionCoordinator::Decision TransactionCoordinator::decide_v2(const Transaction& now,
+TransactionCoordinator::EndTxnValidation TransactionCoordinator::validate_end_txn_v2(const Transaction& txn,
                                                                    const ProducerIdAndEpoch& producer, bool commit) {
-  const bool current = now.is_of(producer);
-  const bool bumped_since = now.producer == producer.producer && now.epoch == producer.epoch + 1;
-  const bool replaced_since = now.producer != producer.producer && now.previous_producer == producer.producer &&
-                              producer.epoch.value() == INT16_MAX - 1 && now.epoch.value() == 0;
-  if (now.producer != producer.producer && !replaced_since) return {ErrorCode::invalid_producer_id_mapping};
-  if (now.status == TransactionStatus::ongoing) return {current ? ErrorCode::none : ErrorCode::producer_fenced};
-  if (now.status != TransactionStatus::empty && (bumped_since || replaced_since)) {
-    if (now.status != done(commit)) return {ErrorCode::invalid_txn_state};
+  const bool current = txn.is_of(producer);
+  const bool bumped_since = txn.producer == producer.producer && txn.epoch == producer.epoch + 1;
+  const bool replaced_since = txn.producer != producer.producer && txn.previous_producer == producer.producer &&
+                              producer.epoch.value() == INT16_MAX - 1 && txn.epoch.value() == 0;
+  if (txn.producer != producer.producer && !replaced_since) return {ErrorCode::invalid_producer_id_mapping};
+  if (txn.status == TransactionStatus::ongoing) return {current ? ErrorCode::none : ErrorCode::producer_fenced};
+  if (txn.status != TransactionStatus::empty && (bumped_since || replaced_since)) {
+    if (txn.status != complete_status(commit)) return {ErrorCode::invalid_txn_state};
     return {ErrorCode::none, true};
   }
   if (!current) return {ErrorCode::producer_fenced};
@@ -306,15 +306,15 @@ TransactionCoordinator::Decision TransactionCoordinator::decide_v2(const Transac
 void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& producer, bool commit,
                                  int16_t client_version, TransactionReplyPtr reply) {
   if (id.empty()) return respond(std::move(reply), ErrorCode::invalid_request);
-  const TransactionPtr now = find(id);
-  if (now == nullptr) return respond(std::move(reply), ErrorCode::invalid_producer_id_mapping);
+  const TransactionPtr txn = find(id);
+  if (txn == nullptr) return respond(std::move(reply), ErrorCode::invalid_producer_id_mapping);
   const bool v2 = client_version >= kTransactionsV2 && bumps_epoch_at_end();
   // Checked before the producer's id and epoch. A v2 producer continues as soon as its end is decided, perhaps with a
   // new id, and its next EndTxn may come while markers of the last transaction are written.
-  if (now->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
-  const Decision decision = v2 ? decide_v2(*now, producer, commit) : decide(*now, producer, commit);
-  ErrorCode error = decision.error;
-  if (error == ErrorCode::none && !decision.repeated) error = prepare(id, *now, commit, v2);
+  if (txn->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
+  const EndTxnValidation validation = v2 ? validate_end_txn_v2(*txn, producer, commit) : validate_end_txn(*txn, producer, commit);
+  ErrorCode error = validation.error;
+  if (error == ErrorCode::none && !validation.is_retry) error = prepare(id, *txn, commit, v2);
   if (error != ErrorCode::none) return respond(std::move(reply), error);
   const TransactionPtr next = find(id);
   ProducerIdAndEpoch continued{next->producer, next->epoch};
@@ -323,10 +323,10 @@ void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& 
 }
 
 // Waits for the decision to be committed, and then has the markers sent.
-class TransactionCoordinator::DecisionWaiter final : public Reply {
+class TransactionCoordinator::PrepareRecordWaiter final : public Reply {
  public:
-  DecisionWaiter(TransactionCoordinator& coordinator, std::string_view id) : coordinator_(coordinator), id_(id) {}
-  void send() override { coordinator_.prepared(id_); }
+  PrepareRecordWaiter(TransactionCoordinator& coordinator, std::string_view id) : coordinator_(coordinator), id_(id) {}
+  void send() override { coordinator_.on_prepare_committed(id_); }
   // The decision is lost, or its commit is late. A late one is found by send_markers().
   void refuse(ErrorCode) override {}
 
@@ -335,45 +335,45 @@ class TransactionCoordinator::DecisionWaiter final : public Reply {
   std::string id_;
 };
 
-ErrorCode TransactionCoordinator::prepare(std::string_view id, const Transaction& now, bool commit, bool v2) {
-  Transaction next = now;
+ErrorCode TransactionCoordinator::prepare(std::string_view id, const Transaction& txn, bool commit, bool v2) {
+  Transaction next = txn;
   if (v2) {
-    if (now.is_epoch_exhausted()) {
-      const auto fresh = context_.producer_ids->take();
-      if (!fresh) return ErrorCode::coordinator_load_in_progress;
-      next.next_producer = *fresh;
+    if (txn.is_epoch_exhausted()) {
+      const auto new_producer_id = context_.producer_ids->take();
+      if (!new_producer_id) return ErrorCode::coordinator_load_in_progress;
+      next.next_producer = *new_producer_id;
     }
-    next.previous_producer = now.producer;
-    next.epoch = now.next_epoch();
+    next.previous_producer = txn.producer;
+    next.epoch = txn.next_epoch();
   }
-  if (now.status != TransactionStatus::ongoing) next.started_at = wall_;
-  next.status = decided(commit);
+  if (txn.status != TransactionStatus::ongoing) next.started_at = wall_;
+  next.status = prepare_status(commit);
   next.client_version = v2 ? kTransactionsV2 : 0;
-  return write_decision(id, std::move(next));
+  return write_prepare_record(id, std::move(next));
 }
 
 // Aborts with a bumped epoch, so that the producer cannot continue as if nothing had happened.
-ErrorCode TransactionCoordinator::fence(std::string_view id, const Transaction& now) {
-  if (bumps_epoch_at_end()) return prepare(id, now, false, true);
-  Transaction next = now;
+ErrorCode TransactionCoordinator::fence(std::string_view id, const Transaction& txn) {
+  if (bumps_epoch_at_end()) return prepare(id, txn, false, true);
+  Transaction next = txn;
   next.previous_producer = kNoProducer;
-  next.epoch = now.next_epoch();
+  next.epoch = txn.next_epoch();
   next.status = TransactionStatus::prepare_abort;
   next.client_version = 0;
-  return write_decision(id, std::move(next));
+  return write_prepare_record(id, std::move(next));
 }
 
-ErrorCode TransactionCoordinator::write_decision(std::string_view id, Transaction next) {
+ErrorCode TransactionCoordinator::write_prepare_record(std::string_view id, Transaction next) {
   const ErrorCode error = write(id, std::move(next));
-  if (error == ErrorCode::none) writer_.respond(std::make_unique<DecisionWaiter>(*this, id));
+  if (error == ErrorCode::none) writer_.respond(std::make_unique<PrepareRecordWaiter>(*this, id));
   return error;
 }
 
-void TransactionCoordinator::timed_out(const std::string& id, const Transaction& now) {
-  const ErrorCode error = fence(id, now);
-  if (error != ErrorCode::none) return wake_at(id, now_ + kMarkerBackoffMax);
+void TransactionCoordinator::abort_timed_out(const std::string& id, const Transaction& txn) {
+  const ErrorCode error = fence(id, txn);
+  if (error != ErrorCode::none) return schedule_at(id, now_ + kMarkerBackoffMax);
   context_.sink->info("aborted a transaction that timed out",
-                      {{"id", id}, {"producer", now.producer.value()}, {"epoch", now.epoch.value()}});
+                      {{"id", id}, {"producer", txn.producer.value()}, {"epoch", txn.epoch.value()}});
 }
 
 // --- Transaction markers: sent to every partition, and retried until all have them
@@ -395,15 +395,15 @@ class TransactionCoordinator::MarkerHandler final : public MarkerReply {
   uint64_t request_id_;
 };
 
-void TransactionCoordinator::prepared(const std::string& id) {
-  const auto found = soft_state_.endings.find(id);
-  if (found != soft_state_.endings.end() && found->second.request_id == 0) wake_at(id, now_);
+void TransactionCoordinator::on_prepare_committed(const std::string& id) {
+  const auto found = soft_state_.pending_markers.find(id);
+  if (found != soft_state_.pending_markers.end() && found->second.request_id == 0) schedule_at(id, now_);
 }
 
 void TransactionCoordinator::send_markers(const std::string& id, const TransactionPtr& transaction) {
-  if (!is_committed(id, transaction)) return wake_at(id, now_ + kMarkerBackoffMax);
-  Ending& ending = soft_state_.endings.find(id)->second;
-  std::erase_if(ending.unwritten, [&](const TopicPartition& partition) { return is_gone(partition); });
+  if (!is_committed(id, transaction)) return schedule_at(id, now_ + kMarkerBackoffMax);
+  PendingMarkers& ending = soft_state_.pending_markers.find(id)->second;
+  std::erase_if(ending.unwritten, [&](const TopicPartition& partition) { return is_deleted(partition); });
   if (ending.unwritten.empty()) return complete(id);
   TransactionMarkers markers{.producer = {transaction->producer, transaction->epoch},
                              .commit = transaction->status == TransactionStatus::prepare_commit,
@@ -411,20 +411,20 @@ void TransactionCoordinator::send_markers(const std::string& id, const Transacti
                              .transaction_version = transaction->client_version,
                              .partitions = {ending.unwritten.begin(), ending.unwritten.end()}};
   ending.request_id = ++marker_request_count_;
-  wake_at(id, Instant::never());
+  schedule_at(id, Instant::never());
   // The results may come from inside the call, which destroys `ending`.
   context_.markers->write_markers(markers, std::make_unique<MarkerHandler>(self_, id, ending.request_id));
 }
 
-bool TransactionCoordinator::is_gone(const TopicPartition& partition) const {
+bool TransactionCoordinator::is_deleted(const TopicPartition& partition) const {
   const TopicImage* topic = context_.image->find_topic(partition.topic);
   return topic == nullptr || topic->find(partition.partition) == nullptr;
 }
 
 void TransactionCoordinator::on_marker_result(const std::string& id, uint64_t request_id,
                                               const TopicPartition& partition, ErrorCode error) {
-  const auto found = soft_state_.endings.find(id);
-  if (found == soft_state_.endings.end() || found->second.request_id != request_id) return;
+  const auto found = soft_state_.pending_markers.find(id);
+  if (found == soft_state_.pending_markers.end() || found->second.request_id != request_id) return;
   if (error != ErrorCode::none) {
     context_.sink->debug("a partition refused a marker",
                          {{"id", id}, {"partition", partition.text()}, {"why", error_name(error)}});
@@ -435,27 +435,27 @@ void TransactionCoordinator::on_marker_result(const std::string& id, uint64_t re
 }
 
 void TransactionCoordinator::on_marker_request_ended(const std::string& id, uint64_t request_id) {
-  const auto found = soft_state_.endings.find(id);
-  if (found == soft_state_.endings.end() || found->second.request_id != request_id) return;
-  Ending& ending = found->second;
+  const auto found = soft_state_.pending_markers.find(id);
+  if (found == soft_state_.pending_markers.end() || found->second.request_id != request_id) return;
+  PendingMarkers& ending = found->second;
   ending.request_id = 0;
-  wake_at(id, now_ + ending.backoff);
+  schedule_at(id, now_ + ending.backoff);
   ending.backoff = std::min(ending.backoff * 2, kMarkerBackoffMax);
 }
 
 // When this record cannot be written, send_markers() comes back here: it finds no partition without a marker.
 void TransactionCoordinator::complete(const std::string& id) {
-  const TransactionPtr now = find(id);
-  Transaction next = *now;
-  const bool commit = now->status == TransactionStatus::prepare_commit;
+  const TransactionPtr txn = find(id);
+  Transaction next = *txn;
+  const bool commit = txn->status == TransactionStatus::prepare_commit;
   next.status = commit ? TransactionStatus::complete_commit : TransactionStatus::complete_abort;
   next.partitions.clear();
-  if (now->next_producer != kNoProducer) {
-    next.producer = now->next_producer;
+  if (txn->next_producer != kNoProducer) {
+    next.producer = txn->next_producer;
     next.epoch = ProducerEpoch(0);
     next.next_producer = kNoProducer;
   }
-  if (write(id, std::move(next)) != ErrorCode::none) wake_at(id, now_ + kMarkerBackoffMax);
+  if (write(id, std::move(next)) != ErrorCode::none) schedule_at(id, now_ + kMarkerBackoffMax);
 }
 
 // --- Expiration of transactional ids (transactional.id.expiration.ms)
@@ -468,18 +468,18 @@ constexpr size_t kTombstonesPerBatch = 500;
 
 // A tombstone that cannot be written now is written at the next check.
 void TransactionCoordinator::expire_ids() {
-  std::vector<std::string> gone;
+  std::vector<std::string> expired;
   hard_state_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
     const bool unused = wall_ - transaction->updated_at >= context_.settings.id_retention;
-    if (!transaction->open() && unused) gone.push_back(id);
+    if (!transaction->open() && unused) expired.push_back(id);
     return true;
   });
-  if (gone.empty()) return;
-  context_.sink->debug("removes expired transactional ids", {{"count", gone.size()}});
+  if (expired.empty()) return;
+  context_.sink->debug("removes expired transactional ids", {{"count", expired.size()}});
   CoordinatorRecords records;
-  for (size_t i = 0; i < gone.size(); ++i) {
-    add_transaction_tombstone(records, gone[i]);
-    if (records.size() < kTombstonesPerBatch && i + 1 < gone.size()) continue;
+  for (size_t i = 0; i < expired.size(); ++i) {
+    add_transaction_tombstone(records, expired[i]);
+    if (records.size() < kTombstonesPerBatch && i + 1 < expired.size()) continue;
     if (writer_.write(records) != ErrorCode::none) return;
     records.clear();
   }
@@ -503,9 +503,9 @@ void TransactionCoordinator::describe(std::string_view id, wire::Arena& arena,
   described.transaction_start_time_ms = transaction.started_at.ms();
   described.producer_id = transaction.producer.value();
   described.producer_epoch = transaction.epoch.value();
-  const auto ending = soft_state_.endings.find(id);
-  const bool ends = transaction.ending() && ending != soft_state_.endings.end();
-  const auto waits = [&](const TopicPartition& partition) {
+  const auto ending = soft_state_.pending_markers.find(id);
+  const bool ends = transaction.ending() && ending != soft_state_.pending_markers.end();
+  const auto lacks_marker = [&](const TopicPartition& partition) {
     return !ends || ending->second.unwritten.contains(partition);
   };
   using Topic = wire::DescribeTransactionsResponse::Topic;
@@ -515,7 +515,7 @@ void TransactionCoordinator::describe(std::string_view id, wire::Arena& arena,
   size_t index_count = 0;
   size_t first = 0;  // where the current topic's indexes begin
   for (const TopicPartition& partition : transaction.partitions) {
-    if (!waits(partition)) continue;
+    if (!lacks_marker(partition)) continue;
     if (topic_count == 0 || topics[topic_count - 1].topic.view() != partition.topic) {
       topics[topic_count++].topic = arena.copy(partition.topic);
       first = index_count;

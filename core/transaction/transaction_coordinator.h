@@ -48,9 +48,9 @@ class TransactionCoordinator final : public CoordinatorShard {
   TransactionCoordinator& operator=(const TransactionCoordinator&) = delete;
 
   // --- Requests of producers
-  // `known` is the producer's current id and epoch, if it recovers from an error (KIP-360). If the id has an open
+  // `expected` is the producer's current id and epoch, if it recovers from an error (KIP-360). If the id has an open
   // transaction, that is aborted first: the response is concurrent_transactions, and the producer retries.
-  void init_producer_id(std::string_view id, Duration timeout, const std::optional<ProducerIdAndEpoch>& known,
+  void init_producer_id(std::string_view id, Duration timeout, const std::optional<ProducerIdAndEpoch>& expected,
                         TransactionReplyPtr reply);
   // Whether init_producer_id() may take a new producer id: the id is unknown, or its epoch is exhausted.
   [[nodiscard]] bool needs_producer_id(std::string_view id) const;
@@ -83,29 +83,29 @@ class TransactionCoordinator final : public CoordinatorShard {
 
   // --- CoordinatorShard
   bool replay(const ReplayedRecord& record) override { return hard_state_.replay(record, arena_); }
-  void on_loaded(Instant now, Timestamp wall) override;
+  void on_loaded(Instant txn, Timestamp wall) override;
   void on_rolled_back(ErrorCode reason) override;
   void on_unloaded(ErrorCode reason) override;
-  void tick(Instant now, Timestamp wall) override;
+  void tick(Instant txn, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
 
  private:
   // A transaction whose end is decided.
-  struct Ending {
+  struct PendingMarkers {
     std::set<TopicPartition> unwritten;  // partitions that have not confirmed their marker
     uint64_t request_id = 0;             // of the marker request in flight; 0: none
     Duration backoff;                    // before the next request, if this one leaves markers unwritten
   };
   // Rebuilt from the hard state after a load or a rollback.
   struct SoftState {
-    std::map<std::string, Ending, std::less<>> endings;
+    std::map<std::string, PendingMarkers, std::less<>> pending_markers;
     // When to check a transaction next: at its timeout while it is ongoing, at the next marker request while it ends.
-    std::map<std::string, Instant, std::less<>> wake;
-    std::set<std::pair<Instant, std::string>> due;  // the same, ordered by time
+    std::map<std::string, Instant, std::less<>> deadlines;
+    std::set<std::pair<Instant, std::string>> timer_queue;  // the same, ordered by time
     Instant expire_at;                              // the next check for expired ids
     Instant backoff_until;                          // after repeated rollbacks
   };
-  class DecisionWaiter;  // waits for a decision to be committed
+  class PrepareRecordWaiter;  // waits for a decision to be committed
   class MarkerHandler;   // passes the marker channel's results to this coordinator, if it still exists
 
   [[nodiscard]] TransactionPtr find(std::string_view id) const;
@@ -115,7 +115,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   // Writes the record, and then updates the soft state.
   ErrorCode write(std::string_view id, Transaction next);
   void update_soft_state(std::string_view id);
-  void wake_at(std::string_view id, Instant at);
+  void schedule_at(std::string_view id, Instant at);
   void rebuild_soft_state();
 
   void respond(TransactionReplyPtr reply, const TransactionResult& result) {
@@ -125,22 +125,22 @@ class TransactionCoordinator final : public CoordinatorShard {
   void respond(TransactionReplyPtr reply, ErrorCode error) { respond(std::move(reply), TransactionResult{error}); }
 
   // EndTxn and aborts
-  struct Decision {
+  struct EndTxnValidation {
     ErrorCode error = ErrorCode::none;
-    bool repeated = false;  // the transaction has ended this way already, and the response was lost
+    bool is_retry = false;  // the transaction has ended this way already, and the response was lost
   };
   // Neither is called while a transaction is ending.
-  [[nodiscard]] static Decision decide(const Transaction& now, const ProducerIdAndEpoch& producer, bool commit);
-  [[nodiscard]] static Decision decide_v2(const Transaction& now, const ProducerIdAndEpoch& producer, bool commit);
-  ErrorCode prepare(std::string_view id, const Transaction& now, bool commit, bool v2);
-  ErrorCode fence(std::string_view id, const Transaction& now);
-  ErrorCode write_decision(std::string_view id, Transaction next);
-  void timed_out(const std::string& id, const Transaction& now);
+  [[nodiscard]] static EndTxnValidation validate_end_txn(const Transaction& txn, const ProducerIdAndEpoch& producer, bool commit);
+  [[nodiscard]] static EndTxnValidation validate_end_txn_v2(const Transaction& txn, const ProducerIdAndEpoch& producer, bool commit);
+  ErrorCode prepare(std::string_view id, const Transaction& txn, bool commit, bool v2);
+  ErrorCode fence(std::string_view id, const Transaction& txn);
+  ErrorCode write_prepare_record(std::string_view id, Transaction next);
+  void abort_timed_out(const std::string& id, const Transaction& txn);
 
   // Markers
-  void prepared(const std::string& id);
+  void on_prepare_committed(const std::string& id);
   void send_markers(const std::string& id, const TransactionPtr& transaction);
-  [[nodiscard]] bool is_gone(const TopicPartition& partition) const;
+  [[nodiscard]] bool is_deleted(const TopicPartition& partition) const;
   void on_marker_result(const std::string& id, uint64_t request_id, const TopicPartition& partition, ErrorCode error);
   void on_marker_request_ended(const std::string& id, uint64_t request_id);
   void complete(const std::string& id);
