@@ -49,7 +49,7 @@
 #include "core/log/segment/segment.h"
 #include "core/log/segment/segment_deletion_queue.h"
 #include "core/log/sync/sync_progress.h"
-#include "core/log/sync/unsealed.h"
+#include "core/log/sync/pending_seal.h"
 #include "core/record/batch_format.h"
 #include "core/record/batch_view.h"
 

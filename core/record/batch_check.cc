@@ -1,6 +1,6 @@
 #include "core/record/batch_check.h"
 
-#include "core/record/record_grammar.h"
+#include "core/record/record_parser.h"
 #include "core/record/record_window.h"
 
 namespace ottla {

@@ -17,7 +17,7 @@
 #include "core/base/time.h"
 #include "core/model/ids.h"
 #include "core/record/batch_format.h"
-#include "core/record/batch_refusal.h"
+#include "core/record/batch_error.h"
 
 namespace ottla {
 

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <optional>
 
-#include "core/record/batch_refusal.h"
+#include "core/record/batch_error.h"
 #include "core/record/batch_view.h"
 #include "core/record/decompression_scratch.h"
-#include "core/record/record_grammar.h"
+#include "core/record/record_parser.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-#include "core/log/load/load_folder.h"
+#include "core/log/load/load_directory.h"
 #include "core/log/load/load_plan.h"
 #include "core/log/producer_state.h"
 #include "core/log/segment/segment_content.h"

@@ -10,7 +10,7 @@
 
 #include "core/base/bytes.h"
 #include "core/log/files/checksums.h"
-#include "core/log/load/load_folder.h"
+#include "core/log/load/load_directory.h"
 #include "core/log/load/load_plan.h"
 #include "core/log/load/load_replay.h"
 

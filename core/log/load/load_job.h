@@ -16,7 +16,7 @@
 // The phases, and where to read on:
 //
 //   prepare   recovery identifies the topic; a truncation syncs the log        load_auxiliary_files.h
-//   resolve   recovery finishes or removes what was under way at the crash     load_folder.h
+//   resolve   recovery finishes or removes what was under way at the crash     load_directory.h
 //   plan      what is read, trusted and dropped: pure functions              load_plan.h, load_truncation.cc
 //   replay    reads batches; checks where they end                            load_replay.h, load_tail.cc
 //   change    truncates, unlinks and syncs, from a list that pure functions made   load_changes.h, load_truncation.cc
@@ -30,7 +30,7 @@
 #include "core/io/disk.h"
 #include "core/io/job.h"
 #include "core/log/load/load_changes.h"
-#include "core/log/load/load_folder.h"
+#include "core/log/load/load_directory.h"
 #include "core/log/load/load_plan.h"
 #include "core/log/load/load_replay.h"
 #include "core/log/log_settings.h"

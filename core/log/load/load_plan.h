@@ -47,7 +47,7 @@ struct CompactedRange {
   Offset end;
 };
 
-// A partition directory without its leftovers (load_folder.h).
+// A partition directory without its leftovers (load_directory.h).
 struct PartitionFiles {
   std::vector<SegmentFile> segments;      // by base
   std::vector<Offset> snapshots;          // the newest first

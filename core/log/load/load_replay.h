@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "core/log/files/leader_epochs.h"
-#include "core/log/load/load_folder.h"
+#include "core/log/load/load_directory.h"
 #include "core/log/load/load_plan.h"
 #include "core/log/log_settings.h"
 #include "core/log/producer_replay.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/log/read/header_walk.h"
+#include "core/log/read/batch_header_iterator.h"
 
 namespace ottla {
 

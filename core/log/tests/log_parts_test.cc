@@ -5,7 +5,7 @@
 #include "core/log/load/pending_load.h"
 #include "core/log/segment/segment_deletion_queue.h"
 #include "core/log/sync/sync_progress.h"
-#include "core/log/sync/unsealed.h"
+#include "core/log/sync/pending_seal.h"
 #include "core/sim/sim_disk.h"
 
 namespace ottla {

@@ -1,4 +1,4 @@
-#include "core/log/read/header_walk.h"
+#include "core/log/read/batch_header_iterator.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // Lists a partition directory when a load begins. Recovery also finds leftovers there: files that were being written,
-// replaced or deleted when the process ended. Each is resolved first (load_folder.cc).
+// replaced or deleted when the process ended. Each is resolved first (load_directory.cc).
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-#include "core/record/batch_refusal.h"
+#include "core/record/batch_error.h"
 
 #include <array>
 

@@ -10,7 +10,7 @@
 
 #include "core/base/varint.h"
 #include "core/record/batch_format.h"
-#include "core/record/batch_refusal.h"
+#include "core/record/batch_error.h"
 
 namespace ottla::record_parser {
 

@@ -1,4 +1,4 @@
-#include "core/log/sync/unsealed.h"
+#include "core/log/sync/pending_seal.h"
 
 #include <utility>
 

@@ -1,5 +1,5 @@
 // The leftovers that a crash or a shutdown leaves in a partition directory, a function a case.
-#include "core/log/load/load_folder.h"
+#include "core/log/load/load_directory.h"
 
 #include <algorithm>
 #include <functional>
