@@ -214,7 +214,7 @@ ErrorCode check_producer(const Transaction* txn, const ProducerIdAndEpoch& produ
   if (txn == nullptr) return ErrorCode::invalid_producer_id_mapping;
   if (txn->ending()) return ErrorCode::concurrent_transactions;
   if (txn->producer != producer.producer) return ErrorCode::invalid_producer_id_mapping;
-  return txn->is_of(producer) ? ErrorCode::none : ErrorCode::producer_fenced;
+  return txn->matches_producer(producer) ? ErrorCode::none : ErrorCode::producer_fenced;
 }
 
 }  // namespace
@@ -277,7 +277,7 @@ TransactionStatus complete_status(bool commit) {
 TransactionCoordinator::EndTxnValidation TransactionCoordinator::validate_end_txn(const Transaction& txn,
                                                                 const ProducerIdAndEpoch& producer, bool commit) {
   if (txn.producer != producer.producer) return {ErrorCode::invalid_producer_id_mapping};
-  if (!txn.is_of(producer)) return {ErrorCode::producer_fenced};
+  if (!txn.matches_producer(producer)) return {ErrorCode::producer_fenced};
   if (txn.status == TransactionStatus::ongoing) return {};
   if (txn.status == complete_status(commit)) return {ErrorCode::none, true};
   return {ErrorCode::invalid_txn_state};
@@ -289,7 +289,7 @@ TransactionCoordinator::EndTxnValidation TransactionCoordinator::validate_end_tx
 // have arrived.
 TransactionCoordinator::EndTxnValidation TransactionCoordinator::validate_end_txn_v2(const Transaction& txn,
                                                                    const ProducerIdAndEpoch& producer, bool commit) {
-  const bool current = txn.is_of(producer);
+  const bool current = txn.matches_producer(producer);
   const bool bumped_since = txn.producer == producer.producer && txn.epoch == producer.epoch + 1;
   const bool replaced_since = txn.producer != producer.producer && txn.previous_producer == producer.producer &&
                               producer.epoch.value() == INT16_MAX - 1 && txn.epoch.value() == 0;

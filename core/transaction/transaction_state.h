@@ -70,7 +70,7 @@ struct Transaction {
   // The last epoch is reserved for fencing, so a producer may have the one below it at most.
   [[nodiscard]] bool is_epoch_exhausted() const { return epoch.value() >= INT16_MAX - 1; }
   [[nodiscard]] ProducerEpoch next_epoch() const { return epoch.value() == INT16_MAX ? epoch : epoch + 1; }
-  [[nodiscard]] bool is_of(const ProducerIdAndEpoch& claimed) const {
+  [[nodiscard]] bool matches_producer(const ProducerIdAndEpoch& claimed) const {
     return producer == claimed.producer && epoch == claimed.epoch && epoch.value() < INT16_MAX;
   }
 };
