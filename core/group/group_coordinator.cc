@@ -54,14 +54,14 @@ void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& request, 
   ErrorCode refused = exists(id) ? ErrorCode::none : ErrorCode::group_id_not_found;
   // Only consumers have subscriptions that we can read. Any offset of another group may be in use.
   if (!classic_.is_empty(id) && !classic_.find(id)->uses_consumer_protocol()) refused = ErrorCode::non_empty_group;
-  offsets_.remove(request, refused, use_of_offsets(id), std::move(reply));
+  offsets_.remove(request, refused, offset_usage(id), std::move(reply));
 }
 
-OffsetUse GroupCoordinator::use_of_offsets(std::string_view id) const {
+OffsetUsage GroupCoordinator::offset_usage(std::string_view id) const {
   const ClassicGroup* group = classic_.find(id);
-  OffsetUse use;
-  use.reads = [this, group, id](std::string_view topic) {
-    return (group != nullptr && group->reads(topic)) || consumers_.reads(id, topic);
+  OffsetUsage use;
+  use.is_subscribed_to = [this, group, id](std::string_view topic) {
+    return (group != nullptr && group->is_subscribed_to(topic)) || consumers_.is_subscribed_to(id, topic);
   };
   if (group == nullptr) return use;
   use.may_expire = group->offsets_may_expire();
@@ -82,7 +82,7 @@ void GroupCoordinator::join(const wire::JoinGroupRequest& request, const GroupCl
     if (!consumers_.is_empty(group)) return consumers_.classic_join(request, client, std::move(reply));
     error = client_error_of_write(remove_consumer_group(group));
   }
-  if (error != ErrorCode::none) return refuse_join(writer_, std::move(reply), request.member_id.view(), error);
+  if (error != ErrorCode::none) return send_join_error(writer_, std::move(reply), request.member_id.view(), error);
   classic_.join(request, client, std::move(reply));
 }
 
@@ -146,7 +146,7 @@ void GroupCoordinator::expire() {
   hard_state_.classic.for_each(add);
   hard_state_.consumer_groups.for_each(add);
   for (const std::string& id : groups) {
-    if (!offsets_.expire(id, use_of_offsets(id), wall_)) return;
+    if (!offsets_.expire(id, offset_usage(id), wall_)) return;
     if (offsets_.has(id)) continue;
     const ClassicGroup* group = classic_.find(id);
     const bool is_unused = group != nullptr && group->state == ClassicGroupState::empty && group->pending.empty();
@@ -167,7 +167,7 @@ void GroupCoordinator::on_loaded(Instant now, Timestamp wall) {
 }
 
 void GroupCoordinator::on_rolled_back(ErrorCode reason) {
-  classic_.refuse_waiting(reason);
+  classic_.fail_pending_requests(reason);
   on_loaded(now_, wall_);
 }
 
@@ -204,13 +204,13 @@ void GroupCoordinator::fetch_offsets(const wire::OffsetFetchRequest::Group& requ
 
 void GroupCoordinator::describe(std::string_view id, wire::Version version, wire::Arena& arena,
                                 wire::DescribeGroupsResponse::Group& out) const {
-  constexpr wire::Version kNotFoundSince = 6;
+  constexpr wire::Version kGroupIdNotFoundMinVersion = 6;
   out.group_id = id;
   if (const ClassicGroup* group = classic_.find(id)) return ClassicGroups::describe(*group, arena, out);
   // A client that commits offsets without being a member creates a simple group, which has only offsets.
   const bool has_only_offsets = !consumers_.has(id) && hard_state_.has_offsets(id, true);
   out.group_state = has_only_offsets ? "Empty" : "Dead";
-  if (has_only_offsets || version < kNotFoundSince) return;
+  if (has_only_offsets || version < kGroupIdNotFoundMinVersion) return;
   out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
   out.error_message = wire::String("There is no such group.");
 }

@@ -92,7 +92,7 @@ class GroupCoordinator final : public CoordinatorShard {
   }
   void on_loaded(Instant now, Timestamp wall) override;
   void on_rolled_back(ErrorCode reason) override;
-  void on_unloaded(ErrorCode reason) override { classic_.refuse_waiting(reason); }
+  void on_unloaded(ErrorCode reason) override { classic_.fail_pending_requests(reason); }
   void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
 
@@ -103,7 +103,7 @@ class GroupCoordinator final : public CoordinatorShard {
   [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
   template <class Request>
   void commit(const Request& request, const Committer& by, GroupReplyPtr reply);
-  [[nodiscard]] OffsetUse use_of_offsets(std::string_view group) const;
+  [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const;
   ErrorCode remove_consumer_group(std::string_view group);
   void expire();
 

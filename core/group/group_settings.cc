@@ -45,7 +45,7 @@ GroupSettings::GroupSettings(const SettingValues& node)
       consumer_heartbeat_interval(span(node, settings::kGroupConsumerHeartbeatIntervalMs)),
       consumer_size_max(count(node, settings::kGroupConsumerMaxSize)),
       consumer_assignors(words(node.get(settings::kGroupConsumerAssignors))),
-      may_upgrade(allows(node, "upgrade")),
-      may_downgrade(allows(node, "downgrade")) {}
+      upgrade_enabled(allows(node, "upgrade")),
+      downgrade_enabled(allows(node, "downgrade")) {}
 
 }  // namespace ottla

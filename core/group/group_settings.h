@@ -32,8 +32,8 @@ struct GroupSettings {
   std::vector<std::string> consumer_assignors;  // the first is the default
 
   // group.consumer.migration.policy: whether a group with members may change to the consumer protocol, and back.
-  bool may_upgrade;
-  bool may_downgrade;
+  bool upgrade_enabled;
+  bool downgrade_enabled;
 };
 
 }  // namespace ottla

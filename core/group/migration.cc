@@ -17,11 +17,11 @@ bool GroupCoordinator::convert_to_consumer_group(const std::string& id) {
   const ClassicGroup& group = *classic_.find(id);
   if (!group.members.empty()) return upgrade(group);
   const bool is_unused = group.state == ClassicGroupState::empty && group.pending.empty();
-  return (context_.settings.may_upgrade || is_unused) && classic_.remove(id) == ErrorCode::none;
+  return (context_.settings.upgrade_enabled || is_unused) && classic_.remove(id) == ErrorCode::none;
 }
 
 bool GroupCoordinator::upgrade(const ClassicGroup& group) {
-  if (!context_.settings.may_upgrade || !group.uses_consumer_protocol() ||
+  if (!context_.settings.upgrade_enabled || !group.uses_consumer_protocol() ||
       group.members.size() > context_.settings.consumer_size_max) {
     return false;
   }
@@ -62,7 +62,7 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
                             .revoking = revoking});
   }
   add_consumer_group(records, id, {.epoch = group.generation, .metadata_hash = 0});
-  add_consumer_target(records, id, {.epoch = group.generation, .made_at = wall_});
+  add_consumer_target(records, id, {.epoch = group.generation, .computed_at = wall_});
   if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write that a group changes to the consumer protocol",
                         {{"group", id}, {"why", error_name(error)}});
@@ -70,12 +70,12 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
   }
   context_.sink->info("changed a group to the consumer protocol", {{"group", id}, {"members", group.members.size()}});
   classic_.on_upgrade(id);
-  consumers_.adopt(id);
+  consumers_.start_sessions(id);
   return true;
 }
 
 bool GroupCoordinator::downgrade_without(std::string_view group, std::string_view leaving) {
-  if (!context_.settings.may_downgrade || !consumers_.has_only_classic_but(group, leaving)) return false;
+  if (!context_.settings.downgrade_enabled || !consumers_.has_only_classic_members_except(group, leaving)) return false;
   std::vector<ClassicMember> members;
   hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& was) {
     if (key.group != group) return false;
@@ -95,7 +95,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
     const auto subscription =
         member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
     if (current != nullptr) {
-      const Partitions has = sum(current->assigned, current->revoking);
+      const Partitions has = union_of(current->assigned, current->revoking);
       member.assignment = write_assignment(has, subscription ? subscription->version : int16_t{0}, *context_.image);
     }
     return true;

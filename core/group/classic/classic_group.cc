@@ -10,8 +10,8 @@ namespace ottla {
 std::string_view text(ClassicGroupState state) {
   switch (state) {
     case ClassicGroupState::empty: return "Empty";
-    case ClassicGroupState::preparing: return "PreparingRebalance";
-    case ClassicGroupState::completing: return "CompletingRebalance";
+    case ClassicGroupState::preparing_rebalance: return "PreparingRebalance";
+    case ClassicGroupState::completing_rebalance: return "CompletingRebalance";
     case ClassicGroupState::stable: return "Stable";
   }
   OTTLA_UNREACHABLE("a state without a text");
@@ -24,7 +24,7 @@ std::string_view ClassicMember::metadata(std::string_view protocol) const {
   return {};
 }
 
-bool ClassicMember::offers(std::string_view protocol) const {
+bool ClassicMember::supports_protocol(std::string_view protocol) const {
   return std::any_of(protocols.begin(), protocols.end(), [&](const Protocol& one) { return one.name == protocol; });
 }
 
@@ -58,7 +58,7 @@ std::optional<ClassicGroup> ClassicGroup::of_members(std::string id, int32_t gen
   const auto& offered = members.front().protocols;
   const bool shared = std::any_of(offered.begin(), offered.end(), [&](const ClassicMember::Protocol& one) {
     return std::all_of(members.begin(), members.end(),
-                       [&](const ClassicMember& other) { return other.offers(one.name); });
+                       [&](const ClassicMember& other) { return other.supports_protocol(one.name); });
   });
   if (!shared) return std::nullopt;
   ClassicGroup group(std::move(id));
@@ -100,7 +100,7 @@ bool ClassicGroup::supports_protocols(std::string_view type,
   if (protocol_type != type) return false;
   return std::any_of(offered.begin(), offered.end(), [&](const wire::JoinGroupRequest::Protocol& one) {
     return std::all_of(members.begin(), members.end(),
-                       [&](const auto& entry) { return entry.second.offers(one.name.view()); });
+                       [&](const auto& entry) { return entry.second.supports_protocol(one.name.view()); });
   });
 }
 
@@ -126,7 +126,7 @@ ClassicMember& ClassicGroup::add(ClassicMember member, std::string_view type) {
 
 void ClassicGroup::remove(std::string_view member) {
   if (const auto given = pending.find(member); given != pending.end()) pending.erase(given);
-  if (const auto not_synced = unsynced.find(member); not_synced != unsynced.end()) unsynced.erase(not_synced);
+  if (const auto not_synced = pending_sync_members.find(member); not_synced != pending_sync_members.end()) pending_sync_members.erase(not_synced);
   const auto found = members.find(member);
   if (found == members.end()) return;
   const ClassicMember& gone = found->second;
@@ -143,7 +143,7 @@ ClassicMember& ClassicGroup::rename(const std::string& member, const std::string
   node.key() = to;
   node.mapped().id = to;
   static_members[*node.mapped().instance] = to;
-  if (unsynced.erase(member) > 0) unsynced.insert(to);
+  if (pending_sync_members.erase(member) > 0) pending_sync_members.insert(to);
   if (is_leader(member)) leader = to;
   return members.insert(std::move(node)).position->second;
 }
@@ -165,7 +165,7 @@ std::string ClassicGroup::choose_protocol() const {
   for (const auto& [id, member] : members) {
     for (const ClassicMember::Protocol& protocol_offered : member.protocols) {
       const bool all = std::all_of(members.begin(), members.end(),
-                                   [&](const auto& other) { return other.second.offers(protocol_offered.name); });
+                                   [&](const auto& other) { return other.second.supports_protocol(protocol_offered.name); });
       if (!all) continue;
       ++votes[protocol_offered.name];
       break;
@@ -179,14 +179,14 @@ std::string ClassicGroup::choose_protocol() const {
 void ClassicGroup::begin_generation(Timestamp wall) {
   generation = generation == INT32_MAX ? 1 : generation + 1;
   initial = false;
-  unsynced.clear();
+  pending_sync_members.clear();
   since = wall;
   if (members.empty()) {
     state = ClassicGroupState::empty;
     protocol.reset();
     leader.reset();
   } else {
-    state = ClassicGroupState::completing;
+    state = ClassicGroupState::completing_rebalance;
     protocol = choose_protocol();
   }
   update_subscribed_topics();

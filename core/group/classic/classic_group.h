@@ -21,7 +21,7 @@
 
 namespace ottla {
 
-enum class ClassicGroupState : uint8_t { empty, preparing, completing, stable };
+enum class ClassicGroupState : uint8_t { empty, preparing_rebalance, completing_rebalance, stable };
 std::string_view text(ClassicGroupState state);  // as Kafka's tools print it: "PreparingRebalance"
 
 struct ClassicMember {
@@ -42,7 +42,7 @@ struct ClassicMember {
   Instant expires;        // the session's deadline
 
   [[nodiscard]] std::string_view metadata(std::string_view protocol) const;  // empty: it does not support the protocol
-  [[nodiscard]] bool offers(std::string_view protocol) const;
+  [[nodiscard]] bool supports_protocol(std::string_view protocol) const;
 };
 
 class ClassicGroup {
@@ -59,7 +59,7 @@ class ClassicGroup {
   ClassicGroupState state = ClassicGroupState::empty;
   bool initial = false;  // the first rebalance of an empty group: waits for more members even when all have joined
   bool new_member_added = false;  // during this round of the initial delay
-  Duration initial_left;          // how much longer the initial delay may become
+  Duration initial_delay_remaining;          // how much longer the initial delay may become
   int32_t generation = 0;
   std::optional<std::string> protocol_type;
   std::optional<std::string> protocol;
@@ -69,7 +69,7 @@ class ClassicGroup {
   std::map<std::string, std::string, std::less<>> static_members;  // member id by instance id
   std::map<std::string, Instant, std::less<>>
       pending;                                  // member ids given to clients that have yet to join, with deadlines
-  std::set<std::string, std::less<>> unsynced;  // members that have not sent SyncGroup in this generation
+  std::set<std::string, std::less<>> pending_sync_members;  // members that have not sent SyncGroup in this generation
   std::optional<std::set<std::string, std::less<>>> topics;  // that members subscribe to; nothing: not known
   Instant join_deadline = Instant::never();
   Instant sync_deadline = Instant::never();
@@ -82,7 +82,7 @@ class ClassicGroup {
 
   // --- Subscriptions. They are known only for the protocol type "consumer".
   [[nodiscard]] bool uses_consumer_protocol() const { return protocol_type == "consumer"; }
-  [[nodiscard]] bool reads(std::string_view topic) const {
+  [[nodiscard]] bool is_subscribed_to(std::string_view topic) const {
     return topics ? topics->contains(topic) : uses_consumer_protocol();
   }
   // Whether the subscribed topics are known, so that offsets in other topics may expire. They are not while a group of

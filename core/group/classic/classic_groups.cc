@@ -58,7 +58,7 @@ ErrorCode ClassicGroups::remove(std::string_view group) {
 void ClassicGroups::on_upgrade(std::string_view group) {
   const std::string id(group);
   for (auto& [member_id, member] : find_mutable(id)->members) {
-    refuse_member(member, member_id, ErrorCode::rebalance_in_progress);
+    fail_member_requests(member, member_id, ErrorCode::rebalance_in_progress);
   }
   drop(id);
 }
@@ -94,7 +94,7 @@ void ClassicGroups::on_loaded(Instant now, Timestamp wall) {
   });
 }
 
-void ClassicGroups::refuse_waiting(ErrorCode reason) {
+void ClassicGroups::fail_pending_requests(ErrorCode reason) {
   for (auto& [id, group] : soft_state_.groups) {
     for (auto& [member_id, member] : group.members) {
       if (member.joining != nullptr) std::exchange(member.joining, nullptr)->refuse(reason);
@@ -130,7 +130,7 @@ void ClassicGroups::schedule(ClassicGroup& group) {
 
 namespace {
 
-constexpr wire::Version kSkipAssignmentSince = 9;
+constexpr wire::Version kSkipAssignmentMinVersion = 9;
 // A new member cannot send heartbeats while its first JoinGroup waits. After this time it has gone, or will retry.
 constexpr Duration kNewMemberJoinTimeout = Duration::from_s(300);
 
@@ -149,14 +149,14 @@ void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClien
   const std::string id(request.group_id.view());  // an immediate response frees the request
   const std::string_view member = request.member_id.view();
   if (find(id) == nullptr && !member.empty()) {
-    return refuse_join(writer_, std::move(reply), member, ErrorCode::unknown_member_id);
+    return send_join_error(writer_, std::move(reply), member, ErrorCode::unknown_member_id);
   }
   ClassicGroup& group = soft_state_.groups.try_emplace(id, id).first->second;
   if (!can_accept_member(group, member)) {
     group.remove(member);
-    refuse_join(writer_, std::move(reply), {}, ErrorCode::group_max_size_reached);
+    send_join_error(writer_, std::move(reply), {}, ErrorCode::group_max_size_reached);
   } else if (!group.supports_protocols(request.protocol_type.view(), request.protocols)) {
-    refuse_join(writer_, std::move(reply), member, ErrorCode::inconsistent_group_protocol);
+    send_join_error(writer_, std::move(reply), member, ErrorCode::inconsistent_group_protocol);
   } else if (member.empty()) {
     join_new(group, request, client, std::move(reply));
   } else {
@@ -171,10 +171,10 @@ bool ClassicGroups::can_accept_member(const ClassicGroup& group, std::string_vie
   const auto found = group.members.find(member);
   switch (group.state) {
     case ClassicGroupState::empty: return true;
-    case ClassicGroupState::preparing:
+    case ClassicGroupState::preparing_rebalance:
       return (found != group.members.end() && found->second.joining != nullptr) ||
              group.joined_count() < context_.settings.size_max;
-    case ClassicGroupState::completing:
+    case ClassicGroupState::completing_rebalance:
     case ClassicGroupState::stable:
       return found != group.members.end() || group.members.size() < context_.settings.size_max;
   }
@@ -192,7 +192,7 @@ void ClassicGroups::join_new(ClassicGroup& group, const wire::JoinGroupRequest& 
   if (!requires_known_member_id(request, reply->version()))
     return add_member(group, request, client, id, std::move(reply));
   group.pending[id] = now_ + Duration::from_ms(request.session_timeout_ms);
-  refuse_join(writer_, std::move(reply), id, ErrorCode::member_id_required);
+  send_join_error(writer_, std::move(reply), id, ErrorCode::member_id_required);
 }
 
 void ClassicGroups::rejoin(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
@@ -202,14 +202,14 @@ void ClassicGroups::rejoin(ClassicGroup& group, const wire::JoinGroupRequest& re
     return add_member(group, request, client, id, std::move(reply));
   }
   if (const ErrorCode error = group.check_member(id, request.group_instance_id); error != ErrorCode::none) {
-    return refuse_join(writer_, std::move(reply), id, error);
+    return send_join_error(writer_, std::move(reply), id, error);
   }
   ClassicMember& member = *group.find(id);
   renew_session(group, member);
   const bool changed = member.protocols != protocols_of(request);
   // The member missed its last JoinGroup response, or rejoins unchanged: it gets the current generation. But the leader
   // of a stable group rejoins to trigger a rebalance, for example because topics have changed.
-  if ((group.state == ClassicGroupState::completing && !changed) ||
+  if ((group.state == ClassicGroupState::completing_rebalance && !changed) ||
       (group.state == ClassicGroupState::stable && !changed && !group.is_leader(id))) {
     return send_join_response(group, member, std::move(reply), *group.leader, false);
   }
@@ -230,7 +230,7 @@ bool ClassicGroups::has_unrevoked_partitions(const ClassicGroup& group, const Cl
 void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinGroupRequest& request,
                                           const std::string& old_id, const std::string& new_id, GroupReplyPtr reply) {
   const std::string old_leader = group.leader.value_or("");
-  refuse_member(*group.find(old_id), old_id, ErrorCode::fenced_instance_id);
+  fail_member_requests(*group.find(old_id), old_id, ErrorCode::fenced_instance_id);
   ClassicMember& member = group.rename(old_id, new_id);
   renew_session(group, member);
   const auto old_protocols = member.protocols;
@@ -238,9 +238,9 @@ void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinG
   const Duration old_session = member.session_timeout;
   const bool has_unrevoked = group.state == ClassicGroupState::stable && has_unrevoked_partitions(group, member);
   update_member(member, request, std::move(reply));
-  if (group.state == ClassicGroupState::preparing) return complete_if_all_joined(group);
+  if (group.state == ClassicGroupState::preparing_rebalance) return complete_if_all_joined(group);
   // The assignment that the leader is computing may name the member by its old id.
-  if (group.state == ClassicGroupState::completing) return prepare_rebalance(group, "a static member rejoined");
+  if (group.state == ClassicGroupState::completing_rebalance) return prepare_rebalance(group, "a static member rejoined");
   if (group.choose_protocol() != group.protocol) {
     return prepare_rebalance(group, "a static member changed its protocol");
   }
@@ -256,11 +256,11 @@ void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinG
     member.rebalance_timeout = old_rebalance;
     member.session_timeout = old_session;
     group.rename(new_id, old_id);
-    return refuse_join(writer_, std::move(reply), {}, client_error_of_write(error));
+    return send_join_error(writer_, std::move(reply), {}, client_error_of_write(error));
   }
   // If the member is the leader, it must not assign anything now. Older clients do not support skip_assignment, so we
   // name the previous leader's id, which no member has any more.
-  const bool can_skip = reply->version() >= kSkipAssignmentSince;
+  const bool can_skip = reply->version() >= kSkipAssignmentMinVersion;
   send_join_response(group, member, std::move(reply), can_skip ? *group.leader : old_leader,
                      can_skip && group.is_leader(new_id));
 }
@@ -275,7 +275,7 @@ void ClassicGroups::add_member(ClassicGroup& group, const wire::JoinGroupRequest
   member.is_new = true;
   member.expires = now_ + kNewMemberJoinTimeout;
   update_member(member, request, std::move(reply));
-  if (group.state == ClassicGroupState::preparing && group.initial) group.new_member_added = true;
+  if (group.state == ClassicGroupState::preparing_rebalance && group.initial) group.new_member_added = true;
   group.add(std::move(member), request.protocol_type.view());
   rebalance_or_complete(group, "a member joins");
 }
@@ -287,7 +287,7 @@ void ClassicGroups::update_member(ClassicMember& member, const wire::JoinGroupRe
   member.session_timeout = Duration::from_ms(request.session_timeout_ms);
   member.protocols = protocols_of(request);
   if (member.joining != nullptr) {
-    refuse_join(writer_, std::move(member.joining), member.id, ErrorCode::rebalance_in_progress);
+    send_join_error(writer_, std::move(member.joining), member.id, ErrorCode::rebalance_in_progress);
   }
   member.joining = std::move(reply);
 }
@@ -318,16 +318,16 @@ void ClassicGroups::send_join_response(const ClassicGroup& group, const ClassicM
 // --- Rebalance: the group waits for its members, then a new generation begins
 
 void ClassicGroups::rebalance_or_complete(ClassicGroup& group, std::string_view reason) {
-  if (group.state == ClassicGroupState::preparing) return complete_if_all_joined(group);
+  if (group.state == ClassicGroupState::preparing_rebalance) return complete_if_all_joined(group);
   prepare_rebalance(group, reason);
 }
 
 void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view reason) {
-  if (group.state == ClassicGroupState::completing) refuse_syncing(group, ErrorCode::rebalance_in_progress);
-  group.unsynced.clear();
+  if (group.state == ClassicGroupState::completing_rebalance) fail_pending_syncs(group, ErrorCode::rebalance_in_progress);
+  group.pending_sync_members.clear();
   group.sync_deadline = Instant::never();
   group.initial = group.state == ClassicGroupState::empty;
-  group.state = ClassicGroupState::preparing;
+  group.state = ClassicGroupState::preparing_rebalance;
   group.since = wall_;
   context_.sink->debug("begins a rebalance", {{"group", group.id()}, {"generation", group.generation}, {"why", reason}});
   if (!group.initial) {
@@ -338,20 +338,20 @@ void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view reas
   const Duration delay = context_.settings.initial_delay;
   group.new_member_added = false;
   group.join_deadline = now_ + delay;
-  group.initial_left = std::max(group.rebalance_timeout() - delay, Duration());
+  group.initial_delay_remaining = std::max(group.rebalance_timeout() - delay, Duration());
 }
 
 // The delay is extended while new members keep joining, up to the rebalance timeout.
 void ClassicGroups::on_initial_delay_elapsed(ClassicGroup& group) {
-  if (!group.new_member_added || group.initial_left == Duration()) return complete_join(group);
-  const Duration delay = std::min(context_.settings.initial_delay, group.initial_left);
+  if (!group.new_member_added || group.initial_delay_remaining == Duration()) return complete_join(group);
+  const Duration delay = std::min(context_.settings.initial_delay, group.initial_delay_remaining);
   group.new_member_added = false;
   group.join_deadline = now_ + delay;
-  group.initial_left = std::max(group.initial_left - delay, Duration());
+  group.initial_delay_remaining = std::max(group.initial_delay_remaining - delay, Duration());
 }
 
 void ClassicGroups::complete_if_all_joined(ClassicGroup& group) {
-  if (group.state == ClassicGroupState::preparing && !group.initial && group.all_joined()) complete_join(group);
+  if (group.state == ClassicGroupState::preparing_rebalance && !group.initial && group.all_joined()) complete_join(group);
 }
 
 void ClassicGroups::complete_join(ClassicGroup& group) {
@@ -379,7 +379,7 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
   for (auto& [id, member] : group.members) {
     member.is_new = false;
     member.assignment.clear();
-    group.unsynced.insert(id);
+    group.pending_sync_members.insert(id);
     if (member.joining == nullptr) continue;
     renew_session(group, member);
     send_join_response(group, member, std::move(member.joining), *group.leader, false);
@@ -389,8 +389,8 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
 
 void ClassicGroups::on_sync_timeout(ClassicGroup& group) {
   group.sync_deadline = Instant::never();
-  if (group.unsynced.empty()) return;
-  for (const std::string& id : std::vector<std::string>(group.unsynced.begin(), group.unsynced.end())) group.remove(id);
+  if (group.pending_sync_members.empty()) return;
+  for (const std::string& id : std::vector<std::string>(group.pending_sync_members.begin(), group.pending_sync_members.end())) group.remove(id);
   prepare_rebalance(group, "members did not sync");
 }
 
@@ -406,9 +406,9 @@ bool contradicts(const wire::Nullable<wire::String>& received, const std::option
 
 void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply) {
   const std::string_view id = request.member_id.view();
-  if (request.group_id.empty()) return refuse_sync(writer_, std::move(reply), ErrorCode::invalid_group_id);
+  if (request.group_id.empty()) return send_sync_error(writer_, std::move(reply), ErrorCode::invalid_group_id);
   if (is_empty(request.group_id.view())) {
-    return refuse_sync(writer_, std::move(reply), ErrorCode::unknown_member_id);
+    return send_sync_error(writer_, std::move(reply), ErrorCode::unknown_member_id);
   }
   ClassicGroup& group = *find_mutable(request.group_id.view());
   ErrorCode error = group.check_member(id, request.group_instance_id);
@@ -417,17 +417,17 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr re
       (contradicts(request.protocol_type, group.protocol_type) || contradicts(request.protocol_name, group.protocol))) {
     error = ErrorCode::inconsistent_group_protocol;
   }
-  if (error == ErrorCode::none && group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
-  if (error != ErrorCode::none) return refuse_sync(writer_, std::move(reply), error);
+  if (error == ErrorCode::none && group.state == ClassicGroupState::preparing_rebalance) error = ErrorCode::rebalance_in_progress;
+  if (error != ErrorCode::none) return send_sync_error(writer_, std::move(reply), error);
 
-  group.unsynced.erase(std::string(id));
+  group.pending_sync_members.erase(std::string(id));
   ClassicMember& member = *group.find(id);
   renew_session(group, member);
   if (group.state == ClassicGroupState::stable) {
     send_sync_response(group, member, std::move(reply));
   } else {
     if (member.syncing != nullptr) {
-      refuse_sync(writer_, std::move(member.syncing), ErrorCode::rebalance_in_progress);
+      send_sync_error(writer_, std::move(member.syncing), ErrorCode::rebalance_in_progress);
     }
     member.syncing = std::move(reply);
     if (group.is_leader(id)) store_assignment(group, request);
@@ -446,7 +446,7 @@ void ClassicGroups::store_assignment(ClassicGroup& group, const wire::SyncGroupR
   add_classic_group(records, group.id(), group.record());
   if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write an assignment", {{"group", group.id()}, {"why", error_name(error)}});
-    refuse_syncing(group, client_error_of_write(error));
+    fail_pending_syncs(group, client_error_of_write(error));
     return prepare_rebalance(group, "the assignment could not be written");
   }
   for (auto& [id, member] : group.members) {
@@ -464,12 +464,12 @@ void ClassicGroups::send_sync_response(const ClassicGroup& group, const ClassicM
   respond_with(response, writer_, std::move(reply));
 }
 
-void ClassicGroups::refuse_syncing(ClassicGroup& group, ErrorCode error) {
+void ClassicGroups::fail_pending_syncs(ClassicGroup& group, ErrorCode error) {
   for (auto& [id, member] : group.members) {
     member.assignment.clear();
     if (member.syncing == nullptr) continue;
     renew_session(group, member);
-    refuse_sync(writer_, std::move(member.syncing), error);
+    send_sync_error(writer_, std::move(member.syncing), error);
   }
 }
 
@@ -491,7 +491,7 @@ void ClassicGroups::heartbeat(const wire::HeartbeatRequest& request, GroupReplyP
   if (error == ErrorCode::none && request.generation_id != group.generation) error = ErrorCode::illegal_generation;
   if (error == ErrorCode::none) {
     renew_session(group, *group.find(member));
-    if (group.state == ClassicGroupState::preparing) error = ErrorCode::rebalance_in_progress;
+    if (group.state == ClassicGroupState::preparing_rebalance) error = ErrorCode::rebalance_in_progress;
   }
   send_heartbeat_response(writer_, std::move(reply), error);
 }
@@ -507,13 +507,13 @@ ErrorCode ClassicGroups::check_commit(const Committer& by) const {
     if (by.generation != group.generation) return ErrorCode::illegal_generation;
   }
   // The member knows the new generation, but not yet its assignment.
-  if (!by.in_transaction && group.state == ClassicGroupState::completing) return ErrorCode::rebalance_in_progress;
+  if (!by.in_transaction && group.state == ClassicGroupState::completing_rebalance) return ErrorCode::rebalance_in_progress;
   return ErrorCode::none;
 }
 
 void ClassicGroups::on_offset_commit(std::string_view of, std::string_view id) {
   ClassicGroup* group = find_mutable(of);
-  if (group == nullptr || (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing))
+  if (group == nullptr || (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing_rebalance))
     return;
   if (ClassicMember* member = group->find(id)) renew_session(*group, *member);
 }
@@ -528,13 +528,13 @@ void ClassicGroups::leave(const wire::LeaveGroupRequest& request, GroupReplyPtr 
     if (id.empty()) {
       response.error_code = static_cast<int16_t>(ErrorCode::invalid_group_id);
     } else {
-      response = leave_each(request, *reply, [](const auto&) { return ErrorCode::unknown_member_id; });
+      response = build_leave_group_response(request, *reply, [](const auto&) { return ErrorCode::unknown_member_id; });
     }
     return respond_with(response, writer_, std::move(reply));
   }
   bool any_left = false;
-  const auto response = leave_each(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
-    const ErrorCode error = leave_one(*group, leaving);
+  const auto response = build_leave_group_response(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
+    const ErrorCode error = remove_leaving_member(*group, leaving);
     any_left |= error == ErrorCode::none;
     return error;
   });
@@ -544,7 +544,7 @@ void ClassicGroups::leave(const wire::LeaveGroupRequest& request, GroupReplyPtr 
   drop_if_unused(id);
 }
 
-ErrorCode ClassicGroups::leave_one(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving) {
+ErrorCode ClassicGroups::remove_leaving_member(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving) {
   std::string id(leaving.member_id.view());
   if (id.empty()) {  // an administrator removes a static member by its instance id
     const auto known = group.static_members.find(leaving.group_instance_id.or_empty().view());
@@ -556,14 +556,14 @@ ErrorCode ClassicGroups::leave_one(ClassicGroup& group, const wire::LeaveGroupRe
   } else if (const ErrorCode error = group.check_member(id, leaving.group_instance_id); error != ErrorCode::none) {
     return error;
   }
-  refuse_member(*group.find(id), {}, ErrorCode::unknown_member_id);
+  fail_member_requests(*group.find(id), {}, ErrorCode::unknown_member_id);
   group.remove(id);
   return ErrorCode::none;
 }
 
-void ClassicGroups::refuse_member(ClassicMember& member, std::string_view member_id, ErrorCode error) {
-  if (member.joining != nullptr) refuse_join(writer_, std::move(member.joining), member_id, error);
-  if (member.syncing != nullptr) refuse_sync(writer_, std::move(member.syncing), error);
+void ClassicGroups::fail_member_requests(ClassicMember& member, std::string_view member_id, ErrorCode error) {
+  if (member.joining != nullptr) send_join_error(writer_, std::move(member.joining), member_id, error);
+  if (member.syncing != nullptr) send_sync_error(writer_, std::move(member.syncing), error);
 }
 
 // --- Timeouts
@@ -587,7 +587,7 @@ void ClassicGroups::check_timeouts(ClassicGroup& group) {
     expired.push_back(id);
     member_gone = true;
     context_.sink->debug("removes a member whose session timed out", {{"group", group.id()}, {"member", id}});
-    refuse_member(member, {}, ErrorCode::unknown_member_id);  // if it is still alive, it rejoins
+    fail_member_requests(member, {}, ErrorCode::unknown_member_id);  // if it is still alive, it rejoins
   }
   for (const std::string& id : expired) group.remove(id);
   if (member_gone) {

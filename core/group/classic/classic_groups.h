@@ -60,7 +60,7 @@ class ClassicGroups {
   // --- Soft state
   // Starts a new session for every member in the records.
   void on_loaded(Instant now, Timestamp wall);
-  void refuse_waiting(ErrorCode reason);
+  void fail_pending_requests(ErrorCode reason);
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const {
     return soft_state_.due.empty() ? Instant::never() : soft_state_.due.begin()->first;
@@ -105,11 +105,11 @@ class ClassicGroups {
   // SyncGroup
   void store_assignment(ClassicGroup& group, const wire::SyncGroupRequest& request);
   void send_sync_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply);
-  void refuse_syncing(ClassicGroup& group, ErrorCode error);
+  void fail_pending_syncs(ClassicGroup& group, ErrorCode error);
 
   // LeaveGroup and session timeouts
-  ErrorCode leave_one(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving);
-  void refuse_member(ClassicMember& member, std::string_view member_id, ErrorCode error);
+  ErrorCode remove_leaving_member(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving);
+  void fail_member_requests(ClassicMember& member, std::string_view member_id, ErrorCode error);
   void check_timeouts(ClassicGroup& group);
   void renew_session(ClassicGroup& group, ClassicMember& member);
 

@@ -30,8 +30,8 @@ ErrorCode check_join(const wire::JoinGroupRequest& request, const GroupClient& c
 }
 
 bool requires_known_member_id(const wire::JoinGroupRequest& request, wire::Version version) {
-  constexpr wire::Version kIdRequiredSince = 4;
-  return version >= kIdRequiredSince && request.member_id.empty() && !request.group_instance_id;
+  constexpr wire::Version kMemberIdRequiredMinVersion = 4;
+  return version >= kMemberIdRequiredMinVersion && request.member_id.empty() && !request.group_instance_id;
 }
 
 std::string new_member_id(const wire::JoinGroupRequest& request, const GroupClient& client, Entropy& entropy) {
@@ -44,16 +44,16 @@ Duration rebalance_timeout_of(const wire::JoinGroupRequest& request) {
                                                               : request.rebalance_timeout_ms);
 }
 
-void refuse_join(CoordinatorWriter& writer, GroupReplyPtr reply, std::string_view member, ErrorCode error) {
-  constexpr wire::Version kNullProtocolSince = 7;
+void send_join_error(CoordinatorWriter& writer, GroupReplyPtr reply, std::string_view member, ErrorCode error) {
+  constexpr wire::Version kNullProtocolMinVersion = 7;
   wire::JoinGroupResponse response;
   response.error_code = static_cast<int16_t>(error);
   response.member_id = member;
-  if (reply->version() >= kNullProtocolSince) response.protocol_name = wire::null;
+  if (reply->version() >= kNullProtocolMinVersion) response.protocol_name = wire::null;
   respond_with(response, writer, std::move(reply));
 }
 
-void refuse_sync(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error) {
+void send_sync_error(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error) {
   wire::SyncGroupResponse response;
   response.error_code = static_cast<int16_t>(error);
   respond_with(response, writer, std::move(reply));

@@ -27,27 +27,27 @@ namespace ottla {
 
 [[nodiscard]] Duration rebalance_timeout_of(const wire::JoinGroupRequest& request);
 
-void refuse_join(CoordinatorWriter& writer, GroupReplyPtr reply, std::string_view member, ErrorCode error);
-void refuse_sync(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
+void send_join_error(CoordinatorWriter& writer, GroupReplyPtr reply, std::string_view member, ErrorCode error);
+void send_sync_error(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
 void send_heartbeat_response(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
 
-// The response to a LeaveGroup. `leave_one` removes one member and returns its error. Before version 3 a request has
+// The response to a LeaveGroup. `remove_leaving_member` removes one member and returns its error. Before version 3 a request has
 // one member, whose error is the top-level error.
-template <class LeaveOne>
-wire::LeaveGroupResponse leave_each(const wire::LeaveGroupRequest& request, GroupReply& reply, LeaveOne&& leave_one) {
-  constexpr wire::Version kManySince = 3;
+template <class RemoveLeavingMember>
+wire::LeaveGroupResponse build_leave_group_response(const wire::LeaveGroupRequest& request, GroupReply& reply, RemoveLeavingMember&& remove_leaving_member) {
+  constexpr wire::Version kBatchedMembersMinVersion = 3;
   wire::LeaveGroupResponse response;
-  if (reply.version() < kManySince) {
+  if (reply.version() < kBatchedMembersMinVersion) {
     wire::LeaveGroupRequest::Member alone;
     alone.member_id = request.member_id;
-    response.error_code = static_cast<int16_t>(leave_one(alone));
+    response.error_code = static_cast<int16_t>(remove_leaving_member(alone));
     return response;
   }
   const auto members = reply.arena().array<wire::LeaveGroupResponse::Member>(request.members.size());
   for (size_t i = 0; i < members.size(); ++i) {
     members[i].member_id = request.members[i].member_id;
     members[i].group_instance_id = request.members[i].group_instance_id;
-    members[i].error_code = static_cast<int16_t>(leave_one(request.members[i]));
+    members[i].error_code = static_cast<int16_t>(remove_leaving_member(request.members[i]));
   }
   response.members = members;
   return response;

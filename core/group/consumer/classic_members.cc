@@ -21,12 +21,12 @@ void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const G
                                   GroupReplyPtr reply) {
   const std::string new_id = new_member_id(request, client, *context_.entropy);
   if (requires_known_member_id(request, reply->version())) {
-    return refuse_join(writer_, std::move(reply), new_id, ErrorCode::member_id_required);
+    return send_join_error(writer_, std::move(reply), new_id, ErrorCode::member_id_required);
   }
   MemberUpdate update;
   update.client = reply.get();
   if (const ErrorCode error = apply_classic_join(request, client, new_id, update); error != ErrorCode::none) {
-    return refuse_join(writer_, std::move(reply), request.member_id.view(), error);
+    return send_join_error(writer_, std::move(reply), request.member_id.view(), error);
   }
   const bool is_static = !request.group_instance_id.is_null();
   wire::JoinGroupResponse response;
@@ -46,7 +46,7 @@ ErrorCode ConsumerGroups::apply_classic_join(const wire::JoinGroupRequest& reque
   if (!subscription) return ErrorCode::inconsistent_group_protocol;
   update.group = request.group_id.view();
   begin(update);
-  if (const ErrorCode error = find_classic(request, new_id, update); error != ErrorCode::none) return error;
+  if (const ErrorCode error = find_classic_member(request, new_id, update); error != ErrorCode::none) return error;
   // It was a member until its session timed out. Others may own its partitions now, so it has to begin with none.
   if (update.was == nullptr && !request.member_id.empty() && !subscription->owned.empty()) {
     return ErrorCode::unknown_member_id;
@@ -87,7 +87,7 @@ bool ConsumerGroups::supports_protocols(std::string_view group, const wire::Join
   });
 }
 
-ErrorCode ConsumerGroups::find_classic(const wire::JoinGroupRequest& request, std::string_view new_id,
+ErrorCode ConsumerGroups::find_classic_member(const wire::JoinGroupRequest& request, std::string_view new_id,
                                        MemberUpdate& update) const {
   const bool is_new = request.member_id.empty();
   update.id = is_new ? new_id : request.member_id.view();
@@ -113,7 +113,7 @@ ErrorCode ConsumerGroups::find_classic(const wire::JoinGroupRequest& request, st
 
 // --- SyncGroup and Heartbeat
 
-ErrorCode ConsumerGroups::check_classic(std::string_view group, std::string_view member,
+ErrorCode ConsumerGroups::check_classic_member(std::string_view group, std::string_view member,
                                         const wire::Nullable<wire::String>& instance, int32_t generation) const {
   if (instance) {
     const std::string* holder = static_member(group, instance->view());
@@ -137,7 +137,7 @@ void ConsumerGroups::schedule_join_timeout(std::string_view group, std::string_v
 ErrorCode ConsumerGroups::check_sync(const wire::SyncGroupRequest& request) const {
   const std::string_view group = request.group_id.view();
   const std::string_view id = request.member_id.view();
-  const ErrorCode error = check_classic(group, id, request.group_instance_id, request.generation_id);
+  const ErrorCode error = check_classic_member(group, id, request.group_instance_id, request.generation_id);
   if (error != ErrorCode::none) return error;
   const auto& protocols = hard_state_.consumer_members.find(MemberKeyView(group, id))->classic->protocols;
   if (protocols.empty() || differs(request.protocol_type, "consumer") ||
@@ -151,7 +151,7 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
   const std::string_view group = request.group_id.view();
   const std::string_view id = request.member_id.view();
   if (const ErrorCode error = check_sync(request); error != ErrorCode::none) {
-    return refuse_sync(writer_, std::move(reply), error);
+    return send_sync_error(writer_, std::move(reply), error);
   }
   const ConsumerMember& member = *hard_state_.consumer_members.find(MemberKeyView(group, id));
   const CurrentAssignment& current = *hard_state_.current_assignments.find(MemberKeyView(group, id));
@@ -159,7 +159,7 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
   const bool is_behind = hard_state_.consumer_groups.find(group)->epoch > current.epoch;
   if (is_behind && current.state != CurrentAssignment::State::unrevoked) {
     schedule_join_timeout(group, id);
-    return refuse_sync(writer_, std::move(reply), ErrorCode::rebalance_in_progress);
+    return send_sync_error(writer_, std::move(reply), ErrorCode::rebalance_in_progress);
   }
   Session& session = soft_state_.sessions[MemberKey(MemberKeyView(group, id))];
   session = {.expires = now_ + member.classic->session_timeout};
@@ -181,7 +181,7 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
 void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply) {
   const std::string_view group = request.group_id.view();
   const std::string_view id = request.member_id.view();
-  if (const ErrorCode error = check_classic(group, id, request.group_instance_id, request.generation_id);
+  if (const ErrorCode error = check_classic_member(group, id, request.group_instance_id, request.generation_id);
       error != ErrorCode::none) {
     return send_heartbeat_response(writer_, std::move(reply), error);
   }
@@ -191,7 +191,7 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, Gr
   session.expires = now_ + member.classic->session_timeout;
   schedule(session);
   const bool is_behind = hard_state_.consumer_groups.find(group)->epoch > current.epoch;
-  const bool may_have_more = current.state == CurrentAssignment::State::unreleased && !waits_for_others(group, id);
+  const bool may_have_more = current.state == CurrentAssignment::State::unreleased && !waits_on_unreleased_partitions(group, id);
   const bool must_rejoin = is_behind || current.state == CurrentAssignment::State::unrevoked || may_have_more;
   if (must_rejoin) schedule_join_timeout(group, id);
   send_heartbeat_response(writer_, std::move(reply), must_rejoin ? ErrorCode::rebalance_in_progress : ErrorCode::none);
@@ -200,13 +200,13 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, Gr
 // --- LeaveGroup
 
 void ConsumerGroups::classic_leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply) {
-  const auto response = leave_each(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
-    return leave_classic(request.group_id.view(), leaving);
+  const auto response = build_leave_group_response(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
+    return remove_classic_member(request.group_id.view(), leaving);
   });
   respond_with(response, writer_, std::move(reply));
 }
 
-ErrorCode ConsumerGroups::leave_classic(std::string_view group, const wire::LeaveGroupRequest::Member& leaving) {
+ErrorCode ConsumerGroups::remove_classic_member(std::string_view group, const wire::LeaveGroupRequest::Member& leaving) {
   std::string id(leaving.member_id.view());
   if (leaving.group_instance_id) {
     const std::string* holder = static_member(group, leaving.group_instance_id->view());
@@ -219,7 +219,7 @@ ErrorCode ConsumerGroups::leave_classic(std::string_view group, const wire::Leav
   return remove(group, id) ? ErrorCode::none : ErrorCode::coordinator_not_available;
 }
 
-bool ConsumerGroups::has_only_classic_but(std::string_view group, std::string_view leaving) const {
+bool ConsumerGroups::has_only_classic_members_except(std::string_view group, std::string_view leaving) const {
   size_t others = 0;
   bool only = true;
   hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {

@@ -8,7 +8,7 @@
 namespace ottla {
 namespace {
 
-constexpr wire::Version kOwnIdSince = 1;  // members choose their own ids
+constexpr wire::Version kClientMemberIdMinVersion = 1;  // members choose their own ids
 // The heartbeat interval during a rebalance: other members wait for this one's revocations, or it waits for theirs.
 constexpr Duration kRebalanceHeartbeatInterval = Duration::from_ms(500);
 // A group that has just changed is likely to change again.
@@ -63,7 +63,7 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
   if (update.group_epoch > target_epoch) {
     target = compute_target_assignment(update);
     target_epoch = update.group_epoch;
-  } else if (const Partitions* known = hard_state_.member_targets.find(MemberKeyView(update.group, update.known_as()))) {
+  } else if (const Partitions* known = hard_state_.member_targets.find(MemberKeyView(update.group, update.stored_id()))) {
     target = *known;
   }
   reconcile(update, target, target_epoch, owned);
@@ -99,7 +99,7 @@ ConsumerGroups::Failure ConsumerGroups::validate_request(const wire::ConsumerGro
       request.instance_id.or_empty().size() > kMax) {
     return invalid("A name is too long.");
   }
-  if (request.member_id.empty() && (version >= kOwnIdSince || request.member_epoch != 0)) {
+  if (request.member_id.empty() && (version >= kClientMemberIdMinVersion || request.member_epoch != 0)) {
     return invalid("MemberId can't be empty.");
   }
   if (request.instance_id && request.instance_id->empty()) return invalid("InstanceId can't be empty.");
@@ -243,14 +243,14 @@ void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
   ++update.group_epoch;
   add_consumer_group(update.records, update.group, {.epoch = update.group_epoch, .metadata_hash = hash});
   seen.changed = now_;
-  seen.changed_here = true;
+  seen.epoch_bumped = true;
 }
 
 Duration ConsumerGroups::interval(const MemberUpdate& update) const {
   const Duration usual = context_.consumer_timeouts(update.group).heartbeat_interval;
   const auto seen = soft_state_.groups.find(update.group);
   const bool recently =
-      seen != soft_state_.groups.end() && seen->second.changed_here && now_ - seen->second.changed < kRecentChangeWindow;
+      seen != soft_state_.groups.end() && seen->second.epoch_bumped && now_ - seen->second.changed < kRecentChangeWindow;
   const bool settled = update.current.state == CurrentAssignment::State::stable && !recently;
   return settled ? usual : std::min(usual, kRebalanceHeartbeatInterval);
 }
@@ -299,7 +299,7 @@ void ConsumerGroups::refuse(GroupReplyPtr reply, const Failure& failure) {
 // Resolves the group's regular expressions, the requesting member's included. True when the topics differ from what was
 // written. Topics that the requesting member is not authorized to describe are left out, also for the others.
 bool ConsumerGroups::resolve_patterns(MemberUpdate& update, bool topics_changed) const {
-  std::set<std::string> used = patterns_in_use(update.group, update.known_as());
+  std::set<std::string> used = patterns_in_use(update.group, update.stored_id());
   if (update.member.pattern) used.insert(*update.member.pattern);
   bool changed = false;
   for (const std::string& pattern : used) {
@@ -365,7 +365,7 @@ std::set<std::string_view> ConsumerGroups::subscribed(const MemberUpdate& update
   return topics;
 }
 
-bool ConsumerGroups::reads(std::string_view group, std::string_view topic) const {
+bool ConsumerGroups::is_subscribed_to(std::string_view group, std::string_view topic) const {
   bool found = false;
   hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != group) return false;
@@ -493,7 +493,7 @@ bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
   soft_state_.sessions.erase(MemberKey(MemberKeyView(group, member)));
   SoftState::Seen& seen = soft_state_.groups[std::string(group)];
   seen.changed = now_;
-  seen.changed_here = true;
+  seen.epoch_bumped = true;
   return true;
 }
 
@@ -518,7 +518,7 @@ void ConsumerGroups::forget(std::string_view group) {
   if (const auto seen = soft_state_.groups.find(group); seen != soft_state_.groups.end()) soft_state_.groups.erase(seen);
 }
 
-void ConsumerGroups::adopt(std::string_view group) {
+void ConsumerGroups::start_sessions(std::string_view group) {
   hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != group) return false;
     Session& session = soft_state_.sessions[key];

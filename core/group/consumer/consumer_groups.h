@@ -64,19 +64,19 @@ class ConsumerGroups {
 
   // --- Upgrade and downgrade
   // Whether members remain without `member`, and all of them use the classic protocol.
-  [[nodiscard]] bool has_only_classic_but(std::string_view group, std::string_view member) const;
+  [[nodiscard]] bool has_only_classic_members_except(std::string_view group, std::string_view member) const;
   // Removes everything of the group, its members included.
   void add_all_tombstones(CoordinatorRecords& records, std::string_view group) const;
   // The group has become a classic group, or was removed.
   void forget(std::string_view group);
   // The group was upgraded from a classic group. Its members' sessions start now.
-  void adopt(std::string_view group);
+  void start_sessions(std::string_view group);
 
   // --- For the rest of the coordinator
   [[nodiscard]] bool has(std::string_view group) const { return hard_state_.consumer_groups.find(group) != nullptr; }
   [[nodiscard]] bool is_empty(std::string_view group) const;
   [[nodiscard]] size_t member_count(std::string_view group) const;
-  [[nodiscard]] bool reads(std::string_view group, std::string_view topic) const;
+  [[nodiscard]] bool is_subscribed_to(std::string_view group, std::string_view topic) const;
   [[nodiscard]] std::string_view state(std::string_view group) const;
   void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const;
   // Validates a member's id and epoch: none, unknown_member_id, stale_member_epoch, illegal_generation.
@@ -102,7 +102,7 @@ class ConsumerGroups {
     struct Seen {
       std::optional<Offset> topics_changed;
       Instant changed = Instant();
-      bool changed_here = false;
+      bool epoch_bumped = false;
     };
     std::map<std::string, Seen, std::less<>> groups;
   };
@@ -127,7 +127,7 @@ class ConsumerGroups {
     CoordinatorRecords records;
 
     [[nodiscard]] bool is(std::string_view other) const { return other == id || (replaced && other == *replaced); }
-    [[nodiscard]] const std::string& known_as() const { return replaced ? *replaced : id; }
+    [[nodiscard]] const std::string& stored_id() const { return replaced ? *replaced : id; }
   };
 
   // ConsumerGroupHeartbeat
@@ -163,9 +163,9 @@ class ConsumerGroups {
   [[nodiscard]] CurrentAssignment next_assignment(const MemberUpdate& update, const Partitions& target,
                                                   int32_t target_epoch, const std::optional<Partitions>& owned) const;
   // The partitions among `wanted` that members other than `is_member` own, or have yet to revoke.
-  [[nodiscard]] Partitions held_by_others(const Partitions& wanted, std::string_view group,
+  [[nodiscard]] Partitions owned_by_others(const Partitions& wanted, std::string_view group,
                                           const std::function<bool(std::string_view)>& is_member) const;
-  [[nodiscard]] bool waits_for_others(std::string_view group, std::string_view member) const;
+  [[nodiscard]] bool waits_on_unreleased_partitions(std::string_view group, std::string_view member) const;
 
   // Members and sessions
   void leave(const wire::ConsumerGroupHeartbeatRequest& request, GroupReplyPtr reply);
@@ -179,12 +179,12 @@ class ConsumerGroups {
   // classic_members.cc
   ErrorCode apply_classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                std::string_view new_id, MemberUpdate& update);
-  ErrorCode find_classic(const wire::JoinGroupRequest& request, std::string_view new_id, MemberUpdate& update) const;
-  [[nodiscard]] ErrorCode check_classic(std::string_view group, std::string_view member,
+  ErrorCode find_classic_member(const wire::JoinGroupRequest& request, std::string_view new_id, MemberUpdate& update) const;
+  [[nodiscard]] ErrorCode check_classic_member(std::string_view group, std::string_view member,
                                         const wire::Nullable<wire::String>& instance, int32_t generation) const;
   [[nodiscard]] ErrorCode check_sync(const wire::SyncGroupRequest& request) const;
   [[nodiscard]] bool supports_protocols(std::string_view group, const wire::JoinGroupRequest& request) const;
-  ErrorCode leave_classic(std::string_view group, const wire::LeaveGroupRequest::Member& leaving);
+  ErrorCode remove_classic_member(std::string_view group, const wire::LeaveGroupRequest::Member& leaving);
   void schedule_join_timeout(std::string_view group, std::string_view member);
 
   GroupContext& context_;

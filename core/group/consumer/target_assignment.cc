@@ -100,8 +100,8 @@ Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
   AssignorInput input(*context_.image, subscribed(update));
   std::vector<std::string> ids;
   std::map<std::string, size_t> votes;
-  const auto add = [&](const std::string& id, const ConsumerMember& member, std::string_view known_as) {
-    const Partitions* target = hard_state_.member_targets.find(MemberKeyView(update.group, known_as));
+  const auto add = [&](const std::string& id, const ConsumerMember& member, std::string_view stored_id) {
+    const Partitions* target = hard_state_.member_targets.find(MemberKeyView(update.group, stored_id));
     const auto matched = member.pattern ? update.patterns.find(*member.pattern) : update.patterns.end();
     input.add(id, member, matched == update.patterns.end() ? nullptr : &matched->second,
               target == nullptr ? Partitions() : *target);
@@ -113,7 +113,7 @@ Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
     if (!update.is(key.member)) add(key.member, member, key.member);
     return true;
   });
-  add(update.id, update.member, update.known_as());
+  add(update.id, update.member, update.stored_id());
 
   const std::vector<Partitions> assignments =
       input.assign(preferred_assignor(votes, context_.settings.consumer_assignors.front()));
@@ -122,7 +122,7 @@ Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
     const Partitions* known = hard_state_.member_targets.find(key);
     if (known == nullptr || *known != assignments[i]) add_consumer_target_member(update.records, key, assignments[i]);
   }
-  add_consumer_target(update.records, update.group, {.epoch = update.group_epoch, .made_at = wall_});
+  add_consumer_target(update.records, update.group, {.epoch = update.group_epoch, .computed_at = wall_});
   return assignments.back();
 }
 
@@ -153,34 +153,34 @@ CurrentAssignment ConsumerGroups::next_assignment(const MemberUpdate& update, co
   }
   const Partitions wanted = difference(target, after.assigned);
   const Partitions held =
-      held_by_others(wanted, update.group, [&](std::string_view member) { return update.is(member); });
-  after.assigned = sum(after.assigned, difference(wanted, held));
+      owned_by_others(wanted, update.group, [&](std::string_view member) { return update.is(member); });
+  after.assigned = union_of(after.assigned, difference(wanted, held));
   after.revoking.clear();
   after.epoch = target_epoch;
   after.state = held.empty() ? CurrentAssignment::State::stable : CurrentAssignment::State::unreleased;
   return after;
 }
 
-Partitions ConsumerGroups::held_by_others(const Partitions& wanted, std::string_view group,
+Partitions ConsumerGroups::owned_by_others(const Partitions& wanted, std::string_view group,
                                           const std::function<bool(std::string_view)>& is_member) const {
   Partitions held;
   if (wanted.empty()) return held;
   hard_state_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& other) {
     if (key.group != group) return false;
     if (is_member(key.member)) return true;
-    held = sum(held, intersection(wanted, other.assigned));
-    held = sum(held, intersection(wanted, other.revoking));
+    held = union_of(held, intersection(wanted, other.assigned));
+    held = union_of(held, intersection(wanted, other.revoking));
     return true;
   });
   return held;
 }
 
-bool ConsumerGroups::waits_for_others(std::string_view group, std::string_view member) const {
+bool ConsumerGroups::waits_on_unreleased_partitions(std::string_view group, std::string_view member) const {
   const CurrentAssignment& current = *hard_state_.current_assignments.find(MemberKeyView(group, member));
   const Partitions* target = hard_state_.member_targets.find(MemberKeyView(group, member));
   if (target == nullptr) return false;
   const Partitions wanted = difference(*target, current.assigned);
-  return !held_by_others(wanted, group, [&](std::string_view other) { return other == member; }).empty();
+  return !owned_by_others(wanted, group, [&](std::string_view other) { return other == member; }).empty();
 }
 
 }  // namespace ottla

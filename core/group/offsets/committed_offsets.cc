@@ -39,13 +39,13 @@ void CommittedOffsets::commit(const Request& request, ErrorCode refused, const P
   for (const auto& topic : request.topics) {
     const TopicImage* image = find_topic(*context_.image, topic);
     const std::string_view name = image == nullptr ? topic.name.view() : std::string_view(image->name);
-    const bool may_read = name.empty() || reply->is_topic_authorized(GroupReply::TopicUse::offsets, name);
+    const bool is_authorized = name.empty() || reply->is_topic_authorized(GroupReply::TopicUse::offsets, name);
     for (const auto& partition : topic.partitions) {
       const PartitionIndex index(partition.partition_index);
       const std::string_view metadata = partition.committed_metadata.or_empty().view();
       ErrorCode& error = errors.emplace_back(refused);
       if (error != ErrorCode::none) continue;
-      if (!may_read) {
+      if (!is_authorized) {
         error = ErrorCode::topic_authorization_failed;
         continue;
       }
@@ -160,7 +160,7 @@ void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, wi
 
 // --- Deletion: by OffsetDelete, by expiration, with the topic or with the group
 
-void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUse& use,
+void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUsage& use,
                               GroupReplyPtr reply) {
   using Response = wire::OffsetDeleteResponse;
   Response response;
@@ -172,13 +172,13 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
   for (size_t t = 0; t < topics.size(); ++t) {
     const auto& topic = request.topics[t];
     const TopicImage* image = context_.image->find_topic(topic.name.view());
-    const bool is_read = use.reads(topic.name.view());
-    const bool may_read = reply->is_topic_authorized(GroupReply::TopicUse::offsets, topic.name.view());
+    const bool is_read = use.is_subscribed_to(topic.name.view());
+    const bool is_authorized = reply->is_topic_authorized(GroupReply::TopicUse::offsets, topic.name.view());
     const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
       const PartitionIndex index(topic.partitions[p].partition_index);
       ErrorCode error = ErrorCode::none;
-      if (!may_read) {
+      if (!is_authorized) {
         error = ErrorCode::topic_authorization_failed;
       } else if (image == nullptr || image->find(index) == nullptr) {
         error = ErrorCode::unknown_topic_or_partition;
@@ -210,7 +210,7 @@ bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& t
 
 // Kafka's rule. An offset in a subscribed topic does not expire. The age of any other counts from the moment when the
 // group became empty, or from the commit where the group never had members or still has some.
-bool CommittedOffsets::expire(std::string_view group, const OffsetUse& use, Timestamp wall) {
+bool CommittedOffsets::expire(std::string_view group, const OffsetUsage& use, Timestamp wall) {
   if (!use.may_expire) return true;
   std::vector<OffsetKey> gone;
   const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
@@ -219,7 +219,7 @@ bool CommittedOffsets::expire(std::string_view group, const OffsetUse& use, Time
     const Timestamp from = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
     const bool is_old =
         committed.expires_at ? wall >= *committed.expires_at : wall - from >= context_.settings.offset_retention;
-    if (is_old && !use.reads(key.topic) && hard_state_.unstable.find(key) == nullptr) gone.push_back(key);
+    if (is_old && !use.is_subscribed_to(key.topic) && hard_state_.unstable.find(key) == nullptr) gone.push_back(key);
     return true;
   });
   if (gone.empty()) return true;
@@ -228,11 +228,11 @@ bool CommittedOffsets::expire(std::string_view group, const OffsetUse& use, Time
 }
 
 bool CommittedOffsets::remove_all(const std::vector<OffsetKey>& gone) {
-  constexpr size_t kPartSize = 500;  // tombstones that are written together
+  constexpr size_t kTombstonesPerBatch = 500;  // tombstones that are written together
   CoordinatorRecords records;
   for (size_t i = 0; i < gone.size(); ++i) {
     add_offset_tombstone(records, gone[i]);
-    if (records.size() < kPartSize && i + 1 < gone.size()) continue;
+    if (records.size() < kTombstonesPerBatch && i + 1 < gone.size()) continue;
     if (writer_.write(records) != ErrorCode::none) return false;
     records.clear();
   }

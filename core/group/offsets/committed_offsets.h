@@ -22,8 +22,8 @@
 namespace ottla {
 
 // Which of a group's offsets are in use.
-struct OffsetUse {
-  std::function<bool(std::string_view topic)> reads;  // the topic is subscribed: its offsets stay
+struct OffsetUsage {
+  std::function<bool(std::string_view topic)> is_subscribed_to;  // the topic is subscribed: its offsets stay
   bool may_expire = true;
   Timestamp empty_since = Timestamp::none();  // when the last member left, if the group had members
 };
@@ -43,11 +43,11 @@ class CommittedOffsets {
              wire::OffsetFetchResponse::Group& out) const;
 
   // `refused`: as in commit().
-  void remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUse& use, GroupReplyPtr reply);
+  void remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUsage& use, GroupReplyPtr reply);
   // These three write in batches. False: a batch could not be written, and the rest is still there.
   bool remove_group(std::string_view group) { return remove_all(hard_state_.offset_keys(group)); }
   bool remove_topics(const std::set<std::string, std::less<>>& topics);
-  bool expire(std::string_view group, const OffsetUse& use, Timestamp wall);
+  bool expire(std::string_view group, const OffsetUsage& use, Timestamp wall);
 
   // Offsets in open transactions count too.
   [[nodiscard]] bool has(std::string_view group) const { return hard_state_.has_offsets(group); }

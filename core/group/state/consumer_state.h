@@ -53,7 +53,7 @@ inline Partitions intersection(const Partitions& a, const Partitions& b) {
   std::set_intersection(a.begin(), a.end(), b.begin(), b.end(), std::back_inserter(both));
   return both;
 }
-inline Partitions sum(const Partitions& a, const Partitions& b) {
+inline Partitions union_of(const Partitions& a, const Partitions& b) {
   Partitions all;
   std::set_union(a.begin(), a.end(), b.begin(), b.end(), std::back_inserter(all));
   return all;
@@ -65,7 +65,7 @@ struct ConsumerGroup {
 };
 struct TargetAssignmentMetadata {
   int32_t epoch = 0;  // for which it was computed
-  Timestamp made_at;
+  Timestamp computed_at;
 };
 // The topics that a regular expression matched when it was last resolved.
 struct ConsumerPattern {

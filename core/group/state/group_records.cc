@@ -136,7 +136,7 @@ void add_consumer_group(CoordinatorRecords& records, std::string_view group, con
 void add_consumer_target(CoordinatorRecords& records, std::string_view group, const TargetAssignmentMetadata& value) {
   wire::ConsumerGroupTargetAssignmentMetadataValue record;
   record.assignment_epoch = value.epoch;
-  record.assignment_timestamp = value.made_at.ms();
+  record.assignment_timestamp = value.computed_at.ms();
   add_record(records, group_key<wire::ConsumerGroupTargetAssignmentMetadataKey>(group), record, 0);
 }
 

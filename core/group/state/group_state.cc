@@ -87,7 +87,7 @@ bool GroupState::replay(const ReplayedRecord& record, wire::Arena& arena) {
   const OffsetKeyView at(commit->group, commit->topic, PartitionIndex(commit->partition));
   if (!record.value) {
     offsets.erase(at);
-    forget_staged(at);
+    remove_pending_offsets(at);
     return true;
   }
   const auto value = decode_value<wire::OffsetCommitValue>(*record.value, arena);
@@ -97,11 +97,11 @@ bool GroupState::replay(const ReplayedRecord& record, wire::Arena& arena) {
     offsets.set(at, std::move(offset));
     return true;
   }
-  stage(record.transaction.producer, at, std::move(offset));
+  add_pending_offset(record.transaction.producer, at, std::move(offset));
   return true;
 }
 
-void GroupState::stage(ProducerId producer, const OffsetKeyView& at, CommittedOffset offset) {
+void GroupState::add_pending_offset(ProducerId producer, const OffsetKeyView& at, CommittedOffset offset) {
   const PendingKey of_producer{producer, OffsetKey(at)};
   if (pending.find(of_producer) == nullptr) {
     const std::vector<ProducerId>* known = unstable.find(at);
@@ -112,7 +112,7 @@ void GroupState::stage(ProducerId producer, const OffsetKeyView& at, CommittedOf
   pending.set(of_producer, std::move(offset));
 }
 
-void GroupState::forget_staged(const OffsetKeyView& at) {
+void GroupState::remove_pending_offsets(const OffsetKeyView& at) {
   const std::vector<ProducerId>* producers = unstable.find(at);
   if (producers == nullptr) return;
   for (const ProducerId producer : *producers) pending.erase(PendingKey{producer, OffsetKey(at)});
@@ -262,7 +262,7 @@ bool GroupState::replay_consumer(const wire::RecordEnvelope& key, const Replayed
           replay_kind<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(
               key, record, arena, consumer_targets, by_group, [](const auto& value) {
                 return TargetAssignmentMetadata{.epoch = value.assignment_epoch,
-                                                .made_at = Timestamp::from_ms(value.assignment_timestamp)};
+                                                .computed_at = Timestamp::from_ms(value.assignment_timestamp)};
               })) {
     return *done;
   }
@@ -383,8 +383,8 @@ std::string GroupState::dump() const {
     return true;
   });
   targets.for_each([&](const std::string& id, const TargetAssignmentMetadata& target) {
-    const auto& [epoch, made_at] = target;
-    out.line("target of ", id, " epoch ", epoch, " at ", made_at);
+    const auto& [epoch, computed_at] = target;
+    out.line("target of ", id, " epoch ", epoch, " at ", computed_at);
     return true;
   });
   members.for_each([&](const MemberKey& key, const ConsumerMember& member) {

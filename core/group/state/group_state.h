@@ -137,8 +137,8 @@ struct GroupState {
 
  private:
   bool replay_consumer(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena);
-  void stage(ProducerId producer, const OffsetKeyView& at, CommittedOffset offset);
-  void forget_staged(const OffsetKeyView& at);
+  void add_pending_offset(ProducerId producer, const OffsetKeyView& at, CommittedOffset offset);
+  void remove_pending_offsets(const OffsetKeyView& at);
 };
 
 }  // namespace ottla

@@ -143,15 +143,15 @@ INSTANTIATE_TEST_SUITE_P(Kinds, Migration, testing::Bool(),
 
 TEST(MigrationPolicy, decides_whether_upgrade_and_downgrade_are_allowed) {
   GroupFixture fixture;
-  fixture.context.settings.may_upgrade = false;
+  fixture.context.settings.upgrade_enabled = false;
   ClassicConsumer a(fixture, {kTopicA}, false);
   a.join();
   run_until_stable(fixture, {&a}, {});
   Consumer c(fixture, "c", {kTopicA});
   EXPECT_EQ(c.join(), ErrorCode::group_id_not_found);
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::none);
-  fixture.context.settings.may_upgrade = true;
-  fixture.context.settings.may_downgrade = false;
+  fixture.context.settings.upgrade_enabled = true;
+  fixture.context.settings.downgrade_enabled = false;
   EXPECT_EQ(c.join(), ErrorCode::none);
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::rebalance_in_progress);
   EXPECT_EQ(c.leave(), ErrorCode::none);
