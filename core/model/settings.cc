@@ -58,7 +58,7 @@ bool is_valid(const Setting& setting, std::string_view value) {
     const auto number = read_integer(value);
     if (!number || *number < setting.minimum || *number > setting.maximum) return false;
   } else if (setting.type == SettingType::float64) {
-    const auto number = parse_double_value(value);
+    const auto number = parse_double(value);
     if (!number || *number < setting.lowest || *number > setting.highest) return false;
   } else if (setting.type == SettingType::list) {
     if (!is_well_formed_list(setting, value)) return false;
@@ -74,7 +74,7 @@ bool is_kafka_default(const Setting& setting, std::string_view value) {
   const std::string_view text = setting.kafka_default.text().value_or("");
   if (setting.type == SettingType::boolean) return parse_boolean(value) == parse_boolean(text);
   if (is_integer(setting.type)) return read_integer(value) == read_integer(text);
-  if (setting.type == SettingType::float64) return parse_double_value(value) == parse_double_value(text);
+  if (setting.type == SettingType::float64) return parse_double(value) == parse_double(text);
   return trim_whitespace(value) == text;
 }
 
@@ -142,7 +142,7 @@ std::optional<int64_t> read_integer(std::string_view text) {
   return number;
 }
 
-std::optional<double> parse_double_value(std::string_view text) {
+std::optional<double> parse_double(std::string_view text) {
   text = trim_whitespace(text);
   double number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);

@@ -178,7 +178,7 @@ class SettingList {
 // Parse a value; blanks around it are ignored. Nothing when the text is not a value of the type.
 std::optional<bool> parse_boolean(std::string_view text);
 std::optional<int64_t> read_integer(std::string_view text);
-std::optional<double> parse_double_value(std::string_view text);
+std::optional<double> parse_double(std::string_view text);
 std::string_view trim_whitespace(std::string_view text);
 
 // Describes the legal values: "a whole number of milliseconds, at least 1". For errors and SETTINGS.md.

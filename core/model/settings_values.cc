@@ -261,7 +261,7 @@ std::optional<int64_t> SettingValues::read<int64_t>(const ResolvedValue& found) 
 
 template <>
 std::optional<double> SettingValues::read<double>(const ResolvedValue& found) {
-  const auto value = parse_double_value(found.text);
+  const auto value = parse_double(found.text);
   OTTLA_ASSERT(value.has_value(), found.name);
   return value;
 }
