@@ -106,7 +106,7 @@ bool ClassicGroup::supports_protocols(std::string_view type,
 
 size_t ClassicGroup::joined_count() const {
   return static_cast<size_t>(
-      std::count_if(members.begin(), members.end(), [](const auto& entry) { return entry.second.joining != nullptr; }));
+      std::count_if(members.begin(), members.end(), [](const auto& entry) { return entry.second.awaiting_join != nullptr; }));
 }
 
 Duration ClassicGroup::rebalance_timeout() const {
@@ -129,11 +129,11 @@ void ClassicGroup::remove(std::string_view member) {
   if (const auto not_synced = pending_sync_members.find(member); not_synced != pending_sync_members.end()) pending_sync_members.erase(not_synced);
   const auto found = members.find(member);
   if (found == members.end()) return;
-  const ClassicMember& gone = found->second;
-  if (gone.instance && static_members[*gone.instance] == gone.id) static_members.erase(*gone.instance);
-  const bool led = is_leader(member);
+  const ClassicMember& removed = found->second;
+  if (removed.instance && static_members[*removed.instance] == removed.id) static_members.erase(*removed.instance);
+  const bool was_leader = is_leader(member);
   members.erase(found);
-  if (!led) return;
+  if (!was_leader) return;
   leader.reset();
   if (!members.empty()) leader = members.begin()->first;
 }
@@ -149,9 +149,9 @@ ClassicMember& ClassicGroup::rename(const std::string& member, const std::string
 }
 
 bool ClassicGroup::elect_joined_leader() {
-  if (leader && members.at(*leader).joining != nullptr) return true;
+  if (leader && members.at(*leader).awaiting_join != nullptr) return true;
   for (const auto& [id, member] : members) {
-    if (member.joining == nullptr) continue;
+    if (member.awaiting_join == nullptr) continue;
     leader = id;
     return true;
   }
@@ -178,7 +178,7 @@ std::string ClassicGroup::choose_protocol() const {
 
 void ClassicGroup::begin_generation(Timestamp wall) {
   generation = generation == INT32_MAX ? 1 : generation + 1;
-  initial = false;
+  is_initial_rebalance = false;
   pending_sync_members.clear();
   since = wall;
   if (members.empty()) {

@@ -37,8 +37,8 @@ struct ClassicMember {
   std::string assignment;
 
   bool is_new = false;    // has not received its id yet, so it cannot send heartbeats
-  GroupReplyPtr joining;  // a JoinGroup that waits
-  GroupReplyPtr syncing;  // a SyncGroup that waits
+  GroupReplyPtr awaiting_join;  // a JoinGroup that waits
+  GroupReplyPtr awaiting_sync;  // a SyncGroup that waits
   Instant expires;        // the session's deadline
 
   [[nodiscard]] std::string_view metadata(std::string_view protocol) const;  // empty: it does not support the protocol
@@ -57,7 +57,7 @@ class ClassicGroup {
   [[nodiscard]] const std::string& id() const { return id_; }
 
   ClassicGroupState state = ClassicGroupState::empty;
-  bool initial = false;  // the first rebalance of an empty group: waits for more members even when all have joined
+  bool is_initial_rebalance = false;  // the first rebalance of an empty group: waits for more members even when all have joined
   bool new_member_added = false;  // during this round of the initial delay
   Duration initial_delay_remaining;          // how much longer the initial delay may become
   int32_t generation = 0;
@@ -73,7 +73,7 @@ class ClassicGroup {
   std::optional<std::set<std::string, std::less<>>> topics;  // that members subscribe to; nothing: not known
   Instant join_deadline = Instant::never();
   Instant sync_deadline = Instant::never();
-  Instant wake = Instant::never();  // when ClassicGroups checks its timeouts next
+  Instant next_timeout_check = Instant::never();  // when ClassicGroups checks its timeouts next
 
   [[nodiscard]] ClassicMember* find(std::string_view member);
   [[nodiscard]] bool is_leader(std::string_view member) const { return leader == member; }

@@ -78,7 +78,7 @@ void ClassicGroups::drop_if_unused(const std::string& id) {
 
 void ClassicGroups::drop(const std::string& id) {
   const ClassicGroup& group = *find(id);
-  if (group.wake != Instant::never()) soft_state_.due.erase({group.wake, id});
+  if (group.next_timeout_check != Instant::never()) soft_state_.timer_queue.erase({group.next_timeout_check, id});
   soft_state_.groups.erase(id);
 }
 
@@ -97,8 +97,8 @@ void ClassicGroups::on_loaded(Instant now, Timestamp wall) {
 void ClassicGroups::fail_pending_requests(ErrorCode reason) {
   for (auto& [id, group] : soft_state_.groups) {
     for (auto& [member_id, member] : group.members) {
-      if (member.joining != nullptr) std::exchange(member.joining, nullptr)->refuse(reason);
-      if (member.syncing != nullptr) std::exchange(member.syncing, nullptr)->refuse(reason);
+      if (member.awaiting_join != nullptr) std::exchange(member.awaiting_join, nullptr)->refuse(reason);
+      if (member.awaiting_sync != nullptr) std::exchange(member.awaiting_sync, nullptr)->refuse(reason);
     }
   }
 }
@@ -106,11 +106,11 @@ void ClassicGroups::fail_pending_requests(ErrorCode reason) {
 void ClassicGroups::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  while (!soft_state_.due.empty() && soft_state_.due.begin()->first <= now_) {
-    const std::string id = soft_state_.due.begin()->second;
+  while (!soft_state_.timer_queue.empty() && soft_state_.timer_queue.begin()->first <= now_) {
+    const std::string id = soft_state_.timer_queue.begin()->second;
     ClassicGroup& group = *find_mutable(id);
-    soft_state_.due.erase(soft_state_.due.begin());
-    group.wake = Instant::never();
+    soft_state_.timer_queue.erase(soft_state_.timer_queue.begin());
+    group.next_timeout_check = Instant::never();
     check_timeouts(group);
     schedule(group);
     drop_if_unused(id);
@@ -120,10 +120,10 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
 // A deadline that moved to a later time stays in the list. The group is then checked too early, and scheduled again.
 void ClassicGroups::schedule(ClassicGroup& group) {
   const Instant at = group.next_deadline();
-  if (at >= group.wake) return;
-  if (group.wake != Instant::never()) soft_state_.due.erase({group.wake, group.id()});
-  group.wake = at;
-  soft_state_.due.emplace(at, group.id());
+  if (at >= group.next_timeout_check) return;
+  if (group.next_timeout_check != Instant::never()) soft_state_.timer_queue.erase({group.next_timeout_check, group.id()});
+  group.next_timeout_check = at;
+  soft_state_.timer_queue.emplace(at, group.id());
 }
 
 // --- JoinGroup
@@ -172,7 +172,7 @@ bool ClassicGroups::can_accept_member(const ClassicGroup& group, std::string_vie
   switch (group.state) {
     case ClassicGroupState::empty: return true;
     case ClassicGroupState::preparing_rebalance:
-      return (found != group.members.end() && found->second.joining != nullptr) ||
+      return (found != group.members.end() && found->second.awaiting_join != nullptr) ||
              group.joined_count() < context_.settings.size_max;
     case ClassicGroupState::completing_rebalance:
     case ClassicGroupState::stable:
@@ -248,7 +248,7 @@ void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinG
   if (has_unrevoked) return prepare_rebalance(group, "a static member rejoined that had partitions to revoke");
 
   // Only the member's id changes, so no rebalance is needed.
-  reply = std::move(member.joining);
+  reply = std::move(member.awaiting_join);
   CoordinatorRecords records;
   add_classic_group(records, group.id(), group.record());
   if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
@@ -275,7 +275,7 @@ void ClassicGroups::add_member(ClassicGroup& group, const wire::JoinGroupRequest
   member.is_new = true;
   member.expires = now_ + kNewMemberJoinTimeout;
   update_member(member, request, std::move(reply));
-  if (group.state == ClassicGroupState::preparing_rebalance && group.initial) group.new_member_added = true;
+  if (group.state == ClassicGroupState::preparing_rebalance && group.is_initial_rebalance) group.new_member_added = true;
   group.add(std::move(member), request.protocol_type.view());
   rebalance_or_complete(group, "a member joins");
 }
@@ -286,10 +286,10 @@ void ClassicGroups::update_member(ClassicMember& member, const wire::JoinGroupRe
   member.rebalance_timeout = rebalance_timeout_of(request);
   member.session_timeout = Duration::from_ms(request.session_timeout_ms);
   member.protocols = protocols_of(request);
-  if (member.joining != nullptr) {
-    send_join_error(writer_, std::move(member.joining), member.id, ErrorCode::rebalance_in_progress);
+  if (member.awaiting_join != nullptr) {
+    send_join_error(writer_, std::move(member.awaiting_join), member.id, ErrorCode::rebalance_in_progress);
   }
-  member.joining = std::move(reply);
+  member.awaiting_join = std::move(reply);
 }
 
 void ClassicGroups::send_join_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply,
@@ -326,11 +326,11 @@ void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view reas
   if (group.state == ClassicGroupState::completing_rebalance) fail_pending_syncs(group, ErrorCode::rebalance_in_progress);
   group.pending_sync_members.clear();
   group.sync_deadline = Instant::never();
-  group.initial = group.state == ClassicGroupState::empty;
+  group.is_initial_rebalance = group.state == ClassicGroupState::empty;
   group.state = ClassicGroupState::preparing_rebalance;
   group.since = wall_;
   context_.sink->debug("begins a rebalance", {{"group", group.id()}, {"generation", group.generation}, {"why", reason}});
-  if (!group.initial) {
+  if (!group.is_initial_rebalance) {
     group.join_deadline = now_ + group.rebalance_timeout();
     return complete_if_all_joined(group);
   }
@@ -351,14 +351,14 @@ void ClassicGroups::on_initial_delay_elapsed(ClassicGroup& group) {
 }
 
 void ClassicGroups::complete_if_all_joined(ClassicGroup& group) {
-  if (group.state == ClassicGroupState::preparing_rebalance && !group.initial && group.all_joined()) complete_join(group);
+  if (group.state == ClassicGroupState::preparing_rebalance && !group.is_initial_rebalance && group.all_joined()) complete_join(group);
 }
 
 void ClassicGroups::complete_join(ClassicGroup& group) {
   group.join_deadline = Instant::never();
   std::vector<std::string> missing;
   for (const auto& [id, member] : group.members) {
-    if (member.joining == nullptr && !member.instance) missing.push_back(id);
+    if (member.awaiting_join == nullptr && !member.instance) missing.push_back(id);
   }
   for (const std::string& id : missing) group.remove(id);
   if (!group.members.empty() && !group.elect_joined_leader()) {
@@ -380,9 +380,9 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
     member.is_new = false;
     member.assignment.clear();
     group.pending_sync_members.insert(id);
-    if (member.joining == nullptr) continue;
+    if (member.awaiting_join == nullptr) continue;
     renew_session(group, member);
-    send_join_response(group, member, std::move(member.joining), *group.leader, false);
+    send_join_response(group, member, std::move(member.awaiting_join), *group.leader, false);
   }
   group.sync_deadline = now_ + group.rebalance_timeout();
 }
@@ -426,10 +426,10 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr re
   if (group.state == ClassicGroupState::stable) {
     send_sync_response(group, member, std::move(reply));
   } else {
-    if (member.syncing != nullptr) {
-      send_sync_error(writer_, std::move(member.syncing), ErrorCode::rebalance_in_progress);
+    if (member.awaiting_sync != nullptr) {
+      send_sync_error(writer_, std::move(member.awaiting_sync), ErrorCode::rebalance_in_progress);
     }
-    member.syncing = std::move(reply);
+    member.awaiting_sync = std::move(reply);
     if (group.is_leader(id)) store_assignment(group, request);
   }
   schedule(group);
@@ -450,9 +450,9 @@ void ClassicGroups::store_assignment(ClassicGroup& group, const wire::SyncGroupR
     return prepare_rebalance(group, "the assignment could not be written");
   }
   for (auto& [id, member] : group.members) {
-    if (member.syncing == nullptr) continue;
+    if (member.awaiting_sync == nullptr) continue;
     renew_session(group, member);
-    send_sync_response(group, member, std::move(member.syncing));
+    send_sync_response(group, member, std::move(member.awaiting_sync));
   }
 }
 
@@ -467,9 +467,9 @@ void ClassicGroups::send_sync_response(const ClassicGroup& group, const ClassicM
 void ClassicGroups::fail_pending_syncs(ClassicGroup& group, ErrorCode error) {
   for (auto& [id, member] : group.members) {
     member.assignment.clear();
-    if (member.syncing == nullptr) continue;
+    if (member.awaiting_sync == nullptr) continue;
     renew_session(group, member);
-    send_sync_error(writer_, std::move(member.syncing), error);
+    send_sync_error(writer_, std::move(member.awaiting_sync), error);
   }
 }
 
@@ -477,7 +477,7 @@ void ClassicGroups::fail_pending_syncs(ClassicGroup& group, ErrorCode error) {
 
 void ClassicGroups::renew_session(ClassicGroup& group, ClassicMember& member) {
   member.expires = now_ + member.session_timeout;
-  if (member.expires < group.wake) schedule(group);
+  if (member.expires < group.next_timeout_check) schedule(group);
 }
 
 void ClassicGroups::heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply) {
@@ -498,16 +498,16 @@ void ClassicGroups::heartbeat(const wire::HeartbeatRequest& request, GroupReplyP
 
 // --- Offset commits
 
-ErrorCode ClassicGroups::check_commit(const Committer& by) const {
-  const ClassicGroup& group = *find(by.group);
-  if (by.is_standalone()) {
-    if (!by.in_transaction) return ErrorCode::unknown_member_id;
+ErrorCode ClassicGroups::check_commit(const Committer& committer) const {
+  const ClassicGroup& group = *find(committer.group);
+  if (committer.is_standalone()) {
+    if (!committer.in_transaction) return ErrorCode::unknown_member_id;
   } else {
-    if (const ErrorCode error = group.check_member(by.member, by.instance); error != ErrorCode::none) return error;
-    if (by.generation != group.generation) return ErrorCode::illegal_generation;
+    if (const ErrorCode error = group.check_member(committer.member, committer.instance); error != ErrorCode::none) return error;
+    if (committer.generation != group.generation) return ErrorCode::illegal_generation;
   }
   // The member knows the new generation, but not yet its assignment.
-  if (!by.in_transaction && group.state == ClassicGroupState::completing_rebalance) return ErrorCode::rebalance_in_progress;
+  if (!committer.in_transaction && group.state == ClassicGroupState::completing_rebalance) return ErrorCode::rebalance_in_progress;
   return ErrorCode::none;
 }
 
@@ -562,37 +562,37 @@ ErrorCode ClassicGroups::remove_leaving_member(ClassicGroup& group, const wire::
 }
 
 void ClassicGroups::fail_member_requests(ClassicMember& member, std::string_view member_id, ErrorCode error) {
-  if (member.joining != nullptr) send_join_error(writer_, std::move(member.joining), member_id, error);
-  if (member.syncing != nullptr) send_sync_error(writer_, std::move(member.syncing), error);
+  if (member.awaiting_join != nullptr) send_join_error(writer_, std::move(member.awaiting_join), member_id, error);
+  if (member.awaiting_sync != nullptr) send_sync_error(writer_, std::move(member.awaiting_sync), error);
 }
 
 // --- Timeouts
 
 void ClassicGroups::check_timeouts(ClassicGroup& group) {
-  if (group.join_deadline <= now_) group.initial ? on_initial_delay_elapsed(group) : complete_join(group);
+  if (group.join_deadline <= now_) group.is_initial_rebalance ? on_initial_delay_elapsed(group) : complete_join(group);
   if (group.sync_deadline <= now_) on_sync_timeout(group);
 
   std::vector<std::string> expired;
   for (const auto& [id, until] : group.pending) {
     if (until <= now_) expired.push_back(id);
   }
-  const bool pending_gone = !expired.empty();
-  bool member_gone = false;
+  const bool pending_expired = !expired.empty();
+  bool member_expired = false;
   for (auto& [id, member] : group.members) {
     if (member.expires > now_) continue;
-    if (!member.is_new && (member.joining != nullptr || member.syncing != nullptr)) {
+    if (!member.is_new && (member.awaiting_join != nullptr || member.awaiting_sync != nullptr)) {
       member.expires = now_ + member.session_timeout;  // it cannot send heartbeats while its request waits
       continue;
     }
     expired.push_back(id);
-    member_gone = true;
+    member_expired = true;
     context_.sink->debug("removes a member whose session timed out", {{"group", group.id()}, {"member", id}});
     fail_member_requests(member, {}, ErrorCode::unknown_member_id);  // if it is still alive, it rejoins
   }
   for (const std::string& id : expired) group.remove(id);
-  if (member_gone) {
+  if (member_expired) {
     rebalance_or_complete(group, "a member's session timed out");
-  } else if (pending_gone) {
+  } else if (pending_expired) {
     complete_if_all_joined(group);
   }
 }

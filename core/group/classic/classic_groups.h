@@ -43,7 +43,7 @@ class ClassicGroups {
   // In the order of their ids.
   [[nodiscard]] const std::map<std::string, ClassicGroup, std::less<>>& all() const { return soft_state_.groups; }
   // Whether the client may commit offsets in a group that has members.
-  [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
+  [[nodiscard]] ErrorCode check_commit(const Committer& committer) const;
   // An offset commit renews the member's session.
   void on_offset_commit(std::string_view group, std::string_view member);
   // `out` keeps views of the group: they are valid until the next turn.
@@ -63,13 +63,13 @@ class ClassicGroups {
   void fail_pending_requests(ErrorCode reason);
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const {
-    return soft_state_.due.empty() ? Instant::never() : soft_state_.due.begin()->first;
+    return soft_state_.timer_queue.empty() ? Instant::never() : soft_state_.timer_queue.begin()->first;
   }
 
  private:
   struct SoftState {
     std::map<std::string, ClassicGroup, std::less<>> groups;
-    std::set<std::pair<Instant, std::string>> due;  // ClassicGroup::wake of every group that has one
+    std::set<std::pair<Instant, std::string>> timer_queue;  // ClassicGroup::next_timeout_check of every group that has one
   };
 
   [[nodiscard]] ClassicGroup* find_mutable(std::string_view group);

@@ -9,7 +9,7 @@ namespace ottla {
 namespace {
 
 // These texts become parts of records, which have 16 bits for the length of each.
-bool fits(const wire::JoinGroupRequest& request, const GroupClient& client) {
+bool fits_in_record(const wire::JoinGroupRequest& request, const GroupClient& client) {
   constexpr size_t kMax = limits::kGroupStringSizeMax;
   return request.member_id.size() <= kMax && request.group_instance_id.or_empty().size() <= kMax &&
          request.protocol_type.size() <= kMax && client.id.size() <= kMax &&
@@ -26,7 +26,7 @@ ErrorCode check_join(const wire::JoinGroupRequest& request, const GroupClient& c
   if (session < settings.session_timeout_min || session > settings.session_timeout_max) {
     return ErrorCode::invalid_session_timeout;
   }
-  return fits(request, client) ? ErrorCode::none : ErrorCode::invalid_request;
+  return fits_in_record(request, client) ? ErrorCode::none : ErrorCode::invalid_request;
 }
 
 bool requires_known_member_id(const wire::JoinGroupRequest& request, wire::Version version) {

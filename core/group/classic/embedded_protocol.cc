@@ -61,9 +61,9 @@ std::optional<Partitions> read_assignment(std::string_view bytes, const Metadata
 }
 
 std::string write_assignment(const Partitions& partitions, int16_t version, const MetadataImage& image) {
-  using Made = wire::ConsumerProtocolAssignment;
+  using Message = wire::ConsumerProtocolAssignment;
   wire::Arena arena;
-  std::vector<Made::TopicPartitions> topics;
+  std::vector<Message::TopicPartitions> topics;
   for (size_t start = 0; start < partitions.size();) {
     size_t end = start;
     while (end < partitions.size() && partitions[end].topic == partitions[start].topic) ++end;
@@ -76,11 +76,11 @@ std::string write_assignment(const Partitions& partitions, int16_t version, cons
     }
     start = end;
   }
-  Made made;
-  made.assigned_partitions = topics;
+  Message message;
+  message.assigned_partitions = topics;
   BytesBuffer out;
-  wire::write_record_prefix(wire::message_of<Made>(), version, out);
-  const auto written = wire::encode(made, version, out);
+  wire::write_record_prefix(wire::message_of<Message>(), version, out);
+  const auto written = wire::encode(message, version, out);
   OTTLA_ASSERT(written.ok());
   return std::string(out.view().text());
 }
