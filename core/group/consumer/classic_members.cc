@@ -48,10 +48,10 @@ ErrorCode ConsumerGroups::apply_classic_join(const wire::JoinGroupRequest& reque
   begin(update);
   if (const ErrorCode error = find_classic_member(request, new_id, update); error != ErrorCode::none) return error;
   // It was a member until its session timed out. Others may own its partitions now, so it has to begin with none.
-  if (update.was == nullptr && !request.member_id.empty() && !subscription->owned.empty()) {
+  if (update.old_member == nullptr && !request.member_id.empty() && !subscription->owned.empty()) {
     return ErrorCode::unknown_member_id;
   }
-  update.before = update.current;
+  update.old_assignment = update.current;
 
   ConsumerMember& member = update.member;
   if (request.group_instance_id) member.instance = std::string(request.group_instance_id->view());
@@ -92,21 +92,21 @@ ErrorCode ConsumerGroups::find_classic_member(const wire::JoinGroupRequest& requ
   const bool is_new = request.member_id.empty();
   update.id = is_new ? new_id : request.member_id.view();
   if (request.group_instance_id) {
-    const std::string* holder = static_member(update.group, request.group_instance_id->view());
-    if (holder == nullptr && !is_new) return ErrorCode::unknown_member_id;
-    if (holder != nullptr && *holder != update.id) {
+    const std::string* static_member_id = static_member(update.group, request.group_instance_id->view());
+    if (static_member_id == nullptr && !is_new) return ErrorCode::unknown_member_id;
+    if (static_member_id != nullptr && *static_member_id != update.id) {
       if (!is_new) return ErrorCode::fenced_instance_id;
-      replace(update, *holder);
+      replace(update, *static_member_id);
       return ErrorCode::none;
     }
   }
   const MemberKeyView key(update.group, update.id);
-  update.was = hard_state_.consumer_members.find(key);
-  if (update.was == nullptr) {
+  update.old_member = hard_state_.consumer_members.find(key);
+  if (update.old_member == nullptr) {
     const bool is_full = member_count(update.group) >= context_.settings.consumer_size_max;
     return is_full ? ErrorCode::group_max_size_reached : ErrorCode::none;
   }
-  update.member = *update.was;
+  update.member = *update.old_member;
   if (const CurrentAssignment* current = hard_state_.current_assignments.find(key)) update.current = *current;
   return ErrorCode::none;
 }
@@ -116,9 +116,9 @@ ErrorCode ConsumerGroups::find_classic_member(const wire::JoinGroupRequest& requ
 ErrorCode ConsumerGroups::check_classic_member(std::string_view group, std::string_view member,
                                         const wire::Nullable<wire::String>& instance, int32_t generation) const {
   if (instance) {
-    const std::string* holder = static_member(group, instance->view());
-    if (holder == nullptr) return ErrorCode::unknown_member_id;
-    if (*holder != member) return ErrorCode::fenced_instance_id;
+    const std::string* static_member_id = static_member(group, instance->view());
+    if (static_member_id == nullptr) return ErrorCode::unknown_member_id;
+    if (*static_member_id != member) return ErrorCode::fenced_instance_id;
   }
   const ConsumerMember* known = hard_state_.consumer_members.find(MemberKeyView(group, member));
   const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, member));
@@ -209,10 +209,10 @@ void ConsumerGroups::classic_leave(const wire::LeaveGroupRequest& request, Group
 ErrorCode ConsumerGroups::remove_classic_member(std::string_view group, const wire::LeaveGroupRequest::Member& leaving) {
   std::string id(leaving.member_id.view());
   if (leaving.group_instance_id) {
-    const std::string* holder = static_member(group, leaving.group_instance_id->view());
-    if (holder == nullptr) return ErrorCode::unknown_member_id;
-    if (!id.empty() && *holder != id) return ErrorCode::fenced_instance_id;
-    id = *holder;
+    const std::string* static_member_id = static_member(group, leaving.group_instance_id->view());
+    if (static_member_id == nullptr) return ErrorCode::unknown_member_id;
+    if (!id.empty() && *static_member_id != id) return ErrorCode::fenced_instance_id;
+    id = *static_member_id;
   }
   const ConsumerMember* member = hard_state_.consumer_members.find(MemberKeyView(group, id));
   if (member == nullptr || !member->classic) return ErrorCode::unknown_member_id;

@@ -32,7 +32,7 @@ Partitions partitions_of(const wire::Array<wire::ConsumerGroupHeartbeatRequest::
 
 void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                                bool is_classic, GroupReplyPtr reply) {
-  if (const Failure failure = check(request, is_classic, reply->version())) return refuse(std::move(reply), failure);
+  if (const HeartbeatError failure = check(request, is_classic, reply->version())) return refuse(std::move(reply), failure);
   if (request.member_epoch < 0) return leave(request, std::move(reply));
   for (const wire::String& topic : request.subscribed_topic_names.or_empty()) {
     if (!reply->is_topic_authorized(GroupReply::TopicUse::subscription, topic.view()))
@@ -42,8 +42,8 @@ void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& reques
   update.client = reply.get();
   update.group = request.group_id.view();
   begin(update);
-  if (const Failure failure = find_member(request, update)) return refuse(std::move(reply), failure);
-  update.before = update.current;
+  if (const HeartbeatError failure = find_member(request, update)) return refuse(std::move(reply), failure);
+  update.old_assignment = update.current;
   apply_request(request, client, update);
   std::optional<Partitions> owned;
   if (request.topic_partitions) owned = partitions_of(*request.topic_partitions);
@@ -57,9 +57,9 @@ void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& reques
 // the member's assignment, and writes all records.
 ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::optional<Partitions>& owned) {
   maybe_bump_group_epoch(update);
-  const TargetAssignmentMetadata* made = hard_state_.consumer_targets.find(update.group);
+  const TargetAssignmentMetadata* target_metadata = hard_state_.consumer_targets.find(update.group);
   Partitions target;
-  int32_t target_epoch = made == nullptr ? 0 : made->epoch;
+  int32_t target_epoch = target_metadata == nullptr ? 0 : target_metadata->epoch;
   if (update.group_epoch > target_epoch) {
     target = compute_target_assignment(update);
     target_epoch = update.group_epoch;
@@ -67,7 +67,7 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
     target = *known;
   }
   reconcile(update, target, target_epoch, owned);
-  if (update.was == nullptr || update.replaced || update.current != update.before) {
+  if (update.old_member == nullptr || update.replaced || update.current != update.old_assignment) {
     add_current_assignment(update.records, {update.group, update.id}, update.current);
   }
   const ErrorCode error = writer_.write(update.records);
@@ -80,9 +80,9 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
   return error;
 }
 
-ConsumerGroups::Failure ConsumerGroups::check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
+ConsumerGroups::HeartbeatError ConsumerGroups::check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
                                               wire::Version version) const {
-  if (Failure failure = validate_request(request, version)) return failure;
+  if (HeartbeatError failure = validate_request(request, version)) return failure;
   if (is_classic) return {ErrorCode::group_id_not_found, "The group uses the classic protocol."};
   if (request.member_epoch != 0 && !has(request.group_id.view())) {
     return {ErrorCode::group_id_not_found, "There is no such group."};
@@ -90,10 +90,10 @@ ConsumerGroups::Failure ConsumerGroups::check(const wire::ConsumerGroupHeartbeat
   return {};
 }
 
-ConsumerGroups::Failure ConsumerGroups::validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
+ConsumerGroups::HeartbeatError ConsumerGroups::validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
                                                          wire::Version version) const {
   constexpr size_t kMax = limits::kGroupStringSizeMax;
-  const auto invalid = [](std::string reason) { return Failure{ErrorCode::invalid_request, std::move(reason)}; };
+  const auto invalid = [](std::string reason) { return HeartbeatError{ErrorCode::invalid_request, std::move(reason)}; };
   if (request.group_id.empty()) return invalid("GroupId can't be empty.");
   if (request.group_id.size() > kMax || request.member_id.size() > kMax ||
       request.instance_id.or_empty().size() > kMax) {
@@ -138,11 +138,11 @@ void ConsumerGroups::begin(MemberUpdate& update) const {
 }
 
 // A static member that rejoins with a new member id takes over the assignment of the old one.
-void ConsumerGroups::replace(MemberUpdate& update, const std::string& holder) const {
-  const MemberKeyView key(update.group, holder);
-  update.replaced = holder;
-  update.was = hard_state_.consumer_members.find(key);
-  update.member = *update.was;
+void ConsumerGroups::replace(MemberUpdate& update, const std::string& static_member_id) const {
+  const MemberKeyView key(update.group, static_member_id);
+  update.replaced = static_member_id;
+  update.old_member = hard_state_.consumer_members.find(key);
+  update.member = *update.old_member;
   if (const CurrentAssignment* held = hard_state_.current_assignments.find(key)) update.current = *held;
   update.current.epoch = 0;
   update.current.previous_epoch = 0;
@@ -150,35 +150,35 @@ void ConsumerGroups::replace(MemberUpdate& update, const std::string& holder) co
   update.current.revoking.clear();
 }
 
-ConsumerGroups::Failure ConsumerGroups::find_member(const wire::ConsumerGroupHeartbeatRequest& request,
+ConsumerGroups::HeartbeatError ConsumerGroups::find_member(const wire::ConsumerGroupHeartbeatRequest& request,
                                                     MemberUpdate& update) const {
   const bool joins = request.member_epoch == 0;
   update.id = request.member_id.view();
   if (update.id.empty()) update.id = Uuid::random(*context_.entropy).text();
-  const std::string* holder = request.instance_id ? static_member(update.group, request.instance_id->view()) : nullptr;
+  const std::string* static_member_id = request.instance_id ? static_member(update.group, request.instance_id->view()) : nullptr;
   if (request.instance_id && !joins) {
-    if (holder == nullptr) return {ErrorCode::unknown_member_id, "No member has this instance id."};
-    if (*holder != update.id) return {ErrorCode::fenced_instance_id, "Another member has taken over this instance id."};
+    if (static_member_id == nullptr) return {ErrorCode::unknown_member_id, "No member has this instance id."};
+    if (*static_member_id != update.id) return {ErrorCode::fenced_instance_id, "Another member has taken over this instance id."};
   }
-  if (holder != nullptr && *holder != update.id) {
-    const MemberKeyView held(update.group, *holder);
+  if (static_member_id != nullptr && *static_member_id != update.id) {
+    const MemberKeyView held(update.group, *static_member_id);
     const CurrentAssignment* current = hard_state_.current_assignments.find(held);
     const bool released = current == nullptr || current->epoch == kStaticLeaveEpoch;
     if (!released && !hard_state_.consumer_members.find(held)->classic) {
       return {ErrorCode::unreleased_instance_id, "Another member still holds this instance id."};
     }
-    replace(update, *holder);
+    replace(update, *static_member_id);
     return {};
   }
-  update.was = hard_state_.consumer_members.find(MemberKeyView(update.group, update.id));
-  if (update.was == nullptr) {
+  update.old_member = hard_state_.consumer_members.find(MemberKeyView(update.group, update.id));
+  if (update.old_member == nullptr) {
     if (!joins) return {ErrorCode::unknown_member_id, "The group does not know this member."};
     if (member_count(update.group) >= context_.settings.consumer_size_max) {
       return {ErrorCode::group_max_size_reached, "The group is full."};
     }
     return {};
   }
-  update.member = *update.was;
+  update.member = *update.old_member;
   if (const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(update.group, update.id))) {
     update.current = *current;
   }
@@ -221,38 +221,38 @@ void ConsumerGroups::apply_request(const wire::ConsumerGroupHeartbeatRequest& re
 void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
   const ConsumerGroup* group = hard_state_.consumer_groups.find(update.group);
   const MemberKeyView key(update.group, update.id);
-  SoftState::Seen& seen = soft_state_.groups[update.group];
+  SoftState::GroupChanges& changes = soft_state_.groups[update.group];
   if (update.replaced) {
     add_member_tombstones(update.records, update.group, *update.replaced);
     if (const Partitions* target = hard_state_.member_targets.find(MemberKeyView(update.group, *update.replaced))) {
       add_consumer_target_member(update.records, key, *target);
     }
   }
-  const bool topics_changed = seen.topics_changed != context_.topics_changed;
+  const bool topics_changed = changes.topics_changed != context_.topics_changed;
   const bool patterns_changed = resolve_patterns(update, topics_changed);
-  const bool changed = update.was == nullptr || patterns_changed || update.was->topics != update.member.topics ||
-                       update.was->pattern != update.member.pattern || update.was->assignor != update.member.assignor ||
-                       update.was->rack != update.member.rack;
-  if (update.was == nullptr || update.replaced || *update.was != update.member) {
+  const bool changed = update.old_member == nullptr || patterns_changed || update.old_member->topics != update.member.topics ||
+                       update.old_member->pattern != update.member.pattern || update.old_member->assignor != update.member.assignor ||
+                       update.old_member->rack != update.member.rack;
+  if (update.old_member == nullptr || update.replaced || *update.old_member != update.member) {
     add_consumer_member(update.records, key, update.member);
   }
   int64_t hash = group == nullptr ? 0 : group->metadata_hash;
   if (changed || topics_changed) hash = metadata_hash(subscribed(update));
-  seen.topics_changed = context_.topics_changed;
+  changes.topics_changed = context_.topics_changed;
   if (group != nullptr && !changed && hash == group->metadata_hash) return;
   ++update.group_epoch;
   add_consumer_group(update.records, update.group, {.epoch = update.group_epoch, .metadata_hash = hash});
-  seen.changed = now_;
-  seen.epoch_bumped = true;
+  changes.changed = now_;
+  changes.epoch_bumped = true;
 }
 
-Duration ConsumerGroups::interval(const MemberUpdate& update) const {
-  const Duration usual = context_.consumer_timeouts(update.group).heartbeat_interval;
-  const auto seen = soft_state_.groups.find(update.group);
+Duration ConsumerGroups::heartbeat_interval_for(const MemberUpdate& update) const {
+  const Duration configured = context_.consumer_timeouts(update.group).heartbeat_interval;
+  const auto changes = soft_state_.groups.find(update.group);
   const bool recently =
-      seen != soft_state_.groups.end() && seen->second.epoch_bumped && now_ - seen->second.changed < kRecentChangeWindow;
-  const bool settled = update.current.state == CurrentAssignment::State::stable && !recently;
-  return settled ? usual : std::min(usual, kRebalanceHeartbeatInterval);
+      changes != soft_state_.groups.end() && changes->second.epoch_bumped && now_ - changes->second.changed < kRecentChangeWindow;
+  const bool is_stable = update.current.state == CurrentAssignment::State::stable && !recently;
+  return is_stable ? configured : std::min(configured, kRebalanceHeartbeatInterval);
 }
 
 void ConsumerGroups::send_response(const wire::ConsumerGroupHeartbeatRequest& request, const MemberUpdate& update,
@@ -261,10 +261,10 @@ void ConsumerGroups::send_response(const wire::ConsumerGroupHeartbeatRequest& re
   wire::ConsumerGroupHeartbeatResponse response;
   response.member_id = wire::String(std::string_view(update.id));
   response.member_epoch = update.current.epoch;
-  response.heartbeat_interval_ms = static_cast<int32_t>(interval(update).ms());
-  const bool whole = request.member_epoch == 0 || (request.rebalance_timeout_ms != -1 && request.topic_partitions &&
+  response.heartbeat_interval_ms = static_cast<int32_t>(heartbeat_interval_for(update).ms());
+  const bool is_full_request = request.member_epoch == 0 || (request.rebalance_timeout_ms != -1 && request.topic_partitions &&
                                                    (request.subscribed_topic_names || request.subscribed_topic_regex));
-  if (whole || update.current.assigned != update.before.assigned) {
+  if (is_full_request || update.current.assigned != update.old_assignment.assigned) {
     const Partitions& assigned = update.current.assigned;
     auto topics = arena.array<wire::ConsumerGroupHeartbeatResponse::TopicPartitions>(assigned.size());
     size_t count = 0;
@@ -285,7 +285,7 @@ void ConsumerGroups::send_response(const wire::ConsumerGroupHeartbeatRequest& re
   writer_.respond(std::move(reply));
 }
 
-void ConsumerGroups::refuse(GroupReplyPtr reply, const Failure& failure) {
+void ConsumerGroups::refuse(GroupReplyPtr reply, const HeartbeatError& failure) {
   wire::ConsumerGroupHeartbeatResponse response;
   response.error_code = static_cast<int16_t>(failure.error);
   if (!failure.message.empty()) response.error_message = wire::String(std::string_view(failure.message));
@@ -442,23 +442,23 @@ void ConsumerGroups::leave(const wire::ConsumerGroupHeartbeatRequest& request, G
   std::string id(request.member_id.view());
   const ConsumerMember* member = hard_state_.consumer_members.find(MemberKeyView(group, id));
   if (request.instance_id) {
-    const std::string* holder = static_member(group, request.instance_id->view());
-    if (holder == nullptr)
+    const std::string* static_member_id = static_member(group, request.instance_id->view());
+    if (static_member_id == nullptr)
       return refuse(std::move(reply), {ErrorCode::unknown_member_id, "No member has this instance id."});
-    if (*holder != id)
+    if (*static_member_id != id)
       return refuse(std::move(reply), {ErrorCode::fenced_instance_id, "Another member has taken over."});
   }
   if (member == nullptr)
     return refuse(std::move(reply), {ErrorCode::unknown_member_id, "The group does not know this member."});
   if (request.member_epoch == kStaticLeaveEpoch) {
     // The member keeps its assignment until it rejoins, or until its session times out.
-    CurrentAssignment away;
-    if (const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, id))) away = *current;
-    away.epoch = kStaticLeaveEpoch;
-    away.revoking.clear();
-    away.state = CurrentAssignment::State::stable;
+    CurrentAssignment left_assignment;
+    if (const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, id))) left_assignment = *current;
+    left_assignment.epoch = kStaticLeaveEpoch;
+    left_assignment.revoking.clear();
+    left_assignment.state = CurrentAssignment::State::stable;
     CoordinatorRecords records;
-    add_current_assignment(records, {group, id}, away);
+    add_current_assignment(records, {group, id}, left_assignment);
     if (const ErrorCode error = writer_.write(records); error != ErrorCode::none)
       return refuse(std::move(reply), {error});
   } else if (!remove(group, id)) {
@@ -491,9 +491,9 @@ bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
   }
   if (writer_.write(records) != ErrorCode::none) return false;
   soft_state_.sessions.erase(MemberKey(MemberKeyView(group, member)));
-  SoftState::Seen& seen = soft_state_.groups[std::string(group)];
-  seen.changed = now_;
-  seen.epoch_bumped = true;
+  SoftState::GroupChanges& changes = soft_state_.groups[std::string(group)];
+  changes.changed = now_;
+  changes.epoch_bumped = true;
   return true;
 }
 
@@ -515,7 +515,7 @@ void ConsumerGroups::add_all_tombstones(CoordinatorRecords& records, std::string
 void ConsumerGroups::forget(std::string_view group) {
   auto at = soft_state_.sessions.lower_bound(MemberKeyView(group, {}));
   while (at != soft_state_.sessions.end() && at->first.group == group) at = soft_state_.sessions.erase(at);
-  if (const auto seen = soft_state_.groups.find(group); seen != soft_state_.groups.end()) soft_state_.groups.erase(seen);
+  if (const auto changes = soft_state_.groups.find(group); changes != soft_state_.groups.end()) soft_state_.groups.erase(changes);
 }
 
 void ConsumerGroups::start_sessions(std::string_view group) {
@@ -534,7 +534,7 @@ void ConsumerGroups::on_loaded(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   soft_state_ = SoftState();
-  next_ = Instant::never();
+  next_deadline_ = Instant::never();
   hard_state_.consumer_members.for_each([&](const MemberKey& key, const ConsumerMember& member) {
     Session session{.expires = now + session_timeout(key.group, member)};
     const CurrentAssignment* current = hard_state_.current_assignments.find(key);
@@ -567,19 +567,19 @@ Duration ConsumerGroups::session_timeout(std::string_view group, const ConsumerM
 void ConsumerGroups::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  if (now_ < next_) return;
-  std::vector<MemberKey> gone;
+  if (now_ < next_deadline_) return;
+  std::vector<MemberKey> expired;
   for (const auto& [key, session] : soft_state_.sessions) {
-    if (std::min(session.expires, session.rebalance_deadline) <= now_) gone.push_back(key);
+    if (std::min(session.expires, session.rebalance_deadline) <= now_) expired.push_back(key);
   }
-  for (const MemberKey& key : gone) {
+  for (const MemberKey& key : expired) {
     if (!soft_state_.sessions.contains(key)) continue;  // its group was just downgraded
     context_.sink->debug("fences a member after its session or rebalance timeout",
                          {{"group", key.group}, {"member", key.member}});
     if (remove(key.group, key.member)) continue;
     soft_state_.sessions[key] = {.expires = now_ + Duration::from_s(1)};  // the next attempt
   }
-  next_ = Instant::never();
+  next_deadline_ = Instant::never();
   for (const auto& [key, session] : soft_state_.sessions) schedule(session);
 }
 

@@ -89,7 +89,7 @@ class ConsumerGroups {
   // --- Soft state: sessions
   void on_loaded(Instant now, Timestamp wall);
   void tick(Instant now, Timestamp wall);
-  [[nodiscard]] Instant next_deadline() const { return next_; }
+  [[nodiscard]] Instant next_deadline() const { return next_deadline_; }
 
  private:
   struct Session {
@@ -99,14 +99,14 @@ class ConsumerGroups {
   struct SoftState {
     std::map<MemberKey, Session, MemberKeyLess> sessions;
     // For each group: the topics that its subscriptions were last compared with, and when its epoch last changed.
-    struct Seen {
+    struct GroupChanges {
       std::optional<Offset> topics_changed;
       Instant changed = Instant();
       bool epoch_bumped = false;
     };
-    std::map<std::string, Seen, std::less<>> groups;
+    std::map<std::string, GroupChanges, std::less<>> groups;
   };
-  struct Failure {
+  struct HeartbeatError {
     ErrorCode error = ErrorCode::none;
     std::string message = {};
     explicit operator bool() const { return error != ErrorCode::none; }
@@ -118,9 +118,9 @@ class ConsumerGroups {
     std::string group;
     std::string id;
     std::optional<std::string> replaced;  // the previous id of a static member that rejoined
-    const ConsumerMember* was = nullptr;
+    const ConsumerMember* old_member = nullptr;
     ConsumerMember member;
-    CurrentAssignment before;
+    CurrentAssignment old_assignment;
     CurrentAssignment current;
     int32_t group_epoch = 0;
     TopicsByPattern patterns;  // of the whole group
@@ -131,21 +131,21 @@ class ConsumerGroups {
   };
 
   // ConsumerGroupHeartbeat
-  [[nodiscard]] Failure validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
+  [[nodiscard]] HeartbeatError validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
                                          wire::Version version) const;
-  [[nodiscard]] Failure check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
+  [[nodiscard]] HeartbeatError check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
                               wire::Version version) const;
-  Failure find_member(const wire::ConsumerGroupHeartbeatRequest& request, MemberUpdate& update) const;
+  HeartbeatError find_member(const wire::ConsumerGroupHeartbeatRequest& request, MemberUpdate& update) const;
   void begin(MemberUpdate& update) const;
-  void replace(MemberUpdate& update, const std::string& holder) const;
+  void replace(MemberUpdate& update, const std::string& static_member_id) const;
   void apply_request(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                      MemberUpdate& update) const;
   ErrorCode update_assignment(MemberUpdate& update, const std::optional<Partitions>& owned);
   void maybe_bump_group_epoch(MemberUpdate& update);
   void send_response(const wire::ConsumerGroupHeartbeatRequest& request, const MemberUpdate& update,
                      GroupReplyPtr reply);
-  void refuse(GroupReplyPtr reply, const Failure& failure);
-  [[nodiscard]] Duration interval(const MemberUpdate& update) const;
+  void refuse(GroupReplyPtr reply, const HeartbeatError& failure);
+  [[nodiscard]] Duration heartbeat_interval_for(const MemberUpdate& update) const;
 
   // Subscriptions
   bool resolve_patterns(MemberUpdate& update, bool topics_changed) const;
@@ -174,7 +174,7 @@ class ConsumerGroups {
   [[nodiscard]] const std::string* static_member(std::string_view group, std::string_view instance) const;
   void renew_session(const MemberUpdate& update);
   [[nodiscard]] Duration session_timeout(std::string_view group, const ConsumerMember& member) const;
-  void schedule(const Session& session) { next_ = std::min({next_, session.expires, session.rebalance_deadline}); }
+  void schedule(const Session& session) { next_deadline_ = std::min({next_deadline_, session.expires, session.rebalance_deadline}); }
 
   // classic_members.cc
   ErrorCode apply_classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
@@ -192,7 +192,7 @@ class ConsumerGroups {
   const GroupState& hard_state_;
   Downgrade downgrade_;
   SoftState soft_state_;
-  Instant next_ = Instant::never();
+  Instant next_deadline_ = Instant::never();
   Instant now_;
   Timestamp wall_;
 };
