@@ -24,37 +24,37 @@ Committer committer_of(const Request& request, bool in_transaction, wire::Versio
 // --- Offsets
 
 void GroupCoordinator::commit_offsets(const wire::OffsetCommitRequest& request, GroupReplyPtr reply) {
-  const Committer by = committer_of(request, false, reply->version());
-  commit(request, by, std::move(reply));
+  const Committer committer = committer_of(request, false, reply->version());
+  commit(request, committer, std::move(reply));
 }
 
 void GroupCoordinator::commit_offsets(const wire::TxnOffsetCommitRequest& request, GroupReplyPtr reply) {
-  const Committer by = committer_of(request, true, reply->version());
-  commit(request, by, std::move(reply));
+  const Committer committer = committer_of(request, true, reply->version());
+  commit(request, committer, std::move(reply));
 }
 
 template <class Request>
-void GroupCoordinator::commit(const Request& request, const Committer& by, GroupReplyPtr reply) {
-  const ErrorCode refused = check_commit(by);
-  if (refused == ErrorCode::none) classic_.on_offset_commit(by.group, by.member);
-  offsets_.commit(request, refused, wall_, std::move(reply));
+void GroupCoordinator::commit(const Request& request, const Committer& committer, GroupReplyPtr reply) {
+  const ErrorCode validation_error = check_commit(committer);
+  if (validation_error == ErrorCode::none) classic_.on_offset_commit(committer.group, committer.member);
+  offsets_.commit(request, validation_error, wall_, std::move(reply));
 }
 
-ErrorCode GroupCoordinator::check_commit(const Committer& by) const {
-  if (by.group.size() > limits::kGroupStringSizeMax) return ErrorCode::invalid_group_id;
-  if (consumers_.has(by.group)) return consumers_.check_commit(by);
-  if (!classic_.is_empty(by.group)) return classic_.check_commit(by);
-  if (by.generation < 0) return ErrorCode::none;
-  if (exists(by.group)) return ErrorCode::unknown_member_id;
-  return by.supports_newer_errors() ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
+ErrorCode GroupCoordinator::check_commit(const Committer& committer) const {
+  if (committer.group.size() > limits::kGroupStringSizeMax) return ErrorCode::invalid_group_id;
+  if (consumers_.has(committer.group)) return consumers_.check_commit(committer);
+  if (!classic_.is_empty(committer.group)) return classic_.check_commit(committer);
+  if (committer.generation < 0) return ErrorCode::none;
+  if (exists(committer.group)) return ErrorCode::unknown_member_id;
+  return committer.supports_newer_errors() ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
 }
 
 void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& request, GroupReplyPtr reply) {
   const std::string_view id = request.group_id.view();
-  ErrorCode refused = exists(id) ? ErrorCode::none : ErrorCode::group_id_not_found;
+  ErrorCode validation_error = exists(id) ? ErrorCode::none : ErrorCode::group_id_not_found;
   // Only consumers have subscriptions that we can read. Any offset of another group may be in use.
-  if (!classic_.is_empty(id) && !classic_.find(id)->uses_consumer_protocol()) refused = ErrorCode::non_empty_group;
-  offsets_.remove(request, refused, offset_usage(id), std::move(reply));
+  if (!classic_.is_empty(id) && !classic_.find(id)->uses_consumer_protocol()) validation_error = ErrorCode::non_empty_group;
+  offsets_.remove(request, validation_error, offset_usage(id), std::move(reply));
 }
 
 OffsetUsage GroupCoordinator::offset_usage(std::string_view id) const {

@@ -100,9 +100,9 @@ class GroupCoordinator final : public CoordinatorShard {
   [[nodiscard]] bool exists(std::string_view group) const {
     return classic_.find(group) != nullptr || consumers_.has(group) || offsets_.has(group);
   }
-  [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
+  [[nodiscard]] ErrorCode check_commit(const Committer& committer) const;
   template <class Request>
-  void commit(const Request& request, const Committer& by, GroupReplyPtr reply);
+  void commit(const Request& request, const Committer& committer, GroupReplyPtr reply);
   [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const;
   ErrorCode remove_consumer_group(std::string_view group);
   void expire();

@@ -15,23 +15,23 @@ const TopicImage* find_topic(const MetadataImage& image, const Topic& request) {
 
 }  // namespace
 
-void CommittedOffsets::commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall,
+void CommittedOffsets::commit(const wire::OffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall,
                               GroupReplyPtr reply) {
   std::optional<Timestamp> expires_at;
   if (request.retention_time_ms != -1) expires_at = wall + Duration::from_ms(request.retention_time_ms);
-  commit<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(request, refused, {}, expires_at, wall,
+  commit<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(request, validation_error, {}, expires_at, wall,
                                                                 std::move(reply));
 }
 
-void CommittedOffsets::commit(const wire::TxnOffsetCommitRequest& request, ErrorCode refused, Timestamp wall,
+void CommittedOffsets::commit(const wire::TxnOffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall,
                               GroupReplyPtr reply) {
   const ProducerIdAndEpoch transaction{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
-  commit<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(request, refused, transaction, std::nullopt, wall,
+  commit<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(request, validation_error, transaction, std::nullopt, wall,
                                                                       std::move(reply));
 }
 
 template <class Request, class Response>
-void CommittedOffsets::commit(const Request& request, ErrorCode refused, const ProducerIdAndEpoch& transaction,
+void CommittedOffsets::commit(const Request& request, ErrorCode validation_error, const ProducerIdAndEpoch& transaction,
                               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply) {
   constexpr int64_t kNow = -1;
   CoordinatorRecords records;
@@ -43,7 +43,7 @@ void CommittedOffsets::commit(const Request& request, ErrorCode refused, const P
     for (const auto& partition : topic.partitions) {
       const PartitionIndex index(partition.partition_index);
       const std::string_view metadata = partition.committed_metadata.or_empty().view();
-      ErrorCode& error = errors.emplace_back(refused);
+      ErrorCode& error = errors.emplace_back(validation_error);
       if (error != ErrorCode::none) continue;
       if (!is_authorized) {
         error = ErrorCode::topic_authorization_failed;
@@ -160,19 +160,19 @@ void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, wi
 
 // --- Deletion: by OffsetDelete, by expiration, with the topic or with the group
 
-void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUsage& use,
+void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCode validation_error, const OffsetUsage& use,
                               GroupReplyPtr reply) {
   using Response = wire::OffsetDeleteResponse;
   Response response;
-  response.error_code = static_cast<int16_t>(refused);
-  if (refused != ErrorCode::none) return respond_with(response, writer_, std::move(reply));
+  response.error_code = static_cast<int16_t>(validation_error);
+  if (validation_error != ErrorCode::none) return respond_with(response, writer_, std::move(reply));
   wire::Arena& arena = reply->arena();
   CoordinatorRecords records;
   const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t t = 0; t < topics.size(); ++t) {
     const auto& topic = request.topics[t];
     const TopicImage* image = context_.image->find_topic(topic.name.view());
-    const bool is_read = use.is_subscribed_to(topic.name.view());
+    const bool is_subscribed = use.is_subscribed_to(topic.name.view());
     const bool is_authorized = reply->is_topic_authorized(GroupReply::TopicUse::offsets, topic.name.view());
     const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
@@ -182,7 +182,7 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
         error = ErrorCode::topic_authorization_failed;
       } else if (image == nullptr || image->find(index) == nullptr) {
         error = ErrorCode::unknown_topic_or_partition;
-      } else if (is_read) {
+      } else if (is_subscribed) {
         error = ErrorCode::group_subscribed_to_topic;
       } else if (const OffsetKeyView key(request.group_id.view(), topic.name.view(), index);
                  hard_state_.offsets.find(key) != nullptr || hard_state_.unstable.find(key) != nullptr) {
@@ -203,36 +203,36 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
 }
 
 bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& topics) {
-  std::vector<OffsetKey> gone = hard_state_.offset_keys(std::nullopt);
-  std::erase_if(gone, [&](const OffsetKey& key) { return !topics.contains(key.topic); });
-  return remove_all(gone);
+  std::vector<OffsetKey> keys_to_delete = hard_state_.offset_keys(std::nullopt);
+  std::erase_if(keys_to_delete, [&](const OffsetKey& key) { return !topics.contains(key.topic); });
+  return remove_all(keys_to_delete);
 }
 
 // Kafka's rule. An offset in a subscribed topic does not expire. The age of any other counts from the moment when the
 // group became empty, or from the commit where the group never had members or still has some.
 bool CommittedOffsets::expire(std::string_view group, const OffsetUsage& use, Timestamp wall) {
   if (!use.may_expire) return true;
-  std::vector<OffsetKey> gone;
+  std::vector<OffsetKey> keys_to_delete;
   const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
   hard_state_.offsets.for_each_from(first, [&](const OffsetKey& key, const CommittedOffset& committed) {
     if (key.group != group) return false;
     const Timestamp from = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
-    const bool is_old =
+    const bool is_expired =
         committed.expires_at ? wall >= *committed.expires_at : wall - from >= context_.settings.offset_retention;
-    if (is_old && !use.is_subscribed_to(key.topic) && hard_state_.unstable.find(key) == nullptr) gone.push_back(key);
+    if (is_expired && !use.is_subscribed_to(key.topic) && hard_state_.unstable.find(key) == nullptr) keys_to_delete.push_back(key);
     return true;
   });
-  if (gone.empty()) return true;
-  context_.sink->debug("removes expired offsets", {{"group", group}, {"count", gone.size()}});
-  return remove_all(gone);
+  if (keys_to_delete.empty()) return true;
+  context_.sink->debug("removes expired offsets", {{"group", group}, {"count", keys_to_delete.size()}});
+  return remove_all(keys_to_delete);
 }
 
-bool CommittedOffsets::remove_all(const std::vector<OffsetKey>& gone) {
+bool CommittedOffsets::remove_all(const std::vector<OffsetKey>& keys_to_delete) {
   constexpr size_t kTombstonesPerBatch = 500;  // tombstones that are written together
   CoordinatorRecords records;
-  for (size_t i = 0; i < gone.size(); ++i) {
-    add_offset_tombstone(records, gone[i]);
-    if (records.size() < kTombstonesPerBatch && i + 1 < gone.size()) continue;
+  for (size_t i = 0; i < keys_to_delete.size(); ++i) {
+    add_offset_tombstone(records, keys_to_delete[i]);
+    if (records.size() < kTombstonesPerBatch && i + 1 < keys_to_delete.size()) continue;
     if (writer_.write(records) != ErrorCode::none) return false;
     records.clear();
   }

@@ -33,17 +33,17 @@ class CommittedOffsets {
   CommittedOffsets(const GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state)
       : context_(context), writer_(writer), hard_state_(hard_state) {}
 
-  // `refused` is the group's validation of the client. An error there is returned for every partition.
-  void commit(const wire::OffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
-  void commit(const wire::TxnOffsetCommitRequest& request, ErrorCode refused, Timestamp wall, GroupReplyPtr reply);
+  // `validation_error` is the group's validation of the client. An error there is returned for every partition.
+  void commit(const wire::OffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall, GroupReplyPtr reply);
+  void commit(const wire::TxnOffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall, GroupReplyPtr reply);
 
   // Returns only offsets whose records are committed, as far as this node knows: a deposed leader that has not noticed
   // it would return stale offsets. `out` keeps views of the hard state (valid until the next turn) and of `arena`.
   void fetch(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
              wire::OffsetFetchResponse::Group& out) const;
 
-  // `refused`: as in commit().
-  void remove(const wire::OffsetDeleteRequest& request, ErrorCode refused, const OffsetUsage& use, GroupReplyPtr reply);
+  // `validation_error`: as in commit().
+  void remove(const wire::OffsetDeleteRequest& request, ErrorCode validation_error, const OffsetUsage& use, GroupReplyPtr reply);
   // These three write in batches. False: a batch could not be written, and the rest is still there.
   bool remove_group(std::string_view group) { return remove_all(hard_state_.offset_keys(group)); }
   bool remove_topics(const std::set<std::string, std::less<>>& topics);
@@ -54,12 +54,12 @@ class CommittedOffsets {
 
  private:
   template <class Request, class Response>
-  void commit(const Request& request, ErrorCode refused, const ProducerIdAndEpoch& transaction,
+  void commit(const Request& request, ErrorCode validation_error, const ProducerIdAndEpoch& transaction,
               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply);
   void fetch_partition(const OffsetKeyView& key, bool require_stable, wire::OffsetFetchResponse::Partition& out) const;
   void fetch_all(std::string_view group, bool require_stable, wire::Arena& arena,
                  wire::OffsetFetchResponse::Group& out) const;
-  bool remove_all(const std::vector<OffsetKey>& gone);
+  bool remove_all(const std::vector<OffsetKey>& keys_to_delete);
 
   const GroupContext& context_;
   CoordinatorWriter& writer_;
