@@ -8,7 +8,7 @@
 namespace ottla {
 namespace {
 
-Duration span(const SettingValues& node, const settings::IntegerSetting& setting) {
+Duration duration_of(const SettingValues& node, const settings::IntegerSetting& setting) {
   return Duration::from_ms(node.get(setting));
 }
 
@@ -22,7 +22,7 @@ std::vector<std::string> words(SettingList list) {
   return words;
 }
 
-bool allows(const SettingValues& node, std::string_view change) {
+bool migration_allows(const SettingValues& node, std::string_view change) {
   std::string policy(node.get(settings::kGroupConsumerMigrationPolicy));
   for (char& c : policy) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
   return policy == "bidirectional" || policy == change;
@@ -36,16 +36,16 @@ GroupSettings::GroupSettings(const SettingValues& node)
     : offset_metadata_size_max(
           std::min(count(node, settings::kOffsetMetadataMaxBytes), size_t{limits::kGroupStringSizeMax})),
       offset_retention(Duration::from_s(60) * node.get(settings::kOffsetsRetentionMinutes)),
-      offset_check_interval(span(node, settings::kOffsetsRetentionCheckIntervalMs)),
-      session_timeout_min(span(node, settings::kGroupMinSessionTimeoutMs)),
-      session_timeout_max(span(node, settings::kGroupMaxSessionTimeoutMs)),
-      initial_delay(span(node, settings::kGroupInitialRebalanceDelayMs)),
+      offset_check_interval(duration_of(node, settings::kOffsetsRetentionCheckIntervalMs)),
+      session_timeout_min(duration_of(node, settings::kGroupMinSessionTimeoutMs)),
+      session_timeout_max(duration_of(node, settings::kGroupMaxSessionTimeoutMs)),
+      initial_delay(duration_of(node, settings::kGroupInitialRebalanceDelayMs)),
       size_max(count(node, settings::kGroupMaxSize)),
-      consumer_session_timeout(span(node, settings::kGroupConsumerSessionTimeoutMs)),
-      consumer_heartbeat_interval(span(node, settings::kGroupConsumerHeartbeatIntervalMs)),
+      consumer_session_timeout(duration_of(node, settings::kGroupConsumerSessionTimeoutMs)),
+      consumer_heartbeat_interval(duration_of(node, settings::kGroupConsumerHeartbeatIntervalMs)),
       consumer_size_max(count(node, settings::kGroupConsumerMaxSize)),
       consumer_assignors(words(node.get(settings::kGroupConsumerAssignors))),
-      upgrade_enabled(allows(node, "upgrade")),
-      downgrade_enabled(allows(node, "downgrade")) {}
+      upgrade_enabled(migration_allows(node, "upgrade")),
+      downgrade_enabled(migration_allows(node, "downgrade")) {}
 
 }  // namespace ottla
