@@ -10,12 +10,12 @@ namespace {
 
 // The owners from the previous assignment. The coordinator never gives a partition to two members, so the first claim
 // counts.
-std::vector<int32_t> owners_before(const GroupView& view) {
-  std::vector<int32_t> owner(view.slot_count(), kNobody);
+std::vector<int32_t> previous_owners(const GroupView& view) {
+  std::vector<int32_t> owner(view.slot_count(), kNoOwner);
   for (int32_t rank = 0; rank < view.member_count(); ++rank) {
     for (const Partition& partition : view.member(rank).owned) {
       const int32_t slot = view.slot_of(partition);
-      if (slot < 0 || owner[slot] != kNobody || !view.subscribes(rank, view.topic_of(slot))) continue;
+      if (slot < 0 || owner[slot] != kNoOwner || !view.subscribes(rank, view.topic_of(slot))) continue;
       owner[slot] = rank;
     }
   }
@@ -29,12 +29,12 @@ void assign_homogeneous(const GroupView& view, std::vector<int32_t>& owner) {
   int32_t extra_left = view.subscribed_slot_count() % view.member_count();
 
   std::vector<std::vector<int32_t>> held(view.member_count());
-  std::vector<int32_t> free;
+  std::vector<int32_t> unassigned;
   for (int32_t slot = 0; slot < view.slot_count(); ++slot) {
-    if (owner[slot] != kNobody) {
+    if (owner[slot] != kNoOwner) {
       held[owner[slot]].push_back(slot);
     } else if (!view.subscribers(view.topic_of(slot)).empty()) {
-      free.push_back(slot);
+      unassigned.push_back(slot);
     }
   }
 
@@ -47,15 +47,15 @@ void assign_homogeneous(const GroupView& view, std::vector<int32_t>& owner) {
     const int32_t quota = min_quota + (gets_extra ? 1 : 0);
     if (gets_extra) --extra_left;
     for (int32_t i = quota; i < had; ++i) {
-      owner[held[rank][i]] = kNobody;
-      free.push_back(held[rank][i]);
+      owner[held[rank][i]] = kNoOwner;
+      unassigned.push_back(held[rank][i]);
     }
     capacity[rank] = std::max(0, quota - had);
   }
 
   size_t next = 0;
   for (int32_t rank = 0; rank < view.member_count(); ++rank) {
-    for (; capacity[rank] > 0 && next < free.size(); --capacity[rank]) owner[free[next++]] = rank;
+    for (; capacity[rank] > 0 && next < unassigned.size(); --capacity[rank]) owner[unassigned[next++]] = rank;
   }
 }
 
@@ -69,10 +69,10 @@ class HeterogeneousBalancer {
 
   void level() {
     for (const int32_t rank : owner_) {
-      if (rank != kNobody) ++count_[rank];
+      if (rank != kNoOwner) ++count_[rank];
     }
     const std::vector<int32_t> topics = topics_in_order();
-    for (const int32_t topic : topics) give_free(topic);
+    for (const int32_t topic : topics) assign_unassigned(topic);
 
     std::vector<int32_t> shared;
     std::ranges::copy_if(topics, std::back_inserter(shared),
@@ -80,7 +80,7 @@ class HeterogeneousBalancer {
     size_t unmoved = 0;  // topics in a row where nothing moved
     for (size_t visit = 0; visit < shared.size() * limits::kUniformRoundsMax; ++visit) {
       if (visit > 0 && unmoved + 1 == shared.size()) return;
-      const bool moved = even_out(shared[visit % shared.size()]);
+      const bool moved = rebalance(shared[visit % shared.size()]);
       unmoved = moved || visit == 0 ? 0 : unmoved + 1;
     }
   }
@@ -141,12 +141,12 @@ class HeterogeneousBalancer {
     Donors(std::vector<int32_t> by_load, const std::vector<int32_t>& count)
         : heaviest_first_(by_load.rbegin(), by_load.rend()), count_(count) {}
 
-    // kNobody: no member is left. `can_give` says whether a member still has a partition of the topic.
+    // kNoOwner: no member is left. `can_give` says whether a member still has a partition of the topic.
     template <class CanGive>
     int32_t next(CanGive can_give) {
       for (;; drop_exhausted()) {
         if (next_ == end_) start_turn();
-        if (next_ == heaviest_first_.size()) return kNobody;
+        if (next_ == heaviest_first_.size()) return kNoOwner;
         const int32_t rank = heaviest_first_[next_++];
         if (can_give(rank)) return rank;
       }
@@ -173,18 +173,18 @@ class HeterogeneousBalancer {
     size_t end_ = 0;
   };
 
-  void give_free(int32_t topic) {
+  void assign_unassigned(int32_t topic) {
     const auto first = owner_.begin() + view_.first_slot(topic);
     const auto end = owner_.begin() + view_.slot_end(topic);
-    if (std::find(first, end, kNobody) == end) return;
+    if (std::find(first, end, kNoOwner) == end) return;
     const std::vector<int32_t> ranks = by_load(topic);
     Receivers receivers(ranks, count_);
     for (int32_t slot = view_.first_slot(topic); slot < view_.slot_end(topic); ++slot) {
-      if (owner_[slot] == kNobody) give(slot, receivers.next());
+      if (owner_[slot] == kNoOwner) assign_to(slot, receivers.next());
     }
   }
 
-  bool even_out(int32_t topic) {
+  bool rebalance(int32_t topic) {
     const std::vector<int32_t> ranks = by_load(topic);
     if (count_[ranks.back()] - count_[ranks.front()] <= 1) return false;
 
@@ -199,18 +199,18 @@ class HeterogeneousBalancer {
     bool moved = false;
     while (true) {
       const int32_t from = donors.next([&](int32_t rank) { return !owned_slots_[rank].empty(); });
-      if (from == kNobody) return moved;
+      if (from == kNoOwner) return moved;
       const int32_t to = receivers.next();
       if (donors.level() - receivers.level() <= 1) return moved;
       const int32_t slot = owned_slots_[from].back();
       owned_slots_[from].pop_back();
       --count_[from];
-      give(slot, to);
+      assign_to(slot, to);
       moved = true;
     }
   }
 
-  void give(int32_t slot, int32_t to) {
+  void assign_to(int32_t slot, int32_t to) {
     owner_[slot] = to;
     ++count_[to];
   }
@@ -225,7 +225,7 @@ class HeterogeneousBalancer {
 
 Assignment coordinator_uniform(const Group& group) {
   const GroupView view(group, MemberOrder::by_id);
-  std::vector<int32_t> owner = owners_before(view);
+  std::vector<int32_t> owner = previous_owners(view);
   if (view.member_count() > 0) {
     if (view.equal_subscriptions()) {
       assign_homogeneous(view, owner);

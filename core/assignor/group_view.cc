@@ -78,13 +78,13 @@ int32_t GroupView::slot_of(const Partition& partition) const {
 Assignment GroupView::to_assignment(std::span<const int32_t> owner_of_slot) const {
   std::vector<size_t> counts(members_.size());
   for (const int32_t rank : owner_of_slot) {
-    if (rank != kNobody) ++counts[rank];
+    if (rank != kNoOwner) ++counts[rank];
   }
   Assignment assignment(members_.size());
   for (size_t rank = 0; rank < members_.size(); ++rank) assignment[members_[rank]].reserve(counts[rank]);
   for (int32_t slot = 0; slot < slot_count(); ++slot) {
     const int32_t rank = owner_of_slot[slot];
-    if (rank == kNobody) continue;
+    if (rank == kNoOwner) continue;
     assignment[members_[rank]].push_back(
         {TopicIndex(static_cast<uint32_t>(topic_of_[slot])), PartitionIndex(partition_of(slot))});
   }

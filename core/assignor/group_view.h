@@ -14,7 +14,7 @@
 
 namespace ottla::assignor {
 
-inline constexpr int32_t kNobody = -1;
+inline constexpr int32_t kNoOwner = -1;
 
 enum class MemberOrder {
   by_id,

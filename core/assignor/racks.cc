@@ -6,7 +6,7 @@
 namespace ottla::assignor {
 namespace {
 
-std::vector<RackIndex> sorted_once(std::vector<RackIndex> racks) {
+std::vector<RackIndex> sorted_unique(std::vector<RackIndex> racks) {
   std::ranges::sort(racks);
   racks.erase(std::unique(racks.begin(), racks.end()), racks.end());
   return racks;
@@ -24,13 +24,13 @@ bool has_replica_on(const GroupView& view, int32_t slot, RackIndex rack) {
   return std::ranges::find(racks_of(view, slot), rack) != racks_of(view, slot).end();
 }
 
-bool racks_matter(const GroupView& view, std::span<const int32_t> ranks, std::span<const int32_t> topics) {
+bool use_rack_aware_assignment(const GroupView& view, std::span<const int32_t> ranks, std::span<const int32_t> topics) {
   std::vector<RackIndex> of_members;
   for (const int32_t rank : ranks) {
     if (view.member(rank).rack != kNoRack) of_members.push_back(view.member(rank).rack);
   }
   if (of_members.empty()) return false;
-  of_members = sorted_once(std::move(of_members));
+  of_members = sorted_unique(std::move(of_members));
 
   bool all_alike = true;
   bool any_rack_local = false;
@@ -43,10 +43,10 @@ bool racks_matter(const GroupView& view, std::span<const int32_t> ranks, std::sp
                          return std::ranges::binary_search(of_members, rack);
                        });
       if (!has_first) {
-        first = sorted_once({racks.begin(), racks.end()});
+        first = sorted_unique({racks.begin(), racks.end()});
         has_first = true;
       } else if (all_alike && !std::ranges::equal(racks, first)) {
-        all_alike = sorted_once({racks.begin(), racks.end()}) == first;
+        all_alike = sorted_unique({racks.begin(), racks.end()}) == first;
       }
       if (any_rack_local && !all_alike) return true;
     }

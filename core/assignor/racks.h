@@ -17,6 +17,6 @@ bool has_replica_on(const GroupView& view, int32_t slot, RackIndex rack);
 
 // For these members and topics, racks matter when some member's rack has a replica, and when not all partitions have
 // their replicas on the same racks.
-bool racks_matter(const GroupView& view, std::span<const int32_t> ranks, std::span<const int32_t> topics);
+bool use_rack_aware_assignment(const GroupView& view, std::span<const int32_t> ranks, std::span<const int32_t> topics);
 
 }  // namespace ottla::assignor

@@ -40,23 +40,23 @@ class TopicRanges {
   // Gives each subscriber in turn the first unassigned partitions, up to its capacity. `rack_local_only`: only those
   // with a replica on its rack.
   void fill(bool rack_local_only, std::vector<int32_t>& owner) {
-    std::vector<int32_t> free;
+    std::vector<int32_t> unassigned;
     for (int32_t partition = 0; partition < partition_count(); ++partition) {
-      if (owner[view_.first_slot(topic_) + partition] == kNobody) free.push_back(partition);
+      if (owner[view_.first_slot(topic_) + partition] == kNoOwner) unassigned.push_back(partition);
     }
-    for (size_t place = 0; place < subscribers().size() && !free.empty(); ++place) {
+    for (size_t place = 0; place < subscribers().size() && !unassigned.empty(); ++place) {
       int32_t capacity_left = capacity(place);
       size_t kept = 0;
       size_t next = 0;
-      for (; next < free.size() && capacity_left > 0; ++next) {
-        if (rack_local_only && !is_rack_local(place, free[next])) {
-          free[kept++] = free[next];
+      for (; next < unassigned.size() && capacity_left > 0; ++next) {
+        if (rack_local_only && !is_rack_local(place, unassigned[next])) {
+          unassigned[kept++] = unassigned[next];
         } else {
-          take(place, free[next], owner);
+          take(place, unassigned[next], owner);
           --capacity_left;
         }
       }
-      free.erase(free.begin() + kept, free.begin() + next);
+      unassigned.erase(unassigned.begin() + kept, unassigned.begin() + next);
     }
   }
 
@@ -71,7 +71,7 @@ class TopicRanges {
 // Gives partition p of all these topics to the first subscriber that has capacity and is on a rack of each. Without
 // such a subscriber they stay unassigned. The topics have the same subscribers and equally many partitions, so the
 // counts of one hold for all.
-void match_together(std::span<TopicRanges*> ranges, std::vector<int32_t>& owner) {
+void assign_co_partitioned(std::span<TopicRanges*> ranges, std::vector<int32_t>& owner) {
   TopicRanges& any = *ranges.front();
   std::vector<size_t> open(any.subscribers().size());
   for (size_t place = 0; place < open.size(); ++place) open[place] = place;
@@ -87,7 +87,7 @@ void match_together(std::span<TopicRanges*> ranges, std::vector<int32_t>& owner)
   }
 }
 
-void match_racks(std::vector<TopicRanges>& ranges, const std::vector<bool>& wants_racks, std::vector<int32_t>& owner) {
+void assign_with_rack_matching(std::vector<TopicRanges>& ranges, const std::vector<bool>& is_rack_aware, std::vector<int32_t>& owner) {
   // Topics with the same subscribers and equally many partitions have to be co-partitioned.
   const auto less = [&](size_t a, size_t b) {
     if (ranges[a].partition_count() != ranges[b].partition_count()) {
@@ -99,12 +99,12 @@ void match_racks(std::vector<TopicRanges>& ranges, const std::vector<bool>& want
   for (size_t i = 0; i < ranges.size(); ++i) alike[i].push_back(i);
   for (const auto& [first, places] : alike) {
     if (places.size() == 1) {
-      if (wants_racks[first]) ranges[first].fill(true, owner);
+      if (is_rack_aware[first]) ranges[first].fill(true, owner);
       continue;
     }
     std::vector<TopicRanges*> together;
     for (const size_t place : places) together.push_back(&ranges[place]);
-    match_together(together, owner);
+    assign_co_partitioned(together, owner);
   }
 }
 
@@ -112,15 +112,15 @@ void match_racks(std::vector<TopicRanges>& ranges, const std::vector<bool>& want
 
 Assignment range(const Group& group) {
   const GroupView view(group, MemberOrder::static_first);
-  std::vector<int32_t> owner(view.slot_count(), kNobody);
+  std::vector<int32_t> owner(view.slot_count(), kNoOwner);
   std::vector<TopicRanges> ranges;
-  std::vector<bool> wants_racks;
+  std::vector<bool> is_rack_aware;
   for (int32_t topic = 0; topic < view.topic_count(); ++topic) {
     if (view.subscribers(topic).empty() || view.topic(topic).partition_count == 0) continue;
     ranges.emplace_back(view, topic);
-    wants_racks.push_back(racks_matter(view, view.subscribers(topic), {{topic}}));
+    is_rack_aware.push_back(use_rack_aware_assignment(view, view.subscribers(topic), {{topic}}));
   }
-  if (std::ranges::find(wants_racks, true) != wants_racks.end()) match_racks(ranges, wants_racks, owner);
+  if (std::ranges::find(is_rack_aware, true) != is_rack_aware.end()) assign_with_rack_matching(ranges, is_rack_aware, owner);
   for (TopicRanges& range_set : ranges) range_set.fill(false, owner);
   return view.to_assignment(owner);
 }

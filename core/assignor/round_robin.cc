@@ -6,7 +6,7 @@ namespace ottla::assignor {
 
 Assignment round_robin(const Group& group) {
   const GroupView view(group, MemberOrder::static_first);
-  std::vector<int32_t> owner(view.slot_count(), kNobody);
+  std::vector<int32_t> owner(view.slot_count(), kNoOwner);
   int32_t next = 0;  // the rank whose turn it is; a member that does not subscribe loses its turn
   for (int32_t topic = 0; topic < view.topic_count(); ++topic) {
     const std::span<const int32_t> subscribers = view.subscribers(topic);

@@ -19,7 +19,7 @@ int32_t claimed_slot(const GroupView& view, const Partition& partition) {
 
 StickyResult sticky_result(const GroupView& view) {
   if (view.member_count() == 0) {
-    return {std::vector<int32_t>(view.slot_count(), kNobody), std::vector<bool>(view.slot_count())};
+    return {std::vector<int32_t>(view.slot_count(), kNoOwner), std::vector<bool>(view.slot_count())};
   }
   std::vector<int32_t> ranks(view.member_count());
   std::iota(ranks.begin(), ranks.end(), 0);
@@ -27,9 +27,9 @@ StickyResult sticky_result(const GroupView& view) {
   for (int32_t topic = 0; topic < view.topic_count(); ++topic) {
     if (!view.subscribers(topic).empty()) topics.push_back(topic);
   }
-  const bool by_rack = racks_matter(view, ranks, topics);
+  const bool rack_aware = use_rack_aware_assignment(view, ranks, topics);
   const Claims claims(view);
-  return view.equal_subscriptions() ? sticky_equal(view, claims, by_rack) : sticky_unequal(view, claims, by_rack);
+  return view.equal_subscriptions() ? sticky_equal(view, claims, rack_aware) : sticky_unequal(view, claims, rack_aware);
 }
 
 }  // namespace
@@ -40,11 +40,11 @@ bool is_rack_local(const GroupView& view, int32_t rank, int32_t slot) {
 }
 
 Claims::Claims(const GroupView& view)
-    : holder(view.slot_count(), kNobody), disputed(view.slot_count()), previous(view.slot_count(), kNobody) {
+    : holder(view.slot_count(), kNoOwner), disputed(view.slot_count()), previous(view.slot_count(), kNoOwner) {
   int32_t latest = kNoGeneration;
   for (int32_t rank = 0; rank < view.member_count(); ++rank) latest = std::max(latest, view.member(rank).generation);
 
-  std::vector<int32_t> claimant(view.slot_count(), kNobody);  // the last one not beaten; it may not be the holder
+  std::vector<int32_t> claimant(view.slot_count(), kNoOwner);  // the last one not beaten; it may not be the holder
   for (int32_t rank = 0; rank < view.member_count(); ++rank) {
     const int32_t generation = view.member(rank).generation;
     for (const Partition& partition : view.member(rank).owned) {
@@ -52,15 +52,15 @@ Claims::Claims(const GroupView& view)
       if (slot < 0) continue;
 
       if (generation < latest && view.subscribes(rank, view.topic_of(slot)) &&
-          (previous[slot] == kNobody || view.member(previous[slot]).generation < generation)) {
+          (previous[slot] == kNoOwner || view.member(previous[slot]).generation < generation)) {
         previous[slot] = rank;
       }
 
       const int32_t other = claimant[slot];
-      if (other == rank || (other != kNobody && generation < view.member(other).generation)) continue;
-      const bool same_generation = other != kNobody && generation == view.member(other).generation;
+      if (other == rank || (other != kNoOwner && generation < view.member(other).generation)) continue;
+      const bool same_generation = other != kNoOwner && generation == view.member(other).generation;
       if (same_generation) disputed[slot] = true;
-      holder[slot] = same_generation ? kNobody : rank;
+      holder[slot] = same_generation ? kNoOwner : rank;
       claimant[slot] = rank;
     }
   }
@@ -75,7 +75,7 @@ Assignment cooperative_sticky(const Group& group) {
   const GroupView view(group, MemberOrder::by_id);
   StickyResult result = sticky_result(view);
   for (int32_t slot = 0; slot < view.slot_count(); ++slot) {
-    if (result.must_wait[slot]) result.owner[slot] = kNobody;
+    if (result.awaits_revocation[slot]) result.owner[slot] = kNoOwner;
   }
   return view.to_assignment(result.owner);
 }

@@ -13,21 +13,21 @@ namespace {
 // extra.
 class ConstrainedAssignmentBuilder {
  public:
-  ConstrainedAssignmentBuilder(const GroupView& view, const Claims& claims, bool by_rack)
+  ConstrainedAssignmentBuilder(const GroupView& view, const Claims& claims, bool rack_aware)
       : view_(view),
         claims_(claims),
-        by_rack_(by_rack),
+        rack_aware_(rack_aware),
         min_quota_(view.subscribed_slot_count() / view.member_count()),
         extra_left_(view.subscribed_slot_count() % view.member_count()),
         count_(view.member_count()),
-        revoked_from_(view.slot_count(), kNobody),
-        result_{std::vector<int32_t>(view.slot_count(), kNobody), std::vector<bool>(view.slot_count())} {}
+        revoked_from_(view.slot_count(), kNoOwner),
+        result_{std::vector<int32_t>(view.slot_count(), kNoOwner), std::vector<bool>(view.slot_count())} {}
 
   StickyResult fill() {
-    keep_what_fits();
-    std::vector<int32_t> free = free_slots();
-    if (by_rack_) free = assign_rack_local(std::move(free));
-    assign_round_robin(free);
+    retain_owned_partitions();
+    std::vector<int32_t> unassigned = unassigned_slots();
+    if (rack_aware_) unassigned = assign_rack_local(std::move(unassigned));
+    assign_round_robin(unassigned);
     return std::move(result_);
   }
 
@@ -35,12 +35,12 @@ class ConstrainedAssignmentBuilder {
   // Every member keeps what it owns, up to the minimum quota. If the division leaves a remainder, the first members
   // that have more keep one extra. A member keeps the partitions with the lowest numbers, so a member that has to
   // revoke some keeps an even mix of topics.
-  void keep_what_fits() {
+  void retain_owned_partitions() {
     std::vector<std::vector<int32_t>> held(view_.member_count());
     for (int32_t slot = 0; slot < view_.slot_count(); ++slot) {
       const int32_t holder = claims_.holder[slot];
-      if (holder == kNobody) continue;
-      if (by_rack_ && !is_rack_local(view_, holder, slot)) {
+      if (holder == kNoOwner) continue;
+      if (rack_aware_ && !is_rack_local(view_, holder, slot)) {
         revoked_from_[slot] = holder;
       } else if (!claims_.disputed[slot]) {
         held[holder].push_back(slot);
@@ -64,33 +64,33 @@ class ConstrainedAssignmentBuilder {
     }
   }
 
-  [[nodiscard]] std::vector<int32_t> free_slots() const {
-    std::vector<int32_t> free;
+  [[nodiscard]] std::vector<int32_t> unassigned_slots() const {
+    std::vector<int32_t> unassigned;
     for (int32_t topic = 0; topic < view_.topic_count(); ++topic) {
       if (view_.subscribers(topic).empty()) continue;
       for (int32_t slot = view_.first_slot(topic); slot < view_.slot_end(topic); ++slot) {
-        if (result_.owner[slot] == kNobody) free.push_back(slot);
+        if (result_.owner[slot] == kNoOwner) unassigned.push_back(slot);
       }
     }
-    return free;
+    return unassigned;
   }
 
   // Gives free partitions to members on the rack of a replica. Partitions with the fewest such members go first.
   // Returns the partitions that found no member.
-  std::vector<int32_t> assign_rack_local(std::vector<int32_t> free) {
+  std::vector<int32_t> assign_rack_local(std::vector<int32_t> unassigned) {
     std::vector<RackIndex> member_racks;
     for (int32_t rank = 0; rank < view_.member_count(); ++rank) member_racks.push_back(view_.member(rank).rack);
     std::ranges::sort(member_racks);
     std::vector<int64_t> rack_local_count(view_.slot_count());
-    for (const int32_t slot : free) rack_local_count[slot] = count_on(member_racks, racks_of(view_, slot));
-    std::ranges::stable_sort(free, {}, [&](int32_t slot) { return rack_local_count[slot]; });
+    for (const int32_t slot : unassigned) rack_local_count[slot] = count_on(member_racks, racks_of(view_, slot));
+    std::ranges::stable_sort(unassigned, {}, [&](int32_t slot) { return rack_local_count[slot]; });
 
     std::vector<int32_t> rest;
     size_t turn = 0;  // where in unfilled_ the search for the next member begins
-    for (const int32_t slot : free) {
+    for (const int32_t slot : unassigned) {
       if (const size_t at = find_on_rack(unfilled_, slot, turn); at < unfilled_.size()) {
         const int32_t rank = unfilled_[at];
-        give(slot, rank);
+        assign_to(slot, rank);
         turn = at + 1;
         if (count_[rank] >= min_quota_) {
           unfilled_.erase(unfilled_.begin() + at);
@@ -99,7 +99,7 @@ class ConstrainedAssignmentBuilder {
         }
         if (turn >= unfilled_.size()) turn = 0;
       } else if (const size_t other = find_on_rack(at_min_quota_, slot, 0); other < at_min_quota_.size()) {
-        give(slot, at_min_quota_[other]);
+        assign_to(slot, at_min_quota_[other]);
         at_min_quota_.erase(at_min_quota_.begin() + other);
         count_extra();
       } else {
@@ -111,18 +111,18 @@ class ConstrainedAssignmentBuilder {
 
   // Assigns the remaining partitions round-robin to members below the minimum quota, and then one extra each to members
   // that have reached it.
-  void assign_round_robin(const std::vector<int32_t>& free) {
+  void assign_round_robin(const std::vector<int32_t>& unassigned) {
     size_t turn = 0;
     size_t next_at_min_quota = 0;
-    for (const int32_t slot : free) {
+    for (const int32_t slot : unassigned) {
       if (unfilled_.empty()) {
         OTTLA_ASSERT(next_at_min_quota < at_min_quota_.size(), next_at_min_quota, at_min_quota_.size());
-        give(slot, at_min_quota_[next_at_min_quota++]);
+        assign_to(slot, at_min_quota_[next_at_min_quota++]);
         continue;
       }
       if (turn == unfilled_.size()) turn = 0;
       const int32_t rank = unfilled_[turn];
-      give(slot, rank);
+      assign_to(slot, rank);
       if (count_[rank] == min_quota_) {
         unfilled_.erase(unfilled_.begin() + turn);
         at_min_quota_.push_back(rank);
@@ -133,9 +133,9 @@ class ConstrainedAssignmentBuilder {
     OTTLA_ASSERT(unfilled_.empty(), unfilled_.size());
   }
 
-  void give(int32_t slot, int32_t rank) {
+  void assign_to(int32_t slot, int32_t rank) {
     result_.owner[slot] = rank;
-    result_.must_wait[slot] = claims_.disputed[slot] || (revoked_from_[slot] != kNobody && revoked_from_[slot] != rank);
+    result_.awaits_revocation[slot] = claims_.disputed[slot] || (revoked_from_[slot] != kNoOwner && revoked_from_[slot] != rank);
     ++count_[rank];
   }
 
@@ -172,7 +172,7 @@ class ConstrainedAssignmentBuilder {
 
   const GroupView& view_;
   const Claims& claims_;
-  const bool by_rack_;
+  const bool rack_aware_;
   const int32_t min_quota_;
   int32_t extra_left_;                 // members that may still get an extra partition
   std::vector<int32_t> count_;         // by rank
@@ -184,8 +184,8 @@ class ConstrainedAssignmentBuilder {
 
 }  // namespace
 
-StickyResult sticky_equal(const GroupView& view, const Claims& claims, bool by_rack) {
-  return ConstrainedAssignmentBuilder(view, claims, by_rack).fill();
+StickyResult sticky_equal(const GroupView& view, const Claims& claims, bool rack_aware) {
+  return ConstrainedAssignmentBuilder(view, claims, rack_aware).fill();
 }
 
 }  // namespace ottla::assignor

@@ -22,15 +22,15 @@ struct Claims {
 
 struct StickyResult {
   std::vector<int32_t> owner;   // by slot
-  std::vector<bool> must_wait;  // by slot: another member has to give it up first
+  std::vector<bool> awaits_revocation;  // by slot: another member has to give it up first
 };
 
 // For equal subscriptions. Each member's quota is known beforehand and is filled.
-StickyResult sticky_equal(const GroupView& view, const Claims& claims, bool by_rack);
+StickyResult sticky_equal(const GroupView& view, const Claims& claims, bool rack_aware);
 
 // For unequal subscriptions. Free partitions go to the members with the fewest, then partitions move until no single
 // move would make two members more even.
-StickyResult sticky_unequal(const GroupView& view, const Claims& claims, bool by_rack);
+StickyResult sticky_unequal(const GroupView& view, const Claims& claims, bool rack_aware);
 
 // Whether the partition has a replica on the member's rack. Always true for a member without a rack.
 bool is_rack_local(const GroupView& view, int32_t rank, int32_t slot);

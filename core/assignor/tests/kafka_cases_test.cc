@@ -64,10 +64,10 @@ std::vector<Json> cases_in(const std::string& name) {
 struct Score {
   int64_t given = 0;
   int64_t kept = 0;
-  int64_t unevenness = 0;
+  int64_t balance_score = 0;
   friend bool operator==(const Score&, const Score&) = default;
   friend std::ostream& operator<<(std::ostream& out, const Score& s) {
-    return out << "given " << s.given << ", kept " << s.kept << ", unevenness " << s.unevenness;
+    return out << "given " << s.given << ", kept " << s.kept << ", unevenness " << s.balance_score;
   }
 };
 
@@ -78,7 +78,7 @@ Score score_of(const GroupModel& model, const Assignment& assignment, bool compl
     for (const Partition& partition : assignment[a])
       score.kept += std::ranges::count(model.members[a].owned, partition);
     for (size_t b = 0; complete && b < a; ++b) {
-      score.unevenness +=
+      score.balance_score +=
           std::abs(static_cast<int64_t>(assignment[a].size()) - static_cast<int64_t>(assignment[b].size()));
     }
   }
