@@ -110,7 +110,7 @@ Result<void, ClientError> SharedClient::connect(Instant deadline) {
   Locked client = lock();
   do {
     if (is_connected()) return {};
-  } while (client_->network().refusal().empty() && client.await_turn(deadline));
+  } while (client_->network().authentication_error().empty() && client.await_turn(deadline));
   return Failure(ClientError{ErrorCode::transport, why_not_connected()});
 }
 
@@ -135,8 +135,8 @@ std::string SharedClient::why_not_connected() {
     const auto found = host_->connect_errors().find(endpoint);
     return found == host_->connect_errors().end() ? std::string("does not respond") : found->second;
   };
-  if (const std::string& refusal = client_->network().refusal(); !refusal.empty())
-    return "cannot authenticate with the broker: " + refusal;
+  if (const std::string& authentication_error = client_->network().authentication_error(); !authentication_error.empty())
+    return "cannot authenticate with the broker: " + authentication_error;
   std::string text;
   const auto& brokers = client_->metadata().brokers();
   if (brokers.empty()) {

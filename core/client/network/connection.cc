@@ -131,7 +131,7 @@ void ClientConnection::on_internal_response(const ClientResponse& raw_response, 
 template <class Request>
 void ClientConnection::send_internal(const Request& request, Instant now) {
   const auto version = version_for(wire::message_of<Request>());
-  if (!version) return refuse("it does not support SASL authentication");
+  if (!version) return fail_authentication("it does not support SASL authentication");
   if (send(request, *version, now)) in_flight_.back().is_internal = true;
 }
 
@@ -142,7 +142,7 @@ void ClientConnection::on_sasl_handshake(const ClientResponse& raw_response, Ins
   if (response.error_code != 0) {
     std::string offered;
     for (const auto& name : response.mechanisms) offered += (offered.empty() ? "" : ", ") + std::string(name.view());
-    return refuse(offered.empty() ? "its listener does not use SASL"
+    return fail_authentication(offered.empty() ? "its listener does not use SASL"
                                   : "its listener offers " + offered + ", and not " + options_.credentials->mechanism);
   }
   OTTLA_ASSERT(options_.entropy != nullptr);
@@ -160,16 +160,16 @@ void ClientConnection::on_sasl_authenticate(const ClientResponse& raw_response, 
   wire::Arena arena;
   wire::SaslAuthenticateResponse response;
   if (!raw_response.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
-  if (response.error_code != 0) return refuse(std::string(response.error_message.or_empty().view()));
+  if (response.error_code != 0) return fail_authentication(std::string(response.error_message.or_empty().view()));
   const SaslStep step = sasl_->evaluate(response.auth_bytes.view().text());
   if (step.outcome == SaslStep::Outcome::in_progress) return send_sasl_authenticate(step.response, now);
-  if (step.outcome == SaslStep::Outcome::refused) return refuse(step.why);
+  if (step.outcome == SaslStep::Outcome::refused) return fail_authentication(step.why);
   sasl_.reset();
   ready_ = true;
 }
 
-void ClientConnection::refuse(std::string why) {
-  refusal_ = std::move(why);
+void ClientConnection::fail_authentication(std::string why) {
+  authentication_error_ = std::move(why);
   fail(ErrorCode::sasl_authentication_failed, ErrorCode::sasl_authentication_failed);
 }
 

@@ -83,7 +83,7 @@ class ClientConnection {
   [[nodiscard]] bool ready() const { return ready_ && !broken_; }
   [[nodiscard]] bool broken() const { return broken_; }
   // Why authentication failed; empty if it has not.
-  [[nodiscard]] const std::string& refusal() const { return refusal_; }
+  [[nodiscard]] const std::string& authentication_error() const { return authentication_error_; }
   // The highest version that both sides know, but at most `highest`; none if there is no such version.
   [[nodiscard]] std::optional<wire::Version> version_for(const wire::Message& request,
                                                          wire::Version highest = wire::kVersionLast) const;
@@ -131,7 +131,7 @@ class ClientConnection {
   void send_sasl_authenticate(const std::string& message, Instant now);
   void on_sasl_handshake(const ClientResponse& raw_response, Instant now);
   void on_sasl_authenticate(const ClientResponse& raw_response, Instant now);
-  void refuse(std::string why);
+  void fail_authentication(std::string why);
   void on_frame(Bytes frame, Instant now);
   void fail(ErrorCode first, ErrorCode others);
 
@@ -143,7 +143,7 @@ class ClientConnection {
   std::map<int16_t, wire::Versions> versions_;  // that the broker supports
   std::map<std::string, int16_t, std::less<>> features_;
   std::unique_ptr<SaslClient> sasl_;
-  std::string refusal_;
+  std::string authentication_error_;
   int32_t next_correlation_id_ = 0;
   bool ready_ = false;
   bool broken_ = false;

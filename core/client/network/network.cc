@@ -261,7 +261,7 @@ void ClientNetwork::fail(Node& node) {
 }
 
 void ClientNetwork::drop(Node& node) {
-  if (!node.connection->refusal().empty()) refusal_ = node.connection->refusal();
+  if (!node.connection->authentication_error().empty()) authentication_error_ = node.connection->authentication_error();
   node.connection->closed();
   node.state = State::idle;
   node.backoff = std::clamp(node.backoff * 2, options_.backoff_min, options_.backoff_max);

@@ -130,7 +130,7 @@ class ClientNetwork {
 
   [[nodiscard]] const std::optional<Encryption>& encryption() const { return options_.encryption; }
   // Why authentication with a broker failed; empty if it has not.
-  [[nodiscard]] const std::string& refusal() const { return refusal_; }
+  [[nodiscard]] const std::string& authentication_error() const { return authentication_error_; }
   // How many connections have failed. After a failure, cached leaders and coordinators may be stale.
   [[nodiscard]] uint64_t failed_count() const { return failed_; }
   // The number of malformed responses.
@@ -176,7 +176,7 @@ class ClientNetwork {
   ClientEffects effects_;
   uint64_t next_id_ = 1;
   uint64_t failed_ = 0;
-  std::string refusal_;
+  std::string authentication_error_;
   uint64_t malformed_ = 0;
   std::optional<BrokerId> last_tried_;  // by any(), when it had to connect
   BrokerId last_any_ = kNoBroker;       // that any() has returned
