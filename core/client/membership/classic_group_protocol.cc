@@ -121,7 +121,7 @@ bool ClassicGroupProtocol::handle_error(ErrorCode error) {
   if (coordinator_.should_retry(error)) {
     next_ = coordinator_.now() + CoordinatorClient::kRetryBackoff;
   } else {
-    membership_.refusal = error;
+    membership_.fatal_error = error;
   }
   return true;
 }
@@ -202,7 +202,7 @@ void ClassicGroupProtocol::compute_assignment() {
   }
   const auto assignor = find_classic_assignor(assignor_);
   if (!assignor) {
-    membership_.refusal = ErrorCode::inconsistent_group_protocol;
+    membership_.fatal_error = ErrorCode::inconsistent_group_protocol;
     return;
   }
   assignments_ = assign_partitions(*assignor, members_, partition_counts_);
@@ -239,7 +239,7 @@ void ClassicGroupProtocol::on_sync_response(ErrorCode error, const wire::SyncGro
   if (handle_error(error)) return;
   auto assigned = read_assignment(response.assignment.view().text());
   if (!assigned) {
-    membership_.refusal = ErrorCode::inconsistent_group_protocol;
+    membership_.fatal_error = ErrorCode::inconsistent_group_protocol;
     return;
   }
   membership_.assigned = std::move(*assigned);

@@ -117,7 +117,7 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
       return again(Duration::from_ms(500));
     default:
       if (coordinator_.should_retry(error)) return again(CoordinatorClient::kRetryBackoff);
-      membership_.refusal = error;
+      membership_.fatal_error = error;
       return;
   }
   membership_.epoch = response.member_epoch;

@@ -93,7 +93,7 @@ void GroupMember::leave() { protocol_->leave(); }
 void GroupMember::tick() {
   offsets_.tick();
   if (coordinator_.pending_responses == 0) ended_.clear();
-  if (membership_.refusal != ErrorCode::none) return;
+  if (membership_.fatal_error != ErrorCode::none) return;
   if (next_pattern_refresh_ <= coordinator_.now()) request_topics();
   if (protocol_->is_unsupported()) {
     classic_ = true;
@@ -103,7 +103,7 @@ void GroupMember::tick() {
 }
 
 Instant GroupMember::next_deadline() const {
-  if (membership_.refusal != ErrorCode::none) return offsets_.next_deadline();
+  if (membership_.fatal_error != ErrorCode::none) return offsets_.next_deadline();
   return std::min({offsets_.next_deadline(), next_pattern_refresh_,
                    protocol_->is_unsupported() ? coordinator_.now() : protocol_->next_deadline()});
 }

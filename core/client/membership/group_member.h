@@ -46,13 +46,13 @@ class GroupMember {
   // coordinator responds again.
   [[nodiscard]] bool is_session_valid() const { return coordinator_.now() < membership_.session_valid_until; }
   // The fatal error with which the coordinator rejected the member, or `none`.
-  [[nodiscard]] ErrorCode refusal() const { return membership_.refusal; }
+  [[nodiscard]] ErrorCode fatal_error() const { return membership_.fatal_error; }
   [[nodiscard]] const Membership& membership() const { return membership_; }
   GroupOffsets& offsets() { return offsets_; }
 
   // Leaves the group. has_left() becomes true when the request has succeeded or failed.
   void leave();
-  [[nodiscard]] bool has_left() const { return membership_.refusal != ErrorCode::none || protocol_->has_left(); }
+  [[nodiscard]] bool has_left() const { return membership_.fatal_error != ErrorCode::none || protocol_->has_left(); }
   // Joins again after it has left.
   void join();
   // Whether a request is still in flight.

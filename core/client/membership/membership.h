@@ -46,7 +46,7 @@ struct Membership {
   MemberPartitions owned{};       // what the caller really owns
   uint64_t times_lost = 0;        // how often it was fenced or removed from the group
   Instant session_valid_until{};  // the session cannot time out before then
-  ErrorCode refusal = ErrorCode::none;
+  ErrorCode fatal_error = ErrorCode::none;
 
   // Resets the state before a join: the first one, or one after the member was fenced.
   void begin(bool was_lost) {

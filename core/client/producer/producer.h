@@ -94,7 +94,7 @@ class Producer {
   // --- Only with transactions
   // Whether InitProducerId has fenced older producers, so that a transaction can begin; and the fatal error, if any.
   [[nodiscard]] bool is_ready() const { return transactions_->identity().id != kNoProducer; }
-  [[nodiscard]] ErrorCode refusal() const { return transactions_->refusal(); }
+  [[nodiscard]] ErrorCode fatal_error() const { return transactions_->fatal_error(); }
   // Returns invalid_state if a transaction is open.
   ErrorCode begin_transaction();
   // Sends the records that wait and commits, or drops them and aborts. After a commit that failed the transaction is

@@ -25,7 +25,7 @@ constexpr wire::Version kAddPartitions = 3;  // only brokers use later ones
 
 TransactionManager::TransactionManager(ClientNetwork& network, ClientAdmin& admin, Options options)
     : network_(network), admin_(admin), options_(std::move(options)) {
-  init_producer_id(Instant::never(), [this](ErrorCode error) { refusal_ = error; });
+  init_producer_id(Instant::never(), [this](ErrorCode error) { fatal_error_ = error; });
 }
 
 wire::Version TransactionManager::produce_version() const { return kProduce[is_v2_ ? 1 : 0]; }
@@ -212,7 +212,7 @@ void TransactionManager::send_end_txn(bool commit, Instant deadline, Done done) 
   using Response = wire::EndTxnResponse;
   const auto ended = [this, commit, deadline, done = std::move(done)](ErrorCode error) {
     if (error != ErrorCode::none) {
-      if (is_fatal(error)) refusal_ = error;
+      if (is_fatal(error)) fatal_error_ = error;
       fail(error);
       return done(error);
     }
@@ -223,7 +223,7 @@ void TransactionManager::send_end_txn(bool commit, Instant deadline, Done done) 
     if (commit || is_v2_) return done(error);
     // A record of the aborted transaction may still be in flight. The new epoch keeps it out of the next one.
     init_producer_id(deadline, [this, done](ErrorCode why) {
-      if (why != ErrorCode::none) refusal_ = why;
+      if (why != ErrorCode::none) fatal_error_ = why;
       done(why);
     });
   };

@@ -57,7 +57,7 @@ class TransactionManager {
   // The highest version of Produce that suits the brokers' transactions.
   [[nodiscard]] wire::Version produce_version() const;
   // The fatal error, or `none`.
-  [[nodiscard]] ErrorCode refusal() const { return refusal_; }
+  [[nodiscard]] ErrorCode fatal_error() const { return fatal_error_; }
 
   // Whether the partition belongs to the open transaction. If it does not, this adds it soon.
   bool ensure_partition_added(const TopicPartition& partition);
@@ -91,7 +91,7 @@ class TransactionManager {
   const Options options_;
   ProducerIdentity identity_;
   bool is_v2_ = false;  // transaction.version is 2
-  ErrorCode refusal_ = ErrorCode::none;
+  ErrorCode fatal_error_ = ErrorCode::none;
 
   // The open transaction:
   std::set<TopicPartition> partitions_;
