@@ -30,13 +30,13 @@ bool is_served_by_any_broker(const wire::Message& message) {
 }
 
 // The non-retriable error of looking up the request's leader or coordinator; `none` if there is none.
-ErrorCode refusal_of(const ClientTarget& to, ClientMetadata& metadata,
-                     const std::map<CoordinatorKey, ErrorCode>& refusals) {
-  if (const auto* partition = std::get_if<TopicPartition>(&to)) return metadata.refusal(partition->topic);
+ErrorCode lookup_error_of(const ClientTarget& to, ClientMetadata& metadata,
+                     const std::map<CoordinatorKey, ErrorCode>& lookup_errors) {
+  if (const auto* partition = std::get_if<TopicPartition>(&to)) return metadata.topic_error(partition->topic);
   const auto* on_channel = std::get_if<CoordinatorChannel>(&to);
   const auto* key = on_channel != nullptr ? &on_channel->key : std::get_if<CoordinatorKey>(&to);
-  const auto found = key == nullptr ? refusals.end() : refusals.find(*key);
-  return found == refusals.end() ? ErrorCode::none : found->second;
+  const auto found = key == nullptr ? lookup_errors.end() : lookup_errors.find(*key);
+  return found == lookup_errors.end() ? ErrorCode::none : found->second;
 }
 
 // The only partition of a request, or of its response.
@@ -179,14 +179,14 @@ void ClientAdmin::send_hedged_request(TaskAt task) {
 }
 
 void ClientAdmin::tick() {
-  const auto refusals = coordinators_.take_refusals();
+  const auto lookup_errors = coordinators_.take_lookup_errors();
   for (auto task = tasks_.begin(); task != tasks_.end();) {
     const auto at = task++;
     if (at->sent && !at->has_response && at->response_deadline <= network_.now()) send_hedged_request(at);
     if (at->sent || (at->not_before > network_.now() && at->deadline > network_.now())) continue;
     ErrorCode error = ErrorCode::timed_out;
-    if (const ErrorCode refusal = refusal_of(at->to, metadata_, refusals); refusal != ErrorCode::none) {
-      error = refusal;
+    if (const ErrorCode topic_error = lookup_error_of(at->to, metadata_, lookup_errors); topic_error != ErrorCode::none) {
+      error = topic_error;
     } else if (at->deadline > network_.now()) {
       const BrokerId broker = find(at->to);
       if (broker == kNoBroker) continue;

@@ -92,8 +92,8 @@ void Fetcher::tick() {
   for (auto& [partition, cursor] : cursors_) {
     const ClientPartition* known = metadata_.find(partition);
     if (known == nullptr && !cursor.refused) {
-      const ErrorCode refusal = metadata_.refusal(partition.topic);
-      if (refusal != ErrorCode::none) refuse(partition, cursor, refusal);
+      const ErrorCode topic_error = metadata_.topic_error(partition.topic);
+      if (topic_error != ErrorCode::none) refuse(partition, cursor, topic_error);
     }
     if (!cursor.position && !cursor.resetting && !cursor.refused && cursor.not_before <= network_.now())
       reset_position(partition, cursor);

@@ -38,7 +38,7 @@ void ClientCoordinators::send_find_coordinator(const CoordinatorKey& key) {
     if (!is_read || response.error_code != 0) {
       not_before_ = network_.now() + kFindCoordinatorBackoff;
       const ErrorCode error = error_from_wire(response.error_code);
-      if (is_read && !is_retriable(error)) refusals_[key] = error;
+      if (is_read && !is_retriable(error)) lookup_errors_[key] = error;
       return;
     }
     const BrokerId found(response.node_id);

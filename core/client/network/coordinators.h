@@ -36,7 +36,7 @@ class ClientCoordinators {
   BrokerId find(const CoordinatorKey& key);
   void forget() { known_.clear(); }
   // The keys whose lookup failed with a non-retriable error since the last call.
-  std::map<CoordinatorKey, ErrorCode> take_refusals() { return std::exchange(refusals_, {}); }
+  std::map<CoordinatorKey, ErrorCode> take_lookup_errors() { return std::exchange(lookup_errors_, {}); }
   [[nodiscard]] Instant next_deadline() const;
 
  private:
@@ -44,7 +44,7 @@ class ClientCoordinators {
 
   ClientNetwork& network_;
   std::map<CoordinatorKey, BrokerId> known_;
-  std::map<CoordinatorKey, ErrorCode> refusals_;
+  std::map<CoordinatorKey, ErrorCode> lookup_errors_;
   uint64_t failed_seen_ = 0;   // connections that had failed when it last looked
   Instant response_deadline_;  // one request at a time, until then
   Instant not_before_;

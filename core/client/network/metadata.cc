@@ -8,7 +8,7 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kRefusalAgeMax = Duration::from_s(1);
+constexpr Duration kTopicErrorAgeMax = Duration::from_s(1);
 
 }  // namespace
 
@@ -42,10 +42,10 @@ const ClientPartition* ClientMetadata::find(const TopicPartition& partition) con
   return topic == nullptr || index >= topic->partitions.size() ? nullptr : &topic->partitions[index];
 }
 
-ErrorCode ClientMetadata::refusal(std::string_view topic) {
+ErrorCode ClientMetadata::topic_error(std::string_view topic) {
   const ClientTopic* known = find(topic);
   if (known == nullptr || known->error == ErrorCode::none || is_retriable(known->error)) return ErrorCode::none;
-  if (network_.now() < last_response_at_ + kRefusalAgeMax) return known->error;
+  if (network_.now() < last_response_at_ + kTopicErrorAgeMax) return known->error;
   if (response_deadline_ <= network_.now()) refresh();
   return ErrorCode::none;
 }

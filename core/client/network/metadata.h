@@ -52,7 +52,7 @@ class ClientMetadata {
   [[nodiscard]] const ClientPartition* find(const TopicPartition& partition) const;
   // The topic's non-retriable error, such as topic_authorization_failed; otherwise `none`. ACLs change, so an old error
   // does not count: then this requests a refresh, and returns `none`.
-  ErrorCode refusal(std::string_view topic);
+  ErrorCode topic_error(std::string_view topic);
   [[nodiscard]] const std::map<BrokerId, ClientEndpoint>& brokers() const { return brokers_; }
   [[nodiscard]] BrokerId controller() const { return controller_; }
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
