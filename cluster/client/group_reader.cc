@@ -62,7 +62,7 @@ Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& recor
     GroupConsumer::Taken taken;
     {
       SharedClient::Locked client = client_->lock();
-      client->notice_time(monotonic_now());
+      client->update_time(monotonic_now());
       while (!is_readable()) {
         if (monotonic_now() >= deadline) return Outcome::none_yet;
         client.await_turn(std::min(deadline, monotonic_now() + kAssignmentCheckInterval));
@@ -78,7 +78,7 @@ Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& recor
     }
     auto read = read_some(taken, records);
     const SharedClient::Locked client = client_->lock();
-    client->notice_time(monotonic_now());
+    client->update_time(monotonic_now());
     if (!read.ok() && records.size() == 0) {
       consumer_->rewind();  // otherwise the group would commit past the unread records
       client.wake();
@@ -173,7 +173,7 @@ bool GroupReader::is_readable() {
   if (error_.code == ErrorCode::none && consumer_->is_leaving()) {
     error_ = {ErrorCode::closed, "group " + group_ + ": this member has left"};
   }
-  return error_.code != ErrorCode::none || consumer_->has_changes() || (!follows_ && consumer_->has_read_all());
+  return error_.code != ErrorCode::none || consumer_->has_changes() || (!follows_ && consumer_->reached_all_end_offsets());
 }
 
 void GroupReader::on_turn() {

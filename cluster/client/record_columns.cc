@@ -11,7 +11,7 @@ std::string text_of(const TopicPartition& partition) {
   return "partition " + std::to_string(partition.partition.value()) + " of topic " + partition.topic;
 }
 
-ClientError error_of(const Fetched& fetched) {
+ClientError error_of(const CompletedFetch& fetched) {
   std::string text = text_of(fetched.partition) + ", offset " + std::to_string(fetched.position.value()) + ": ";
   if (fetched.error == ErrorCode::offset_out_of_range && fetched.log_start >= Offset(0)) {
     text += "there are records from offset " + std::to_string(fetched.log_start.value()) + " to " +
@@ -65,7 +65,7 @@ RecordColumns RecordColumns::slice(size_t first, size_t end) const {
   return part;
 }
 
-Result<bool, ClientError> read_columns(const Fetched& fetched, std::optional<Offset> end, DecompressionScratch& scratch,
+Result<bool, ClientError> read_columns(const CompletedFetch& fetched, std::optional<Offset> end, DecompressionScratch& scratch,
                                        RecordColumns& records) {
   if (fetched.error != ErrorCode::none) return Failure(error_of(fetched));
   records.partition = fetched.partition;

@@ -33,7 +33,7 @@ Result<RecordReader::Outcome, ClientError> RecordReader::poll(RecordColumns& rec
   records = RecordColumns();
   if (error_) return Failure(*std::exchange(error_, std::nullopt));
   while (!ends_.empty()) {
-    Fetched fetched;
+    CompletedFetch fetched;
     {
       SharedClient::Locked client = client_->lock();
       while (!next(fetched)) {
@@ -57,7 +57,7 @@ void RecordReader::notify_readable(std::shared_ptr<EventQueue> queue, uint64_t t
 void RecordReader::on_turn() {
   if (waiting_.empty()) return;
   if (!prefetched_) {
-    Fetched fetched;
+    CompletedFetch fetched;
     if (!fetcher_->take(fetched)) return;
     prefetched_ = std::move(fetched);
   }
@@ -65,13 +65,13 @@ void RecordReader::on_turn() {
   waiting_.clear();
 }
 
-bool RecordReader::next(Fetched& fetched) {
+bool RecordReader::next(CompletedFetch& fetched) {
   if (!prefetched_) return fetcher_->take(fetched);
   fetched = *std::exchange(prefetched_, std::nullopt);
   return true;
 }
 
-Result<bool, ClientError> RecordReader::read(const Fetched& fetched, RecordColumns& records) {
+Result<bool, ClientError> RecordReader::read(const CompletedFetch& fetched, RecordColumns& records) {
   const auto range = ends_.find(fetched.partition);
   if (range == ends_.end()) return false;  // it was fetched beyond the end
   auto is_read = read_columns(fetched, range->second, scratch_, records);

@@ -34,15 +34,15 @@ class RecordReader final : SharedClient::Observer {
 
  private:
   void on_turn() override;
-  bool next(Fetched& fetched);
+  bool next(CompletedFetch& fetched);
   // Returns whether it has read any record.
-  Result<bool, ClientError> read(const Fetched& fetched, RecordColumns& records);
+  Result<bool, ClientError> read(const CompletedFetch& fetched, RecordColumns& records);
 
   const std::shared_ptr<SharedClient> client_;
   std::map<TopicPartition, std::optional<Offset>> ends_;  // of the ranges that are not read yet
   // Guarded by the client's lock:
   Fetcher* fetcher_;
-  std::optional<Fetched> prefetched_;
+  std::optional<CompletedFetch> prefetched_;
   std::vector<std::pair<std::shared_ptr<EventQueue>, uint64_t>> waiting_;  // for notify_readable()
   std::optional<ClientError> error_;  // for the next poll(), because good records came before it
   DecompressionScratch scratch_;

@@ -42,7 +42,7 @@ RecordWriter::~RecordWriter() {
   locked.remove_observer(*this);
   *is_alive_ = false;
   producer_->abandon(ErrorCode::closed);
-  producer_->forget_ending(ErrorCode::closed);
+  producer_->cancel_end_transaction(ErrorCode::closed);
   if (init_tag_) queue_->add(*std::exchange(init_tag_, std::nullopt), ErrorCode::closed, {});
   for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::closed, {});
   on_turn();
@@ -148,7 +148,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
 // full.
 Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, bool has_partition) const {
   const auto is_unkeyed = [&](const RecordToAppend& record) {
-    return has_partition || options_.partitioning == Partitioning::batch_by_batch ||
+    return has_partition || options_.partitioning == Partitioning::ignore_keys ||
            (options_.partitioning == Partitioning::by_key && !record.key);
   };
   const size_t run_size_max =
@@ -252,7 +252,7 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
       }
       if (route.creation == Creation::none) create(client, name);
     }
-    client->notice_time(monotonic_now());  // a cached error may be stale by now
+    client->update_time(monotonic_now());  // a cached error may be stale by now
     if (const ErrorCode error = client->metadata().refusal(name); error != ErrorCode::none) {
       return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).description)});
     }

@@ -31,8 +31,8 @@ Result<std::string, std::string> read_store(const ClientNetwork::Encryption::Sto
 Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::Encryption& wanted) {
   TlsClient::Options options{.verify_hostname = wanted.checks_name,
                              .key_password = wanted.key_password,
-                             .enable_tls_1_2 = wanted.knows_1_2,
-                             .enable_tls_1_3 = wanted.knows_1_3,
+                             .enable_tls_1_2 = wanted.enable_tls_1_2,
+                             .enable_tls_1_3 = wanted.enable_tls_1_3,
                              .cipher_suites = wanted.cipher_suites};
   OTTLA_TRY(options.trusted, read_store(wanted.trusted, "ssl.truststore.location"));
   OTTLA_TRY(options.own, read_store(wanted.own, "ssl.keystore.location"));

@@ -52,7 +52,7 @@ class Client {
   void tick(Instant now);
   // Only updates the time. After a long pause an application thread may wake before the client's, and must then see
   // that its group session has expired.
-  void notice_time(Instant now) { network_.notice_time(now); }
+  void update_time(Instant now) { network_.update_time(now); }
   [[nodiscard]] Instant next_deadline() const;
   void take_effects(ClientEffects& effects) { network_.take_effects(effects); }
 

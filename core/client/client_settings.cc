@@ -200,10 +200,10 @@ void ClientSettings::configure_security(Client::Options& options) const {
   if (const std::string key = text(settings::kClientKeystoreKey); !key.empty()) tls.own.pem += "\n" + key;
   if (const auto password = producer_.find(settings::kClientKeyPassword)) tls.key_password = *password;
   tls.checks_name = !producer_.get(settings::kSslEndpointIdentificationAlgorithm).empty();
-  tls.knows_1_2 = tls.knows_1_3 = false;
+  tls.enable_tls_1_2 = tls.enable_tls_1_3 = false;
   for (SettingList versions = producer_.get(settings::kClientEnabledProtocols); const auto version = versions.next();) {
-    tls.knows_1_2 |= *version == "TLSv1.2";
-    tls.knows_1_3 |= *version == "TLSv1.3" && text(settings::kClientSslProtocol) != "TLSv1.2";
+    tls.enable_tls_1_2 |= *version == "TLSv1.2";
+    tls.enable_tls_1_3 |= *version == "TLSv1.3" && text(settings::kClientSslProtocol) != "TLSv1.2";
   }
   for (SettingList suites = producer_.get(settings::kClientCipherSuites); const auto suite = suites.next();) {
     tls.cipher_suites.emplace_back(*suite);
@@ -237,7 +237,7 @@ ProducerOptions ClientSettings::producer() const {
   if (producer_.find(settings::kPartitionerClass)) {  // the table of settings allows no other class
     options.partitioning = Partitioning::round_robin;
   } else if (producer_.get(settings::kPartitionerIgnoreKeys)) {
-    options.partitioning = Partitioning::batch_by_batch;
+    options.partitioning = Partitioning::ignore_keys;
   }
   options.batch_size = static_cast<size_t>(producer_.get(settings::kBatchSize));
   options.linger = milliseconds(producer_, settings::kLingerMs);

@@ -171,7 +171,7 @@ class Demo {
     ProgressBar bar(stdout, "read", options_.records);
     uint64_t count = 0;
     DecompressionScratch scratch;
-    Fetched fetched;
+    CompletedFetch fetched;
     const auto take_any = [&] { return readers[0]->take(fetched) || readers[1]->take(fetched); };
     while (count < options_.records) {
       if (!host_.run_until(take_any, kStall)) break;  // the report shows what is missing

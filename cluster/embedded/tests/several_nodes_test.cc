@@ -58,7 +58,7 @@ class Reader {
     for (int32_t index = 0; index < kNodes; ++index) fetcher.assign({topic, PartitionIndex(index)}, Offset(0));
     std::vector<std::string> values;
     DecompressionScratch scratch;
-    Fetched fetched;
+    CompletedFetch fetched;
     while (values.size() < count && host_.run_until([&] { return fetcher.take(fetched); }, kTimeout)) {
       EXPECT_EQ(fetched.error, ErrorCode::none) << error_name(fetched.error);
       const auto visited = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {

@@ -155,7 +155,7 @@ bool KillRounds::verify(std::vector<VerifiedPrefix>& seen) {
     fetcher.assign(partition_of(index), Offset(seen[static_cast<size_t>(index)].end));
   }
   DecompressionScratch scratch;
-  Fetched fetched;
+  CompletedFetch fetched;
   const auto all_seen = [&] {
     while (fetcher.take(fetched)) {
       EXPECT_EQ(fetched.error, ErrorCode::none) << fetched.partition.text() << ' ' << error_name(fetched.error);

@@ -55,7 +55,7 @@ class NodeClient {
     std::vector<std::string> values;
     DecompressionScratch scratch;
     const auto read_some = [&] {
-      Fetched fetched;
+      CompletedFetch fetched;
       while (fetcher.take(fetched)) {
         EXPECT_EQ(fetched.error, ErrorCode::none);
         const auto done = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {

@@ -89,7 +89,7 @@ class Stream {
     Fetcher& fetcher = client_.add_fetcher({});
     fetcher.assign(partition_, Offset(0));
     uint64_t next = 0;
-    Fetched fetched;
+    CompletedFetch fetched;
     DecompressionScratch scratch;
     while (next < sent_ && !testing::Test::HasFailure()) {
       ASSERT_TRUE(host_.run_until([&] { return fetcher.take(fetched); }, timeout));

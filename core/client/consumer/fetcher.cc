@@ -50,7 +50,7 @@ void Fetcher::remove(const TopicPartition& partition) {
 }
 
 void Fetcher::drop_fetched(const TopicPartition& partition) {
-  std::erase_if(buffer_, [&](const Fetched& fetched) {
+  std::erase_if(buffer_, [&](const CompletedFetch& fetched) {
     const bool drops = fetched.partition == partition;
     if (drops) buffer_size_ -= fetched.records.size();
     return drops;
@@ -66,7 +66,7 @@ bool Fetcher::awaits_response() const {
   return pending_resets_ > 0 || std::ranges::any_of(sessions_, [](const auto& one) { return one.second.in_flight; });
 }
 
-bool Fetcher::take(Fetched& fetched) {
+bool Fetcher::take(CompletedFetch& fetched) {
   if (buffer_.empty()) return false;
   fetched = std::move(buffer_.front());
   buffer_.pop_front();
@@ -74,7 +74,7 @@ bool Fetcher::take(Fetched& fetched) {
   return true;
 }
 
-void Fetcher::put_back(Fetched fetched) {
+void Fetcher::put_back(CompletedFetch fetched) {
   buffer_size_ += fetched.records.size();
   buffer_.push_front(std::move(fetched));
 }
@@ -82,7 +82,7 @@ void Fetcher::put_back(Fetched fetched) {
 void Fetcher::refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error) {
   ++failures_;
   cursor.refused = true;
-  Fetched& fetched = buffer_.emplace_back();
+  CompletedFetch& fetched = buffer_.emplace_back();
   fetched.partition = partition;
   fetched.error = error;
   fetched.position = cursor.position.value_or(Offset(0));
@@ -246,7 +246,7 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
     const std::string* name = raw_response.version >= 13 ? metadata_.name_of(topic.topic_id) : nullptr;
     if (raw_response.version >= 13 && name == nullptr) continue;
     for (const auto& data : topic.partitions) {
-      Fetched fetched;
+      CompletedFetch fetched;
       fetched.partition = {name != nullptr ? *name : std::string(topic.topic.view()),
                            PartitionIndex(data.partition_index)};
       fetched.error = error_from_wire(data.error_code);
@@ -275,7 +275,7 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
   }
 }
 
-void Fetcher::on_partition_data(const TopicPartition& partition, Fetched&& fetched,
+void Fetcher::on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched,
                                 const RequestedPositions& requested) {
   const auto cursor_at = cursors_.find(partition);
   const auto requested_at = requested.find(partition);
@@ -305,7 +305,7 @@ void Fetcher::on_partition_data(const TopicPartition& partition, Fetched&& fetch
   buffer_.push_back(std::move(fetched));
 }
 
-Offset Fetched::next() const {
+Offset CompletedFetch::next() const {
   Offset next = position;
   for (BytesView rest = records.view(); !rest.empty();) {
     const auto batch = BatchView::first_of(rest);
@@ -317,7 +317,7 @@ Offset Fetched::next() const {
 }
 
 bool AbortedBatches::contain(const BatchView& batch) {
-  const auto covers = [&](const FetchedAbort& one) {
+  const auto covers = [&](const FetchedAbortedTransaction& one) {
     return one.producer == batch.producer_id() && one.first <= batch.base_offset();
   };
   if (left_.empty() || !batch.attributes().transactional()) return false;

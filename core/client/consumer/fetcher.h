@@ -42,19 +42,19 @@ struct FetcherOptions {
 };
 
 // An aborted transaction among the fetched records: the producer's records from `first` on, up to its marker.
-struct FetchedAbort {
+struct FetchedAbortedTransaction {
   ProducerId producer;
   Offset first;
 };
 
 // The result of a fetch from one partition. With an error there are no records.
-struct Fetched {
+struct CompletedFetch {
   TopicPartition partition;
   ErrorCode error = ErrorCode::none;  // offset_out_of_range, or another non-retriable error
   Offset position{0};                 // the fetch offset; the first batch may begin below it
   Offset high_watermark{-1};
   Offset log_start{-1};
-  std::vector<FetchedAbort> aborted{};  // only with read_committed
+  std::vector<FetchedAbortedTransaction> aborted{};  // only with read_committed
   bool is_drained = false;  // there are no batches from `position` on, and no limit has cut the response short
   Bytes records;
   bool checks_crcs = true;  // in for_each_record()
@@ -66,17 +66,17 @@ struct Fetched {
 // Finds batches of aborted transactions. contain() must be called for all batches, in order.
 class AbortedBatches {
  public:
-  explicit AbortedBatches(const std::vector<FetchedAbort>& aborted) : left_(aborted) {}
+  explicit AbortedBatches(const std::vector<FetchedAbortedTransaction>& aborted) : left_(aborted) {}
   bool contain(const BatchView& batch);
 
  private:
-  std::vector<FetchedAbort> left_;  // those whose marker has not come yet
+  std::vector<FetchedAbortedTransaction> left_;  // those whose marker has not come yet
 };
 
 // Calls visit(const BatchView&, const RecordView&) for the records from the position on, without control records and
 // aborted ones. It stops at damaged bytes, and returns what is wrong with them.
 template <class Visit>
-Result<void, BatchError> for_each_record(const Fetched& fetched, DecompressionScratch& scratch, Visit&& visit);
+Result<void, BatchError> for_each_record(const CompletedFetch& fetched, DecompressionScratch& scratch, Visit&& visit);
 
 class Fetcher {
  public:
@@ -92,9 +92,9 @@ class Fetcher {
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
-  bool take(Fetched& fetched);
+  bool take(CompletedFetch& fetched);
   // The next take() returns this.
-  void put_back(Fetched fetched);
+  void put_back(CompletedFetch fetched);
   [[nodiscard]] bool has_buffered() const { return !buffer_.empty(); }
   // Whether a request is still in flight.
   [[nodiscard]] bool awaits_response() const;
@@ -138,7 +138,7 @@ class Fetcher {
   void on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested);
   void refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error);
   void drop_fetched(const TopicPartition& partition);
-  void on_partition_data(const TopicPartition& partition, Fetched&& fetched, const RequestedPositions& requested);
+  void on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched, const RequestedPositions& requested);
 
   ClientNetwork& network_;
   ClientMetadata& metadata_;
@@ -146,7 +146,7 @@ class Fetcher {
   FetcherOptions options_;
   std::map<TopicPartition, Cursor> cursors_;
   std::map<BrokerId, Session> sessions_;
-  std::deque<Fetched> buffer_;
+  std::deque<CompletedFetch> buffer_;
   size_t buffer_size_ = 0;
   uint64_t next_generation_ = 1;
   size_t pending_resets_ = 0;  // ListOffsets requests in flight
@@ -154,7 +154,7 @@ class Fetcher {
 };
 
 template <class Visit>
-Result<void, BatchError> for_each_record(const Fetched& fetched, DecompressionScratch& scratch, Visit&& visit) {
+Result<void, BatchError> for_each_record(const CompletedFetch& fetched, DecompressionScratch& scratch, Visit&& visit) {
   BytesView rest = fetched.records.view();
   AbortedBatches aborted(fetched.aborted);
   while (!rest.empty()) {

@@ -133,7 +133,7 @@ void GroupConsumer::set_waiting(bool waits) {
 bool GroupConsumer::is_readable() const {
   const bool has_records = fetcher_.has_buffered() && member_.is_session_valid() && !committing_start_;
   return has_records || has_changes() || error_.code != ErrorCode::none || member_.refusal() != ErrorCode::none ||
-         is_closing_ || (!options_.follows && has_read_all());
+         is_closing_ || (!options_.follows && reached_all_end_offsets());
 }
 
 void GroupConsumer::rewind() {
@@ -162,7 +162,7 @@ bool GroupConsumer::deliver(std::span<const int64_t> offsets, bool all) {
   return true;
 }
 
-bool GroupConsumer::deliver_first(std::span<const int64_t> offsets, Fetched fetched) {
+bool GroupConsumer::deliver_first(std::span<const int64_t> offsets, CompletedFetch fetched) {
   fetched.position = taken_.next = Offset(offsets.back()) + 1;
   taken_.is_drained = false;
   if (!deliver(offsets)) return false;
@@ -175,7 +175,7 @@ bool GroupConsumer::holds(const TopicPartition& partition, uint64_t assignment_i
   return at != partitions_.end() && at->second.assignment_id == assignment_id;
 }
 
-bool GroupConsumer::has_read_all() const {
+bool GroupConsumer::reached_all_end_offsets() const {
   return member_state_ == MemberState::joined && member_.has_assignment() && member_.assigned() == own() &&
          std::ranges::all_of(partitions_, [](const auto& one) { return one.second.is_read; });
 }

@@ -59,7 +59,7 @@ class GroupConsumer {
   GroupConsumer& operator=(const GroupConsumer&) = delete;
 
   struct Taken {
-    Fetched fetched;
+    CompletedFetch fetched;
     std::optional<Offset> end;  // of a bounded read; records from here on are not to be delivered
     // Changes with each assignment of the partition, and with a seek. Uncommitted records may then be delivered again.
     uint64_t assignment_id = 0;
@@ -70,7 +70,7 @@ class GroupConsumer {
   // lost meanwhile, so the caller must drop them. Unless these are `all` of them, the rest is fetched again.
   bool deliver(std::span<const int64_t> offsets, bool all = true);
   // The same for the first few of them. The next poll() returns the rest without another fetch.
-  bool deliver_first(std::span<const int64_t> offsets, Fetched fetched);
+  bool deliver_first(std::span<const int64_t> offsets, CompletedFetch fetched);
   // The caller could not decode the last poll(), so those records are fetched again.
   void rewind();
   // While the caller waits for is_readable(), max.poll.interval.ms does not expire.
@@ -80,7 +80,7 @@ class GroupConsumer {
   // Whether the member has owned the partition ever since that assignment.
   [[nodiscard]] bool holds(const TopicPartition& partition, uint64_t assignment_id) const;
   // Without `follows`: everything is read.
-  [[nodiscard]] bool has_read_all() const;
+  [[nodiscard]] bool reached_all_end_offsets() const;
   // Returns the error that stopped the consumer, once. Its code is `none` if there is no error.
   ConsumerError take_error() { return std::exchange(error_, {}); }
   // max.poll.interval.ms has expired, so the member leaves the group. Reported once each time.

@@ -68,8 +68,8 @@ class ClientNetwork {
     Store own{};      // the keystore, for mutual TLS
     std::optional<std::string> key_password{};
     bool checks_name = true;  // hostname verification
-    bool knows_1_2 = true;    // the versions of TLS
-    bool knows_1_3 = true;
+    bool enable_tls_1_2 = true;    // the versions of TLS
+    bool enable_tls_1_3 = true;
     std::vector<std::string> cipher_suites{};  // empty: the defaults
   };
   struct Options {
@@ -89,7 +89,7 @@ class ClientNetwork {
   ClientNetwork& operator=(const ClientNetwork&) = delete;
 
   void tick(Instant now);
-  void notice_time(Instant now) { now_ = std::max(now_, now); }
+  void update_time(Instant now) { now_ = std::max(now_, now); }
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] Instant now() const { return now_; }
 

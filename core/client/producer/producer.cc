@@ -65,7 +65,7 @@ Producer::Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin
   if (!options_.idempotent) options_.batches_in_flight_max = 1;
   if (options_.transactions) {
     transactions_ = std::make_unique<TransactionManager>(network, admin, *options_.transactions);
-    options_.waiting_batch_size = 0;  // a batch above the broker's limit would abort the transaction
+    options_.backlog_batch_size = 0;  // a batch above the broker's limit would abort the transaction
   }
 }
 
@@ -90,7 +90,7 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   }
   PartitionQueue& queue = *recent_;
   if (!queue.open.tokens.empty() && queue.builder.uncompressed_size() + size_max > options_.batch_size) {
-    const size_t larger = std::min({options_.waiting_batch_size, options_.request_size_max, queue.waiting_size_max});
+    const size_t larger = std::min({options_.backlog_batch_size, options_.request_size_max, queue.waiting_size_max});
     const bool may_grow = is_backlogged(queue) || (run.has_more && !queue.batches.empty());
     if (!may_grow || queue.builder.uncompressed_size() + size_max > larger) close(queue);
   }
@@ -481,7 +481,7 @@ void Producer::fail_transaction(ErrorCode error) {
   abandon(ErrorCode::transaction_abortable);
 }
 
-void Producer::forget_ending(ErrorCode error) {
+void Producer::cancel_end_transaction(ErrorCode error) {
   if (!ending_) return;
   const auto done = std::move(ending_->done);
   ending_.reset();
@@ -505,7 +505,7 @@ void Producer::end_if_possible() {
   };
   if (ending_->commit && transactions_->failure() != ErrorCode::none) return ended(transactions_->failure());
   if (!idle() || transactions_->is_adding()) return;
-  if (!ending_->commit && transactions_->aborts_wait() && pending_responses_ > 0) return;
+  if (!ending_->commit && transactions_->abort_waits_for_in_flight() && pending_responses_ > 0) return;
   if (std::exchange(ending_->is_in_flight, true)) return;
   transactions_->end(ending_->commit, ending_->offsets, ending_->deadline, ended);
 }

@@ -64,7 +64,7 @@ struct ProducerOptions {
   bool first_batch_alone = true;
   // The size that batches may reach while as many as possible are in flight. They must wait anyway, and a few large
   // ones cost less than many small ones.
-  size_t waiting_batch_size = size_t{256} * 1024;
+  size_t backlog_batch_size = size_t{256} * 1024;
   std::optional<TransactionManager::Options> transactions{};
 };
 
@@ -83,7 +83,7 @@ class Producer {
   struct Run {
     std::span<const RecordToAppend> records;
     size_t size_max = 0;    // the sum of their BatchBuilder::record_size_max()
-    bool has_more = false;  // the caller has more records, so the batch may grow to waiting_batch_size
+    bool has_more = false;  // the caller has more records, so the batch may grow to backlog_batch_size
   };
   ErrorCode append(const TopicPartition& partition, const Run& run, uint64_t first_token);
   // Sends all records without waiting for `linger`.
@@ -102,7 +102,7 @@ class Producer {
   void end_transaction(bool commit, TransactionOffsets offsets, Instant deadline, TransactionManager::Done done);
 
   // Stops waiting for the end of the transaction: its callback gets this error, and it may still complete.
-  void forget_ending(ErrorCode error);
+  void cancel_end_transaction(ErrorCode error);
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;

@@ -65,7 +65,7 @@ class TransactionManager {
   [[nodiscard]] ErrorCode failure() const { return failure_; }
   void fail(ErrorCode error);
   // Whether an abort must wait until no batch is in flight. Otherwise it could overtake one of them.
-  [[nodiscard]] bool aborts_wait() const { return !is_v2_; }
+  [[nodiscard]] bool abort_waits_for_in_flight() const { return !is_v2_; }
   [[nodiscard]] bool is_adding() const { return is_adding_; }
   // Ends the transaction, and commits the offsets with it. Retries retriable errors until the deadline. After
   // `timed_out` and `transport` the outcome is unknown.

@@ -20,7 +20,7 @@ class Reader {
       : cluster_(cluster), fetcher_(cluster.client().add_fetcher(options)) {}
 
   void take() {
-    Fetched fetched;
+    CompletedFetch fetched;
     while (fetcher_.take(fetched)) {
       if (fetched.error != ErrorCode::none) errors.push_back(fetched.error);
       auto& into = values[fetched.partition.partition.value()];
@@ -206,7 +206,7 @@ TEST(Fetcher, leaves_out_aborted_records) {
   mark(1, ControlRecordType::abort);
   write(1, "committed after");
   write(3, "of no transaction", false);
-  Fetched fetched;
+  CompletedFetch fetched;
   fetched.aborted = {{ProducerId(1), Offset(2)}};
   fetched.records = log.freeze();
   const auto values = [&] {
@@ -321,7 +321,7 @@ TEST(Fetcher, compares_checksums_unless_check_crcs_is_false) {
     ASSERT_TRUE(checks || settings.set("check.crcs", "false").ok());
     Fetcher& fetcher = cluster.client().add_fetcher(settings.fetcher());
     fetcher.assign({"t", PartitionIndex(0)}, Offset(0));
-    Fetched fetched;
+    CompletedFetch fetched;
     ASSERT_TRUE(cluster.run_until([&] { return fetcher.has_buffered(); }) && fetcher.take(fetched));
     DecompressionScratch scratch;
     int count = 0;

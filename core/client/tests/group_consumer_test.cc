@@ -325,7 +325,7 @@ TEST_P(GroupConsumers, deliver_nothing_to_a_caller_who_wakes_before_the_client) 
   leave_records_waiting(member);
   GroupConsumer::Taken taken;
   ASSERT_TRUE(member.consumer().poll(taken));
-  cluster_.client().notice_time(cluster_.now() + Duration::from_ms(1100));
+  cluster_.client().update_time(cluster_.now() + Duration::from_ms(1100));
   const std::vector<int64_t> offsets{taken.fetched.position.value()};
   EXPECT_FALSE(member.consumer().deliver(offsets)) << "they were polled before the pause";
   EXPECT_FALSE(member.consumer().poll(taken));
@@ -356,7 +356,7 @@ TEST_P(GroupConsumers, begin_where_auto_offset_reset_says) {
   Member member(cluster_, recent);
   ASSERT_TRUE(cluster_.run_until([&] {
     member.take();
-    return member.consumer().has_read_all();
+    return member.consumer().reached_all_end_offsets();
   }));
   EXPECT_EQ(member.seen[0], (std::vector<int64_t>{7, 8, 9}));
   EXPECT_EQ(member.count(), 12U);

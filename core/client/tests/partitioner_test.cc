@@ -65,7 +65,7 @@ TEST(Partitioner, round_robin_ignores_the_key) {
 
 TEST(Partitioner, can_ignore_keys_and_fill_batches) {
   Prng prng(1);
-  Partitioner partitioner(Partitioning::batch_by_batch, 100);
+  Partitioner partitioner(Partitioning::ignore_keys, 100);
   const std::vector<ClientPartition> partitions(4, {.leader = BrokerId(1)});
   std::set<PartitionIndex> seen;
   for (int batch = 0; batch < 50; ++batch) {

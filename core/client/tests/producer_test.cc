@@ -66,7 +66,7 @@ TEST(Producer, reports_the_offsets_of_written_records) {
 TEST(Producer, accumulates_larger_batches_while_others_are_in_flight) {
   FakeCluster cluster(1);
   cluster.broker().create_topic("t", 1);
-  Writer writer(cluster, {.batch_size = 200, .waiting_batch_size = 4000});
+  Writer writer(cluster, {.batch_size = 200, .backlog_batch_size = 4000});
   writer.write(0);
   ASSERT_TRUE(writer.finish());
   writer.write(0, 1000);

@@ -69,7 +69,7 @@ class LabMember {
   // For the next process of this member.
   GroupConsumerOptions next_options();
   // The records that were fetched.
-  static std::vector<ProcessedRecord> records_of(const Fetched& fetched, DecompressionScratch& scratch);
+  static std::vector<ProcessedRecord> records_of(const CompletedFetch& fetched, DecompressionScratch& scratch);
 
   LabWorld& world_;
   std::vector<ProcessedRecord> processed_;

@@ -155,7 +155,7 @@ std::optional<RecordNumber> Invariants::identify_record(const Partition& state, 
   return number;
 }
 
-void Invariants::read(const Fetched& fetched, Content& content) {
+void Invariants::read(const CompletedFetch& fetched, Content& content) {
   Partition& state = partition(fetched.partition);
   const auto done = for_each_record(fetched, scratch_, [&](const BatchView&, const RecordView& record) {
     ++seen_;
@@ -166,7 +166,7 @@ void Invariants::read(const Fetched& fetched, Content& content) {
                      ": a torn batch was served: " + std::string(batch_error_message(done.error().kind)));
 }
 
-Invariants::Content Invariants::observe(const Fetched& fetched) {
+Invariants::Content Invariants::observe(const CompletedFetch& fetched) {
   Content content;
   if (fetched.error != ErrorCode::none) return content;
   Partition& state = partition(fetched.partition);

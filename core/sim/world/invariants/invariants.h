@@ -63,7 +63,7 @@ class Invariants {
                      TopicPartition& chosen);
   void delivered(const Delivery& delivery);
   // Checks what a consumer got, and returns which records that were.
-  Content observe(const Fetched& fetched);
+  Content observe(const CompletedFetch& fetched);
   // What happened to a machine concerns the partitions that are on it.
   using PartitionFilter = std::function<bool(const TopicPartition&)>;
   void process_was_killed(Instant now, const PartitionFilter& affected = all_partitions);
@@ -83,7 +83,7 @@ class Invariants {
   // Checks the whole partition as it is in the end, from `start` to `end`.
   void check_final_state(const TopicPartition& partition, Offset start, Offset end, const Content& content);
   // Adds the fetched records to `content`, and checks each record by itself.
-  void read(const Fetched& fetched, Content& content);
+  void read(const CompletedFetch& fetched, Content& content);
 
   void report_violation(std::string what);
   [[nodiscard]] const std::string& violation() const { return violation_; }

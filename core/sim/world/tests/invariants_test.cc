@@ -36,7 +36,7 @@ class InvariantsTest : public testing::Test {
   void acknowledge(const Written& record, int64_t offset) {
     invariants_.delivered({.token = record.number, .error = ErrorCode::none, .offset = Offset(offset)});
   }
-  Fetched fetched(const TopicPartition& partition, int64_t base, const std::vector<Written>& records) {
+  CompletedFetch fetched(const TopicPartition& partition, int64_t base, const std::vector<Written>& records) {
     BatchBuilder builder;
     BytesBuffer out;
     builder.start({.base_offset = Offset(base)}, out);
@@ -138,7 +138,7 @@ TEST_F(InvariantsTest, notice_a_record_of_another_partition) {
 
 TEST_F(InvariantsTest, notice_a_torn_batch) {
   const Written a = write(kPersistedPartition);
-  Fetched torn = fetched(kPersistedPartition, 0, {a});
+  CompletedFetch torn = fetched(kPersistedPartition, 0, {a});
   BytesBuffer bytes;
   bytes.append(torn.records.view());
   bytes.data()[bytes.size() - 1] ^= 1;
@@ -149,7 +149,7 @@ TEST_F(InvariantsTest, notice_a_torn_batch) {
 
 TEST_F(InvariantsTest, notice_records_served_above_the_high_watermark) {
   const Written a = write(kPersistedPartition);
-  Fetched early = fetched(kPersistedPartition, 0, {a});
+  CompletedFetch early = fetched(kPersistedPartition, 0, {a});
   early.high_watermark = Offset(0);
   invariants_.observe(early);
   EXPECT_NE(invariants_.violation().find("high watermark"), std::string::npos);
@@ -240,7 +240,7 @@ TEST_F(InvariantsTest, allow_a_kill_to_undo_a_young_deletion) {
 
 TEST_F(InvariantsTest, notice_records_served_below_the_log_start) {
   const Written a = write(kPersistedPartition);
-  Fetched deleted = fetched(kPersistedPartition, 0, {a});
+  CompletedFetch deleted = fetched(kPersistedPartition, 0, {a});
   deleted.log_start = Offset(1);
   invariants_.observe(deleted);
   EXPECT_NE(invariants_.violation().find("the log starts at 1"), std::string::npos);

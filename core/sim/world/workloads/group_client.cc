@@ -103,7 +103,7 @@ bool GroupClient::churn() {
 
 void GroupClient::poll() {
   GroupConsumer::Taken taken;
-  client_.client().notice_time(world_.clock().now());
+  client_.client().update_time(world_.clock().now());
   const bool any = consumer_->poll(taken);
   const ConsumerError failure = consumer_->take_error();
   if (failure.code != ErrorCode::none && !is_retriable(failure.code)) {

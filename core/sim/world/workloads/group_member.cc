@@ -170,7 +170,7 @@ void GroupMember::read(const TopicPartition& partition) {
         const auto progress = progress_.find(partition);
         if (progress == progress_.end() || progress->second.next != from)
           return;  // it has lost the partition meanwhile
-        Fetched fetched;
+        CompletedFetch fetched;
         fetched.partition = partition;
         fetched.position = from;
         fetched.high_watermark = Offset(result.high_watermark);

@@ -148,7 +148,7 @@ void RawTransactionalProducer::ready() {
 }
 
 void RawTransactionalProducer::poll() {
-  Fetched fetched;
+  CompletedFetch fetched;
   while (fetcher_ != nullptr && fetcher_->take(fetched)) {
     for (const auto& [offset, number] : invariants_.observe(fetched)) {
       // Records that were in flight when the producer went back to an earlier offset come a second time.

@@ -119,7 +119,7 @@ void VerifiableConsumer::act() {
 }
 
 void VerifiableConsumer::poll() {
-  Fetched fetched;
+  CompletedFetch fetched;
   while (fetcher_.take(fetched)) {
     const Invariants::Content content = invariants_.observe(fetched);
     if (on_seen) on_seen(fetched.partition, content);
@@ -278,7 +278,7 @@ PartitionContents read_all(World& world, SimClient& client, Invariants& invarian
   Fetcher& fetcher = client.client().add_fetcher({.read_committed = read_committed, .reset = std::nullopt});
   bool done = whole.start == whole.end;
   client.on_turn = [&] {
-    Fetched fetched;
+    CompletedFetch fetched;
     while (fetcher.take(fetched)) {
       if (fetched.error != ErrorCode::none) whole.error = error_name(fetched.error);
       invariants.read(fetched, whole.content);
