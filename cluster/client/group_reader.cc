@@ -37,7 +37,7 @@ std::string GroupReader::commit_error_text(const std::string& group, ErrorCode e
 GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings, Options options)
     : client_(std::move(client)),
       group_(options.group),
-      follows_(options.follows),
+      is_unbounded_(options.follows),
       auto_commit_(consumer_options(options, settings).auto_commit),
       on_poll_timeout_(std::move(options.on_poll_timeout)),
       poll_records_max_(settings.poll_records_max()) {
@@ -59,7 +59,7 @@ GroupReader::~GroupReader() {
 Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& records, Instant deadline) {
   while (true) {
     records = RecordColumns();
-    GroupConsumer::Taken taken;
+    GroupConsumer::PollResult taken;
     {
       SharedClient::Locked client = client_->lock();
       client->update_time(monotonic_now());
@@ -76,7 +76,7 @@ Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& recor
       taken = *std::exchange(prefetched_, std::nullopt);
       client.wake();  // the fetch buffer has space again
     }
-    auto read = read_some(taken, records);
+    auto read = decode_records(taken, records);
     const SharedClient::Locked client = client_->lock();
     client->update_time(monotonic_now());
     if (!read.ok() && records.size() == 0) {
@@ -91,7 +91,7 @@ Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& recor
   }
 }
 
-Result<bool, ClientError> GroupReader::read_some(const GroupConsumer::Taken& taken, RecordColumns& records) {
+Result<bool, ClientError> GroupReader::decode_records(const GroupConsumer::PollResult& taken, RecordColumns& records) {
   const Bytes& source = taken.fetched.records;
   if (!decoded_ || decoded_->source.view().data() != source.view().data()) {
     decoded_ = Decoded{.source = source, .records = {}};
@@ -164,7 +164,7 @@ Result<void, ClientError> GroupReader::close(Instant deadline) {
 
 bool GroupReader::is_readable() {
   if (prefetched_ || error_.code != ErrorCode::none) return true;
-  GroupConsumer::Taken taken;
+  GroupConsumer::PollResult taken;
   if (consumer_->poll(taken)) {
     prefetched_ = std::move(taken);
     return true;
@@ -173,7 +173,7 @@ bool GroupReader::is_readable() {
   if (error_.code == ErrorCode::none && consumer_->is_leaving()) {
     error_ = {ErrorCode::closed, "group " + group_ + ": this member has left"};
   }
-  return error_.code != ErrorCode::none || consumer_->has_changes() || (!follows_ && consumer_->reached_all_end_offsets());
+  return error_.code != ErrorCode::none || consumer_->has_changes() || (!is_unbounded_ && consumer_->reached_all_end_offsets());
 }
 
 void GroupReader::on_turn() {

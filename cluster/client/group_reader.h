@@ -83,14 +83,14 @@ class GroupReader final : SharedClient::Observer {
   Result<void, ClientError> with_partition(const TopicPartition& partition, Act&& act);
   void report_positions();
   // Decodes up to max.poll.records records. Returns whether there are more.
-  Result<bool, ClientError> read_some(const GroupConsumer::Taken& taken, RecordColumns& records);
+  Result<bool, ClientError> decode_records(const GroupConsumer::PollResult& taken, RecordColumns& records);
   void on_turn() override;
   bool is_readable();
   static std::string commit_error_text(const std::string& group, ErrorCode error);
 
   const std::shared_ptr<SharedClient> client_;
   const std::string group_;
-  const bool follows_;
+  const bool is_unbounded_;
   const bool auto_commit_;
   const std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout_;
   DecompressionScratch scratch_;
@@ -104,7 +104,7 @@ class GroupReader final : SharedClient::Observer {
   std::optional<Decoded> decoded_;
   // Guarded by the lock of client_:
   GroupConsumer* consumer_;
-  std::optional<GroupConsumer::Taken> prefetched_;
+  std::optional<GroupConsumer::PollResult> prefetched_;
   ConsumerError error_;
   std::vector<Waiter> waiting_;  // for notify_readable()
   std::vector<Waiter> close_waiters_;

@@ -122,10 +122,10 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   LazyDeadline deadline(wait);
   Result<void, ClientError> sent;
   SharedClient::Locked client = client_->lock();
-  auto at = routes_.find(topic);
-  if (at == routes_.end()) {
-    Route route{.partitioner = Partitioner(options_.partitioning, options_.batch_size)};
-    at = routes_.emplace(topic, std::move(route)).first;
+  auto at = topics_.find(topic);
+  if (at == topics_.end()) {
+    TopicState topic_state{.partitioner = Partitioner(options_.partitioning, options_.batch_size)};
+    at = topics_.emplace(topic, std::move(topic_state)).first;
   }
   const ClientTopic* known = nullptr;  // must be looked up after the lock was released
   while (taken < granted) {
@@ -136,7 +136,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
     taken += run.records.size();
   }
   queue_->release(granted - taken);
-  if (!sent.ok() && sent.error().code == ErrorCode::queue_full) refused_ = topic;
+  if (!sent.ok() && sent.error().code == ErrorCode::queue_full) blocked_topic_ = topic;
   if (producer_->wants_tick()) client.wake();
   if (taken == granted && granted < records.size()) {
     return Failure(queue_full_error("too many results wait in the queue; take them first"));
@@ -163,7 +163,7 @@ Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, b
   return {records.first(count), size};
 }
 
-Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Routes::value_type& route,
+Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, TopicStates::value_type& topic_state,
                                              const ClientTopic*& known, std::optional<PartitionIndex> partition,
                                              const Producer::Run& run, uint64_t tag, LazyDeadline& deadline) {
   const size_t size = run.size_max;
@@ -174,9 +174,9 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Route
   }
   while (true) {
     if (known == nullptr) {
-      OTTLA_TRY(known, find_partitions(client, route, deadline));
+      OTTLA_TRY(known, find_partitions(client, topic_state, deadline));
     }
-    OTTLA_TRY(const TopicPartition* const chosen, choose(route, *known, partition, run.records.front(), size));
+    OTTLA_TRY(const TopicPartition* const chosen, choose(topic_state, *known, partition, run.records.front(), size));
     const ErrorCode error = producer_->append(*chosen, run, tag);
     if (error == ErrorCode::none) return {};
     if (error != ErrorCode::queue_full) {
@@ -199,15 +199,15 @@ void RecordWriter::notify_writable(Waiter waiter) {
 
 // Mirrors the conditions on which send() and find_partitions() block.
 bool RecordWriter::can_retry_send() const {
-  if (refused_.empty()) return true;
-  const ClientTopic* known = metadata_->find(refused_);
+  if (blocked_topic_.empty()) return true;
+  const ClientTopic* known = metadata_->find(blocked_topic_);
   if (known == nullptr) return false;
   if (!known->partitions.empty()) return producer_->has_buffer_space();
-  const auto route = routes_.find(refused_);
-  if (known->error != ErrorCode::unknown_topic_or_partition || route == routes_.end())
+  const auto topic_state = topics_.find(blocked_topic_);
+  if (known->error != ErrorCode::unknown_topic_or_partition || topic_state == topics_.end())
     return !is_retriable(known->error);
-  return route->second.creation == Creation::none ||
-         (route->second.creation == Creation::responded && monotonic_now() >= route->second.creation_deadline);
+  return topic_state->second.creation == AutoCreation::none ||
+         (topic_state->second.creation == AutoCreation::responded && monotonic_now() >= topic_state->second.creation_deadline);
 }
 
 void RecordWriter::flush() {
@@ -216,10 +216,10 @@ void RecordWriter::flush() {
   client.wake();
 }
 
-Result<const TopicPartition*, ClientError> RecordWriter::choose(Routes::value_type& topic, const ClientTopic& known,
+Result<const TopicPartition*, ClientError> RecordWriter::choose(TopicStates::value_type& topic, const ClientTopic& known,
                                                                 std::optional<PartitionIndex> wanted,
                                                                 const RecordToAppend& record, size_t record_size) {
-  Route& route = topic.second;
+  TopicState& topic_state = topic.second;
   const size_t partition_count = known.partitions.size();
   if (wanted.has_value() && (wanted->value() < 0 || static_cast<size_t>(wanted->value()) >= partition_count)) {
     return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
@@ -227,30 +227,30 @@ Result<const TopicPartition*, ClientError> RecordWriter::choose(Routes::value_ty
                                    "; it has " + std::to_string(partition_count) + ", counted from 0"});
   }
   const PartitionIndex chosen =
-      wanted ? *wanted : route.partitioner.choose(known.partitions, record.key, record_size, prng_);
-  for (size_t next = route.partitions.size(); next <= static_cast<size_t>(chosen.value()); ++next) {
-    route.partitions.push_back({topic.first, PartitionIndex(static_cast<int32_t>(next))});
+      wanted ? *wanted : topic_state.partitioner.choose(known.partitions, record.key, record_size, prng_);
+  for (size_t next = topic_state.partitions.size(); next <= static_cast<size_t>(chosen.value()); ++next) {
+    topic_state.partitions.push_back({topic.first, PartitionIndex(static_cast<int32_t>(next))});
   }
-  return &route.partitions[static_cast<size_t>(chosen.value())];
+  return &topic_state.partitions[static_cast<size_t>(chosen.value())];
 }
 
 Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClient::Locked& client,
-                                                                      Routes::value_type& topic,
+                                                                      TopicStates::value_type& topic,
                                                                       LazyDeadline& deadline) {
-  auto& [name, route] = topic;
+  auto& [name, topic_state] = topic;
   while (true) {
     const ClientTopic* known = client->metadata().find(name);
     if (known != nullptr && !known->partitions.empty()) return known;
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
-      const bool is_forbidden = route.creation == Creation::forbidden;
-      if (is_forbidden || (route.creation == Creation::responded && monotonic_now() >= route.creation_deadline)) {
-        route.creation = Creation::none;
+      const bool is_forbidden = topic_state.creation == AutoCreation::forbidden;
+      if (is_forbidden || (topic_state.creation == AutoCreation::responded && monotonic_now() >= topic_state.creation_deadline)) {
+        topic_state.creation = AutoCreation::none;
         client->metadata().forget(name);  // otherwise every metadata request would include the topic
         const char* why = is_forbidden ? "this user may not create it" : "the cluster does not auto-create topics";
         return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
                                    "there is no topic " + name + ", and " + why + "; create it first"});
       }
-      if (route.creation == Creation::none) create(client, name);
+      if (topic_state.creation == AutoCreation::none) create(client, name);
     }
     client->update_time(monotonic_now());  // a cached error may be stale by now
     if (const ErrorCode error = client->metadata().refusal(name); error != ErrorCode::none) {
@@ -265,9 +265,9 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
 
 // Sends a Metadata request that auto-creates the topic, if the cluster allows that.
 void RecordWriter::create(SharedClient::Locked& client, const std::string& topic) {
-  Route& route = routes_.find(topic)->second;
-  route.creation = Creation::requested;
-  route.creation_deadline = monotonic_now() + kCreationWait;
+  TopicState& topic_state = topics_.find(topic)->second;
+  topic_state.creation = AutoCreation::requested;
+  topic_state.creation_deadline = monotonic_now() + kCreationWait;
   client->admin().call<wire::MetadataRequest, wire::MetadataResponse>(
       kCreationWait,
       [topic](wire::MetadataRequest& request, wire::Arena& arena, wire::Version) {
@@ -279,13 +279,13 @@ void RecordWriter::create(SharedClient::Locked& client, const std::string& topic
       [this, topic, is_alive = is_alive_, &metadata = client->metadata()](ErrorCode error,
                                                                           const wire::MetadataResponse& response) {
         if (!*is_alive) return;
-        const auto found = routes_.find(topic);
-        if (found == routes_.end()) return;
+        const auto found = topics_.find(topic);
+        if (found == topics_.end()) return;
         const bool has_topic = error == ErrorCode::none && response.topics.size() == 1;
         const ErrorCode topic_error = has_topic ? error_from_wire(response.topics[0].error_code) : ErrorCode::none;
-        found->second.creation = topic_error == ErrorCode::unknown_topic_or_partition   ? Creation::responded
-                                 : topic_error == ErrorCode::topic_authorization_failed ? Creation::forbidden
-                                                                                        : Creation::none;
+        found->second.creation = topic_error == ErrorCode::unknown_topic_or_partition   ? AutoCreation::responded
+                                 : topic_error == ErrorCode::topic_authorization_failed ? AutoCreation::forbidden
+                                                                                        : AutoCreation::none;
         metadata.refresh();
       });
   const auto& brokers = client->metadata().brokers();
@@ -310,8 +310,8 @@ void RecordWriter::request_auto_create_setting(ClientAdmin& admin, BrokerId brok
       },
       [this, topic, is_alive = is_alive_](ErrorCode, const Response& response) {
         if (!*is_alive) return;
-        const auto found = routes_.find(topic);
-        if (found == routes_.end() || response.results.size() != 1) return;
+        const auto found = topics_.find(topic);
+        if (found == topics_.end() || response.results.size() != 1) return;
         for (const Response::Config& config : response.results[0].configs) {
           if (config.value.or_empty().view() == "false") found->second.creation_deadline = Instant();
         }

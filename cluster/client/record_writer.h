@@ -53,14 +53,14 @@ class RecordWriter final : SharedClient::Observer {
 
  private:
   // The progress of a topic's auto-creation.
-  enum class Creation : uint8_t { none, requested, responded, forbidden };
-  struct Route {
+  enum class AutoCreation : uint8_t { none, requested, responded, forbidden };
+  struct TopicState {
     std::vector<TopicPartition> partitions{};  // as many as were written to
     Partitioner partitioner;
-    Creation creation = Creation::none;
+    AutoCreation creation = AutoCreation::none;
     Instant creation_deadline{};  // until when the topic may still appear
   };
-  using Routes = std::map<std::string, Route, std::less<>>;
+  using TopicStates = std::map<std::string, TopicState, std::less<>>;
 
   // How long a call may still wait. It reads the clock only if it has to wait.
   class LazyDeadline {
@@ -76,14 +76,14 @@ class RecordWriter final : SharedClient::Observer {
   void on_turn() override;
   [[nodiscard]] bool can_retry_send() const;
   [[nodiscard]] Producer::Run first_run(std::span<const RecordToAppend> records, bool has_partition) const;
-  Result<void, ClientError> send(SharedClient::Locked& client, Routes::value_type& route, const ClientTopic*& known,
+  Result<void, ClientError> send(SharedClient::Locked& client, TopicStates::value_type& topic_state, const ClientTopic*& known,
                                  std::optional<PartitionIndex> partition, const Producer::Run& run, uint64_t tag,
                                  LazyDeadline& deadline);
-  Result<const TopicPartition*, ClientError> choose(Routes::value_type& topic, const ClientTopic& known,
+  Result<const TopicPartition*, ClientError> choose(TopicStates::value_type& topic, const ClientTopic& known,
                                                     std::optional<PartitionIndex> wanted, const RecordToAppend& record,
                                                     size_t record_size);
   // Waits until the topic's partitions are known. The result is valid until the lock is released.
-  Result<const ClientTopic*, ClientError> find_partitions(SharedClient::Locked& client, Routes::value_type& topic,
+  Result<const ClientTopic*, ClientError> find_partitions(SharedClient::Locked& client, TopicStates::value_type& topic,
                                                           LazyDeadline& deadline);
   void create(SharedClient::Locked& client, const std::string& topic);
   void request_auto_create_setting(ClientAdmin& admin, BrokerId broker, const std::string& topic);
@@ -95,10 +95,10 @@ class RecordWriter final : SharedClient::Observer {
   // Guarded by the client's lock:
   Producer* producer_ = nullptr;
   const ClientMetadata* metadata_ = nullptr;
-  Routes routes_;
+  TopicStates topics_;
   std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for responses that arrive after destruction
   std::vector<Delivery> deliveries_;
-  std::string refused_;               // the topic of the last record that was refused with queue_full
+  std::string blocked_topic_;               // the topic of the last record that was refused with queue_full
   std::vector<Waiter> waiters_;       // for notify_writable()
   TransactionOffsets offsets_;        // that the open transaction commits
   std::optional<uint64_t> init_tag_;  // of the pending notify_initialized()

@@ -111,7 +111,7 @@ Result<void, ClientError> SharedClient::connect(Instant deadline) {
   do {
     if (is_connected()) return {};
   } while (client_->network().authentication_error().empty() && client.await_turn(deadline));
-  return Failure(ClientError{ErrorCode::transport, why_not_connected()});
+  return Failure(ClientError{ErrorCode::transport, connect_error_text()});
 }
 
 bool SharedClient::is_connected() {
@@ -130,7 +130,7 @@ void SharedClient::notify_waiters_if_connected() {
   for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::none, {});
 }
 
-std::string SharedClient::why_not_connected() {
+std::string SharedClient::connect_error_text() {
   const auto last_error = [&](const ClientEndpoint& endpoint) -> std::string {
     const auto found = host_->connect_errors().find(endpoint);
     return found == host_->connect_errors().end() ? std::string("does not respond") : found->second;

@@ -82,7 +82,7 @@ class SharedClient final : ClientHost::LockHooks {
   void acquire_lock() override { mutex_.lock(); }
   [[nodiscard]] bool is_connected();
   void notify_waiters_if_connected();
-  [[nodiscard]] std::string why_not_connected();
+  [[nodiscard]] std::string connect_error_text();
 
   const std::vector<ClientEndpoint> bootstrap_;
   const FileDescriptor wakeup_;  // an eventfd that interrupts poll()

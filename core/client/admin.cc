@@ -65,7 +65,7 @@ template <class Request, class Response, class Outcome, class Build, class Read>
 void ClientAdmin::send_with_retries(std::optional<TopicPartition> partition, Duration timeout, Build build, Read read,
                                     std::function<void(const Outcome&)> done) {
   if (partition) metadata_.want(partition->topic);
-  auto send = [this, build = std::move(build), read = std::move(read), done](BrokerId broker, TaskAt task) {
+  auto send = [this, build = std::move(build), read = std::move(read), done](BrokerId broker, TaskIterator task) {
     const auto version = network_.version_for<Request>(broker);
     if (!version) return false;
     wire::Arena arena;
@@ -90,18 +90,18 @@ void ClientAdmin::send_with_retries(std::optional<TopicPartition> partition, Dur
     outcome.error = error;
     done(outcome);
   };
-  const bool repeatable = partition.has_value();
+  const bool is_idempotent = partition.has_value();
   ClientTarget to;
   if (partition) to = std::move(*partition);
-  tasks_.push_back({std::move(to), network_.now() + timeout, repeatable, std::move(send), std::move(fail)});
+  tasks_.push_back({std::move(to), network_.now() + timeout, is_idempotent, std::move(send), std::move(fail)});
 }
 
 // Retries the request if the error is retriable and there is time. CreateTopics and DeleteTopics are not retried after
 // two errors: a request that timed out may have been applied, and "unknown topic" is final.
-bool ClientAdmin::retry(TaskAt task, ErrorCode error) {
+bool ClientAdmin::retry(TaskIterator task, ErrorCode error) {
   if (!is_retriable(error) || is_local(error)) return false;
   const bool may_be_done = error == ErrorCode::request_timed_out || error == ErrorCode::unknown_topic_or_partition;
-  if (may_be_done && !task->repeatable) return false;
+  if (may_be_done && !task->is_idempotent) return false;
   if (network_.now() + kAdminRetryBackoff >= task->deadline) return false;
   if (needs_metadata_refresh(error)) metadata_.refresh();
   task->sent = false;
@@ -138,7 +138,7 @@ BrokerId ClientAdmin::find(const ClientTarget& to) {
 void ClientAdmin::call(const wire::Message& message, Duration timeout, RequestBuilder build, ResponseHandler done,
                        wire::Version highest, ClientTarget to) {
   if (const auto* partition = std::get_if<TopicPartition>(&to)) metadata_.want(partition->topic);
-  auto send = [this, &message, build = std::move(build), done, highest](BrokerId broker, TaskAt task) {
+  auto send = [this, &message, build = std::move(build), done, highest](BrokerId broker, TaskIterator task) {
     const auto version = network_.version_for(broker, message, highest);
     if (!version) return false;
     wire::Arena arena;
@@ -172,7 +172,7 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, RequestBu
 }
 
 // Sends the request to a second broker. The first response wins, and later ones find the task still there.
-void ClientAdmin::send_hedged_request(TaskAt task) {
+void ClientAdmin::send_hedged_request(TaskIterator task) {
   const BrokerId broker = network_.any();
   if (broker == kNoBroker || network_.is_unresponsive(broker)) return;
   task->send(broker, task);
@@ -300,7 +300,7 @@ void ClientAdmin::list_offset(TopicPartition partition, Timestamp at, Duration t
       std::move(done));
 }
 
-void ClientAdmin::end_of_epoch(TopicPartition partition, LeaderEpoch epoch, Duration timeout, OffsetDone done) {
+void ClientAdmin::offset_for_leader_epoch(TopicPartition partition, LeaderEpoch epoch, Duration timeout, OffsetDone done) {
   send_with_retries<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse, OffsetOutcome>(
       partition, timeout,
       [this, partition, epoch](wire::OffsetForLeaderEpochRequest& request, wire::Arena& arena, wire::Version) {

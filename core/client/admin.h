@@ -71,7 +71,7 @@ class ClientAdmin {
   // With `committed`, the latest offset is the last stable offset.
   void list_offset(TopicPartition partition, Timestamp at, Duration timeout, OffsetDone done, bool committed = false);
   // OffsetForLeaderEpoch: the end offset of the epoch in the leader's log, or of the latest earlier epoch.
-  void end_of_epoch(TopicPartition partition, LeaderEpoch epoch, Duration timeout, OffsetDone done);
+  void offset_for_leader_epoch(TopicPartition partition, LeaderEpoch epoch, Duration timeout, OffsetDone done);
 
   // Sends one request to a broker that can be reached within `timeout`. build(request, arena, version) fills it in, for
   // the highest version that both sides know, but at most `highest`; what the request points to must stay valid until
@@ -101,12 +101,12 @@ class ClientAdmin {
 
  private:
   struct Task;
-  using TaskAt = std::list<Task>::iterator;
+  using TaskIterator = std::list<Task>::iterator;
   struct Task {
     ClientTarget to;
     Instant deadline;
-    bool repeatable;                             // idempotent
-    std::function<bool(BrokerId, TaskAt)> send;  // returns false if the broker does not support the request
+    bool is_idempotent;                             // idempotent
+    std::function<bool(BrokerId, TaskIterator)> send;  // returns false if the broker does not support the request
     std::function<void(ErrorCode)> fail;
     Instant not_before{};
     bool sent = false;
@@ -121,9 +121,9 @@ class ClientAdmin {
   template <class Request, class Response, class Outcome, class Build, class Read>
   void send_with_retries(std::optional<TopicPartition> partition, Duration timeout, Build build, Read read,
                          std::function<void(const Outcome&)> done);
-  bool retry(TaskAt task, ErrorCode error);
+  bool retry(TaskIterator task, ErrorCode error);
   [[nodiscard]] int32_t epoch_of(const TopicPartition& partition) const;
-  void send_hedged_request(TaskAt task);
+  void send_hedged_request(TaskIterator task);
   BrokerId find(const ClientTarget& to);  // kNoBroker: it is not known or not ready yet
 
   ClientNetwork& network_;

@@ -13,7 +13,7 @@ namespace ottla {
 namespace {
 
 // librdkafka's names of settings, with the Java client's name for each.
-constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
+constexpr std::pair<std::string_view, std::string_view> kLibrdkafkaNames[] = {
     {"metadata.broker.list", "bootstrap.servers"},
     {"request.required.acks", "acks"},
     {"queue.buffering.max.ms", "linger.ms"},
@@ -95,19 +95,19 @@ bool has_word(std::string_view protocol, std::string_view word) {
   return std::search(protocol.begin(), protocol.end(), word.begin(), word.end(), same) != protocol.end();
 }
 
-bool is_about_security(std::string_view name) { return name.starts_with("ssl.") || name.starts_with("sasl."); }
+bool is_security_setting(std::string_view name) { return name.starts_with("ssl.") || name.starts_with("sasl."); }
 
 }  // namespace
 
 Result<void, SettingError> ClientSettings::set(std::string_view name, std::string_view value) {
-  for (const auto& [other, kafkas] : kOtherNames) {
+  for (const auto& [other, kafkas] : kLibrdkafkaNames) {
     if (name != other) continue;
     return Failure(SettingError{ErrorCode::unknown_setting,
                                 "Kafka's name for " + std::string(name) + " is " + std::string(kafkas)});
   }
   // A warning is not enough for a security setting. Kafka's default value has no effect, so it passes.
   const Setting* row = find_setting(SettingScope::producer, name);
-  if (row != nullptr && row->support == SettingSupport::not_yet && is_about_security(name)) {
+  if (row != nullptr && row->support == SettingSupport::not_yet && is_security_setting(name)) {
     Setting refused = *row;
     refused.support = SettingSupport::refused;
     OTTLA_TRY_DONE(check_setting(refused, name, value));
@@ -136,7 +136,7 @@ Result<void, SettingError> ClientSettings::check() const {
   }
   if (producer_.source(settings::kSecurityProtocol.name) == ConfigSource::default_config) {
     for (const auto& [name, value] : producer_.values_from(ConfigSource::static_broker)) {
-      if (!is_about_security(name)) continue;
+      if (!is_security_setting(name)) continue;
       return Failure(SettingError{ErrorCode::bad_setting, name + " needs security.protocol: without it there is "
                                                                  "neither TLS nor authentication"});
     }

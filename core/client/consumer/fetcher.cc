@@ -37,15 +37,15 @@ void Fetcher::assign(const TopicPartition& partition, std::optional<Offset> from
   OTTLA_ASSERT(from || options_.reset);
   metadata_.want(partition.topic);
   drop_fetched(partition);
-  Cursor& cursor = cursors_[partition];
-  cursor = Cursor();
-  cursor.position = from;
-  cursor.end = end;
-  cursor.generation = next_generation_++;
+  FetchState& fetch_state = fetch_states_[partition];
+  fetch_state = FetchState();
+  fetch_state.position = from;
+  fetch_state.end = end;
+  fetch_state.generation = next_generation_++;
 }
 
 void Fetcher::remove(const TopicPartition& partition) {
-  cursors_.erase(partition);
+  fetch_states_.erase(partition);
   drop_fetched(partition);
 }
 
@@ -58,8 +58,8 @@ void Fetcher::drop_fetched(const TopicPartition& partition) {
 }
 
 std::optional<Offset> Fetcher::position(const TopicPartition& partition) const {
-  const auto found = cursors_.find(partition);
-  return found == cursors_.end() ? std::nullopt : found->second.position;
+  const auto found = fetch_states_.find(partition);
+  return found == fetch_states_.end() ? std::nullopt : found->second.position;
 }
 
 bool Fetcher::awaits_response() const {
@@ -79,25 +79,25 @@ void Fetcher::put_back(CompletedFetch fetched) {
   buffer_.push_front(std::move(fetched));
 }
 
-void Fetcher::refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error) {
+void Fetcher::refuse(const TopicPartition& partition, FetchState& fetch_state, ErrorCode error) {
   ++failures_;
-  cursor.refused = true;
+  fetch_state.refused = true;
   CompletedFetch& fetched = buffer_.emplace_back();
   fetched.partition = partition;
   fetched.error = error;
-  fetched.position = cursor.position.value_or(Offset(0));
+  fetched.position = fetch_state.position.value_or(Offset(0));
 }
 
 void Fetcher::tick() {
-  for (auto& [partition, cursor] : cursors_) {
+  for (auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
-    if (known == nullptr && !cursor.refused) {
+    if (known == nullptr && !fetch_state.refused) {
       const ErrorCode topic_error = metadata_.topic_error(partition.topic);
-      if (topic_error != ErrorCode::none) refuse(partition, cursor, topic_error);
+      if (topic_error != ErrorCode::none) refuse(partition, fetch_state, topic_error);
     }
-    if (!cursor.position && !cursor.resetting && !cursor.refused && cursor.not_before <= network_.now())
-      reset_position(partition, cursor);
-    if (known != nullptr) sessions_.try_emplace(source_of(cursor, *known));
+    if (!fetch_state.position && !fetch_state.resetting && !fetch_state.refused && fetch_state.not_before <= network_.now())
+      reset_position(partition, fetch_state);
+    if (known != nullptr) sessions_.try_emplace(source_of(fetch_state, *known));
   }
   if (buffer_size_ >= options_.buffer_size_max) return;
   for (auto& [broker, session] : sessions_) {
@@ -108,9 +108,9 @@ void Fetcher::tick() {
 Instant Fetcher::next_deadline() const {
   Instant next = Instant::never();
   const Instant now = network_.now();
-  for (const auto& [partition, cursor] : cursors_) {
-    if (cursor.not_before > now) next = std::min(next, cursor.not_before);
-    if (cursor.preferred_replica_until > now) next = std::min(next, cursor.preferred_replica_until);
+  for (const auto& [partition, fetch_state] : fetch_states_) {
+    if (fetch_state.not_before > now) next = std::min(next, fetch_state.not_before);
+    if (fetch_state.preferred_replica_until > now) next = std::min(next, fetch_state.preferred_replica_until);
   }
   for (const auto& [broker, session] : sessions_) {
     if (session.not_before > now) next = std::min(next, session.not_before);
@@ -118,19 +118,19 @@ Instant Fetcher::next_deadline() const {
   return next;
 }
 
-BrokerId Fetcher::source_of(const Cursor& cursor, const ClientPartition& known) const {
-  return cursor.preferred_replica != kNoBroker && network_.now() < cursor.preferred_replica_until
-             ? cursor.preferred_replica
+BrokerId Fetcher::source_of(const FetchState& fetch_state, const ClientPartition& known) const {
+  return fetch_state.preferred_replica != kNoBroker && network_.now() < fetch_state.preferred_replica_until
+             ? fetch_state.preferred_replica
              : known.leader;
 }
 
-void Fetcher::reset_position(const TopicPartition& partition, Cursor& cursor) {
-  cursor.resetting = true;
+void Fetcher::reset_position(const TopicPartition& partition, FetchState& fetch_state) {
+  fetch_state.resetting = true;
   ++pending_resets_;
-  const auto done = [this, partition, generation = cursor.generation](const OffsetOutcome& outcome) {
+  const auto done = [this, partition, generation = fetch_state.generation](const OffsetOutcome& outcome) {
     --pending_resets_;
-    const auto found = cursors_.find(partition);
-    if (found == cursors_.end() || found->second.generation != generation) return;
+    const auto found = fetch_states_.find(partition);
+    if (found == fetch_states_.end() || found->second.generation != generation) return;
     found->second.resetting = false;
     if (outcome.error == ErrorCode::none) {
       found->second.position = outcome.offset;
@@ -144,23 +144,23 @@ void Fetcher::reset_position(const TopicPartition& partition, Cursor& cursor) {
 void Fetcher::fetch(BrokerId broker, Session& session) {
   const auto version = network_.version_for<wire::FetchRequest>(broker, 17);
   if (!version) return;
-  constexpr wire::Version kRackSince = 11;
+  constexpr wire::Version kRackIdMinVersion = 11;
   const bool sessions = options_.sessions && *version >= 7;
   if (!sessions) session.partitions.clear();
   RequestedPositions requested;
   std::map<TopicPartition, SessionPartition> wanted;
   bool waits = false;    // for records that are still to come
   bool has_end = false;  // a follower cannot tell whether there is anything left before an end
-  for (const auto& [partition, cursor] : cursors_) {
+  for (const auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
-    if (known == nullptr || source_of(cursor, *known) != broker || !cursor.position || cursor.refused) continue;
-    if (cursor.not_before > network_.now() || (cursor.end && *cursor.position >= *cursor.end)) continue;
+    if (known == nullptr || source_of(fetch_state, *known) != broker || !fetch_state.position || fetch_state.refused) continue;
+    if (fetch_state.not_before > network_.now() || (fetch_state.end && *fetch_state.position >= *fetch_state.end)) continue;
     const TopicId id = metadata_.find(partition.topic)->id;
     if (*version >= 13 && id.is_zero()) continue;
-    waits |= !cursor.end;
-    has_end |= cursor.end.has_value();
-    requested[partition] = {*cursor.position, cursor.generation};
-    wanted[partition] = {*cursor.position, known->leader_epoch, id};
+    waits |= !fetch_state.end;
+    has_end |= fetch_state.end.has_value();
+    requested[partition] = {*fetch_state.position, fetch_state.generation};
+    wanted[partition] = {*fetch_state.position, known->leader_epoch, id};
   }
   if (wanted.empty()) return;
 
@@ -206,7 +206,7 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   request.session_epoch = sessions ? session.epoch : -1;
   request.topics = topics;
   request.forgotten_topics_data = forgotten;
-  if (*version >= kRackSince && !has_end) request.rack_id = std::string_view(options_.rack);
+  if (*version >= kRackIdMinVersion && !has_end) request.rack_id = std::string_view(options_.rack);
   session.in_flight = network_.send(
       broker, request, *version,
       [this, broker, requested](const ClientResponse& raw_response) { on_response(broker, raw_response, requested); },
@@ -230,9 +230,9 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
     if (!is_session_error(error)) session.not_before = network_.now() + options_.retry_backoff;
     if (needs_metadata_refresh(error)) metadata_.refresh();
     for (const auto& [partition, position] : requested) {
-      const auto cursor = cursors_.find(partition);
-      if (cursor != cursors_.end() && cursor->second.preferred_replica == broker)
-        cursor->second.preferred_replica = kNoBroker;
+      const auto fetch_state = fetch_states_.find(partition);
+      if (fetch_state != fetch_states_.end() && fetch_state->second.preferred_replica == broker)
+        fetch_state->second.preferred_replica = kNoBroker;
     }
     return;
   }
@@ -258,15 +258,15 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
       }
       fetched.records = raw_response.frame.slice_of(whole_batches(data.records.or_empty().view()));
       const TopicPartition partition = fetched.partition;
-      const auto cursor = cursors_.find(partition);
-      if (cursor != cursors_.end() && data.preferred_read_replica >= 0) {
-        cursor->second.preferred_replica = BrokerId(data.preferred_read_replica);
-        cursor->second.preferred_replica_until = network_.now() + kPreferredReplicaLease;
+      const auto fetch_state = fetch_states_.find(partition);
+      if (fetch_state != fetch_states_.end() && data.preferred_read_replica >= 0) {
+        fetch_state->second.preferred_replica = BrokerId(data.preferred_read_replica);
+        fetch_state->second.preferred_replica_until = network_.now() + kPreferredReplicaLease;
         continue;
       }
-      const bool is_preferred_replica = cursor != cursors_.end() && cursor->second.preferred_replica == broker;
+      const bool is_preferred_replica = fetch_state != fetch_states_.end() && fetch_state->second.preferred_replica == broker;
       if (is_preferred_replica && fetched.error != ErrorCode::none) {
-        cursor->second.preferred_replica = kNoBroker;  // the error may come from the follower's lag
+        fetch_state->second.preferred_replica = kNoBroker;  // the error may come from the follower's lag
         continue;
       }
       fetched.is_drained = is_empty && fetched.error == ErrorCode::none && !is_preferred_replica;
@@ -277,28 +277,28 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
 
 void Fetcher::on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched,
                                 const RequestedPositions& requested) {
-  const auto cursor_at = cursors_.find(partition);
+  const auto state_it = fetch_states_.find(partition);
   const auto requested_at = requested.find(partition);
-  if (cursor_at == cursors_.end() || requested_at == requested.end()) return;
-  Cursor& cursor = cursor_at->second;
-  if (cursor.generation != requested_at->second.generation) return;  // the caller has assigned it again meanwhile
+  if (state_it == fetch_states_.end() || requested_at == requested.end()) return;
+  FetchState& fetch_state = state_it->second;
+  if (fetch_state.generation != requested_at->second.generation) return;  // the caller has assigned it again meanwhile
   // When the leader changes, both brokers may return the same offset.
-  if (cursor.position != requested_at->second.position) return;
+  if (fetch_state.position != requested_at->second.position) return;
   fetched.position = requested_at->second.position;
   if (fetched.error == ErrorCode::none) {
-    cursor.position = std::max(*cursor.position, fetched.next());
-    if (fetched.is_drained && cursor.end) cursor.position = cursor.end;
+    fetch_state.position = std::max(*fetch_state.position, fetched.next());
+    if (fetched.is_drained && fetch_state.end) fetch_state.position = fetch_state.end;
   } else {
     ++failures_;
     fetched.records = Bytes();
     if (fetched.error == ErrorCode::offset_out_of_range && options_.reset) {
-      cursor.position.reset();
+      fetch_state.position.reset();
     } else if (is_retriable(fetched.error)) {
-      cursor.not_before = network_.now() + options_.retry_backoff;
+      fetch_state.not_before = network_.now() + options_.retry_backoff;
       if (needs_metadata_refresh(fetched.error)) metadata_.refresh();
       return;
     } else {
-      cursor.refused = true;
+      fetch_state.refused = true;
     }
   }
   buffer_size_ += fetched.records.size();

@@ -102,7 +102,7 @@ class Fetcher {
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
 
  private:
-  struct Cursor {
+  struct FetchState {
     std::optional<Offset> position;  // none while it is being reset
     std::optional<Offset> end;
     bool resetting = false;
@@ -132,11 +132,11 @@ class Fetcher {
   };
   using RequestedPositions = std::map<TopicPartition, RequestedPosition>;
 
-  [[nodiscard]] BrokerId source_of(const Cursor& cursor, const ClientPartition& known) const;
-  void reset_position(const TopicPartition& partition, Cursor& cursor);
+  [[nodiscard]] BrokerId source_of(const FetchState& fetch_state, const ClientPartition& known) const;
+  void reset_position(const TopicPartition& partition, FetchState& fetch_state);
   void fetch(BrokerId broker, Session& session);
   void on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested);
-  void refuse(const TopicPartition& partition, Cursor& cursor, ErrorCode error);
+  void refuse(const TopicPartition& partition, FetchState& fetch_state, ErrorCode error);
   void drop_fetched(const TopicPartition& partition);
   void on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched, const RequestedPositions& requested);
 
@@ -144,7 +144,7 @@ class Fetcher {
   ClientMetadata& metadata_;
   ClientAdmin& admin_;
   FetcherOptions options_;
-  std::map<TopicPartition, Cursor> cursors_;
+  std::map<TopicPartition, FetchState> fetch_states_;
   std::map<BrokerId, Session> sessions_;
   std::deque<CompletedFetch> buffer_;
   size_t buffer_size_ = 0;

@@ -9,7 +9,7 @@ namespace {
 constexpr Duration kCommitTimeout = Duration::from_s(5);
 constexpr Duration kCommitBackoff = Duration::from_ms(100);  // between auto-commits of an idle consumer
 
-FetcherOptions for_groups(FetcherOptions options, bool follows) {
+FetcherOptions group_fetcher_options(FetcherOptions options, bool follows) {
   options.reset.reset();       // the consumer applies auto.offset.reset itself
   options.sessions = follows;  // a bounded read needs empty partitions in the response too
   return options;
@@ -31,7 +31,7 @@ GroupConsumer::GroupConsumer(ClientNetwork& network, ClientMetadata& metadata, C
       metadata_(&metadata),
       admin_(admin),
       member_(network, metadata, admin, options_.member),
-      fetcher_(network, metadata, admin, for_groups(options_.fetcher, options_.follows)) {}
+      fetcher_(network, metadata, admin, group_fetcher_options(options_.fetcher, options_.follows)) {}
 
 void GroupConsumer::tick() {
   if (!last_poll_) {  // the first tick
@@ -64,7 +64,7 @@ bool GroupConsumer::awaits_response() const {
 
 // A classic group assigns no partitions of a topic that the member is not authorized to describe, and returns no error.
 void GroupConsumer::check_topics() {
-  if (is_refused_ || member_state_ != MemberState::joined) return;
+  if (has_fatal_error_ || member_state_ != MemberState::joined) return;
   for (const std::string& topic : member_.topics()) {
     const ErrorCode error = metadata_->refusal(topic);
     if (error != ErrorCode::none)
@@ -73,11 +73,11 @@ void GroupConsumer::check_topics() {
 }
 
 void GroupConsumer::resume_requests() {
-  if (error_.code == ErrorCode::none) is_refused_ = false;
+  if (error_.code == ErrorCode::none) has_fatal_error_ = false;
 }
 
 void GroupConsumer::fail(ErrorCode error, const std::string& what) {
-  is_refused_ |= !is_retriable(error);
+  has_fatal_error_ |= !is_retriable(error);
   const std::string& group = options_.member.group;
   if (error_.code == ErrorCode::none)
     error_ = {error, (group.empty() ? "this consumer" : "group " + group) + " " + what};
@@ -85,9 +85,9 @@ void GroupConsumer::fail(ErrorCode error, const std::string& what) {
 
 // --- Polling and acknowledging
 
-bool GroupConsumer::poll(Taken& taken) {
+bool GroupConsumer::poll(PollResult& taken) {
   last_poll_ = network_.now();
-  is_taking_ = false;
+  delivery_pending_ = false;
   if (is_closing_) return false;
   resume_requests();
   if (member_.refusal() != ErrorCode::none) {
@@ -114,8 +114,8 @@ bool GroupConsumer::poll(Taken& taken) {
     }
     taken.end = state.end;
     taken.assignment_id = state.assignment_id;
-    taken_ = {partition, state.assignment_id, taken.fetched.next(), taken.fetched.is_drained};
-    is_taking_ = true;
+    polled_ = {partition, state.assignment_id, taken.fetched.next(), taken.fetched.is_drained};
+    delivery_pending_ = true;
     return true;
   }
   // The consumer has caught up. It commits soon, so that the group's lag reaches zero before the next auto-commit.
@@ -137,34 +137,34 @@ bool GroupConsumer::is_readable() const {
 }
 
 void GroupConsumer::rewind() {
-  TopicPartitionState* state = find(taken_.partition, taken_.assignment_id);
-  is_taking_ = false;
-  if (state != nullptr) update_fetcher(taken_.partition, *state);
+  TopicPartitionState* state = find(polled_.partition, polled_.assignment_id);
+  delivery_pending_ = false;
+  if (state != nullptr) update_fetcher(polled_.partition, *state);
 }
 
 bool GroupConsumer::deliver(std::span<const int64_t> offsets, bool all) {
-  TopicPartitionState* state = find(taken_.partition, taken_.assignment_id);
-  if (!is_taking_ || state == nullptr) return is_taking_ = false;
+  TopicPartitionState* state = find(polled_.partition, polled_.assignment_id);
+  if (!delivery_pending_ || state == nullptr) return delivery_pending_ = false;
   if (!member_.is_session_valid()) {
     rewind();  // the session may have expired since the poll
     return false;
   }
-  is_taking_ = false;
-  has_lost_work_ = false;  // only these records matter from here on
+  delivery_pending_ = false;
+  lost_acked_offsets_ = false;  // only these records matter from here on
   times_fenced_at_delivery_ = times_fenced_;
   if (!all) {
     state->unacked.add(offsets, Offset(offsets.back()) + 1);
     rewind();
     return true;
   }
-  state->unacked.add(offsets, state->end ? std::min(taken_.next, *state->end) : taken_.next);
-  state->is_read |= state->end && (taken_.next >= *state->end || taken_.is_drained);
+  state->unacked.add(offsets, state->end ? std::min(polled_.next, *state->end) : polled_.next);
+  state->is_read |= state->end && (polled_.next >= *state->end || polled_.is_drained);
   return true;
 }
 
 bool GroupConsumer::deliver_first(std::span<const int64_t> offsets, CompletedFetch fetched) {
-  fetched.position = taken_.next = Offset(offsets.back()) + 1;
-  taken_.is_drained = false;
+  fetched.position = polled_.next = Offset(offsets.back()) + 1;
+  polled_.is_drained = false;
   if (!deliver(offsets)) return false;
   fetcher_.put_back(std::move(fetched));
   return true;
@@ -183,7 +183,7 @@ bool GroupConsumer::reached_all_end_offsets() const {
 void GroupConsumer::store_offset(const TopicPartition& partition, Offset next) {
   last_poll_ = network_.now();
   const auto at = partitions_.find(partition);
-  has_lost_work_ |= at == partitions_.end();
+  lost_acked_offsets_ |= at == partitions_.end();
   if (at != partitions_.end()) at->second.unacked.ack_below(next);
 }
 
@@ -235,7 +235,7 @@ void GroupConsumer::check_poll_timeout() {
 void GroupConsumer::record_poll_timeout() {
   poll_timeout_ = PollTimeout{};
   const auto has_unacked = [](const auto& one) { return !one.second.unacked.empty(); };
-  auto at = partitions_.find(taken_.partition);  // it was polled last, so the caller is probably stuck there
+  auto at = partitions_.find(polled_.partition);  // it was polled last, so the caller is probably stuck there
   if (at == partitions_.end() || !has_unacked(*at)) at = std::ranges::find_if(partitions_, has_unacked);
   if (at != partitions_.end()) poll_timeout_ = {at->first, at->second.unacked.committable()};
 }
@@ -253,7 +253,7 @@ bool GroupConsumer::ready_to_revoke(const MemberPartitions& lost) {
     return true;
   }
   if (!revoke_deadline_) revoke_deadline_ = network_.now() + kCommitTimeout;
-  if (!committing_ && !is_refused_) commit_next();
+  if (!committing_ && !has_fatal_error_) commit_next();
   return false;
 }
 
@@ -269,7 +269,7 @@ MemberOffsets GroupConsumer::uncommitted() const {
 
 void GroupConsumer::commit(Duration timeout, std::function<void(ErrorCode)> done) {
   last_poll_ = network_.now();
-  if (std::exchange(has_lost_work_, false)) return done(ErrorCode::unknown_member_id);
+  if (std::exchange(lost_acked_offsets_, false)) return done(ErrorCode::unknown_member_id);
   queued_commits_.push_back({network_.now() + timeout, std::move(done)});
   if (!committing_) commit_next();
 }
@@ -311,7 +311,7 @@ void GroupConsumer::committed(const MemberOffsets& offsets, ErrorCode error) {
   for (auto& [partition, state] : partitions_) {
     if (!state.must_commit_start || state.step != Step::fetching) continue;
     state.must_commit_start = state.committed < Offset(0);
-    if (state.must_commit_start && !is_refused_) next_commit_ = std::min(next_commit_, network_.now() + kCommitBackoff);
+    if (state.must_commit_start && !has_fatal_error_) next_commit_ = std::min(next_commit_, network_.now() + kCommitBackoff);
     update_fetcher(partition, state);
   }
   for (const CommitRequest& request : std::exchange(in_flight_commits_, {})) request.done(error);
@@ -347,7 +347,7 @@ void GroupConsumer::lose_all_partitions() {
 // A member that was fenced cannot commit its offsets any more.
 void GroupConsumer::check_lost() {
   if (std::exchange(times_lost_, member_.times_lost()) == member_.times_lost()) return;
-  has_lost_work_ |= !uncommitted().empty();
+  lost_acked_offsets_ |= !uncommitted().empty();
   lose_all_partitions();
 }
 
@@ -360,7 +360,7 @@ void GroupConsumer::reconcile_assignment() {
     if (revokes && reports_rebalances()) report_change(partition, Change::revoked);
     const bool is_released = reports_rebalances()
                                  ? state.is_released
-                                 : state.unacked.empty() && !(is_taking_ && taken_.partition == partition);
+                                 : state.unacked.empty() && !(delivery_pending_ && polled_.partition == partition);
     if (revokes && is_released) lost.insert(partition);
   }
   if (!ready_to_revoke(lost)) return;
@@ -383,7 +383,7 @@ void GroupConsumer::forget(const MemberPartitions& partitions) {
 
 // Fetches the committed offsets of newly assigned partitions.
 void GroupConsumer::fetch_committed_offsets() {
-  if (is_refused_) return;
+  if (has_fatal_error_) return;
   std::map<TopicPartition, uint64_t> requested;
   MemberPartitions partitions;
   for (auto& [partition, state] : partitions_) {
@@ -530,7 +530,7 @@ void GroupConsumer::assign(MemberPartitions partitions) {
   for (auto& [partition, state] : partitions_) {
     if (!partitions.contains(partition)) state.unacked.seek(state.unacked.committable());
   }
-  is_taking_ = false;
+  delivery_pending_ = false;
   member_.assign(std::move(partitions));
   reconcile_assignment();
 }

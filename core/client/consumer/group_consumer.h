@@ -58,14 +58,14 @@ class GroupConsumer {
   GroupConsumer(const GroupConsumer&) = delete;
   GroupConsumer& operator=(const GroupConsumer&) = delete;
 
-  struct Taken {
+  struct PollResult {
     CompletedFetch fetched;
     std::optional<Offset> end;  // of a bounded read; records from here on are not to be delivered
     // Changes with each assignment of the partition, and with a seek. Uncommitted records may then be delivered again.
     uint64_t assignment_id = 0;
   };
   // Takes the next fetched records of one partition. False: there are none yet.
-  bool poll(Taken& taken);
+  bool poll(PollResult& taken);
   // Marks the records at these offsets, out of the last poll(), as delivered to the caller. False: the partition was
   // lost meanwhile, so the caller must drop them. Unless these are `all` of them, the rest is fetched again.
   bool deliver(std::span<const int64_t> offsets, bool all = true);
@@ -207,14 +207,14 @@ class GroupConsumer {
   uint64_t times_fenced_ = 0;              // how often it has lost all partitions at once
   uint64_t times_fenced_at_delivery_ = 0;  // the same at the last delivery
   // What the last poll() returned.
-  struct TakenPart {
+  struct PolledPartition {
     TopicPartition partition;
     uint64_t assignment_id = 0;
     Offset next{0};
     bool is_drained = false;
   };
-  TakenPart taken_;
-  bool is_taking_ = false;  // deliver() is still to come
+  PolledPartition polled_;
+  bool delivery_pending_ = false;  // deliver() is still to come
 
   std::vector<PartitionChange> changes_;              // for the next poll_rebalance()
   std::vector<PartitionChange> unconfirmed_changes_;  // that the caller is handling
@@ -233,12 +233,12 @@ class GroupConsumer {
   std::vector<CommitRequest> in_flight_commits_;  // that the commit in flight completes
   bool committing_ = false;
   bool committing_start_ = false;  // the commit in flight has an initial position
-  bool has_lost_work_ = false;     // acknowledged offsets were lost before they were committed
+  bool lost_acked_offsets_ = false;     // acknowledged offsets were lost before they were committed
   Instant next_commit_;
   Instant committed_at_;  // when the last commit began
   size_t pending_list_offsets_ = 0;
   ConsumerError error_;
-  bool is_refused_ = false;  // a non-retriable error; requests resume at the poll after take_error()
+  bool has_fatal_error_ = false;  // a non-retriable error; requests resume at the poll after take_error()
   std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for group_metadata() getters that outlive it
   std::optional<PollTimeout> poll_timeout_;
 };

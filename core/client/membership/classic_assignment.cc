@@ -12,7 +12,7 @@
 namespace ottla {
 namespace {
 
-constexpr wire::Version kGenerationSince = 2;
+constexpr wire::Version kGenerationMinVersion = 2;
 
 template <class M>
 std::string written(const M& record, wire::Version version) {
@@ -109,7 +109,7 @@ std::optional<MemberSubscription> read_subscription(std::string_view bytes) {
   subscription.generation = message.generation_id;
   // Older cooperative-sticky members have the generation in the assignor's user data.
   const BytesView own = message.user_data.or_empty().view();
-  if (*version < kGenerationSince && own.size() == sizeof(int32_t))
+  if (*version < kGenerationMinVersion && own.size() == sizeof(int32_t))
     subscription.generation = load_be<int32_t>(own.data());
   if (!message.rack_id.or_empty().empty()) subscription.rack = std::string(message.rack_id->view());
   return subscription;

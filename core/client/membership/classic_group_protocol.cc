@@ -38,7 +38,7 @@ void ClassicGroupProtocol::begin(bool keeps_id) {
 void ClassicGroupProtocol::tick() {
   // The session does not expire while the coordinator holds the member's JoinGroup. But an expired session stays
   // expired: the process may have been paused.
-  const bool is_joining = in_flight_ && waits_for_others_ && step_ == Step::joining;
+  const bool is_joining = in_flight_ && blocks_on_rebalance_ && step_ == Step::joining;
   if (is_joining && coordinator_.now() < membership_.session_valid_until)
     membership_.session_valid_until = coordinator_.now() + coordinator_.options.session_timeout;
   if (in_flight_ || next_ > coordinator_.now()) return;
@@ -66,7 +66,7 @@ void ClassicGroupProtocol::changed() {
   request_rejoin();
 }
 
-void ClassicGroupProtocol::resubscribed() {
+void ClassicGroupProtocol::on_subscription_changed() {
   if (step_ == Step::stable) next_ = coordinator_.now();
 }
 
@@ -81,11 +81,11 @@ void ClassicGroupProtocol::leave() {
 
 template <class Request, class Response>
 void ClassicGroupProtocol::send(std::function<void(Request&, wire::Arena&)> build,
-                                std::function<void(ErrorCode, const Response&)> done, bool waits_for_others) {
+                                std::function<void(ErrorCode, const Response&)> done, bool blocks_on_rebalance) {
   in_flight_ = true;
-  waits_for_others_ = waits_for_others;
+  blocks_on_rebalance_ = blocks_on_rebalance;
   const Instant sent = coordinator_.now();
-  const Duration extra_timeout = waits_for_others ? coordinator_.options.rebalance_timeout : Duration();
+  const Duration extra_timeout = blocks_on_rebalance ? coordinator_.options.rebalance_timeout : Duration();
   coordinator_.send<Request, Response>(
       [this, build = std::move(build)](Request& request, wire::Arena& arena) {
         request.group_id = std::string_view(coordinator_.options.group);
@@ -107,7 +107,7 @@ void ClassicGroupProtocol::send(std::function<void(Request&, wire::Arena&)> buil
               std::max(membership_.session_valid_until, sent + coordinator_.options.session_timeout);
         done(error, response);
       },
-      wire::kVersionLast, waits_for_others ? channel_ : kGroupChannel, extra_timeout);
+      wire::kVersionLast, blocks_on_rebalance ? channel_ : kGroupChannel, extra_timeout);
 }
 
 bool ClassicGroupProtocol::handle_error(ErrorCode error) {

@@ -20,7 +20,7 @@ class ClassicGroupProtocol final : public GroupProtocol {
   void tick() override;
   [[nodiscard]] Instant next_deadline() const override;
   void changed() override;
-  void resubscribed() override;
+  void on_subscription_changed() override;
   void leave() override;
   [[nodiscard]] bool has_left() const override { return step_ == Step::left; }
 
@@ -48,7 +48,7 @@ class ClassicGroupProtocol final : public GroupProtocol {
   bool handle_error(ErrorCode error);
   template <class Request, class Response>
   void send(std::function<void(Request&, wire::Arena&)> build, std::function<void(ErrorCode, const Response&)> done,
-            bool waits_for_others = false);
+            bool blocks_on_rebalance = false);
   [[nodiscard]] bool topics_have_changed() const;
 
   CoordinatorClient& coordinator_;
@@ -57,7 +57,7 @@ class ClassicGroupProtocol final : public GroupProtocol {
   const ClientChannel channel_;  // for JoinGroup and SyncGroup, which the coordinator holds
   Step step_ = Step::joining;
   bool in_flight_ = false;
-  bool waits_for_others_ = false;  // the request in flight is a JoinGroup or a SyncGroup
+  bool blocks_on_rebalance_ = false;  // the request in flight is a JoinGroup or a SyncGroup
   uint64_t request_count_ = 0;     // numbers the requests: a late response to an earlier one is ignored
   Instant next_;
   MemberPartitions claimed_partitions_;     // the owned partitions in its last JoinGroup

@@ -28,7 +28,7 @@ void ConsumerGroupProtocol::changed() {
   next_heartbeat_ = coordinator_.now();
 }
 
-void ConsumerGroupProtocol::resubscribed() {
+void ConsumerGroupProtocol::on_subscription_changed() {
   needs_full_request_ = true;
   next_heartbeat_ = coordinator_.now();
 }
@@ -145,7 +145,7 @@ bool ConsumerGroupProtocol::apply_assignment(const wire::ConsumerGroupHeartbeatR
 }
 
 // Whether this member's empty assignment is final.
-bool ConsumerGroupProtocol::is_settled(const wire::ConsumerGroupDescribeResponse::Group& group) const {
+bool ConsumerGroupProtocol::is_assignment_final(const wire::ConsumerGroupDescribeResponse::Group& group) const {
   if (group.assignment_epoch != group.group_epoch) return false;
   bool others_have_some = false;
   for (const auto& member : group.members) {
@@ -176,7 +176,7 @@ void ConsumerGroupProtocol::check_empty_assignment() {
         if (!membership_.assigned.empty()) return;
         const bool is_known =
             error == ErrorCode::none && response.groups.size() == 1 && response.groups[0].error_code == 0;
-        membership_.has_assignment = !is_known || is_settled(response.groups[0]);
+        membership_.has_assignment = !is_known || is_assignment_final(response.groups[0]);
         if (!membership_.has_assignment)
           next_heartbeat_ = std::min(next_heartbeat_, coordinator_.now() + kAssignmentPollInterval);
       });

@@ -18,7 +18,7 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   void tick() override;
   [[nodiscard]] Instant next_deadline() const override;
   void changed() override;
-  void resubscribed() override;
+  void on_subscription_changed() override;
   void leave() override;
   [[nodiscard]] bool has_left() const override { return has_left_; }
   [[nodiscard]] bool is_unsupported() const override { return is_unsupported_; }
@@ -30,7 +30,7 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   void on_response(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response);
   bool apply_assignment(const wire::ConsumerGroupHeartbeatResponse& response);
   void check_empty_assignment();
-  [[nodiscard]] bool is_settled(const wire::ConsumerGroupDescribeResponse::Group& group) const;
+  [[nodiscard]] bool is_assignment_final(const wire::ConsumerGroupDescribeResponse::Group& group) const;
 
   CoordinatorClient& coordinator_;
   Membership& membership_;

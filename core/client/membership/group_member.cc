@@ -47,7 +47,7 @@ void GroupMember::subscribe(std::vector<std::string> topics) {
   if (topics == options_.topics) return;
   for (const std::string& topic : topics) coordinator_.metadata.want(topic);
   options_.topics = std::move(topics);
-  std::exchange(options_.manual_assignment, false) ? join() : protocol_->resubscribed();
+  std::exchange(options_.manual_assignment, false) ? join() : protocol_->on_subscription_changed();
 }
 
 void GroupMember::subscribe(Pattern pattern) {

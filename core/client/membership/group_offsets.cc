@@ -10,7 +10,7 @@
 namespace ottla {
 namespace {
 
-constexpr wire::Version kOffsetsByName = 9;  // the last version that names topics instead of their ids
+constexpr wire::Version kTopicNamesMaxVersion = 9;  // the last version that names topics instead of their ids
 
 // Whether the commit had a stale epoch or generation. The member soon gets the current one, and retries with it.
 bool is_stale_epoch_error(ErrorCode error) {
@@ -78,7 +78,7 @@ void GroupOffsets::commit(const MemberOffsets& offsets, Duration timeout, const 
         const bool may_succeed = is_stale_epoch_error(error) || coordinator_.should_retry(error);
         if (!may_succeed || !retry_later(deadline, again)) done(error);
       },
-      kOffsetsByName);
+      kTopicNamesMaxVersion);
 }
 
 void GroupOffsets::fetch(const MemberPartitions& partitions, Duration timeout,
@@ -120,7 +120,7 @@ void GroupOffsets::fetch(const MemberPartitions& partitions, Duration timeout,
           done(error, found);
         }
       },
-      kOffsetsByName);
+      kTopicNamesMaxVersion);
 }
 
 }  // namespace ottla

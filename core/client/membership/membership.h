@@ -109,7 +109,7 @@ class GroupProtocol {
   // The owned partitions have changed.
   virtual void changed() = 0;
   // The subscription has changed.
-  virtual void resubscribed() = 0;
+  virtual void on_subscription_changed() = 0;
   virtual void leave() = 0;
   [[nodiscard]] virtual bool has_left() const = 0;
   // The coordinator does not support this protocol, or not for this group.

@@ -7,12 +7,12 @@ namespace ottla {
 namespace {
 
 constexpr Duration kFindCoordinatorBackoff = Duration::from_ms(50);  // after a failed request
-constexpr wire::Version kOneKey = 3;                                 // the last version with a single key
+constexpr wire::Version kSingleKeyMaxVersion = 3;                                 // the last version with a single key
 
 }  // namespace
 
 BrokerId ClientCoordinators::find(const CoordinatorKey& key) {
-  if (std::exchange(failed_seen_, network_.failed_count()) != network_.failed_count()) forget();
+  if (std::exchange(last_failed_count_, network_.failed_count()) != network_.failed_count()) forget();
   if (const auto found = known_.find(key); found != known_.end()) return found->second;
   if (response_deadline_ <= network_.now() && not_before_ <= network_.now()) send_find_coordinator(key);
   return kNoBroker;
@@ -25,7 +25,7 @@ Instant ClientCoordinators::next_deadline() const {
 
 void ClientCoordinators::send_find_coordinator(const CoordinatorKey& key) {
   const BrokerId broker = network_.any();
-  const auto version = network_.version_for<wire::FindCoordinatorRequest>(broker, kOneKey);
+  const auto version = network_.version_for<wire::FindCoordinatorRequest>(broker, kSingleKeyMaxVersion);
   if (!version) return;
   wire::FindCoordinatorRequest request;
   request.key = std::string_view(key.name);

@@ -53,7 +53,7 @@ ErrorCode ClientMetadata::topic_error(std::string_view topic) {
 void ClientMetadata::tick() {
   // An unreachable leader may have been replaced. Metadata from right after its failure may still name it, but then the
   // next failed connection causes another refresh.
-  if (std::exchange(failed_seen_, network_.failed_count()) != network_.failed_count()) stale_ = true;
+  if (std::exchange(last_failed_count_, network_.failed_count()) != network_.failed_count()) stale_ = true;
   if (expires_ <= network_.now()) stale_ = true;
   // The controller soon replaces an unresponsive leader. So metadata is refreshed every second, without waiting for the
   // old leader's request to time out.

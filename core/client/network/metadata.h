@@ -74,7 +74,7 @@ class ClientMetadata {
   wire::Arena arena_;
   Instant response_deadline_;  // afterwards another broker gets the request; in the past if none is in flight
   bool stale_ = true;
-  uint64_t failed_seen_ = 0;  // connections that had failed when it last looked
+  uint64_t last_failed_count_ = 0;  // connections that had failed when it last looked
   Instant not_before_;
   uint64_t failures_ = 0;
   Instant last_response_at_;

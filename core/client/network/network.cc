@@ -42,11 +42,11 @@ ClientNetwork::ClientNetwork(Options options) : options_(std::move(options)) {
 
 void ClientNetwork::tick(Instant now) {
   now_ = now;
-  sweep();
+  close_failed_connections();
 }
 
 // Drops connections that are broken or could not be made in time.
-void ClientNetwork::sweep() {
+void ClientNetwork::close_failed_connections() {
   for (auto& [broker, node] : nodes_) {
     if (node.state == State::connecting && node.begun + options_.connect_timeout <= now_) {
       effects_.close.push_back(node.id);
@@ -83,7 +83,7 @@ void ClientNetwork::received(ClientConnectionId id, BytesView bytes) {
   if (node == nullptr || node->state != State::open) return;
   node->connection->received(bytes, now_);
   dispatch_responses(*node);
-  sweep();
+  close_failed_connections();
 }
 
 void ClientNetwork::disconnected(ClientConnectionId id) {
@@ -162,7 +162,7 @@ bool ClientNetwork::any_unresponsive() const {
 }
 
 BrokerId ClientNetwork::any() {
-  bool under_way = false;
+  bool is_connecting = false;
   std::optional<BrokerId> first;      // that is ready
   BrokerId unresponsive = kNoBroker;  // the last resort
   const auto end = nodes_.lower_bound(kBrokersEnd);
@@ -174,7 +174,7 @@ BrokerId ClientNetwork::any() {
       if (ready) unresponsive = at->first;
       continue;
     }
-    under_way |= node.state != State::idle;
+    is_connecting |= node.state != State::idle;
     if (!ready) continue;
     if (!first) first = at->first;
     if (at->first >= last_any_) continue;
@@ -182,7 +182,7 @@ BrokerId ClientNetwork::any() {
     break;
   }
   if (first) return last_any_ = *first;
-  if (under_way) return kNoBroker;
+  if (is_connecting) return kNoBroker;
   // It continues after the broker that it tried last. Otherwise it might retry a dead broker for ever.
   const auto next = last_tried_ ? nodes_.upper_bound(*last_tried_) : nodes_.begin();
   for (auto at = next; at != end; ++at) {

@@ -167,7 +167,7 @@ class ClientNetwork {
   void drop(Node& node);   // ends the connection, with a backoff before the next attempt
   void fail(Node& node);   // the same, and counts a failure
   void leave(Node& node);  // closes it, if there is one
-  void sweep();
+  void close_failed_connections();
 
   Options options_;
   Instant now_;

@@ -37,14 +37,14 @@ PartitionIndex Partitioner::choose(std::span<const ClientPartition> partitions, 
   const auto has_leader = [&](size_t index) { return partitions[index].leader != kNoBroker; };
   if (key && partitioning_ == Partitioning::by_key) return partition_of_key(*key, count);
   const bool in_turn = partitioning_ == Partitioning::round_robin;
-  if (sticky_ >= count || taken_ >= batch_size_ || in_turn) {
+  if (sticky_ >= count || polled_ >= batch_size_ || in_turn) {
     size_t next = in_turn && sticky_ < count ? (sticky_ + 1) % count : prng.below(count);
     for (size_t i = 0; i < count && (next == sticky_ || !has_leader(next)); ++i) next = (next + 1) % count;
     const bool stays = sticky_ < count && has_leader(sticky_) && !has_leader(next);  // no other has a leader
     if (!stays) sticky_ = next;
-    taken_ = 0;
+    polled_ = 0;
   }
-  taken_ += size;
+  polled_ += size;
   return PartitionIndex(static_cast<int32_t>(sticky_));
 }
 

@@ -35,7 +35,7 @@ class Partitioner {
   Partitioning partitioning_;
   size_t batch_size_;
   size_t sticky_ = SIZE_MAX;  // where records without a key go
-  size_t taken_ = 0;          // bytes that have gone there in a row
+  size_t polled_ = 0;          // bytes that have gone there in a row
 };
 
 }  // namespace ottla

@@ -28,7 +28,7 @@ struct Producer::PartitionQueue {
   Batch open;  // accumulates records; it is in use if it has tokens
   std::deque<Batch> batches;
   // What a waiting batch may grow to. The broker's limit is not known until it refuses one.
-  size_t waiting_size_max = std::numeric_limits<size_t>::max();
+  size_t backlog_size_max = std::numeric_limits<size_t>::max();
   size_t in_flight_count = 0;  // the first ones of `batches`
   // The broker that has the in-flight batches. A new leader gets none before the old one has responded: a broker
   // remembers only five batches of a producer, and could not detect duplicates of earlier ones.
@@ -75,7 +75,7 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   const size_t size_max = run.size_max;
   if (size_max > limits::kBatchSizeMax / 2) return ErrorCode::message_too_large;
   if (transactions_ != nullptr) {
-    if (!in_transaction_ || ending_) return ErrorCode::invalid_state;
+    if (!in_transaction_ || pending_end_) return ErrorCode::invalid_state;
     const ErrorCode failure = transactions_->failure();
     if (failure != ErrorCode::none) return is_authorization_error(failure) ? failure : ErrorCode::transaction_abortable;
   }
@@ -90,7 +90,7 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   }
   PartitionQueue& queue = *recent_;
   if (!queue.open.tokens.empty() && queue.builder.uncompressed_size() + size_max > options_.batch_size) {
-    const size_t larger = std::min({options_.backlog_batch_size, options_.request_size_max, queue.waiting_size_max});
+    const size_t larger = std::min({options_.backlog_batch_size, options_.request_size_max, queue.backlog_size_max});
     const bool may_grow = is_backlogged(queue) || (run.has_more && !queue.batches.empty());
     if (!may_grow || queue.builder.uncompressed_size() + size_max > larger) close(queue);
   }
@@ -293,7 +293,7 @@ void Producer::split(PartitionQueue& queue, size_t index) {
   OTTLA_ASSERT(batch.ok());
   RecordIterator records(*batch, scratch_);
   const size_t count = whole.tokens.size();
-  queue.waiting_size_max = whole.bytes.size() / 2;
+  queue.backlog_size_max = whole.bytes.size() / 2;
   Batch halves[2];
   for (size_t half = 0, at = 0; half < 2; ++half) {
     Batch& made = halves[half];
@@ -465,13 +465,13 @@ ErrorCode Producer::begin_transaction() {
 
 void Producer::end_transaction(bool commit, TransactionOffsets offsets, Instant deadline,
                                TransactionManager::Done done) {
-  if (!in_transaction_ || ending_) return done(ErrorCode::invalid_state);
+  if (!in_transaction_ || pending_end_) return done(ErrorCode::invalid_state);
   if (commit) {
     flush();
   } else {
     abandon(ErrorCode::transaction_abortable);
   }
-  ending_ = Ending{commit, std::move(offsets), deadline, std::move(done)};
+  pending_end_ = PendingEndTxn{commit, std::move(offsets), deadline, std::move(done)};
   wants_tick_ = true;
 }
 
@@ -482,19 +482,19 @@ void Producer::fail_transaction(ErrorCode error) {
 }
 
 void Producer::cancel_end_transaction(ErrorCode error) {
-  if (!ending_) return;
-  const auto done = std::move(ending_->done);
-  ending_.reset();
+  if (!pending_end_) return;
+  const auto done = std::move(pending_end_->done);
+  pending_end_.reset();
   done(error);
 }
 
 void Producer::end_if_possible() {
-  if (!ending_ || !in_transaction_) return;
+  if (!pending_end_ || !in_transaction_) return;
   const auto ended = [this](ErrorCode error) {
-    if (!ending_) return;  // nobody waits any longer
-    const bool is_over = error == ErrorCode::none || !ending_->commit;
-    const auto done = std::move(ending_->done);
-    ending_.reset();
+    if (!pending_end_) return;  // nobody waits any longer
+    const bool is_over = error == ErrorCode::none || !pending_end_->commit;
+    const auto done = std::move(pending_end_->done);
+    pending_end_.reset();
     if (is_over) {
       in_transaction_ = false;
       // Where the epoch has changed, sequences begin at 0 again. Otherwise they continue.
@@ -503,11 +503,11 @@ void Producer::end_if_possible() {
     }
     done(error);
   };
-  if (ending_->commit && transactions_->failure() != ErrorCode::none) return ended(transactions_->failure());
+  if (pending_end_->commit && transactions_->failure() != ErrorCode::none) return ended(transactions_->failure());
   if (!idle() || transactions_->is_adding()) return;
-  if (!ending_->commit && transactions_->abort_waits_for_in_flight() && pending_responses_ > 0) return;
-  if (std::exchange(ending_->is_in_flight, true)) return;
-  transactions_->end(ending_->commit, ending_->offsets, ending_->deadline, ended);
+  if (!pending_end_->commit && transactions_->abort_waits_for_in_flight() && pending_responses_ > 0) return;
+  if (std::exchange(pending_end_->is_in_flight, true)) return;
+  transactions_->end(pending_end_->commit, pending_end_->offsets, pending_end_->deadline, ended);
 }
 
 }  // namespace ottla

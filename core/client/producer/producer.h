@@ -124,7 +124,7 @@ class Producer {
  private:
   struct Batch;
   struct PartitionQueue;
-  struct Ending {
+  struct PendingEndTxn {
     bool commit;
     TransactionOffsets offsets;
     Instant deadline;
@@ -174,7 +174,7 @@ class Producer {
   size_t pending_responses_ = 0;  // requests without a response
   std::unique_ptr<TransactionManager> transactions_;
   bool in_transaction_ = false;
-  std::optional<Ending> ending_;
+  std::optional<PendingEndTxn> pending_end_;
   DecompressionScratch scratch_;
   bool wants_tick_ = false;
 };

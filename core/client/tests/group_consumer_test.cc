@@ -31,7 +31,7 @@ class Member {
       : cluster_(cluster), consumer_(&cluster.client().add_consumer(std::move(options))) {}
 
   void take() {
-    GroupConsumer::Taken taken;
+    GroupConsumer::PollResult taken;
     while (consumer_->poll(taken)) {
       std::vector<int64_t> offsets;
       const auto read = for_each_record(taken.fetched, scratch_, [&](const BatchView&, const RecordView& record) {
@@ -323,7 +323,7 @@ TEST_P(GroupConsumers, deliver_nothing_after_a_long_pause_while_they_rejoin) {
 TEST_P(GroupConsumers, deliver_nothing_to_a_caller_who_wakes_before_the_client) {
   Member member(cluster_, brief_options());
   leave_records_waiting(member);
-  GroupConsumer::Taken taken;
+  GroupConsumer::PollResult taken;
   ASSERT_TRUE(member.consumer().poll(taken));
   cluster_.client().update_time(cluster_.now() + Duration::from_ms(1100));
   const std::vector<int64_t> offsets{taken.fetched.position.value()};

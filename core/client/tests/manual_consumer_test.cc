@@ -42,7 +42,7 @@ class ManualConsumer : public testing::Test {
   std::map<TopicPartition, std::vector<int64_t>> take(GroupConsumer& consumer) {
     std::map<TopicPartition, std::vector<int64_t>> seen;
     for (int i = 0; i < 300; ++i, cluster_.run(Duration::from_ms(1))) {
-      GroupConsumer::Taken taken;
+      GroupConsumer::PollResult taken;
       if (!consumer.poll(taken)) continue;
       std::vector<int64_t> offsets;
       DecompressionScratch scratch;
@@ -138,7 +138,7 @@ TEST_F(ManualConsumer, a_paused_partition_gives_no_records_and_misses_none) {
   GroupConsumer& consumer = add("a");
   consumer.assign({kFirst, kSecond});
   ASSERT_TRUE(cluster_.run_until([&] { return consumer.is_readable(); }));
-  GroupConsumer::Taken taken;
+  GroupConsumer::PollResult taken;
   ASSERT_TRUE(consumer.poll(taken));
   EXPECT_TRUE(consumer.pause(taken.fetched.partition, true));
   EXPECT_FALSE(consumer.deliver({})) << "what was on its way to the caller comes again";
