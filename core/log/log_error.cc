@@ -53,8 +53,8 @@ std::string_view text(LogError::Code code) {
   OTTLA_UNREACHABLE("a log error without a text");
 }
 
-std::string_view text(FormatError flaw) {
-  switch (flaw) {
+std::string_view text(FormatError error) {
+  switch (error) {
     case FormatError::too_short: return "too short";
     case FormatError::size_mismatch: return "size does not fit its content";
     case FormatError::too_large: return "too large";

@@ -75,7 +75,7 @@ enum class FormatError : uint8_t {
   bad_identity,   // belongs to something else
   bad_text,       // a line of the wrong form
 };
-std::string_view text(FormatError flaw);
+std::string_view text(FormatError error);
 
 template <class T>
 using FormatResult = Result<T, FormatError>;
