@@ -79,9 +79,9 @@ void Fetcher::put_back(CompletedFetch fetched) {
   buffer_.push_front(std::move(fetched));
 }
 
-void Fetcher::refuse(const TopicPartition& partition, FetchState& fetch_state, ErrorCode error) {
+void Fetcher::fail_partition(const TopicPartition& partition, FetchState& fetch_state, ErrorCode error) {
   ++failures_;
-  fetch_state.refused = true;
+  fetch_state.has_failed = true;
   CompletedFetch& fetched = buffer_.emplace_back();
   fetched.partition = partition;
   fetched.error = error;
@@ -91,11 +91,11 @@ void Fetcher::refuse(const TopicPartition& partition, FetchState& fetch_state, E
 void Fetcher::tick() {
   for (auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
-    if (known == nullptr && !fetch_state.refused) {
+    if (known == nullptr && !fetch_state.has_failed) {
       const ErrorCode topic_error = metadata_.topic_error(partition.topic);
-      if (topic_error != ErrorCode::none) refuse(partition, fetch_state, topic_error);
+      if (topic_error != ErrorCode::none) fail_partition(partition, fetch_state, topic_error);
     }
-    if (!fetch_state.position && !fetch_state.resetting && !fetch_state.refused && fetch_state.not_before <= network_.now())
+    if (!fetch_state.position && !fetch_state.resetting && !fetch_state.has_failed && fetch_state.not_before <= network_.now())
       reset_position(partition, fetch_state);
     if (known != nullptr) sessions_.try_emplace(source_of(fetch_state, *known));
   }
@@ -153,7 +153,7 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   bool has_end = false;  // a follower cannot tell whether there is anything left before an end
   for (const auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
-    if (known == nullptr || source_of(fetch_state, *known) != broker || !fetch_state.position || fetch_state.refused) continue;
+    if (known == nullptr || source_of(fetch_state, *known) != broker || !fetch_state.position || fetch_state.has_failed) continue;
     if (fetch_state.not_before > network_.now() || (fetch_state.end && *fetch_state.position >= *fetch_state.end)) continue;
     const TopicId id = metadata_.find(partition.topic)->id;
     if (*version >= 13 && id.is_zero()) continue;
@@ -298,7 +298,7 @@ void Fetcher::on_partition_data(const TopicPartition& partition, CompletedFetch&
       if (needs_metadata_refresh(fetched.error)) metadata_.refresh();
       return;
     } else {
-      fetch_state.refused = true;
+      fetch_state.has_failed = true;
     }
   }
   buffer_size_ += fetched.records.size();

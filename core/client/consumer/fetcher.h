@@ -106,7 +106,7 @@ class Fetcher {
     std::optional<Offset> position;  // none while it is being reset
     std::optional<Offset> end;
     bool resetting = false;
-    bool refused = false;  // it has stopped with an error; the caller must assign or remove the partition
+    bool has_failed = false;  // it has stopped with an error; the caller must assign or remove the partition
     uint64_t generation = 0;
     Instant not_before;
     BrokerId preferred_replica = kNoBroker;  // as named by the leader
@@ -136,7 +136,7 @@ class Fetcher {
   void reset_position(const TopicPartition& partition, FetchState& fetch_state);
   void fetch(BrokerId broker, Session& session);
   void on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested);
-  void refuse(const TopicPartition& partition, FetchState& fetch_state, ErrorCode error);
+  void fail_partition(const TopicPartition& partition, FetchState& fetch_state, ErrorCode error);
   void drop_fetched(const TopicPartition& partition);
   void on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched, const RequestedPositions& requested);
 

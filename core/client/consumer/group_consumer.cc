@@ -158,7 +158,7 @@ bool GroupConsumer::deliver(std::span<const int64_t> offsets, bool all) {
     return true;
   }
   state->unacked.add(offsets, state->end ? std::min(polled_.next, *state->end) : polled_.next);
-  state->is_read |= state->end && (polled_.next >= *state->end || polled_.is_drained);
+  state->reached_end |= state->end && (polled_.next >= *state->end || polled_.is_drained);
   return true;
 }
 
@@ -176,8 +176,8 @@ bool GroupConsumer::holds(const TopicPartition& partition, uint64_t assignment_i
 }
 
 bool GroupConsumer::reached_all_end_offsets() const {
-  return member_state_ == MemberState::joined && member_.has_assignment() && member_.assigned() == own() &&
-         std::ranges::all_of(partitions_, [](const auto& one) { return one.second.is_read; });
+  return member_state_ == MemberState::joined && member_.has_assignment() && member_.assigned() == owned_partitions() &&
+         std::ranges::all_of(partitions_, [](const auto& one) { return one.second.reached_end; });
 }
 
 void GroupConsumer::store_offset(const TopicPartition& partition, Offset next) {
@@ -325,7 +325,7 @@ constexpr Duration kLookupTimeout = Duration::from_s(30);
 
 }  // namespace
 
-MemberPartitions GroupConsumer::own() const {
+MemberPartitions GroupConsumer::owned_partitions() const {
   MemberPartitions partitions;
   for (const auto& [partition, state] : partitions_) partitions.insert(partition);
   return partitions;
@@ -341,7 +341,7 @@ void GroupConsumer::lose_all_partitions() {
   ++times_fenced_;
   unconfirmed_changes_.clear();
   for (const auto& [partition, state] : partitions_) report_change(partition, Change::lost);
-  forget(own());
+  forget(owned_partitions());
 }
 
 // A member that was fenced cannot commit its offsets any more.
@@ -370,7 +370,7 @@ void GroupConsumer::reconcile_assignment() {
     partitions_[partition].assignment_id = next_assignment_id_++;
     report_change(partition, Change::assigned);
   }
-  member_.set_owned(own());
+  member_.set_owned(owned_partitions());
   fetch_committed_offsets();
 }
 
@@ -463,7 +463,7 @@ void GroupConsumer::begin(const TopicPartition& partition, TopicPartitionState& 
   if (options_.follows || state.end) return read(partition, state, from);
   list_offset(partition, state, kOffsetLatest, [this, partition, from](TopicPartitionState& found, Offset end) {
     found.end = end;
-    found.is_read = from >= end;
+    found.reached_end = from >= end;
     read(partition, found, from);
   });
 }

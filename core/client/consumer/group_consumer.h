@@ -155,7 +155,7 @@ class GroupConsumer {
     Offset start{-1};  // the initial position
     Offset committed{-1};
     std::optional<Offset> end{};
-    bool is_read = false;      // up to its end
+    bool reached_end = false;      // up to its end
     bool is_revoking = false;  // it is revoked once all its records are acknowledged
     bool is_paused = false;
     bool must_commit_start = false;  // no records are returned until the initial position is committed
@@ -169,7 +169,7 @@ class GroupConsumer {
   void check_lost();
   bool ready_to_revoke(const MemberPartitions& lost);
   void forget(const MemberPartitions& partitions);
-  [[nodiscard]] MemberPartitions own() const;
+  [[nodiscard]] MemberPartitions owned_partitions() const;
   [[nodiscard]] TopicPartitionState* find(const TopicPartition& partition, uint64_t assignment_id);
 
   [[nodiscard]] bool reports_rebalances() const { return options_.reports_rebalances && !member_.manual_assignment(); }
