@@ -101,7 +101,7 @@ Offset Compactor::compacted_end(const TopicPartition& partition) const {
   return state == states_.end() ? Offset(0) : state->second.compacted_end;
 }
 
-bool Compactor::wants(const Log& log, Offset high_watermark, Timestamp wall) {
+bool Compactor::needs_pass(const Log& log, Offset high_watermark, Timestamp wall) {
   if (log.segment_count() < 2) return false;
   return compactable_range(segment_infos(log), log.log_start(), compactable_below(log, high_watermark),
                            state_of(log).compacted_end, log.settings(), wall)

@@ -59,7 +59,7 @@ class Compactor {
   [[nodiscard]] bool saving() const { return save_job_.has_value(); }
 
   // Whether a ready log needs a pass now.
-  [[nodiscard]] bool wants(const Log& log, Offset high_watermark, Timestamp wall);
+  [[nodiscard]] bool needs_pass(const Log& log, Offset high_watermark, Timestamp wall);
   // Whether the log, dormant or not, has nothing to compact before somebody writes to it. False where that is not
   // known.
   [[nodiscard]] bool is_compacted(const Log& log) const;

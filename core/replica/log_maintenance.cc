@@ -114,7 +114,7 @@ bool LogMaintenance::can_skip(const Log& log, Timestamp wall) const {
 
 bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall) {
   if (std::find(loading_.begin(), loading_.end(), log.partition()) != loading_.end()) return true;
-  return log.settings().compacts && compactors_[directory_of(log.number())]->wants(log, high_watermark, wall);
+  return log.settings().compacts && compactors_[directory_of(log.number())]->needs_pass(log, high_watermark, wall);
 }
 
 void LogMaintenance::enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
