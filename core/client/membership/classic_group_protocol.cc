@@ -43,7 +43,7 @@ void ClassicGroupProtocol::tick() {
     membership_.session_valid_until = coordinator_.now() + coordinator_.options.session_timeout;
   if (in_flight_ || next_ > coordinator_.now()) return;
   switch (step_) {
-    case Step::joining: return may_join() ? join() : send_heartbeat();
+    case Step::joining: return can_join() ? join() : send_heartbeat();
     case Step::assigning: return compute_assignment();
     case Step::syncing: return sync();
     case Step::stable:
@@ -58,9 +58,9 @@ Instant ClassicGroupProtocol::next_deadline() const {
   return in_flight_ || step_ == Step::left ? Instant::never() : next_;
 }
 
-void ClassicGroupProtocol::changed() {
+void ClassicGroupProtocol::on_owned_changed() {
   if (membership_.owned == membership_.assigned) owned_generation_ = membership_.epoch;
-  if (step_ == Step::joining && may_join()) next_ = coordinator_.now();
+  if (step_ == Step::joining && can_join()) next_ = coordinator_.now();
   if (step_ != Step::stable || !must_rejoin_ || !std::ranges::includes(membership_.assigned, membership_.owned)) return;
   must_rejoin_ = false;
   request_rejoin();
@@ -128,7 +128,7 @@ bool ClassicGroupProtocol::handle_error(ErrorCode error) {
 
 // --- Joining
 
-bool ClassicGroupProtocol::may_join() const { return cooperative_ || membership_.owned.empty(); }
+bool ClassicGroupProtocol::can_join() const { return cooperative_ || membership_.owned.empty(); }
 
 void ClassicGroupProtocol::request_rejoin() {
   step_ = Step::joining;
@@ -249,7 +249,7 @@ void ClassicGroupProtocol::on_sync_response(ErrorCode error, const wire::SyncGro
   must_rejoin_ = !std::ranges::includes(membership_.assigned, claimed_partitions_);
   step_ = Step::stable;
   next_ = coordinator_.now() + coordinator_.options.heartbeat_interval;
-  changed();
+  on_owned_changed();
 }
 
 // --- Heartbeat and LeaveGroup
@@ -261,7 +261,7 @@ void ClassicGroupProtocol::send_heartbeat() {
         // It must rejoin, but may have to wait until the caller's partitions are revoked.
         if (step_ == Step::joining && error == ErrorCode::rebalance_in_progress) error = ErrorCode::none;
         if (handle_error(error)) return;
-        if (step_ == Step::stable || !may_join()) next_ = coordinator_.now() + coordinator_.options.heartbeat_interval;
+        if (step_ == Step::stable || !can_join()) next_ = coordinator_.now() + coordinator_.options.heartbeat_interval;
       });
 }
 

@@ -19,7 +19,7 @@ class ClassicGroupProtocol final : public GroupProtocol {
 
   void tick() override;
   [[nodiscard]] Instant next_deadline() const override;
-  void changed() override;
+  void on_owned_changed() override;
   void on_subscription_changed() override;
   void leave() override;
   [[nodiscard]] bool has_left() const override { return step_ == Step::left; }
@@ -35,7 +35,7 @@ class ClassicGroupProtocol final : public GroupProtocol {
   };
 
   void begin(bool keeps_id);
-  [[nodiscard]] bool may_join() const;
+  [[nodiscard]] bool can_join() const;
   void request_rejoin();
   void join();
   void on_join_response(ErrorCode error, const wire::JoinGroupResponse& response);

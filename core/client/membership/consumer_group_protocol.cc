@@ -23,7 +23,7 @@ Instant ConsumerGroupProtocol::next_deadline() const {
   return in_flight_ || has_left_ || is_unsupported_ ? Instant::never() : next_heartbeat_;
 }
 
-void ConsumerGroupProtocol::changed() {
+void ConsumerGroupProtocol::on_owned_changed() {
   owned_changed_ = true;
   next_heartbeat_ = coordinator_.now();
 }

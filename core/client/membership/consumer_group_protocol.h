@@ -17,7 +17,7 @@ class ConsumerGroupProtocol final : public GroupProtocol {
 
   void tick() override;
   [[nodiscard]] Instant next_deadline() const override;
-  void changed() override;
+  void on_owned_changed() override;
   void on_subscription_changed() override;
   void leave() override;
   [[nodiscard]] bool has_left() const override { return has_left_; }

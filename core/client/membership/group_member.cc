@@ -30,7 +30,7 @@ void GroupMember::join() {
 void GroupMember::set_owned(MemberPartitions partitions) {
   if (partitions == membership_.owned) return;
   membership_.owned = std::move(partitions);
-  protocol_->changed();
+  protocol_->on_owned_changed();
 }
 
 // --- Subscription and manual assignment

@@ -16,7 +16,7 @@ class ManualAssignment final : public GroupProtocol {
 
   void tick() override {}
   [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
-  void changed() override {}
+  void on_owned_changed() override {}
   void on_subscription_changed() override {}
   void leave() override { has_left_ = true; }
   [[nodiscard]] bool has_left() const override { return has_left_; }

@@ -107,7 +107,7 @@ class GroupProtocol {
   virtual void tick() = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
   // The owned partitions have changed.
-  virtual void changed() = 0;
+  virtual void on_owned_changed() = 0;
   // The subscription has changed.
   virtual void on_subscription_changed() = 0;
   virtual void leave() = 0;
