@@ -30,7 +30,7 @@ void ClientNetwork::close_channel(ClientChannel channel) {
   if (channel <= kGroupChannel) return;
   const auto first = nodes_.lower_bound(on_channel(BrokerId(0), channel));
   const auto end = nodes_.lower_bound(on_channel(BrokerId(0), ClientChannel(channel.value() + 1)));
-  for (auto at = first; at != end; ++at) leave(at->second);
+  for (auto at = first; at != end; ++at) close_connection(at->second);
   nodes_.erase(first, end);
   channels_.erase(channel);
 }
@@ -48,7 +48,7 @@ void ClientNetwork::tick(Instant now) {
 // Drops connections that are broken or could not be made in time.
 void ClientNetwork::close_failed_connections() {
   for (auto& [broker, node] : nodes_) {
-    if (node.state == State::connecting && node.begun + options_.connect_timeout <= now_) {
+    if (node.state == State::connecting && node.connect_started_at + options_.connect_timeout <= now_) {
       effects_.close.push_back(node.id);
       fail(node);
     }
@@ -64,7 +64,7 @@ Instant ClientNetwork::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [broker, node] : nodes_) {
     if (const Instant unresponsive = unresponsive_at(node); unresponsive > now_) next = std::min(next, unresponsive);
-    if (node.state == State::connecting) next = std::min(next, node.begun + options_.connect_timeout);
+    if (node.state == State::connecting) next = std::min(next, node.connect_started_at + options_.connect_timeout);
     if (node.state == State::open) next = std::min(next, node.connection->next_deadline());
     if (node.state == State::idle && node.retry_at > now_) next = std::min(next, node.retry_at);
   }
@@ -102,7 +102,7 @@ void ClientNetwork::take_effects(ClientEffects& effects) {
 
 void ClientNetwork::set_brokers(const std::map<BrokerId, ClientEndpoint>& brokers) {
   for (auto& [broker, node] : nodes_) {
-    if (broker >= kNoBroker && !brokers.contains(without_channel(broker))) leave(node);
+    if (broker >= kNoBroker && !brokers.contains(without_channel(broker))) close_connection(node);
   }
   for (const auto& [broker, endpoint] : brokers) add_broker(broker, endpoint);
 }
@@ -111,12 +111,12 @@ void ClientNetwork::add_broker(BrokerId broker, const ClientEndpoint& endpoint) 
   nodes_.try_emplace(broker);
   for (auto& [id, node] : nodes_) {
     if (without_channel(id) != broker) continue;
-    if (node.endpoint != endpoint) leave(node);
+    if (node.endpoint != endpoint) close_connection(node);
     node.endpoint = endpoint;
   }
 }
 
-void ClientNetwork::leave(Node& node) {
+void ClientNetwork::close_connection(Node& node) {
   if (node.state == State::idle) return;
   effects_.close.push_back(node.id);
   drop(node);
@@ -149,7 +149,7 @@ bool ClientNetwork::ready(BrokerId broker) {
 
 Instant ClientNetwork::unresponsive_at(const Node& node) {
   if (node.state == State::idle) return Instant::never();
-  return node.state == State::connecting ? node.begun + kUnresponsiveAfter : node.connection->unresponsive_at();
+  return node.state == State::connecting ? node.connect_started_at + kUnresponsiveAfter : node.connection->unresponsive_at();
 }
 
 bool ClientNetwork::is_unresponsive(BrokerId broker) const {
@@ -239,7 +239,7 @@ bool ClientNetwork::send(BrokerId broker, const wire::Message& message, const vo
 void ClientNetwork::begin(Node& node) {
   node.id = ClientConnectionId(next_id_++);
   node.state = State::connecting;
-  node.begun = now_;
+  node.connect_started_at = now_;
   node.connection = std::make_unique<ClientConnection>(options_.connection);
   effects_.connect.emplace_back(node.id, node.endpoint);
 }

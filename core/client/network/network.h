@@ -156,7 +156,7 @@ class ClientNetwork {
     std::deque<Handler> handlers;  // in the order of the requests in flight
     Duration backoff;
     Instant retry_at;
-    Instant begun;  // the attempt to connect
+    Instant connect_started_at;  // the attempt to connect
   };
 
   [[nodiscard]] const Node* node(BrokerId broker) const;
@@ -166,7 +166,7 @@ class ClientNetwork {
   void dispatch_responses(Node& node);
   void drop(Node& node);   // ends the connection, with a backoff before the next attempt
   void fail(Node& node);   // the same, and counts a failure
-  void leave(Node& node);  // closes it, if there is one
+  void close_connection(Node& node);  // closes it, if there is one
   void close_failed_connections();
 
   Options options_;
