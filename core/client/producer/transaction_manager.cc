@@ -16,10 +16,10 @@ namespace {
 constexpr Duration kRequestTimeout = Duration::from_s(10);
 
 // For each request, the highest version for transactions v1, and for v2.
-constexpr wire::Version kProduce[] = {11, wire::kVersionLast};
-constexpr wire::Version kCommitOffsets[] = {4, 5};
-constexpr wire::Version kEnd[] = {4, 5};
-constexpr wire::Version kAddPartitions = 3;  // only brokers use later ones
+constexpr wire::Version kProduceMaxVersions[] = {11, wire::kVersionLast};
+constexpr wire::Version kTxnOffsetCommitMaxVersions[] = {4, 5};
+constexpr wire::Version kEndTxnMaxVersions[] = {4, 5};
+constexpr wire::Version kAddPartitionsMaxVersion = 3;  // only brokers use later ones
 
 }  // namespace
 
@@ -28,7 +28,7 @@ TransactionManager::TransactionManager(ClientNetwork& network, ClientAdmin& admi
   init_producer_id(Instant::never(), [this](ErrorCode error) { fatal_error_ = error; });
 }
 
-wire::Version TransactionManager::produce_version() const { return kProduce[is_v2_ ? 1 : 0]; }
+wire::Version TransactionManager::produce_version() const { return kProduceMaxVersions[is_v2_ ? 1 : 0]; }
 
 template <class Request, class Response>
 void TransactionManager::send(ClientTarget to, wire::Version highest, Instant deadline,
@@ -115,7 +115,7 @@ void TransactionManager::add_partitions() {
   is_adding_ = is_started_ = true;
   const std::set<TopicPartition> added = std::exchange(pending_partitions_, {});
   send<Request, Response>(
-      coordinator(), kAddPartitions, network_.now() + options_.timeout,
+      coordinator(), kAddPartitionsMaxVersion, network_.now() + options_.timeout,
       [this, added](Request& request, wire::Arena& arena) {
         request.v3_and_below_transactional_id = std::string_view(options_.id);
         request.v3_and_below_producer_id = identity_.id.value();
@@ -182,7 +182,7 @@ void TransactionManager::commit_offsets(TransactionOffsets offsets, Instant dead
   using Response = wire::TxnOffsetCommitResponse;
   const CoordinatorKey group = CoordinatorKey::of_group(offsets.group);
   send<Request, Response>(
-      group, kCommitOffsets[is_v2_ ? 1 : 0], deadline,
+      group, kTxnOffsetCommitMaxVersions[is_v2_ ? 1 : 0], deadline,
       [this, offsets = std::move(offsets)](Request& request, wire::Arena& arena) {
         request.transactional_id = std::string_view(options_.id);
         request.producer_id = identity_.id.value();
@@ -229,7 +229,7 @@ void TransactionManager::send_end_txn(bool commit, Instant deadline, Done done) 
   };
   if (!is_started_) return ended(ErrorCode::none);
   send<Request, Response>(
-      coordinator(), kEnd[is_v2_ ? 1 : 0], deadline,
+      coordinator(), kEndTxnMaxVersions[is_v2_ ? 1 : 0], deadline,
       [this, commit](Request& request, wire::Arena&) {
         request.transactional_id = std::string_view(options_.id);
         request.producer_id = identity_.id.value();
