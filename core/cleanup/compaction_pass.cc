@@ -91,10 +91,11 @@ IoResult<> CompactionPass::open_source(SegmentScan::Visitor& visitor) {
 
 bool CompactionPass::is_intact(const CompactionSource& source) {
   const SegmentContent& read = scan_->content();
-  const bool checksums_differ = source.checksums.covered_end() == source.info.size && read.checksums().all() != source.checksums.all();
+  const bool checksums_differ =
+      source.checksums.covered_end() == source.info.size && read.checksums().all() != source.checksums.all();
   if (!damage_.has_value() && (read.size() != source.info.size || checksums_differ)) {
-    damage_ =
-        path_of(source.info.base) + " is damaged " + (checksums_differ ? "below " : "at ") + std::to_string(read.size());
+    damage_ = path_of(source.info.base) + " is damaged " + (checksums_differ ? "below " : "at ") +
+              std::to_string(read.size());
   }
   return !damage_.has_value();
 }
@@ -183,9 +184,9 @@ void CompactionPass::begin_compaction() {
   transactions_.emplace(std::move(input_.aborted));
   filter_.emplace(keys_, *transactions_, input_.producers,
                   FilterOptions{.now = input_.now,
-                                  .delete_retention_ms = input_.settings->delete_retention_ms,
-                                  .mapped_end = mapped_end_,
-                                  .read_from = input_.read_from},
+                                .delete_retention_ms = input_.settings->delete_retention_ms,
+                                .mapped_end = mapped_end_,
+                                .read_from = input_.read_from},
                   *input_.marks);
   phase_ = Phase::opening;
 }

@@ -18,7 +18,8 @@ class IoThrottler {
   [[nodiscard]] int64_t bytes_per_interval() const {
     constexpr double kUnlimited = 1e15;
     constexpr double kIntervalsPerSecond = 4;
-    return limit_ >= kUnlimited ? std::numeric_limits<int64_t>::max() : static_cast<int64_t>(limit_ / kIntervalsPerSecond);
+    return limit_ >= kUnlimited ? std::numeric_limits<int64_t>::max()
+                                : static_cast<int64_t>(limit_ / kIntervalsPerSecond);
   }
   // When work may continue after a piece of `size` bytes that began at `began`.
   [[nodiscard]] Instant resume_time(Instant began, int64_t size) const {

@@ -41,10 +41,10 @@ Log::~Log() {
 LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, TopicPartition partition, TopicId topic_id,
                                             LogSettingsPtr settings, Offset start) {
   CheckpointedLogState origin{.partition = std::move(partition),
-                   .topic_id = topic_id,
-                   .log_start = start,
-                   .recovery_point = start,
-                   .exact = std::nullopt};
+                              .topic_id = topic_id,
+                              .log_start = start,
+                              .recovery_point = start,
+                              .exact = std::nullopt};
   auto log = std::make_unique<Log>(host, number, std::move(origin), std::move(settings));
   const std::string directory = log->directory();
   if (const auto made = host.disk.make_directory(directory); !made.ok()) return Failure(LogError(made.error()));
@@ -117,18 +117,18 @@ void Log::set_state(LogState state) {
 void Log::go_offline(std::string what) {
   if (state_ == LogState::offline) return;
   host_.sink.error("took a partition offline", {{"partition", partition_.text()}, {"reason", what}});
-  abandon(LogState::offline, std::move(what));
+  enter_failed_state(LogState::offline, std::move(what));
 }
 
 void Log::quarantine(std::string what) {
   if (state_ == LogState::quarantined || state_ == LogState::offline) return;
   host_.sink.error("quarantined a partition", {{"partition", partition_.text()}, {"reason", what}});
-  abandon(LogState::quarantined, std::move(what));
+  enter_failed_state(LogState::quarantined, std::move(what));
 }
 
 // A planned truncation is dropped: it would make the log ready again, with batches below its end that the disk never
 // got.
-void Log::abandon(LogState state, std::string why) {
+void Log::enter_failed_state(LogState state, std::string why) {
   failure_reason_ = std::move(why);
   ++generation_;
   pending_load_.abandon();

@@ -48,8 +48,8 @@
 #include "core/log/producer_state.h"
 #include "core/log/segment/segment.h"
 #include "core/log/segment/segment_deletion_queue.h"
-#include "core/log/sync/sync_progress.h"
 #include "core/log/sync/pending_seal.h"
+#include "core/log/sync/sync_progress.h"
 #include "core/record/batch_format.h"
 #include "core/record/batch_view.h"
 
@@ -246,7 +246,7 @@ class Log {
   [[nodiscard]] LogResult<> check_open() const;  // for changes: ready, and no shutdown has begun
   void set_state(LogState state);
   void go_offline(std::string what);
-  void abandon(LogState state, std::string why);
+  void enter_failed_state(LogState state, std::string why);
   [[nodiscard]] std::string path_of(const Segment& segment) const { return directory() + "/" + segment.file_name(); }
   [[nodiscard]] Segment& active_segment() { return *segments_.back(); }
   // The index of the segment that holds `offset`, or of the first after it; segment_count() when there is none.

@@ -188,8 +188,8 @@ LogResult<JobId> Log::start_search(std::span<const size_t> segments, TimestampSe
     }
   }
   const JobId id = host_.start(
-      number_, std::make_unique<OffsetForTime>(host_.disk, host_.marks, directory(), std::move(parts), wanted, timestamp,
-                                               log_start_, std::min(end, log_end_), generation_));
+      number_, std::make_unique<OffsetForTime>(host_.disk, host_.marks, directory(), std::move(parts), wanted,
+                                               timestamp, log_start_, std::min(end, log_end_), generation_));
   read_jobs_.push_back(id);
   return id;
 }

@@ -139,7 +139,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
     content.complete_time_index();
     EncodedIndexes encoded = EncodedIndexes::of(*content.indexes());
     content.set_file_checksums(EncodedIndexes::sum(encoded.index), EncodedIndexes::sum(encoded.time_index),
-                          EncodedIndexes::sum(encoded.aborted_index));
+                               EncodedIndexes::sum(encoded.aborted_index));
     input.indexes.emplace_back(segment->base(), std::move(encoded));
     input.segments.push_back(segment->base());
   }
@@ -152,7 +152,8 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
   }
   input.notes_to_unlink = notes_to_unlink(input.segments, input.to_unlink);
   if (input.indexes.empty() && input.to_unlink.empty() && input.notes_to_unlink.empty() &&
-      !pending_seal_.has_unwritten_snapshot() && !pending_seal_.is_side_file_dirty() && !pending_seal_.epochs_from().has_value()) {
+      !pending_seal_.has_unwritten_snapshot() && !pending_seal_.is_side_file_dirty() &&
+      !pending_seal_.epochs_from().has_value()) {
     return nullptr;
   }
   BytesBuffer bytes;

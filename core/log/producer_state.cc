@@ -83,8 +83,8 @@ void ProducerState::Producer::update_epoch(ProducerEpoch now) {
   window.count = 0;
 }
 
-LogResult<ProducerCheckResult> ProducerState::check(const ProducerBatch& batch, BatchOrigin origin, VerificationGuard guard,
-                                                bool verification_required) const {
+LogResult<ProducerCheckResult> ProducerState::check(const ProducerBatch& batch, BatchOrigin origin,
+                                                    VerificationGuard guard, bool verification_required) const {
   if (origin == BatchOrigin::replication) return ProducerCheckResult{};
   if (batch.marker) {
     OTTLA_TRY_DONE(check_marker(batch));
@@ -96,7 +96,8 @@ LogResult<ProducerCheckResult> ProducerState::check(const ProducerBatch& batch, 
   } else {
     if (origin == BatchOrigin::client && batch.epoch == producer->epoch) {
       if (const Batch* sent = producer->window.with_sequences(batch.first_sequence, batch.last_sequence)) {
-        return ProducerCheckResult{ProducerCheckResult::Duplicate{sent->first_offset(), sent->last_offset, sent->timestamp}};
+        return ProducerCheckResult{
+            ProducerCheckResult::Duplicate{sent->first_offset(), sent->last_offset, sent->timestamp}};
       }
     }
     if (batch.epoch < producer->epoch) return Failure(LogError::invalid_producer_epoch);
@@ -186,7 +187,7 @@ std::optional<CompletedTransaction> ProducerState::apply_marker(const ProducerBa
   producer.coordinator_epoch = batch.marker->coordinator_epoch;
   if (!producer.in_transaction()) return std::nullopt;
   const CompletedTransaction ended{batch.producer_id, producer.transaction_first_offset, batch.last_offset,
-                               !batch.marker->commit};
+                                   !batch.marker->commit};
   producer.transaction_first_offset = Offset(-1);
   const size_t closed = std::erase_if(open_, [&](const OpenTransaction& open) {
     return open.first_offset == ended.first_offset && open.producer_id == batch.producer_id;
@@ -243,9 +244,9 @@ std::optional<Offset> ProducerState::first_unstable_offset(Offset high_watermark
 }
 
 void ProducerState::remove_replicated_transactions(Offset high_watermark) {
-  const auto kept = std::partition_point(unreplicated_.begin(), unreplicated_.end(), [&](const CompletedTransaction& ended) {
-    return ended.last_offset < high_watermark;
-  });
+  const auto kept =
+      std::partition_point(unreplicated_.begin(), unreplicated_.end(),
+                           [&](const CompletedTransaction& ended) { return ended.last_offset < high_watermark; });
   unreplicated_.erase(unreplicated_.begin(), kept);
 }
 

@@ -16,8 +16,8 @@
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/model/ids.h"
-#include "core/record/batch_format.h"
 #include "core/record/batch_error.h"
+#include "core/record/batch_format.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 namespace ottla {
 
 Result<std::vector<BatchError>, BatchError> find_record_errors(const BatchView& batch, const AppendConstraints& rules,
-                                                                   DecompressionScratch& scratch, size_t count_max) {
+                                                               DecompressionScratch& scratch, size_t count_max) {
   std::vector<BatchError> record_errors;
   RecordIterator records(batch, scratch, rules.uncompressed_size_max);
   RecordView record;

@@ -9,8 +9,8 @@
 #include <cstdint>
 
 #include "core/base/varint.h"
-#include "core/record/batch_format.h"
 #include "core/record/batch_error.h"
+#include "core/record/batch_format.h"
 
 namespace ottla::record_parser {
 

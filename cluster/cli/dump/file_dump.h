@@ -63,7 +63,7 @@ class FileDump {
 
   // Reports a problem on standard error and, with --json, also in a line of type "problem".
   void problem(std::optional<int64_t> position, std::string_view what);
-  void problem(FormatError flaw) { problem(std::nullopt, text(flaw)); }
+  void problem(FormatError error) { problem(std::nullopt, text(error)); }
   void problem(IoError error) { problem(std::nullopt, describe(error, path_)); }
 
  private:

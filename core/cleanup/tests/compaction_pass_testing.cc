@@ -102,7 +102,8 @@ void FakeLog::append(BytesView batch) {
 void FakeLog::roll() {
   const auto file = disk_.create(path_of(content_.base(), kLogSuffix));
   ASSERT_TRUE(file.ok());
-  ASSERT_TRUE((*file)->write(0, bytes_.view()).ok() && (*file)->sync().ok() && disk_.sync_directory(kPartitionDirectory).ok());
+  ASSERT_TRUE((*file)->write(0, bytes_.view()).ok() && (*file)->sync().ok() &&
+              disk_.sync_directory(kPartitionDirectory).ok());
   sources_.push_back({.info = {.base = content_.base(),
                                .end = end_,
                                .size = content_.size(),

@@ -35,7 +35,8 @@ TEST(Retention, drops_what_is_older_than_retention_ms) {
   EXPECT_EQ(plan.by_time, 2U) << "of 100 and 200, not of 300: that is 401 old";
   EXPECT_EQ(plan.log_start, Offset(20));
   EXPECT_FALSE(plan.roll);
-  EXPECT_EQ(plan_retention(segments(4), Offset(0), kEverything, retention_settings(500), at_ms(600)).count(), 0U) << "not at 500";
+  EXPECT_EQ(plan_retention(segments(4), Offset(0), kEverything, retention_settings(500), at_ms(600)).count(), 0U)
+      << "not at 500";
   EXPECT_EQ(plan_retention(segments(4), Offset(0), kEverything, retention_settings(500), at_ms(601)).count(), 1U);
 }
 
@@ -69,7 +70,8 @@ TEST(Retention, leaves_an_empty_active_segment_alone) {
 
 TEST(Retention, keeps_everything_that_reaches_above_the_high_watermark) {
   for (const auto& [high_watermark, log_start] : {std::pair{0, 0}, {9, 0}, {10, 10}, {19, 10}, {20, 20}, {29, 20}}) {
-    const auto plan = plan_retention(segments(3), Offset(0), Offset(high_watermark), retention_settings(0, 0), at_ms(100'000));
+    const auto plan =
+        plan_retention(segments(3), Offset(0), Offset(high_watermark), retention_settings(0, 0), at_ms(100'000));
     EXPECT_EQ(plan.log_start, Offset(log_start)) << high_watermark;
     EXPECT_FALSE(plan.roll);
   }
@@ -77,7 +79,8 @@ TEST(Retention, keeps_everything_that_reaches_above_the_high_watermark) {
 
 TEST(Retention, drops_what_is_beyond_retention_bytes) {
   const auto start = [](int64_t size) {
-    return plan_retention(segments(5), Offset(0), kEverything, retention_settings(-1, size), at_ms(0)).log_start.value();
+    return plan_retention(segments(5), Offset(0), kEverything, retention_settings(-1, size), at_ms(0))
+        .log_start.value();
   };
   EXPECT_EQ(start(500), 0);
   EXPECT_EQ(start(401), 0) << "a segment is deleted only if the excess covers all of it";
@@ -115,7 +118,8 @@ TEST(Retention, of_a_compacted_log_goes_by_the_log_start_alone) {
 }
 
 TEST(Retention, without_a_limit_keeps_everything) {
-  EXPECT_EQ(plan_retention(segments(4), Offset(0), kEverything, retention_settings(INT64_MAX), at_ms(INT64_MAX)).count(), 0U);
+  EXPECT_EQ(
+      plan_retention(segments(4), Offset(0), kEverything, retention_settings(INT64_MAX), at_ms(INT64_MAX)).count(), 0U);
   EXPECT_EQ(plan_retention(segments(4), Offset(0), kEverything, retention_settings(-1), at_ms(INT64_MAX)).count(), 0U);
 }
 

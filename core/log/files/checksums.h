@@ -56,7 +56,8 @@ class ChunkChecksums {
   int64_t truncate(int64_t position);
 
   [[nodiscard]] std::vector<ChunkChecksum> all() const;  // with the open chunk as the last
-  static ChunkChecksums of(std::vector<ChunkChecksum> checksums);  // the last one stays open while it is below kChunkSize
+  static ChunkChecksums of(
+      std::vector<ChunkChecksum> checksums);  // the last one stays open while it is below kChunkSize
 
   friend bool operator==(const ChunkChecksums&, const ChunkChecksums&) = default;
 

@@ -17,8 +17,8 @@ std::string segment_file_path(const std::string& directory, Offset base, std::st
 namespace {
 
 // Reads an index file. Nothing where it is missing, or does not have the checksum that the side file gives.
-IoResult<std::optional<Bytes>> read_checksummed(Disk& disk, Marks& marks, const std::string& path, const FileChecksum& sum,
-                                           Mark damaged, size_t size_max) {
+IoResult<std::optional<Bytes>> read_checksummed(Disk& disk, Marks& marks, const std::string& path,
+                                                const FileChecksum& sum, Mark damaged, size_t size_max) {
   if (sum.size == 0 && damaged == Mark::aborted_index_damaged) return std::optional<Bytes>(Bytes());
   auto bytes = read_whole_file(disk, path, size_max);
   if (!bytes.ok()) {
@@ -44,8 +44,8 @@ IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& mark
                                                          const SegmentSummary& summary) {
   const Offset base = summary.base;
   OTTLA_TRY(const auto bytes,
-            read_checksummed(disk, marks, segment_file_path(directory, base, kAbortedIndexSuffix), summary.aborted_index,
-                        Mark::aborted_index_damaged, limits::kAbortedIndexSizeMax));
+            read_checksummed(disk, marks, segment_file_path(directory, base, kAbortedIndexSuffix),
+                             summary.aborted_index, Mark::aborted_index_damaged, limits::kAbortedIndexSizeMax));
   if (!bytes.has_value()) return std::optional<AbortedIndex>();
   auto index = AbortedIndex::decode(base, summary.end, *bytes);
   if (index.ok()) return std::optional<AbortedIndex>(std::move(*index));
@@ -56,11 +56,12 @@ IoResult<std::optional<AbortedIndex>> read_aborted_index(Disk& disk, Marks& mark
 IoResult<std::unique_ptr<SegmentIndexes>> read_indexes(Disk& disk, Marks& marks, const std::string& directory,
                                                        const SegmentSummary& summary) {
   const Offset base = summary.base;
-  OTTLA_TRY(const auto index, read_checksummed(disk, marks, segment_file_path(directory, base, kIndexSuffix), summary.index,
-                                          Mark::index_damaged, limits::kIndexFileSizeMax));
+  OTTLA_TRY(const auto index, read_checksummed(disk, marks, segment_file_path(directory, base, kIndexSuffix),
+                                               summary.index, Mark::index_damaged, limits::kIndexFileSizeMax));
   if (!index.has_value()) return std::unique_ptr<SegmentIndexes>();
-  OTTLA_TRY(const auto times, read_checksummed(disk, marks, segment_file_path(directory, base, kTimeIndexSuffix),
-                                          summary.time_index, Mark::time_index_damaged, limits::kIndexFileSizeMax));
+  OTTLA_TRY(const auto times,
+            read_checksummed(disk, marks, segment_file_path(directory, base, kTimeIndexSuffix), summary.time_index,
+                             Mark::time_index_damaged, limits::kIndexFileSizeMax));
   if (!times.has_value()) return std::unique_ptr<SegmentIndexes>();
   OTTLA_TRY(auto aborted, read_aborted_index(disk, marks, directory, summary));
   if (!aborted.has_value()) return std::unique_ptr<SegmentIndexes>();

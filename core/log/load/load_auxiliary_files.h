@@ -20,7 +20,8 @@ LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const To
 LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& directory, TopicId& topic_id);
 
 // Returns nothing if the file is missing or damaged, or does not have the checksum in the side file.
-IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& directory, const SideFileContent* side_file);
+IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& directory,
+                                                  const SideFileContent* side_file);
 
 // Reads the indexes of the segment that was active at a clean shutdown. Null if they are missing or damaged, or if the
 // side file does not know the segment.

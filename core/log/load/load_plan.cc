@@ -208,8 +208,8 @@ class RecoveryPlanner {
 
 }  // namespace
 
-LoadResult<LoadPlan> plan_recovery(const std::string& directory, const PartitionFiles& files, const AuxiliaryFiles& auxiliary,
-                                   const CheckpointedOffsets& known, Marks& marks) {
+LoadResult<LoadPlan> plan_recovery(const std::string& directory, const PartitionFiles& files,
+                                   const AuxiliaryFiles& auxiliary, const CheckpointedOffsets& known, Marks& marks) {
   return RecoveryPlanner(directory, files, auxiliary, known, marks).plan(auxiliary);
 }
 

@@ -111,6 +111,6 @@ struct SegmentRead {
 enum class ContinueReplay : bool { no, yes };  // with the next segment
 
 LoadResult<ContinueReplay> check_segment_end(const std::string& directory, const LoadPlan& plan, size_t index,
-                                           const SegmentRead& read, Marks& marks);
+                                             const SegmentRead& read, Marks& marks);
 
 }  // namespace ottla

@@ -41,7 +41,8 @@ Job::Step OffsetForTime::begin_part(Part& part) {
     }
     part.start = 0;
     if (*indexes != nullptr) {
-      if (wanted_ == TimestampSearch::latest) timestamp_ = std::max(timestamp_, latest_indexed_timestamp(**indexes, start_, end_));
+      if (wanted_ == TimestampSearch::latest)
+        timestamp_ = std::max(timestamp_, latest_indexed_timestamp(**indexes, start_, end_));
       part.start = search_start(**indexes, timestamp_);
     }
   }

@@ -62,7 +62,8 @@ void SegmentContent::complete_time_index() {
   }
 }
 
-void SegmentContent::set_file_checksums(const FileChecksum& index, const FileChecksum& time_index, const FileChecksum& aborted_index) {
+void SegmentContent::set_file_checksums(const FileChecksum& index, const FileChecksum& time_index,
+                                        const FileChecksum& aborted_index) {
   index_checksum_ = index;
   time_index_checksum_ = time_index;
   aborted_index_checksum_ = aborted_index;

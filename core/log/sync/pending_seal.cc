@@ -35,7 +35,8 @@ void PendingSeal::take_snapshot(const ProducerState& producers, Offset end) {
 void PendingSeal::segment_closed(int64_t size, const ProducerState& producers, Offset end) {
   bytes_since_snapshot_ += size;
   const auto many = static_cast<int64_t>(producers.count());
-  if (many < kSnapshotThrottleProducerCount || bytes_since_snapshot_ >= many * kSnapshotSpacing) take_snapshot(producers, end);
+  if (many < kSnapshotThrottleProducerCount || bytes_since_snapshot_ >= many * kSnapshotSpacing)
+    take_snapshot(producers, end);
 }
 
 void PendingSeal::snapshot_written(Offset offset) {

@@ -56,7 +56,9 @@ class PendingSeal {
   void listed(const std::vector<Offset>& bases) { segments_with_notes_.insert(bases.begin(), bases.end()); }
   [[nodiscard]] bool may_have_note(Offset base) const { return segments_with_notes_.contains(base); }
   void notes_unlinked(const std::vector<Offset>& bases);
-  void remove_notes_below(Offset base) { segments_with_notes_.erase(segments_with_notes_.begin(), segments_with_notes_.lower_bound(base)); }
+  void remove_notes_below(Offset base) {
+    segments_with_notes_.erase(segments_with_notes_.begin(), segments_with_notes_.lower_bound(base));
+  }
 
   // --- A load read the files, and wrote or removed what it had to. `windows`: of the newest snapshot that has a file.
   void loaded(std::optional<Offset> epochs_from, std::optional<std::pair<Offset, Bytes>> windows);

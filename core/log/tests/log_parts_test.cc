@@ -4,8 +4,8 @@
 #include "core/log/load/dormant_log.h"
 #include "core/log/load/pending_load.h"
 #include "core/log/segment/segment_deletion_queue.h"
-#include "core/log/sync/sync_progress.h"
 #include "core/log/sync/pending_seal.h"
+#include "core/log/sync/sync_progress.h"
 #include "core/sim/sim_disk.h"
 
 namespace ottla {

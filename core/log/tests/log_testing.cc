@@ -152,10 +152,12 @@ Bytes LogWorld::marker(bool commit, ProducerId id, ProducerEpoch producer_epoch)
 
 LogResult<AppendedBatch> LogWorld::try_append(Log& log, const std::vector<std::string>& values,
                                               const ProducerFields& producer_fields) {
-  return log.append_as_leader({.batch = batch(values, producer_fields), .epoch = epoch, .max_timestamp = wall, .now = wall});
+  return log.append_as_leader(
+      {.batch = batch(values, producer_fields), .epoch = epoch, .max_timestamp = wall, .now = wall});
 }
 
-AppendedBatch LogWorld::append(Log& log, const std::vector<std::string>& values, const ProducerFields& producer_fields) {
+AppendedBatch LogWorld::append(Log& log, const std::vector<std::string>& values,
+                               const ProducerFields& producer_fields) {
   const auto appended = try_append(log, values, producer_fields);
   EXPECT_TRUE(appended.ok()) << (appended.ok() ? "" : text(appended.error().code()));
   return appended.ok() ? *appended : AppendedBatch{};

@@ -98,8 +98,8 @@ class LogWorld {
 
   // --- Records
   // A batch of these values as a producer sends it, at the time of the world's wall clock.
-  Bytes batch(const std::vector<std::string>& values, const ProducerFields& producer_fields = {}, Offset base = Offset(0),
-              LeaderEpoch epoch = kNoLeaderEpoch);
+  Bytes batch(const std::vector<std::string>& values, const ProducerFields& producer_fields = {},
+              Offset base = Offset(0), LeaderEpoch epoch = kNoLeaderEpoch);
   Bytes marker(bool commit, ProducerId id, ProducerEpoch epoch);
   LogResult<AppendedBatch> try_append(Log& log, const std::vector<std::string>& values,
                                       const ProducerFields& producer_fields = {});

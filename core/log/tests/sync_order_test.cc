@@ -162,7 +162,8 @@ class Trace {
     const auto& [path, at] = writes_[append];
     EXPECT_GT(syncs_[path], at) << "append " << append << " to " << path << " is acknowledged, but not synced";
     const std::string directory = path.substr(0, path.rfind('/'));
-    EXPECT_GT(syncs_[directory], created_[path]) << "append " << append << ": the name of " << path << " is not durable";
+    EXPECT_GT(syncs_[directory], created_[path])
+        << "append " << append << ": the name of " << path << " is not durable";
     const std::string parent = directory.substr(0, directory.rfind('/'));
     EXPECT_GT(syncs_[parent], 0U) << "the name of " << directory << " is not durable";
   }

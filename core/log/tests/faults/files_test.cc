@@ -91,7 +91,7 @@ class FaultFiles : public ::testing::Test {
         zero_pages(image, kind, path);
         truncate_files(image, kind, path);
         check_recovery(image, kind, path, "deleted",
-                [](DiskImage& damaged, const std::string& at) { damaged.files.erase(at); });
+                       [](DiskImage& damaged, const std::string& at) { damaged.files.erase(at); });
         if (HasFailure()) return;
       }
       if (kind.loss == Loss::none) {
@@ -116,32 +116,32 @@ class FaultFiles : public ::testing::Test {
       const bool all_bits = kind.suffix != kLogSuffix && size < 200;
       for (unsigned bit = all_bits ? 0 : at % 8; bit < (all_bits ? 8 : at % 8 + 1); ++bit) {
         check_recovery(image, kind, path, "flipped at " + std::to_string(at),
-                [&](DiskImage& damaged, const std::string& file) {
-                  damaged.files[file][at] = static_cast<char>(damaged.files[file][at] ^ (1 << bit));
-                });
+                       [&](DiskImage& damaged, const std::string& file) {
+                         damaged.files[file][at] = static_cast<char>(damaged.files[file][at] ^ (1 << bit));
+                       });
       }
     }
   }
   void zero_pages(const DiskImage& image, const FileKind& kind, const std::string& path) {
     for (const size_t page : {size_t{512}, size_t{4096}}) {
       for (size_t at = 0; at < image.files.at(path).size(); at += page) {
-        check_recovery(image, kind, path, "zeroed from " + std::to_string(at),
-                [&](DiskImage& damaged, const std::string& file) {
-                  std::string& bytes = damaged.files[file];
-                  std::fill(bytes.begin() + static_cast<std::ptrdiff_t>(at),
-                            bytes.begin() + static_cast<std::ptrdiff_t>(std::min(at + page, bytes.size())), '\0');
-                });
+        check_recovery(
+            image, kind, path, "zeroed from " + std::to_string(at), [&](DiskImage& damaged, const std::string& file) {
+              std::string& bytes = damaged.files[file];
+              std::fill(bytes.begin() + static_cast<std::ptrdiff_t>(at),
+                        bytes.begin() + static_cast<std::ptrdiff_t>(std::min(at + page, bytes.size())), '\0');
+            });
       }
     }
   }
   void truncate_files(const DiskImage& image, const FileKind& kind, const std::string& path) {
     for (size_t size = 0; size < image.files.at(path).size(); ++size) {
       check_recovery(image, kind, path, "truncated to " + std::to_string(size),
-              [&](DiskImage& damaged, const std::string& file) { damaged.files[file].resize(size); });
+                     [&](DiskImage& damaged, const std::string& file) { damaged.files[file].resize(size); });
     }
   }
   void check_recovery(const DiskImage& image, const FileKind& kind, const std::string& path, const std::string& what,
-               const Damage& damage) {
+                      const Damage& damage) {
     if (HasFailure()) return;
     SCOPED_TRACE(path + " " + what);
     DiskImage damaged = image;

@@ -175,7 +175,8 @@ void RecordedLog::end_transaction(int64_t id, bool commit) {
 
 void RecordedLog::truncate(Offset end) {
   world.truncate(log(), end);
-  std::erase_if(batch_records_, [&](const BatchRecord& batch_record) { return batch_record.view.log_end > log().log_end(); });
+  std::erase_if(batch_records_,
+                [&](const BatchRecord& batch_record) { return batch_record.view.log_end > log().log_end(); });
   for (auto& [id, sequence] : sequences_) {
     const auto producer = log().producers().find(ProducerId(id));
     sequence = producer.has_value() ? producer->last_sequence.value() + 1 : 0;
@@ -205,7 +206,8 @@ void RecordedLog::reset_baseline() {
   note(static_cast<size_t>(log().active().size()));
   past_.files.clear();
   for (auto& [path, bytes] : image().files) {
-    if (path.starts_with(kPartitionDirectory) && path.ends_with(kLogSuffix)) past_.files.emplace(path, std::move(bytes));
+    if (path.starts_with(kPartitionDirectory) && path.ends_with(kLogSuffix))
+      past_.files.emplace(path, std::move(bytes));
   }
 }
 
@@ -216,10 +218,10 @@ std::vector<Timestamp> RecordedLog::sample_timestamps() const {
 
 void RecordedLog::note(size_t start) {
   BatchRecord batch_record{.path = std::string(kPartitionDirectory) + log().active().file_name(),
-                .start = start,
-                .bytes = {},
-                .times = sample_timestamps(),
-                .view = {}};
+                           .start = start,
+                           .bytes = {},
+                           .times = sample_timestamps(),
+                           .view = {}};
   const auto file = read_whole_file(world.disk, batch_record.path, size_t{1} << 24);
   ASSERT_TRUE(file.ok());
   batch_record.bytes = std::string(file->view().text().substr(start));
@@ -271,12 +273,13 @@ Found RecordedLog::start_on(const DiskImage& image) {
   std::optional<LogView> view;
   if (log.state() == LogState::ready) {
     const auto batch_record = std::find_if(batch_records_.begin(), batch_records_.end(),
-                                     [&](const BatchRecord& one) { return one.view.log_end == log.log_end(); });
+                                           [&](const BatchRecord& one) { return one.view.log_end == log.log_end(); });
     EXPECT_NE(batch_record, batch_records_.end()) << "ends at " << log.log_end().value() << ", inside a batch";
     if (batch_record == batch_records_.end()) return {Found::served, log.log_end(), ""};
     view = LogView::of(again, log, batch_record->times);
     if (view.has_value()) {
-      EXPECT_EQ(*view, batch_record->view) << "\nfound   " << describe(*view) << "\nwritten " << describe(batch_record->view);
+      EXPECT_EQ(*view, batch_record->view)
+          << "\nfound   " << describe(*view) << "\nwritten " << describe(batch_record->view);
       std::string lines = again.lines.text();
       expect_appends_continue(again, view->values);
       expect_healthy(again);

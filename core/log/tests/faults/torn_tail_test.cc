@@ -21,7 +21,8 @@ LogSettings settings_of(int64_t segment_size_max) {
 
 // The bytes that the crash left after the tear.
 enum class TailContent : uint8_t { nothing, zeros, noise, nothing_of_later_files };
-constexpr TailContent kTailContents[] = {TailContent::nothing, TailContent::zeros, TailContent::noise, TailContent::nothing_of_later_files};
+constexpr TailContent kTailContents[] = {TailContent::nothing, TailContent::zeros, TailContent::noise,
+                                         TailContent::nothing_of_later_files};
 
 void tear(DiskImage& image, const std::string& path, size_t at, TailContent rest) {
   std::string& bytes = image.files[path];
@@ -32,7 +33,8 @@ void tear(DiskImage& image, const std::string& path, size_t at, TailContent rest
   if (rest == TailContent::nothing || rest == TailContent::nothing_of_later_files) bytes.resize(at);
   if (rest != TailContent::nothing_of_later_files) return;
   std::erase_if(image.files, [&](const auto& file) {
-    return file.first.starts_with(RecordedLog::kPartitionDirectory) && file.first.ends_with(kLogSuffix) && file.first > path;
+    return file.first.starts_with(RecordedLog::kPartitionDirectory) && file.first.ends_with(kLogSuffix) &&
+           file.first > path;
   });
 }
 

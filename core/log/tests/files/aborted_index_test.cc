@@ -109,7 +109,7 @@ TEST(AbortedIndex, rejects_impossible_entries) {
   EXPECT_EQ(error_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes))),
             text(FormatError::bad_version));
   EXPECT_EQ(error_of(AbortedIndex::decode(kAbortedBase, Offset(2000),
-                                         BytesView::of(std::string(limits::kAbortedIndexSizeMax + 1, '\0')))),
+                                          BytesView::of(std::string(limits::kAbortedIndexSizeMax + 1, '\0')))),
             text(FormatError::too_large));
 }
 

@@ -12,8 +12,8 @@
 namespace ottla {
 namespace {
 
-using log_testing::expect_truncations_rejected;
 using log_testing::error_of;
+using log_testing::expect_truncations_rejected;
 using log_testing::golden_file;
 using log_testing::written_by;
 

@@ -102,7 +102,8 @@ TEST(OffsetIndex, rejects_impossible_entries) {
   EXPECT_EQ(decode(std::string(8, '\0') + good), "accepted") << "the first entry may be all zeros";
   EXPECT_EQ(decode(good + std::string(8, '\0') + good), text(FormatError::not_ascending)) << "zeros in the middle";
   EXPECT_EQ(decode("\x80" + good.substr(1)), text(FormatError::bad_number));
-  EXPECT_EQ(error_of(OffsetIndex::decode(Offset(INT64_MAX), 10'000, BytesView::of(good))), text(FormatError::bad_number));
+  EXPECT_EQ(error_of(OffsetIndex::decode(Offset(INT64_MAX), 10'000, BytesView::of(good))),
+            text(FormatError::bad_number));
   EXPECT_EQ(decode(std::string(limits::kIndexFileSizeMax + 8, '\0')), text(FormatError::too_large));
 }
 

@@ -153,7 +153,8 @@ TEST(LeaderEpochs, are_rejected_if_the_text_cannot_be_right) {
   }
   EXPECT_EQ(error_of(decode_epochs("0\n2\n3 17\n3 18\n")), text(FormatError::not_ascending));
   EXPECT_EQ(error_of(decode_epochs("0\n2\n3 17\n4 17\n")), text(FormatError::not_ascending));
-  EXPECT_EQ(error_of(decode_epochs(std::string(limits::kLeaderEpochFileSizeMax + 1, '0'))), text(FormatError::too_large));
+  EXPECT_EQ(error_of(decode_epochs(std::string(limits::kLeaderEpochFileSizeMax + 1, '0'))),
+            text(FormatError::too_large));
 }
 
 TEST(LeaderEpochs, are_rejected_if_the_text_is_truncated_or_a_flipped_bit_makes_it_invalid) {

@@ -71,7 +71,9 @@ CompactionOracle::CompactionOracle(const LogModel& model, const LogSettings& set
   }
 }
 
-bool CompactionOracle::is_due(Timestamp written) const { return now_.ms() - written.ms() + kStampedAheadMs >= retention_ms_; }
+bool CompactionOracle::is_due(Timestamp written) const {
+  return now_.ms() - written.ms() + kStampedAheadMs >= retention_ms_;
+}
 
 bool CompactionOracle::operator()(const ModelBatch& batch, size_t record) const {
   if (const auto found = aborted_.find(batch.base); found != aborted_.end()) return found->second;
@@ -97,7 +99,8 @@ std::string CompactionOracle::why_not(const ModelBatch& batch, size_t record) co
          std::to_string(written.key);
 }
 
-std::string CompactionOracle::compare(const ModelBatch& written, const BatchView& stored, std::vector<size_t>& left) const {
+std::string CompactionOracle::compare(const ModelBatch& written, const BatchView& stored,
+                                      std::vector<size_t>& left) const {
   left.clear();
   const std::string at = " at " + std::to_string(written.base.value());
   if (!in_reach(written)) return "wrong bytes are read" + at;
