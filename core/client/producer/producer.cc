@@ -76,8 +76,8 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   if (size_max > limits::kBatchSizeMax / 2) return ErrorCode::message_too_large;
   if (transactions_ != nullptr) {
     if (!in_transaction_ || pending_end_) return ErrorCode::invalid_state;
-    const ErrorCode failure = transactions_->failure();
-    if (failure != ErrorCode::none) return is_authorization_error(failure) ? failure : ErrorCode::transaction_abortable;
+    const ErrorCode abortable_error = transactions_->abortable_error();
+    if (abortable_error != ErrorCode::none) return is_authorization_error(abortable_error) ? abortable_error : ErrorCode::transaction_abortable;
   }
   if (!has_buffer_space()) return ErrorCode::queue_full;
   if (recent_ == nullptr || recent_->partition != partition) {
@@ -142,7 +142,7 @@ void Producer::tick() {
   if (transactions_ != nullptr) {
     transactions_->tick();
     // The coordinator has refused to add a partition, so its records would wait until delivery.timeout.ms.
-    if (buffered_size_ > 0 && is_authorization_error(transactions_->failure())) abandon(transactions_->failure());
+    if (buffered_size_ > 0 && is_authorization_error(transactions_->abortable_error())) abandon(transactions_->abortable_error());
   }
   std::vector<BrokerId> brokers;
   bool needs_producer_id = false;
@@ -503,7 +503,7 @@ void Producer::end_if_possible() {
     }
     done(error);
   };
-  if (pending_end_->commit && transactions_->failure() != ErrorCode::none) return ended(transactions_->failure());
+  if (pending_end_->commit && transactions_->abortable_error() != ErrorCode::none) return ended(transactions_->abortable_error());
   if (!idle() || transactions_->is_adding()) return;
   if (!pending_end_->commit && transactions_->abort_waits_for_in_flight() && pending_responses_ > 0) return;
   if (std::exchange(pending_end_->is_in_flight, true)) return;

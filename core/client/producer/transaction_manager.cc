@@ -95,11 +95,11 @@ void TransactionManager::init_producer_id(Instant deadline, Done done) {
 // --- The open transaction
 
 void TransactionManager::fail(ErrorCode error) {
-  if (failure_ == ErrorCode::none) failure_ = error;
+  if (abortable_error_ == ErrorCode::none) abortable_error_ = error;
 }
 
 bool TransactionManager::ensure_partition_added(const TopicPartition& partition) {
-  if (failure_ != ErrorCode::none) return false;
+  if (abortable_error_ != ErrorCode::none) return false;
   if (is_v2_) {
     is_started_ = true;
     return true;
@@ -219,7 +219,7 @@ void TransactionManager::send_end_txn(bool commit, Instant deadline, Done done) 
     partitions_.clear();
     pending_partitions_.clear();
     is_started_ = false;
-    failure_ = ErrorCode::none;
+    abortable_error_ = ErrorCode::none;
     if (commit || is_v2_) return done(error);
     // A record of the aborted transaction may still be in flight. The new epoch keeps it out of the next one.
     init_producer_id(deadline, [this, done](ErrorCode why) {

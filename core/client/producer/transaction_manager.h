@@ -62,7 +62,7 @@ class TransactionManager {
   // Whether the partition belongs to the open transaction. If it does not, this adds it soon.
   bool ensure_partition_added(const TopicPartition& partition);
   // The abortable error of the open transaction; `none` while it can be committed.
-  [[nodiscard]] ErrorCode failure() const { return failure_; }
+  [[nodiscard]] ErrorCode abortable_error() const { return abortable_error_; }
   void fail(ErrorCode error);
   // Whether an abort must wait until no batch is in flight. Otherwise it could overtake one of them.
   [[nodiscard]] bool abort_waits_for_in_flight() const { return !is_v2_; }
@@ -98,7 +98,7 @@ class TransactionManager {
   std::set<TopicPartition> pending_partitions_;  // that are not added yet
   bool is_adding_ = false;
   bool is_started_ = false;  // the coordinator may know of it
-  ErrorCode failure_ = ErrorCode::none;
+  ErrorCode abortable_error_ = ErrorCode::none;
 
   struct Retry {
     Instant at;
