@@ -41,7 +41,7 @@ RecordWriter::~RecordWriter() {
   const SharedClient::Locked locked = client_->lock();
   locked.remove_observer(*this);
   *is_alive_ = false;
-  producer_->abandon(ErrorCode::closed);
+  producer_->abort_batches(ErrorCode::closed);
   producer_->cancel_end_transaction(ErrorCode::closed);
   if (init_tag_) queue_->add(*std::exchange(init_tag_, std::nullopt), ErrorCode::closed, {});
   for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::closed, {});

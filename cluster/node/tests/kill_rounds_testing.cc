@@ -108,7 +108,7 @@ bool KillRounds::round() {
     expect_acknowledged();
   } else {
     for (const auto& writer : producers_) {
-      writer->producer->abandon(ErrorCode::transport);
+      writer->producer->abort_batches(ErrorCode::transport);
       writer->take_deliveries(true);
       writer->begin();
     }

@@ -128,7 +128,7 @@ void Producer::flush() {
   for (auto& [partition, queue] : queues_) queue.flushing = !queue.open.tokens.empty();
 }
 
-void Producer::abandon(ErrorCode error) {
+void Producer::abort_batches(ErrorCode error) {
   for (auto& [partition, queue] : queues_) {
     if (!queue.open.tokens.empty()) close(queue);
     while (!queue.batches.empty()) complete_batch(queue, 0, error, Offset(-1));
@@ -142,7 +142,7 @@ void Producer::tick() {
   if (transactions_ != nullptr) {
     transactions_->tick();
     // The coordinator has refused to add a partition, so its records would wait until delivery.timeout.ms.
-    if (buffered_size_ > 0 && is_authorization_error(transactions_->abortable_error())) abandon(transactions_->abortable_error());
+    if (buffered_size_ > 0 && is_authorization_error(transactions_->abortable_error())) abort_batches(transactions_->abortable_error());
   }
   std::vector<BrokerId> brokers;
   bool needs_producer_id = false;
@@ -211,7 +211,7 @@ void Producer::request_producer_id() {
       producer_id_not_before_ = network_.now() + options_.retry_backoff;
       // This client is not authorized to write to any topic, and a retry does not change that.
       if (error_from_wire(response.error_code) == ErrorCode::cluster_authorization_failed)
-        abandon(ErrorCode::cluster_authorization_failed);
+        abort_batches(ErrorCode::cluster_authorization_failed);
     }
   });
   if (producer_id_in_flight_) ++pending_responses_;
@@ -469,7 +469,7 @@ void Producer::end_transaction(bool commit, TransactionOffsets offsets, Instant 
   if (commit) {
     flush();
   } else {
-    abandon(ErrorCode::transaction_abortable);
+    abort_batches(ErrorCode::transaction_abortable);
   }
   pending_end_ = PendingEndTxn{commit, std::move(offsets), deadline, std::move(done)};
   wants_tick_ = true;
@@ -478,7 +478,7 @@ void Producer::end_transaction(bool commit, TransactionOffsets offsets, Instant 
 // The records that are left could not be committed any more.
 void Producer::fail_transaction(ErrorCode error) {
   transactions_->fail(error);
-  abandon(ErrorCode::transaction_abortable);
+  abort_batches(ErrorCode::transaction_abortable);
 }
 
 void Producer::cancel_end_transaction(ErrorCode error) {

@@ -89,7 +89,7 @@ class Producer {
   // Sends all records without waiting for `linger`.
   void flush();
   // Fails all records: each gets a delivery with `error`. Records that were sent may have been stored.
-  void abandon(ErrorCode error);
+  void abort_batches(ErrorCode error);
 
   // --- Only with transactions
   // Whether InitProducerId has fenced older producers, so that a transaction can begin; and the fatal error, if any.
