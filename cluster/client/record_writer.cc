@@ -256,7 +256,7 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
     if (const ErrorCode error = client->metadata().refusal(name); error != ErrorCode::none) {
       return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).description)});
     }
-    client->metadata().want(name);
+    client->metadata().add_topic(name);
     if (!client.await_turn(deadline.deadline())) {
       return Failure(queue_full_error("there is no metadata yet for topic " + name));
     }

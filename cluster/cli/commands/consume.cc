@@ -110,7 +110,7 @@ Offset resolve_offset(SharedClient& client, const TopicPartition& partition, con
 
 size_t count_partitions(SharedClient& shared, const std::string& topic) {
   SharedClient::Locked client = shared.lock();
-  client->metadata().want(topic);
+  client->metadata().add_topic(topic);
   const Instant deadline = monotonic_now() + kRequestTimeout;
   while (true) {
     const ClientTopic* known = client->metadata().find(topic);

@@ -35,7 +35,7 @@ BytesView whole_batches(BytesView bytes) {
 
 void Fetcher::assign(const TopicPartition& partition, std::optional<Offset> from, std::optional<Offset> end) {
   OTTLA_ASSERT(from || options_.reset);
-  metadata_.want(partition.topic);
+  metadata_.add_topic(partition.topic);
   drop_fetched(partition);
   FetchState& fetch_state = fetch_states_[partition];
   fetch_state = FetchState();

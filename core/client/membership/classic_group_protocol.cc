@@ -182,7 +182,7 @@ void ClassicGroupProtocol::on_join_response(ErrorCode error, const wire::JoinGro
     MemberSubscription subscription = read_subscription(member.metadata.view().text()).value_or(MemberSubscription());
     subscription.id = member.member_id.view();
     if (member.group_instance_id) subscription.instance = std::string(member.group_instance_id->view());
-    for (const std::string& topic : subscription.topics) coordinator_.metadata.want(topic);
+    for (const std::string& topic : subscription.topics) coordinator_.metadata.add_topic(topic);
     members_.push_back(std::move(subscription));
   }
 }

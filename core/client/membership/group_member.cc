@@ -11,7 +11,7 @@ namespace ottla {
 
 GroupMember::GroupMember(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, MemberOptions options)
     : options_(std::move(options)), coordinator_(network, metadata, admin, options_), classic_(options_.classic) {
-  for (const std::string& topic : options_.topics) metadata.want(topic);
+  for (const std::string& topic : options_.topics) metadata.add_topic(topic);
   join();
 }
 
@@ -37,7 +37,7 @@ void GroupMember::set_owned(MemberPartitions partitions) {
 
 void GroupMember::assign(MemberPartitions partitions) {
   OTTLA_ASSERT(options_.manual_assignment);
-  for (const TopicPartition& partition : partitions) coordinator_.metadata.want(partition.topic);
+  for (const TopicPartition& partition : partitions) coordinator_.metadata.add_topic(partition.topic);
   membership_.assigned = std::move(partitions);
 }
 
@@ -45,7 +45,7 @@ void GroupMember::subscribe(std::vector<std::string> topics) {
   pattern_.reset();
   next_pattern_refresh_ = Instant::never();
   if (topics == options_.topics) return;
-  for (const std::string& topic : topics) coordinator_.metadata.want(topic);
+  for (const std::string& topic : topics) coordinator_.metadata.add_topic(topic);
   options_.topics = std::move(topics);
   std::exchange(options_.manual_assignment, false) ? join() : protocol_->on_subscription_changed();
 }

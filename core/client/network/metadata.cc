@@ -12,14 +12,14 @@ constexpr Duration kTopicErrorAgeMax = Duration::from_s(1);
 
 }  // namespace
 
-void ClientMetadata::want(std::string_view topic) {
-  if (!wanted_.emplace(topic).second) return;
+void ClientMetadata::add_topic(std::string_view topic) {
+  if (!tracked_topics_.emplace(topic).second) return;
   stale_ = true;
   not_before_ = std::min(not_before_, network_.now());  // the backoff is only for retries
 }
 
 void ClientMetadata::forget(std::string_view topic) {
-  if (const auto found = wanted_.find(topic); found != wanted_.end()) wanted_.erase(found);
+  if (const auto found = tracked_topics_.find(topic); found != tracked_topics_.end()) tracked_topics_.erase(found);
   if (const auto found = topics_.find(topic); found != topics_.end()) {
     names_.erase(found->second.id);
     topics_.erase(found);
@@ -76,9 +76,9 @@ void ClientMetadata::send_request(BrokerId broker) {
   if (!version) return;
   arena_.reset();
   wire::MetadataRequest request;
-  const auto topics = arena_.array<wire::MetadataRequest::Topic>(wanted_.size());
+  const auto topics = arena_.array<wire::MetadataRequest::Topic>(tracked_topics_.size());
   size_t index = 0;
-  for (const std::string& topic : wanted_) topics[index++].name = std::string_view(topic);
+  for (const std::string& topic : tracked_topics_) topics[index++].name = std::string_view(topic);
   request.topics = topics;
   request.allow_auto_topic_creation = options_.create_topics;
   const bool sent = network_.send(broker, request, *version,
@@ -107,7 +107,7 @@ void ClientMetadata::on_response(const ClientResponse& raw_response) {
   }
   for (const auto& received : response.topics) {
     const std::string_view name = received.name.or_empty();
-    if (!wanted_.contains(name)) continue;
+    if (!tracked_topics_.contains(name)) continue;
     ClientTopic& topic = topics_[std::string(name)];
     const bool same = topic.id == received.topic_id;
     if (!same) names_.erase(topic.id);

@@ -40,7 +40,7 @@ class ClientMetadata {
   void tick();
   [[nodiscard]] Instant next_deadline() const;
 
-  void want(std::string_view topic);
+  void add_topic(std::string_view topic);
   void forget(std::string_view topic);
   // Marks the cache as stale, so that it is refreshed soon.
   void refresh() { stale_ = true; }
@@ -67,7 +67,7 @@ class ClientMetadata {
   Options options_;
   std::map<std::string, ClientTopic, std::less<>> topics_;  // the wanted topics that are known
   std::map<TopicId, std::string> names_;
-  std::set<std::string, std::less<>> wanted_;
+  std::set<std::string, std::less<>> tracked_topics_;
   std::map<BrokerId, ClientEndpoint> brokers_;
   BrokerId controller_ = kNoBroker;
   std::string cluster_id_;

@@ -85,7 +85,7 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
     recent_ = &at->second;
     if (made) {
       recent_->partition = partition;
-      metadata_.want(partition.topic);
+      metadata_.add_topic(partition.topic);
     }
   }
   PartitionQueue& queue = *recent_;

@@ -184,7 +184,7 @@ TEST(Producer, needs_no_response_with_acks_0) {
 TEST(Network, reconnects_with_exponential_backoff) {
   FakeCluster cluster(7);
   cluster.accepts = false;
-  cluster.client().metadata().want("t");
+  cluster.client().metadata().add_topic("t");
   cluster.run(Duration::from_s(10));
   EXPECT_GT(cluster.connects, 8U);
   EXPECT_LT(cluster.connects, 20U);
@@ -202,7 +202,7 @@ TEST(Network, tries_another_bootstrap_broker_when_the_first_is_unresponsive) {
     FakeCluster cluster(7, with_two_addresses());
     cluster.broker().create_topic("t", 1);
     cluster.unresponsive_host = unresponsive;
-    cluster.client().metadata().want("t");
+    cluster.client().metadata().add_topic("t");
     cluster.run(Duration::from_ms(1200));
     EXPECT_NE(cluster.client().metadata().find("t"), nullptr) << unresponsive;
   }
@@ -214,7 +214,7 @@ TEST(Network, hedges_requests_when_a_broker_becomes_unresponsive) {
     cluster.broker().nodes = {7, 8};
     cluster.broker().hosts = {"broker", "other"};
     cluster.broker().create_topic("t", 1);
-    cluster.client().metadata().want("t");
+    cluster.client().metadata().add_topic("t");
     ASSERT_TRUE(cluster.run_until([&] { return cluster.client().network().ready(BrokerId(7)); }));
     ASSERT_TRUE(cluster.run_until([&] { return cluster.client().network().ready(BrokerId(8)); }));
     cluster.unresponsive_host = unresponsive;
@@ -226,7 +226,7 @@ TEST(Network, hedges_requests_when_a_broker_becomes_unresponsive) {
             responses += error == ErrorCode::none && !response.brokers.empty();
           });
     }
-    cluster.client().metadata().want("u");
+    cluster.client().metadata().add_topic("u");
     cluster.broker().create_topic("u", 1);
     cluster.run(Duration::from_ms(1200));
     EXPECT_EQ(responses, 4U) << unresponsive;

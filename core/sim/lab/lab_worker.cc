@@ -28,7 +28,7 @@ void LabWorker::begin() {
   Process& process = processes_.emplace_back();
   process.client = &world_.world().add_client(name() + suffix);
   process.producer_client = &world_.world().add_client(name() + suffix + "-writes");
-  process.producer_client->client().metadata().want(options_.target);
+  process.producer_client->client().metadata().add_topic(options_.target);
   process.consumer = &process.client->client().add_consumer(next_options());
   ProducerOptions options;
   if (options_.exactly_once) options.transactions = {.id = name()};

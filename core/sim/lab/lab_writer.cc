@@ -11,7 +11,7 @@ LabWriter::LabWriter(LabWorld& world, size_t number, Options options)
       client_(world.world().add_client(name())),
       producer_(client_.client().add_producer(options_.producer)),
       prng_(world.world().prng().fork()) {
-  client_.client().metadata().want(options_.topic);
+  client_.client().metadata().add_topic(options_.topic);
   client_.on_turn = [this] { poll(); };
   client_.changed();
 }

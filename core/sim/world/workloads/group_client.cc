@@ -49,7 +49,7 @@ GroupClient::GroupClient(World& world, Invariants& invariants, ProcessedRecords&
       client_(world.add_client("group-client-" + std::to_string(number))),
       down_until_(world.clock().now() + Duration::from_ms(prng_.between(0, 1'000))),
       task_(world, prng_.fork(), Duration::from_ms(2), Duration::from_ms(40), [this] { act(); }) {
-  for (const std::string& topic : options_.member.topics) client_.client().metadata().want(topic);
+  for (const std::string& topic : options_.member.topics) client_.client().metadata().add_topic(topic);
   client_.changed();
 }
 

@@ -61,7 +61,7 @@ void VerifiableProducer::act() {
 
 void VerifiableProducer::use_partitioner() {
   partitioner_.emplace(options_.partitioning, options_.batch_size);
-  client_.client().metadata().want(partitions_.front().topic);
+  client_.client().metadata().add_topic(partitions_.front().topic);
 }
 
 RecordNumber VerifiableProducer::append(const TopicPartition& partition, const ClientTopic* topic) {

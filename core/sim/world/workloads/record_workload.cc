@@ -199,8 +199,8 @@ void RecordWorkload::check_topics(SimClient& client) {
   ClientMetadata& metadata = client.client().metadata();
   const auto& existing = topic_clients_.front().existing();
   const auto& deleted = topic_clients_.front().deleted();
-  for (const std::string& topic : existing) metadata.want(topic);
-  for (const std::string& topic : deleted) metadata.want(topic);
+  for (const std::string& topic : existing) metadata.add_topic(topic);
+  for (const std::string& topic : deleted) metadata.add_topic(topic);
   client.changed();
   const auto known = [&](const std::string& topic) { return metadata.find(topic) != nullptr; };
   if (!wait(
