@@ -21,7 +21,7 @@ GroupConsumerOptions consumer_options(const GroupReader::Options& options, const
   made.member.group = options.group;
   made.member.id = Uuid::random(entropy).text();
   made.member.topics = options.topics;
-  made.follows = options.follows;
+  made.is_unbounded = options.is_unbounded;
   made.wall_clock = wall_now;
   made.member.manual_assignment = made.reports_rebalances = options.is_manual;
   made.auto_commit &= options.auto_commit && !options.group.empty();
@@ -37,7 +37,7 @@ std::string GroupReader::commit_error_text(const std::string& group, ErrorCode e
 GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings, Options options)
     : client_(std::move(client)),
       group_(options.group),
-      is_unbounded_(options.follows),
+      is_unbounded_(options.is_unbounded),
       auto_commit_(consumer_options(options, settings).auto_commit),
       on_poll_timeout_(std::move(options.on_poll_timeout)),
       poll_records_max_(settings.poll_records_max()) {

@@ -23,7 +23,7 @@ class GroupReader final : SharedClient::Observer {
   struct Options {
     std::string group;
     std::vector<std::string> topics;
-    bool follows = true;  // false: it stops at the end offsets that its partitions had when they were assigned
+    bool is_unbounded = true;  // false: it stops at the end offsets that its partitions had when they were assigned
     // Called on the client's thread when max.poll.interval.ms has expired and the member leaves the group.
     std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout{};
     // The caller subscribes or assigns partitions later, and handles rebalances. Without a group it cannot commit.

@@ -9,9 +9,9 @@ namespace {
 constexpr Duration kCommitTimeout = Duration::from_s(5);
 constexpr Duration kCommitBackoff = Duration::from_ms(100);  // between auto-commits of an idle consumer
 
-FetcherOptions group_fetcher_options(FetcherOptions options, bool follows) {
+FetcherOptions group_fetcher_options(FetcherOptions options, bool is_unbounded) {
   options.reset.reset();       // the consumer applies auto.offset.reset itself
-  options.sessions = follows;  // a bounded read needs empty partitions in the response too
+  options.sessions = is_unbounded;  // a bounded read needs empty partitions in the response too
   return options;
 }
 
@@ -31,7 +31,7 @@ GroupConsumer::GroupConsumer(ClientNetwork& network, ClientMetadata& metadata, C
       metadata_(&metadata),
       admin_(admin),
       member_(network, metadata, admin, options_.member),
-      fetcher_(network, metadata, admin, group_fetcher_options(options_.fetcher, options_.follows)) {}
+      fetcher_(network, metadata, admin, group_fetcher_options(options_.fetcher, options_.is_unbounded)) {}
 
 void GroupConsumer::tick() {
   if (!last_poll_) {  // the first tick
@@ -133,7 +133,7 @@ void GroupConsumer::set_waiting(bool waits) {
 bool GroupConsumer::is_readable() const {
   const bool has_records = fetcher_.has_buffered() && member_.is_session_valid() && !committing_start_;
   return has_records || has_changes() || error_.code != ErrorCode::none || member_.refusal() != ErrorCode::none ||
-         is_closing_ || (!options_.follows && reached_all_end_offsets());
+         is_closing_ || (!options_.is_unbounded && reached_all_end_offsets());
 }
 
 void GroupConsumer::rewind() {
@@ -460,7 +460,7 @@ void GroupConsumer::list_offset(const TopicPartition& partition, TopicPartitionS
 }
 
 void GroupConsumer::begin(const TopicPartition& partition, TopicPartitionState& state, Offset from) {
-  if (options_.follows || state.end) return read(partition, state, from);
+  if (options_.is_unbounded || state.end) return read(partition, state, from);
   list_offset(partition, state, kOffsetLatest, [this, partition, from](TopicPartitionState& found, Offset end) {
     found.end = end;
     found.reached_end = from >= end;

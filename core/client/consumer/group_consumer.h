@@ -39,7 +39,7 @@ struct GroupConsumerOptions {
   MemberOptions member;
   FetcherOptions fetcher{};
   OffsetReset reset{};
-  bool follows = true;      // false: it stops at the end offsets that its partitions had when they were assigned
+  bool is_unbounded = true;      // false: it stops at the end offsets that its partitions had when they were assigned
   bool auto_commit = true;  // of acknowledged offsets
   bool reports_rebalances = false;  // assignments and revocations wait for poll_rebalance()
   Duration commit_interval = Duration::from_s(5);
@@ -79,7 +79,7 @@ class GroupConsumer {
   [[nodiscard]] bool is_readable() const;
   // Whether the member has owned the partition ever since that assignment.
   [[nodiscard]] bool holds(const TopicPartition& partition, uint64_t assignment_id) const;
-  // Without `follows`: everything is read.
+  // Without `is_unbounded`: everything is read.
   [[nodiscard]] bool reached_all_end_offsets() const;
   // Returns the error that stopped the consumer, once. Its code is `none` if there is no error.
   ConsumerError take_error() { return std::exchange(error_, {}); }

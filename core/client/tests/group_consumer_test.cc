@@ -352,7 +352,7 @@ TEST_P(GroupConsumers, begin_where_auto_offset_reset_says) {
   GroupConsumerOptions recent = options();
   recent.reset = {.at = std::nullopt, .back = Duration::from_ms(3)};
   recent.wall_clock = [] { return Timestamp::from_ms(10); };
-  recent.follows = false;
+  recent.is_unbounded = false;
   Member member(cluster_, recent);
   ASSERT_TRUE(cluster_.run_until([&] {
     member.take();
