@@ -16,9 +16,9 @@ using ottla::Offset;
 using ottla::PartitionIndex;
 using ottla::SharedClient;
 using ottla::capi::check;
+using ottla::capi::consumer_closed_error;
 using ottla::capi::fail;
 using ottla::capi::null_argument_error;
-using ottla::capi::consumer_closed_error;
 using ottla::capi::start_consumer_operation;
 
 std::function<void(const ottla::GroupConsumer::PollTimeout&)> ottla::capi::poll_timeout_logger(
@@ -41,7 +41,7 @@ ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t
   if (group == nullptr) return null_argument_error(__func__, "the group");
   if (*group == '\0') return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the group has no name");
   if (topics == nullptr || topic_count == 0) return null_argument_error(__func__, "the list of topics");
-  GroupReader::Options options{.group = group, .topics = {}, .follows = follow};
+  GroupReader::Options options{.group = group, .topics = {}, .is_unbounded = follow};
   for (size_t at = 0; at < topic_count; ++at) {
     if (topics[at] == nullptr) return null_argument_error(__func__, "the name of a topic");
     options.topics.emplace_back(topics[at]);

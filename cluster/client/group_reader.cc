@@ -173,7 +173,8 @@ bool GroupReader::is_readable() {
   if (error_.code == ErrorCode::none && consumer_->is_leaving()) {
     error_ = {ErrorCode::closed, "group " + group_ + ": this member has left"};
   }
-  return error_.code != ErrorCode::none || consumer_->has_changes() || (!is_unbounded_ && consumer_->reached_all_end_offsets());
+  return error_.code != ErrorCode::none || consumer_->has_changes() ||
+         (!is_unbounded_ && consumer_->reached_all_end_offsets());
 }
 
 void GroupReader::on_turn() {

@@ -65,8 +65,8 @@ RecordColumns RecordColumns::slice(size_t first, size_t end) const {
   return part;
 }
 
-Result<bool, ClientError> read_columns(const CompletedFetch& fetched, std::optional<Offset> end, DecompressionScratch& scratch,
-                                       RecordColumns& records) {
+Result<bool, ClientError> read_columns(const CompletedFetch& fetched, std::optional<Offset> end,
+                                       DecompressionScratch& scratch, RecordColumns& records) {
   if (fetched.error != ErrorCode::none) return Failure(error_of(fetched));
   records.partition = fetched.partition;
   const Offset last = end.value_or(Offset(INT64_MAX));

@@ -49,7 +49,7 @@ struct RecordColumns {
 
 // Adds the fetched records that lie below `end`, if there is one. Returns whether there are no more before the end.
 // With an error, `records` has what came before the damage.
-Result<bool, ClientError> read_columns(const CompletedFetch& fetched, std::optional<Offset> end, DecompressionScratch& scratch,
-                                       RecordColumns& records);
+Result<bool, ClientError> read_columns(const CompletedFetch& fetched, std::optional<Offset> end,
+                                       DecompressionScratch& scratch, RecordColumns& records);
 
 }  // namespace ottla

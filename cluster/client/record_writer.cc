@@ -52,8 +52,8 @@ RecordWriter::~RecordWriter() {
 void RecordWriter::on_turn() {
   producer_->take_deliveries(deliveries_);
   queue_->add(deliveries_);
-  if (init_tag_ && (producer_->is_ready() || producer_->refusal() != ErrorCode::none)) {
-    queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->refusal(), {});
+  if (init_tag_ && (producer_->is_ready() || producer_->fatal_error() != ErrorCode::none)) {
+    queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(), {});
   }
   if (!waiters_.empty() && can_retry_send()) {
     for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::none, {});
@@ -207,7 +207,8 @@ bool RecordWriter::can_retry_send() const {
   if (known->error != ErrorCode::unknown_topic_or_partition || topic_state == topics_.end())
     return !is_retriable(known->error);
   return topic_state->second.creation == AutoCreation::none ||
-         (topic_state->second.creation == AutoCreation::responded && monotonic_now() >= topic_state->second.creation_deadline);
+         (topic_state->second.creation == AutoCreation::responded &&
+          monotonic_now() >= topic_state->second.creation_deadline);
 }
 
 void RecordWriter::flush() {
@@ -216,7 +217,8 @@ void RecordWriter::flush() {
   client.wake();
 }
 
-Result<const TopicPartition*, ClientError> RecordWriter::choose(TopicStates::value_type& topic, const ClientTopic& known,
+Result<const TopicPartition*, ClientError> RecordWriter::choose(TopicStates::value_type& topic,
+                                                                const ClientTopic& known,
                                                                 std::optional<PartitionIndex> wanted,
                                                                 const RecordToAppend& record, size_t record_size) {
   TopicState& topic_state = topic.second;
@@ -243,9 +245,10 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
     if (known != nullptr && !known->partitions.empty()) return known;
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
       const bool is_forbidden = topic_state.creation == AutoCreation::forbidden;
-      if (is_forbidden || (topic_state.creation == AutoCreation::responded && monotonic_now() >= topic_state.creation_deadline)) {
+      if (is_forbidden ||
+          (topic_state.creation == AutoCreation::responded && monotonic_now() >= topic_state.creation_deadline)) {
         topic_state.creation = AutoCreation::none;
-        client->metadata().forget(name);  // otherwise every metadata request would include the topic
+        client->metadata().remove_topic(name);  // otherwise every metadata request would include the topic
         const char* why = is_forbidden ? "this user may not create it" : "the cluster does not auto-create topics";
         return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
                                    "there is no topic " + name + ", and " + why + "; create it first"});
@@ -253,7 +256,7 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
       if (topic_state.creation == AutoCreation::none) create(client, name);
     }
     client->update_time(monotonic_now());  // a cached error may be stale by now
-    if (const ErrorCode error = client->metadata().refusal(name); error != ErrorCode::none) {
+    if (const ErrorCode error = client->metadata().topic_error(name); error != ErrorCode::none) {
       return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).description)});
     }
     client->metadata().add_topic(name);

@@ -76,9 +76,9 @@ class RecordWriter final : SharedClient::Observer {
   void on_turn() override;
   [[nodiscard]] bool can_retry_send() const;
   [[nodiscard]] Producer::Run first_run(std::span<const RecordToAppend> records, bool has_partition) const;
-  Result<void, ClientError> send(SharedClient::Locked& client, TopicStates::value_type& topic_state, const ClientTopic*& known,
-                                 std::optional<PartitionIndex> partition, const Producer::Run& run, uint64_t tag,
-                                 LazyDeadline& deadline);
+  Result<void, ClientError> send(SharedClient::Locked& client, TopicStates::value_type& topic_state,
+                                 const ClientTopic*& known, std::optional<PartitionIndex> partition,
+                                 const Producer::Run& run, uint64_t tag, LazyDeadline& deadline);
   Result<const TopicPartition*, ClientError> choose(TopicStates::value_type& topic, const ClientTopic& known,
                                                     std::optional<PartitionIndex> wanted, const RecordToAppend& record,
                                                     size_t record_size);
@@ -98,7 +98,7 @@ class RecordWriter final : SharedClient::Observer {
   TopicStates topics_;
   std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for responses that arrive after destruction
   std::vector<Delivery> deliveries_;
-  std::string blocked_topic_;               // the topic of the last record that was refused with queue_full
+  std::string blocked_topic_;         // the topic of the last record that was refused with queue_full
   std::vector<Waiter> waiters_;       // for notify_writable()
   TransactionOffsets offsets_;        // that the open transaction commits
   std::optional<uint64_t> init_tag_;  // of the pending notify_initialized()

@@ -135,7 +135,8 @@ std::string SharedClient::connect_error_text() {
     const auto found = host_->connect_errors().find(endpoint);
     return found == host_->connect_errors().end() ? std::string("does not respond") : found->second;
   };
-  if (const std::string& authentication_error = client_->network().authentication_error(); !authentication_error.empty())
+  if (const std::string& authentication_error = client_->network().authentication_error();
+      !authentication_error.empty())
     return "cannot authenticate with the broker: " + authentication_error;
   std::string text;
   const auto& brokers = client_->metadata().brokers();

@@ -34,8 +34,8 @@ Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::En
                              .enable_tls_1_2 = wanted.enable_tls_1_2,
                              .enable_tls_1_3 = wanted.enable_tls_1_3,
                              .cipher_suites = wanted.cipher_suites};
-  OTTLA_TRY(options.trusted, read_store(wanted.trusted, "ssl.truststore.location"));
-  OTTLA_TRY(options.own, read_store(wanted.own, "ssl.keystore.location"));
+  OTTLA_TRY(options.trusted, read_store(wanted.truststore, "ssl.truststore.location"));
+  OTTLA_TRY(options.own, read_store(wanted.keystore, "ssl.keystore.location"));
   return TlsClient::make(options);
 }
 

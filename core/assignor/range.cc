@@ -87,7 +87,8 @@ void assign_co_partitioned(std::span<TopicRanges*> ranges, std::vector<int32_t>&
   }
 }
 
-void assign_with_rack_matching(std::vector<TopicRanges>& ranges, const std::vector<bool>& is_rack_aware, std::vector<int32_t>& owner) {
+void assign_with_rack_matching(std::vector<TopicRanges>& ranges, const std::vector<bool>& is_rack_aware,
+                               std::vector<int32_t>& owner) {
   // Topics with the same subscribers and equally many partitions have to be co-partitioned.
   const auto less = [&](size_t a, size_t b) {
     if (ranges[a].partition_count() != ranges[b].partition_count()) {
@@ -120,7 +121,8 @@ Assignment range(const Group& group) {
     ranges.emplace_back(view, topic);
     is_rack_aware.push_back(use_rack_aware_assignment(view, view.subscribers(topic), {{topic}}));
   }
-  if (std::ranges::find(is_rack_aware, true) != is_rack_aware.end()) assign_with_rack_matching(ranges, is_rack_aware, owner);
+  if (std::ranges::find(is_rack_aware, true) != is_rack_aware.end())
+    assign_with_rack_matching(ranges, is_rack_aware, owner);
   for (TopicRanges& range_set : ranges) range_set.fill(false, owner);
   return view.to_assignment(owner);
 }

@@ -135,7 +135,8 @@ class ConstrainedAssignmentBuilder {
 
   void assign_to(int32_t slot, int32_t rank) {
     result_.owner[slot] = rank;
-    result_.awaits_revocation[slot] = claims_.disputed[slot] || (revoked_from_[slot] != kNoOwner && revoked_from_[slot] != rank);
+    result_.awaits_revocation[slot] =
+        claims_.disputed[slot] || (revoked_from_[slot] != kNoOwner && revoked_from_[slot] != rank);
     ++count_[rank];
   }
 

@@ -21,7 +21,7 @@ struct Claims {
 };
 
 struct StickyResult {
-  std::vector<int32_t> owner;   // by slot
+  std::vector<int32_t> owner;           // by slot
   std::vector<bool> awaits_revocation;  // by slot: another member has to give it up first
 };
 

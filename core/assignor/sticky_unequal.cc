@@ -206,7 +206,8 @@ class GeneralAssignmentBuilder {
         (owner_[slot] == rank ? stays : awaits_revocation)[slot] = true;
       }
     }
-    for (int32_t slot = 0; slot < view_.slot_count(); ++slot) awaits_revocation[slot] = awaits_revocation[slot] && !stays[slot];
+    for (int32_t slot = 0; slot < view_.slot_count(); ++slot)
+      awaits_revocation[slot] = awaits_revocation[slot] && !stays[slot];
     return awaits_revocation;
   }
 
@@ -218,9 +219,9 @@ class GeneralAssignmentBuilder {
   const GroupView& view_;
   const Claims& claims_;
   const bool rack_aware_;
-  bool revoked_ = false;        // some member had a partition that it may not keep
-  std::vector<int32_t> count_;  // by rank
-  std::vector<int32_t> owner_;  // by slot
+  bool revoked_ = false;                   // some member had a partition that it may not keep
+  std::vector<int32_t> count_;             // by rank
+  std::vector<int32_t> owner_;             // by slot
   std::vector<LeastLoaded> least_loaded_;  // by topic
   PartitionMovements moves_;
   int64_t changes_ = 0;

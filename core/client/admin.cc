@@ -31,7 +31,7 @@ bool is_served_by_any_broker(const wire::Message& message) {
 
 // The non-retriable error of looking up the request's leader or coordinator; `none` if there is none.
 ErrorCode lookup_error_of(const ClientTarget& to, ClientMetadata& metadata,
-                     const std::map<CoordinatorKey, ErrorCode>& lookup_errors) {
+                          const std::map<CoordinatorKey, ErrorCode>& lookup_errors) {
   if (const auto* partition = std::get_if<TopicPartition>(&to)) return metadata.topic_error(partition->topic);
   const auto* on_channel = std::get_if<CoordinatorChannel>(&to);
   const auto* key = on_channel != nullptr ? &on_channel->key : std::get_if<CoordinatorKey>(&to);
@@ -130,7 +130,7 @@ BrokerId ClientAdmin::find(const ClientTarget& to) {
   } else if (const auto* on_channel = std::get_if<CoordinatorChannel>(&to)) {
     broker = ClientNetwork::on_channel(coordinators_.find(on_channel->key), on_channel->channel);
   } else {
-    return network_.any();
+    return network_.any_ready_broker();
   }
   return network_.ready(broker) ? broker : kNoBroker;
 }
@@ -173,7 +173,7 @@ void ClientAdmin::call(const wire::Message& message, Duration timeout, RequestBu
 
 // Sends the request to a second broker. The first response wins, and later ones find the task still there.
 void ClientAdmin::send_hedged_request(TaskIterator task) {
-  const BrokerId broker = network_.any();
+  const BrokerId broker = network_.any_ready_broker();
   if (broker == kNoBroker || network_.is_unresponsive(broker)) return;
   task->send(broker, task);
 }
@@ -185,7 +185,8 @@ void ClientAdmin::tick() {
     if (at->sent && !at->has_response && at->response_deadline <= network_.now()) send_hedged_request(at);
     if (at->sent || (at->not_before > network_.now() && at->deadline > network_.now())) continue;
     ErrorCode error = ErrorCode::timed_out;
-    if (const ErrorCode topic_error = lookup_error_of(at->to, metadata_, lookup_errors); topic_error != ErrorCode::none) {
+    if (const ErrorCode topic_error = lookup_error_of(at->to, metadata_, lookup_errors);
+        topic_error != ErrorCode::none) {
       error = topic_error;
     } else if (at->deadline > network_.now()) {
       const BrokerId broker = find(at->to);
@@ -300,7 +301,8 @@ void ClientAdmin::list_offset(TopicPartition partition, Timestamp at, Duration t
       std::move(done));
 }
 
-void ClientAdmin::offset_for_leader_epoch(TopicPartition partition, LeaderEpoch epoch, Duration timeout, OffsetDone done) {
+void ClientAdmin::offset_for_leader_epoch(TopicPartition partition, LeaderEpoch epoch, Duration timeout,
+                                          OffsetDone done) {
   send_with_retries<wire::OffsetForLeaderEpochRequest, wire::OffsetForLeaderEpochResponse, OffsetOutcome>(
       partition, timeout,
       [this, partition, epoch](wire::OffsetForLeaderEpochRequest& request, wire::Arena& arena, wire::Version) {

@@ -105,7 +105,7 @@ class ClientAdmin {
   struct Task {
     ClientTarget to;
     Instant deadline;
-    bool is_idempotent;                             // idempotent
+    bool is_idempotent;                                // idempotent
     std::function<bool(BrokerId, TaskIterator)> send;  // returns false if the broker does not support the request
     std::function<void(ErrorCode)> fail;
     Instant not_before{};

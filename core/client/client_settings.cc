@@ -193,11 +193,11 @@ void ClientSettings::configure_security(Client::Options& options) const {
     return std::string(producer_.find(handle).value_or(""));
   };
   ClientNetwork::Encryption& tls = options.network.encryption.emplace(ClientNetwork::Encryption());
-  tls.trusted = {text(settings::kClientTruststoreCertificates), text(settings::kClientTruststoreLocation),
-                 text(settings::kClientTruststorePassword)};
-  tls.own = {text(settings::kClientKeystoreCertificateChain), text(settings::kClientKeystoreLocation),
-             text(settings::kClientKeystorePassword)};
-  if (const std::string key = text(settings::kClientKeystoreKey); !key.empty()) tls.own.pem += "\n" + key;
+  tls.truststore = {text(settings::kClientTruststoreCertificates), text(settings::kClientTruststoreLocation),
+                    text(settings::kClientTruststorePassword)};
+  tls.keystore = {text(settings::kClientKeystoreCertificateChain), text(settings::kClientKeystoreLocation),
+                  text(settings::kClientKeystorePassword)};
+  if (const std::string key = text(settings::kClientKeystoreKey); !key.empty()) tls.keystore.pem += "\n" + key;
   if (const auto password = producer_.find(settings::kClientKeyPassword)) tls.key_password = *password;
   tls.checks_name = !producer_.get(settings::kSslEndpointIdentificationAlgorithm).empty();
   tls.enable_tls_1_2 = tls.enable_tls_1_3 = false;

@@ -53,7 +53,8 @@ void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& request, 
   const std::string_view id = request.group_id.view();
   ErrorCode validation_error = exists(id) ? ErrorCode::none : ErrorCode::group_id_not_found;
   // Only consumers have subscriptions that we can read. Any offset of another group may be in use.
-  if (!classic_.is_empty(id) && !classic_.find(id)->uses_consumer_protocol()) validation_error = ErrorCode::non_empty_group;
+  if (!classic_.is_empty(id) && !classic_.find(id)->uses_consumer_protocol())
+    validation_error = ErrorCode::non_empty_group;
   offsets_.remove(request, validation_error, offset_usage(id), std::move(reply));
 }
 
@@ -128,7 +129,7 @@ ErrorCode GroupCoordinator::remove_consumer_group(std::string_view group) {
   CoordinatorRecords records;
   consumers_.add_tombstones(records, group);
   const ErrorCode error = writer_.write(records);
-  if (error == ErrorCode::none) consumers_.forget(group);
+  if (error == ErrorCode::none) consumers_.drop_soft_state(group);
   return error;
 }
 
@@ -183,7 +184,8 @@ void GroupCoordinator::tick(Instant now, Timestamp wall) {
 
 Instant GroupCoordinator::next_deadline() const {
   const Instant next = std::min(classic_.next_deadline(), consumers_.next_deadline());
-  const bool may_expire = !hard_state_.offsets.empty() || !hard_state_.classic.empty() || !hard_state_.consumer_groups.empty();
+  const bool may_expire =
+      !hard_state_.offsets.empty() || !hard_state_.classic.empty() || !hard_state_.consumer_groups.empty();
   return may_expire ? std::min(next, expire_at_) : next;
 }
 

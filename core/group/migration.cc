@@ -77,29 +77,30 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
 bool GroupCoordinator::downgrade_without(std::string_view group, std::string_view leaving) {
   if (!context_.settings.downgrade_enabled || !consumers_.has_only_classic_members_except(group, leaving)) return false;
   std::vector<ClassicMember> members;
-  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& was) {
-    if (key.group != group) return false;
-    if (key.member == leaving) return true;
-    ClassicMember& member = members.emplace_back();
-    member.id = key.member;
-    member.instance = was.instance;
-    member.client_id = was.client_id;
-    member.client_host = was.client_host;
-    member.rebalance_timeout = was.rebalance_timeout;
-    member.session_timeout = was.classic->session_timeout;
-    member.protocols = was.classic->protocols;
-    member.expires = now_ + member.session_timeout;
-    // Its target may lack partitions that it still owns. If the group is soon upgraded again, nobody else may get
-    // those.
-    const CurrentAssignment* current = hard_state_.current_assignments.find(key);
-    const auto subscription =
-        member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
-    if (current != nullptr) {
-      const Partitions has = union_of(current->assigned, current->revoking);
-      member.assignment = write_assignment(has, subscription ? subscription->version : int16_t{0}, *context_.image);
-    }
-    return true;
-  });
+  hard_state_.consumer_members.for_each_from(
+      MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& was) {
+        if (key.group != group) return false;
+        if (key.member == leaving) return true;
+        ClassicMember& member = members.emplace_back();
+        member.id = key.member;
+        member.instance = was.instance;
+        member.client_id = was.client_id;
+        member.client_host = was.client_host;
+        member.rebalance_timeout = was.rebalance_timeout;
+        member.session_timeout = was.classic->session_timeout;
+        member.protocols = was.classic->protocols;
+        member.expires = now_ + member.session_timeout;
+        // Its target may lack partitions that it still owns. If the group is soon upgraded again, nobody else may get
+        // those.
+        const CurrentAssignment* current = hard_state_.current_assignments.find(key);
+        const auto subscription =
+            member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
+        if (current != nullptr) {
+          const Partitions has = union_of(current->assigned, current->revoking);
+          member.assignment = write_assignment(has, subscription ? subscription->version : int16_t{0}, *context_.image);
+        }
+        return true;
+      });
   const int32_t epoch = hard_state_.consumer_groups.find(group)->epoch;
   std::optional<ClassicGroup> made = ClassicGroup::of_members(std::string(group), epoch, std::move(members), wall_);
   if (!made || made->members.size() > context_.settings.size_max) return false;
@@ -113,7 +114,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
     return false;
   }
   context_.sink->info("changed a group to the classic protocol", {{"group", group}, {"members", made->members.size()}});
-  consumers_.forget(group);
+  consumers_.drop_soft_state(group);
   classic_.on_downgrade(std::move(*made));
   return true;
 }

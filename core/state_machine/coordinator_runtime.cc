@@ -159,7 +159,8 @@ bool CoordinatorRuntime::replay_control_batch(const BatchView& batch) {
     if (!type.ok()) return false;
     if (*type != ControlRecordType::abort && *type != ControlRecordType::commit) continue;
     timeline_->advance(record.offset());
-    shard_->replay_end_transaction_marker({batch.producer_id(), batch.producer_epoch()}, *type == ControlRecordType::commit);
+    shard_->replay_end_transaction_marker({batch.producer_id(), batch.producer_epoch()},
+                                          *type == ControlRecordType::commit);
   }
 }
 
@@ -179,7 +180,8 @@ ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const Pro
   if (records.empty()) return ErrorCode::none;
   const size_t size = records.size_in_batch();
   if (size + batch_format::kHeaderSize > options_.batch_size_max) return ErrorCode::message_too_large;
-  if (batch_open_ && (batch_transaction_ != transaction || builder_.uncompressed_size() + size > options_.batch_size_max)) {
+  if (batch_open_ &&
+      (batch_transaction_ != transaction || builder_.uncompressed_size() + size > options_.batch_size_max)) {
     append_batch();
   }
   if (!batch_open_ && !failed_append_) begin_batch(transaction);
@@ -261,18 +263,18 @@ bool CoordinatorRuntime::flush() {
 
 void CoordinatorRuntime::roll_back_failed_append() {
   if (!failed_append_) return;
-  const FailedAppend failure_to_undo = *std::exchange(failed_append_, std::nullopt);
+  const FailedAppend append = *std::exchange(failed_append_, std::nullopt);
   options_.sink->warn("rolls back a batch that the log refused",
-                      {{"log", options_.name}, {"offset", failure_to_undo.from.value()}, {"why", error_name(failure_to_undo.reason)}});
-  if (failure_to_undo.reason == ErrorCode::not_coordinator) return unload(failure_to_undo.reason);
-  if (failure_to_undo.reason == ErrorCode::coordinator_load_in_progress) {
-    unload(failure_to_undo.reason);
+                      {{"log", options_.name}, {"offset", append.from.value()}, {"why", error_name(append.reason)}});
+  if (append.reason == ErrorCode::not_coordinator) return unload(append.reason);
+  if (append.reason == ErrorCode::coordinator_load_in_progress) {
+    unload(append.reason);
     return begin_load();
   }
-  timeline_->roll_back(failure_to_undo.from);
-  written_end_ = failure_to_undo.from;
-  deferred_replies_.refuse_above(failure_to_undo.from, refuse_with(failure_to_undo.reason));
-  shard_->on_rolled_back(failure_to_undo.reason);
+  timeline_->roll_back(append.from);
+  written_end_ = append.from;
+  deferred_replies_.refuse_above(append.from, refuse_with(append.reason));
+  shard_->on_rolled_back(append.reason);
 }
 
 void CoordinatorRuntime::respond(ReplyPtr reply) {

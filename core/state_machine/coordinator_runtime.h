@@ -3,7 +3,7 @@
 //
 //   idle      another node leads; requests get not_coordinator
 //   loading   the log is being read, a step a turn; requests get coordinator_load_in_progress
-//   serving   the shard serves requests
+//   active    the shard serves requests
 //   failed    the log cannot be read or makes no sense; requests get not_coordinator, and failure() says why
 //
 // Writing: records are replayed at once and gathered into a batch, which flush() appends once a turn. So all operations
@@ -59,7 +59,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   // Appends a transaction's marker and notifies the shard that the transaction has ended. The reply goes out when the
   // marker is committed. The marker is appended at once, because only the log knows whether it comes too late
   // (transaction_coordinator_fenced, invalid_producer_epoch). After an error nothing has happened. To be called while
-  // serving, and never from within the shard.
+  // active, and never from within the shard.
   ErrorCode end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply);
   // The log has gone, or will go before the next call. Refuses everything that waits, and never touches the log again.
   void abandon();
@@ -69,7 +69,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   [[nodiscard]] State state() const { return state_; }
   // To be called before each operation. An error is the response to the request: the operation cannot begin.
   [[nodiscard]] ErrorCode check();
-  // While serving.
+  // Only while active.
   [[nodiscard]] CoordinatorShard& shard() {
     OTTLA_ASSERT(state_ == State::active);
     return *shard_;
@@ -88,7 +88,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   void readable(Offset offset) override;
   void failed(LogError error) override;
 
-  // --- Journal
+  // --- CoordinatorWriter
   ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction) override;
   void respond(ReplyPtr reply) override;
   [[nodiscard]] LeaderEpoch epoch() const override { return epoch_; }
@@ -134,7 +134,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     ErrorCode reason;
   };
   std::optional<FailedAppend> failed_append_;
-  // --- The batch that is being gathered
+  // --- The open batch
   bool batch_open_ = false;
   Offset batch_base_{0};
   ProducerIdAndEpoch batch_transaction_;

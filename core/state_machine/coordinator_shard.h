@@ -7,9 +7,9 @@
 //   soft state   sessions and waiting requests; on_loaded() and on_rolled_back() make it from the hard state
 //   timers       there are none: a shard reports when it needs its next tick
 //
-// An operation reads the newest hard state, writes what it has decided (CoordinatorWriter::write), and gives its reply to the
-// journal. The reply goes out when everything that was written so far is committed, because the operation may have
-// looked at all of it. An operation that reads only committed state may respond at once.
+// An operation reads the newest hard state, writes what it has decided (CoordinatorWriter::write), and gives its reply
+// to the writer. The reply goes out when everything that was written so far is committed, because the operation may
+// have looked at all of it. An operation that reads only committed state may respond at once.
 //
 // A shard is made for one leadership and ends with it.
 #pragma once
@@ -26,8 +26,8 @@
 
 namespace ottla {
 
-// The way back to a client. It is used once: send() sends the response that was prepared, refuse() an error in its
-// place. A reply may also be destroyed unused, when its client has gone.
+// The response channel to a client. It is used once: send() sends the response that was prepared, refuse() an error in
+// its place. A reply may also be destroyed unused, when its client has gone.
 class Reply {
  public:
   virtual ~Reply() = default;
@@ -61,7 +61,7 @@ class CoordinatorRecords {
   [[nodiscard]] size_t size() const { return record_bounds_.size(); }
   [[nodiscard]] bool empty() const { return record_bounds_.empty(); }
   [[nodiscard]] View operator[](size_t index) const;
-  // An upper bound for the room that the records take in a batch.
+  // An upper bound for the space that the records take in a batch.
   [[nodiscard]] size_t size_in_batch() const;
   void clear();
 
@@ -94,8 +94,8 @@ class CoordinatorWriter {
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
 };
 
-// The error for the client when CoordinatorWriter::write refused its operation. message_too_large would speak of a batch that the
-// client sent, but this batch is ours; `too_large` is what the operation returns instead.
+// The error for the client when CoordinatorWriter::write refused its operation. message_too_large would speak of a
+// batch that the client sent, but this batch is ours; `too_large` is what the operation returns instead.
 [[nodiscard]] constexpr ErrorCode client_error_of_write(ErrorCode error,
                                                         ErrorCode too_large = ErrorCode::unknown_server_error) {
   return error == ErrorCode::message_too_large ? too_large : error;

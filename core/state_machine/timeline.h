@@ -63,7 +63,7 @@ class Timeline {
     void* entry;
   };
 
-  // Notes a change. True: the previous value has to be kept.
+  // Records a change. True: the previous value has to be kept.
   bool record_change(Store* store, void* entry) {
     if (current_offset_ < committed_end_) return false;
     changes_.push_back({current_offset_, store, entry});

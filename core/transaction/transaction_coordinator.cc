@@ -21,8 +21,12 @@ constexpr int16_t kTaggedRecordsMinLevel = 1;  // a level of the feature transac
 
 }  // namespace
 
-TransactionCoordinator::TransactionCoordinator(TransactionContext& context, Timeline& timeline, CoordinatorWriter& writer)
-    : context_(context), writer_(writer), hard_state_(timeline), self_(std::make_shared<TransactionCoordinator*>(this)) {}
+TransactionCoordinator::TransactionCoordinator(TransactionContext& context, Timeline& timeline,
+                                               CoordinatorWriter& writer)
+    : context_(context),
+      writer_(writer),
+      hard_state_(timeline),
+      self_(std::make_shared<TransactionCoordinator*>(this)) {}
 
 TransactionPtr TransactionCoordinator::find(std::string_view id) const {
   const TransactionPtr* found = hard_state_.transactions.find(id);
@@ -53,8 +57,8 @@ ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
 
 // --- Soft state
 
-void TransactionCoordinator::on_loaded(Instant txn, Timestamp wall) {
-  now_ = txn;
+void TransactionCoordinator::on_loaded(Instant now, Timestamp wall) {
+  now_ = now;
   wall_ = wall;
   rebuild_soft_state();
 }
@@ -76,7 +80,7 @@ void TransactionCoordinator::rebuild_soft_state() {
   soft_state_.expire_at = now_ + context_.settings.id_check_interval;
   hard_state_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
     if (transaction->open()) update_soft_state(id);
-    if (transaction->ending()) schedule_at(id, now_);
+    if (transaction->is_prepared()) schedule_at(id, now_);
     return true;
   });
 }
@@ -84,13 +88,15 @@ void TransactionCoordinator::rebuild_soft_state() {
 // The wall clock may jump. So the time left is at most the whole timeout, counted from now.
 void TransactionCoordinator::update_soft_state(std::string_view id) {
   const TransactionPtr txn = find(id);
-  if (!txn->ending()) {
-    if (const auto found = soft_state_.pending_markers.find(id); found != soft_state_.pending_markers.end()) soft_state_.pending_markers.erase(found);
+  if (!txn->is_prepared()) {
+    if (const auto found = soft_state_.pending_markers.find(id); found != soft_state_.pending_markers.end())
+      soft_state_.pending_markers.erase(found);
     if (txn->status != TransactionStatus::ongoing) return schedule_at(id, Instant::never());
     const Duration left = txn->started_at + txn->timeout - wall_;
     return schedule_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), txn->timeout)));
   }
-  soft_state_.pending_markers[std::string(id)] = {{txn->partitions.begin(), txn->partitions.end()}, 0, kMarkerBackoffMin};
+  soft_state_.pending_markers[std::string(id)] = {
+      {txn->partitions.begin(), txn->partitions.end()}, 0, kMarkerBackoffMin};
   schedule_at(id, now_ + kMarkerBackoffMax);
 }
 
@@ -110,14 +116,14 @@ void TransactionCoordinator::schedule_at(std::string_view id, Instant at) {
 
 // --- Time
 
-void TransactionCoordinator::tick(Instant txn, Timestamp wall) {
-  now_ = txn;
+void TransactionCoordinator::tick(Instant now, Timestamp wall) {
+  now_ = now;
   wall_ = wall;
   if (now_ < soft_state_.backoff_until) return;
   while (!soft_state_.timer_queue.empty() && soft_state_.timer_queue.begin()->first <= now_) {
     const std::string id = soft_state_.timer_queue.begin()->second;
     const TransactionPtr transaction = find(id);
-    if (transaction->ending()) {
+    if (transaction->is_prepared()) {
       send_markers(id, transaction);
     } else {
       abort_timed_out(id, *transaction);
@@ -130,7 +136,8 @@ void TransactionCoordinator::tick(Instant txn, Timestamp wall) {
 
 Instant TransactionCoordinator::next_deadline() const {
   const Instant next = soft_state_.timer_queue.empty() ? Instant::never() : soft_state_.timer_queue.begin()->first;
-  return std::max(soft_state_.backoff_until, hard_state_.transactions.empty() ? next : std::min(next, soft_state_.expire_at));
+  return std::max(soft_state_.backoff_until,
+                  hard_state_.transactions.empty() ? next : std::min(next, soft_state_.expire_at));
 }
 
 // --- InitProducerId
@@ -139,8 +146,8 @@ namespace {
 
 enum class EpochMatch : uint8_t { current, retried, fenced };
 
-// Whether `expected` is the id's last producer. If the response to its first request was lost, the epoch was bumped for it
-// already. It may have that epoch, because previous_producer shows that no other producer took over.
+// Whether `expected` is the id's last producer. If the response to its first request was lost, the epoch was bumped for
+// it already. It may have that epoch, because previous_producer shows that no other producer took over.
 EpochMatch match_epoch(const Transaction& txn, const ProducerIdAndEpoch& expected) {
   const bool same_id = expected.producer == txn.producer;
   if (same_id && expected.epoch == txn.epoch) return EpochMatch::current;
@@ -173,7 +180,7 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
     }
   } else {
     // While the transaction is ending, `expected` may be the next producer id, so it is not compared yet.
-    if (txn->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
+    if (txn->is_prepared()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
     const EpochMatch epoch_match = expected ? match_epoch(*txn, *expected) : EpochMatch::current;
     if (epoch_match == EpochMatch::fenced) return respond(std::move(reply), ErrorCode::producer_fenced);
     if (txn->status == TransactionStatus::ongoing) {
@@ -212,7 +219,7 @@ namespace {
 // epoch: a v2 producer whose epoch is exhausted has its new id already, which becomes current only on completion.
 ErrorCode check_producer(const Transaction* txn, const ProducerIdAndEpoch& producer) {
   if (txn == nullptr) return ErrorCode::invalid_producer_id_mapping;
-  if (txn->ending()) return ErrorCode::concurrent_transactions;
+  if (txn->is_prepared()) return ErrorCode::concurrent_transactions;
   if (txn->producer != producer.producer) return ErrorCode::invalid_producer_id_mapping;
   return txn->matches_producer(producer) ? ErrorCode::none : ErrorCode::producer_fenced;
 }
@@ -275,7 +282,8 @@ TransactionStatus complete_status(bool commit) {
 // Before v2 the epoch stays the same from one transaction to the next. So an EndTxn for a completed transaction may be
 // a retry.
 TransactionCoordinator::EndTxnValidation TransactionCoordinator::validate_end_txn(const Transaction& txn,
-                                                                const ProducerIdAndEpoch& producer, bool commit) {
+                                                                                  const ProducerIdAndEpoch& producer,
+                                                                                  bool commit) {
   if (txn.producer != producer.producer) return {ErrorCode::invalid_producer_id_mapping};
   if (!txn.matches_producer(producer)) return {ErrorCode::producer_fenced};
   if (txn.status == TransactionStatus::ongoing) return {};
@@ -288,7 +296,8 @@ TransactionCoordinator::EndTxnValidation TransactionCoordinator::validate_end_tx
 // no AddPartitionsToTxn. An empty one may be aborted but not committed: records that its producer has sent may never
 // have arrived.
 TransactionCoordinator::EndTxnValidation TransactionCoordinator::validate_end_txn_v2(const Transaction& txn,
-                                                                   const ProducerIdAndEpoch& producer, bool commit) {
+                                                                                     const ProducerIdAndEpoch& producer,
+                                                                                     bool commit) {
   const bool current = txn.matches_producer(producer);
   const bool bumped_since = txn.producer == producer.producer && txn.epoch == producer.epoch + 1;
   const bool replaced_since = txn.producer != producer.producer && txn.previous_producer == producer.producer &&
@@ -311,8 +320,9 @@ void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& 
   const bool v2 = client_version >= kTransactionsV2 && bumps_epoch_at_end();
   // Checked before the producer's id and epoch. A v2 producer continues as soon as its end is decided, perhaps with a
   // new id, and its next EndTxn may come while markers of the last transaction are written.
-  if (txn->ending()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
-  const EndTxnValidation validation = v2 ? validate_end_txn_v2(*txn, producer, commit) : validate_end_txn(*txn, producer, commit);
+  if (txn->is_prepared()) return respond(std::move(reply), ErrorCode::concurrent_transactions);
+  const EndTxnValidation validation =
+      v2 ? validate_end_txn_v2(*txn, producer, commit) : validate_end_txn(*txn, producer, commit);
   ErrorCode error = validation.error;
   if (error == ErrorCode::none && !validation.is_retry) error = prepare(id, *txn, commit, v2);
   if (error != ErrorCode::none) return respond(std::move(reply), error);
@@ -331,7 +341,7 @@ class TransactionCoordinator::PrepareRecordWaiter final : public Reply {
   void refuse(ErrorCode) override {}
 
  private:
-  TransactionCoordinator& coordinator_;  // outlives all replies that wait at its journal
+  TransactionCoordinator& coordinator_;  // outlives all replies that wait at its writer
   std::string id_;
 };
 
@@ -402,18 +412,18 @@ void TransactionCoordinator::on_prepare_committed(const std::string& id) {
 
 void TransactionCoordinator::send_markers(const std::string& id, const TransactionPtr& transaction) {
   if (!is_committed(id, transaction)) return schedule_at(id, now_ + kMarkerBackoffMax);
-  PendingMarkers& ending = soft_state_.pending_markers.find(id)->second;
-  std::erase_if(ending.unwritten, [&](const TopicPartition& partition) { return is_deleted(partition); });
-  if (ending.unwritten.empty()) return complete(id);
+  PendingMarkers& pending = soft_state_.pending_markers.find(id)->second;
+  std::erase_if(pending.unwritten, [&](const TopicPartition& partition) { return is_deleted(partition); });
+  if (pending.unwritten.empty()) return complete(id);
   TransactionMarkers markers{.producer = {transaction->producer, transaction->epoch},
                              .commit = transaction->status == TransactionStatus::prepare_commit,
                              .coordinator_epoch = writer_.epoch(),
                              .transaction_version = transaction->client_version,
-                             .partitions = {ending.unwritten.begin(), ending.unwritten.end()}};
-  ending.request_id = ++marker_request_count_;
+                             .partitions = {pending.unwritten.begin(), pending.unwritten.end()}};
+  pending.request_id = ++marker_request_count_;
   schedule_at(id, Instant::never());
-  // The results may come from inside the call, which destroys `ending`.
-  context_.markers->write_markers(markers, std::make_unique<MarkerHandler>(self_, id, ending.request_id));
+  // The results may come from inside the call, which destroys `pending`.
+  context_.markers->write_markers(markers, std::make_unique<MarkerHandler>(self_, id, pending.request_id));
 }
 
 bool TransactionCoordinator::is_deleted(const TopicPartition& partition) const {
@@ -437,10 +447,10 @@ void TransactionCoordinator::on_marker_result(const std::string& id, uint64_t re
 void TransactionCoordinator::on_marker_request_ended(const std::string& id, uint64_t request_id) {
   const auto found = soft_state_.pending_markers.find(id);
   if (found == soft_state_.pending_markers.end() || found->second.request_id != request_id) return;
-  PendingMarkers& ending = found->second;
-  ending.request_id = 0;
-  schedule_at(id, now_ + ending.backoff);
-  ending.backoff = std::min(ending.backoff * 2, kMarkerBackoffMax);
+  PendingMarkers& pending = found->second;
+  pending.request_id = 0;
+  schedule_at(id, now_ + pending.backoff);
+  pending.backoff = std::min(pending.backoff * 2, kMarkerBackoffMax);
 }
 
 // When this record cannot be written, send_markers() comes back here: it finds no partition without a marker.
@@ -503,10 +513,10 @@ void TransactionCoordinator::describe(std::string_view id, wire::Arena& arena,
   described.transaction_start_time_ms = transaction.started_at.ms();
   described.producer_id = transaction.producer.value();
   described.producer_epoch = transaction.epoch.value();
-  const auto ending = soft_state_.pending_markers.find(id);
-  const bool ends = transaction.ending() && ending != soft_state_.pending_markers.end();
+  const auto pending = soft_state_.pending_markers.find(id);
+  const bool ends = transaction.is_prepared() && pending != soft_state_.pending_markers.end();
   const auto lacks_marker = [&](const TopicPartition& partition) {
-    return !ends || ending->second.unwritten.contains(partition);
+    return !ends || pending->second.unwritten.contains(partition);
   };
   using Topic = wire::DescribeTransactionsResponse::Topic;
   const auto topics = arena.array<Topic>(transaction.partitions.size());

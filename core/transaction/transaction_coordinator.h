@@ -83,10 +83,10 @@ class TransactionCoordinator final : public CoordinatorShard {
 
   // --- CoordinatorShard
   bool replay(const ReplayedRecord& record) override { return hard_state_.replay(record, arena_); }
-  void on_loaded(Instant txn, Timestamp wall) override;
+  void on_loaded(Instant now, Timestamp wall) override;
   void on_rolled_back(ErrorCode reason) override;
   void on_unloaded(ErrorCode reason) override;
-  void tick(Instant txn, Timestamp wall) override;
+  void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
 
  private:
@@ -102,11 +102,11 @@ class TransactionCoordinator final : public CoordinatorShard {
     // When to check a transaction next: at its timeout while it is ongoing, at the next marker request while it ends.
     std::map<std::string, Instant, std::less<>> deadlines;
     std::set<std::pair<Instant, std::string>> timer_queue;  // the same, ordered by time
-    Instant expire_at;                              // the next check for expired ids
-    Instant backoff_until;                          // after repeated rollbacks
+    Instant expire_at;                                      // the next check for expired ids
+    Instant backoff_until;                                  // after repeated rollbacks
   };
   class PrepareRecordWaiter;  // waits for a decision to be committed
-  class MarkerHandler;   // passes the marker channel's results to this coordinator, if it still exists
+  class MarkerHandler;        // passes the marker channel's results to this coordinator, if it still exists
 
   [[nodiscard]] TransactionPtr find(std::string_view id) const;
   [[nodiscard]] bool is_committed(std::string_view id, const TransactionPtr& transaction) const;
@@ -130,8 +130,10 @@ class TransactionCoordinator final : public CoordinatorShard {
     bool is_retry = false;  // the transaction has ended this way already, and the response was lost
   };
   // Neither is called while a transaction is ending.
-  [[nodiscard]] static EndTxnValidation validate_end_txn(const Transaction& txn, const ProducerIdAndEpoch& producer, bool commit);
-  [[nodiscard]] static EndTxnValidation validate_end_txn_v2(const Transaction& txn, const ProducerIdAndEpoch& producer, bool commit);
+  [[nodiscard]] static EndTxnValidation validate_end_txn(const Transaction& txn, const ProducerIdAndEpoch& producer,
+                                                         bool commit);
+  [[nodiscard]] static EndTxnValidation validate_end_txn_v2(const Transaction& txn, const ProducerIdAndEpoch& producer,
+                                                            bool commit);
   ErrorCode prepare(std::string_view id, const Transaction& txn, bool commit, bool v2);
   ErrorCode fence(std::string_view id, const Transaction& txn);
   ErrorCode write_prepare_record(std::string_view id, Transaction next);

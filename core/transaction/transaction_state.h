@@ -62,10 +62,10 @@ struct Transaction {
   int16_t client_version = 0;  // the version of transactions that the producer's last request used
 
   // The end is decided, and some partitions may lack their marker.
-  [[nodiscard]] bool ending() const {
+  [[nodiscard]] bool is_prepared() const {
     return status == TransactionStatus::prepare_commit || status == TransactionStatus::prepare_abort;
   }
-  [[nodiscard]] bool open() const { return status == TransactionStatus::ongoing || ending(); }
+  [[nodiscard]] bool open() const { return status == TransactionStatus::ongoing || is_prepared(); }
   [[nodiscard]] bool contains(const TopicPartition& partition) const;
   // The last epoch is reserved for fencing, so a producer may have the one below it at most.
   [[nodiscard]] bool is_epoch_exhausted() const { return epoch.value() >= INT16_MAX - 1; }

@@ -147,11 +147,11 @@ ClusterClient::ClusterClient(const ConnectionOptions& connection_options)
   };
   // A refused connection or failed authentication is final. A node that accepts and does not respond may be starting.
   const auto is_refused = [&] {
-    return !client_.network().refusal().empty() || host_.connect_errors().size() == count;
+    return !client_.network().authentication_error().empty() || host_.connect_errors().size() == count;
   };
   host_.run_until([&] { return is_ready() || is_refused(); }, kTimeout);
   if (is_ready()) return;
-  if (const std::string& refusal = client_.network().refusal(); !refusal.empty())
+  if (const std::string& refusal = client_.network().authentication_error(); !refusal.empty())
     throw CommandError("authentication failed at " + bootstrap_ + ": " + refusal);
   if (host_.connect_error().starts_with("TLS: ") || host_.connect_error().starts_with("ssl."))
     throw CommandError("cannot connect to " + bootstrap_ + ": " + host_.connect_error());

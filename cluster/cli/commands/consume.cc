@@ -208,7 +208,8 @@ void print_last(const std::shared_ptr<SharedClient>& client, const ClientSetting
 void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
                       const ConsumeOptions& options) {
   (void)count_partitions(*client, options.topic);  // throws if there is no such topic
-  GroupReader reader(client, settings, {.group = options.group, .topics = {options.topic}, .follows = options.follow});
+  GroupReader reader(client, settings,
+                     {.group = options.group, .topics = {options.topic}, .is_unbounded = options.follow});
   read_all(reader, [&](const RecordColumns& records) {
     print(options, records);
     reader.store_offset(records.partition, Offset(records.offsets.back() + 1));

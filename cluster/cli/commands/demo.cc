@@ -25,9 +25,9 @@
 namespace ottla::cli {
 namespace {
 
-constexpr Duration kStall = Duration::from_s(30);            // give up when nothing has moved for this long
-constexpr Duration kResponseTimeout = Duration::from_s(10);  // for a node that should be there
-constexpr Duration kConnectionRefusedTimeout = Duration::from_s(1);       // for one that refuses connections
+constexpr Duration kStall = Duration::from_s(30);                    // give up when nothing has moved for this long
+constexpr Duration kResponseTimeout = Duration::from_s(10);          // for a node that should be there
+constexpr Duration kConnectionRefusedTimeout = Duration::from_s(1);  // for one that refuses connections
 constexpr int32_t kNodes = 3;
 
 struct DemoOptions {

@@ -131,7 +131,8 @@ TEST(SeveralNodes, find_their_data_again) {
     ASSERT_TRUE(cluster->close().ok());
   }
   for (const char* const node_directory : {"node-1", "node-2", "node-3"}) {
-    EXPECT_TRUE(std::filesystem::exists(directory / "data" + "/" + node_directory + "/.kafka_cleanshutdown")) << node_directory;
+    EXPECT_TRUE(std::filesystem::exists(directory / "data" + "/" + node_directory + "/.kafka_cleanshutdown"))
+        << node_directory;
   }
 
   options.node_count = 2;

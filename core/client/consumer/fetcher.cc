@@ -95,7 +95,8 @@ void Fetcher::tick() {
       const ErrorCode topic_error = metadata_.topic_error(partition.topic);
       if (topic_error != ErrorCode::none) fail_partition(partition, fetch_state, topic_error);
     }
-    if (!fetch_state.position && !fetch_state.resetting && !fetch_state.has_failed && fetch_state.not_before <= network_.now())
+    if (!fetch_state.position && !fetch_state.resetting && !fetch_state.has_failed &&
+        fetch_state.not_before <= network_.now())
       reset_position(partition, fetch_state);
     if (known != nullptr) sessions_.try_emplace(source_of(fetch_state, *known));
   }
@@ -153,8 +154,10 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   bool has_end = false;  // a follower cannot tell whether there is anything left before an end
   for (const auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
-    if (known == nullptr || source_of(fetch_state, *known) != broker || !fetch_state.position || fetch_state.has_failed) continue;
-    if (fetch_state.not_before > network_.now() || (fetch_state.end && *fetch_state.position >= *fetch_state.end)) continue;
+    if (known == nullptr || source_of(fetch_state, *known) != broker || !fetch_state.position || fetch_state.has_failed)
+      continue;
+    if (fetch_state.not_before > network_.now() || (fetch_state.end && *fetch_state.position >= *fetch_state.end))
+      continue;
     const TopicId id = metadata_.find(partition.topic)->id;
     if (*version >= 13 && id.is_zero()) continue;
     waits |= !fetch_state.end;
@@ -264,7 +267,8 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
         fetch_state->second.preferred_replica_until = network_.now() + kPreferredReplicaLease;
         continue;
       }
-      const bool is_preferred_replica = fetch_state != fetch_states_.end() && fetch_state->second.preferred_replica == broker;
+      const bool is_preferred_replica =
+          fetch_state != fetch_states_.end() && fetch_state->second.preferred_replica == broker;
       if (is_preferred_replica && fetched.error != ErrorCode::none) {
         fetch_state->second.preferred_replica = kNoBroker;  // the error may come from the follower's lag
         continue;

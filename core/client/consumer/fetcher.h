@@ -138,7 +138,8 @@ class Fetcher {
   void on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested);
   void fail_partition(const TopicPartition& partition, FetchState& fetch_state, ErrorCode error);
   void drop_fetched(const TopicPartition& partition);
-  void on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched, const RequestedPositions& requested);
+  void on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched,
+                         const RequestedPositions& requested);
 
   ClientNetwork& network_;
   ClientMetadata& metadata_;

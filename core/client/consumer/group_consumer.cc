@@ -10,7 +10,7 @@ constexpr Duration kCommitTimeout = Duration::from_s(5);
 constexpr Duration kCommitBackoff = Duration::from_ms(100);  // between auto-commits of an idle consumer
 
 FetcherOptions group_fetcher_options(FetcherOptions options, bool is_unbounded) {
-  options.reset.reset();       // the consumer applies auto.offset.reset itself
+  options.reset.reset();            // the consumer applies auto.offset.reset itself
   options.sessions = is_unbounded;  // a bounded read needs empty partitions in the response too
   return options;
 }
@@ -66,7 +66,7 @@ bool GroupConsumer::awaits_response() const {
 void GroupConsumer::check_topics() {
   if (has_fatal_error_ || member_state_ != MemberState::joined) return;
   for (const std::string& topic : member_.topics()) {
-    const ErrorCode error = metadata_->refusal(topic);
+    const ErrorCode error = metadata_->topic_error(topic);
     if (error != ErrorCode::none)
       return fail(error, "cannot read topic " + topic + ": " + std::string(error_info(error).description));
   }
@@ -90,8 +90,8 @@ bool GroupConsumer::poll(PollResult& taken) {
   delivery_pending_ = false;
   if (is_closing_) return false;
   resume_requests();
-  if (member_.refusal() != ErrorCode::none) {
-    fail(member_.refusal(), "rejects this member: " + std::string(error_info(member_.refusal()).description));
+  if (member_.fatal_error() != ErrorCode::none) {
+    fail(member_.fatal_error(), "rejects this member: " + std::string(error_info(member_.fatal_error()).description));
     return false;
   }
   if (member_state_ == MemberState::committing_before_leave) member_state_ = MemberState::joined;
@@ -132,7 +132,7 @@ void GroupConsumer::set_waiting(bool waits) {
 
 bool GroupConsumer::is_readable() const {
   const bool has_records = fetcher_.has_buffered() && member_.is_session_valid() && !committing_start_;
-  return has_records || has_changes() || error_.code != ErrorCode::none || member_.refusal() != ErrorCode::none ||
+  return has_records || has_changes() || error_.code != ErrorCode::none || member_.fatal_error() != ErrorCode::none ||
          is_closing_ || (!options_.is_unbounded && reached_all_end_offsets());
 }
 
@@ -311,7 +311,8 @@ void GroupConsumer::committed(const MemberOffsets& offsets, ErrorCode error) {
   for (auto& [partition, state] : partitions_) {
     if (!state.must_commit_start || state.step != Step::fetching) continue;
     state.must_commit_start = state.committed < Offset(0);
-    if (state.must_commit_start && !has_fatal_error_) next_commit_ = std::min(next_commit_, network_.now() + kCommitBackoff);
+    if (state.must_commit_start && !has_fatal_error_)
+      next_commit_ = std::min(next_commit_, network_.now() + kCommitBackoff);
     update_fetcher(partition, state);
   }
   for (const CommitRequest& request : std::exchange(in_flight_commits_, {})) request.done(error);

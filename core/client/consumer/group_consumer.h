@@ -39,8 +39,8 @@ struct GroupConsumerOptions {
   MemberOptions member;
   FetcherOptions fetcher{};
   OffsetReset reset{};
-  bool is_unbounded = true;      // false: it stops at the end offsets that its partitions had when they were assigned
-  bool auto_commit = true;  // of acknowledged offsets
+  bool is_unbounded = true;  // false: it stops at the end offsets that its partitions had when they were assigned
+  bool auto_commit = true;   // of acknowledged offsets
   bool reports_rebalances = false;  // assignments and revocations wait for poll_rebalance()
   Duration commit_interval = Duration::from_s(5);
   Duration poll_interval_max = Duration::from_s(300);  // max.poll.interval.ms
@@ -155,7 +155,7 @@ class GroupConsumer {
     Offset start{-1};  // the initial position
     Offset committed{-1};
     std::optional<Offset> end{};
-    bool reached_end = false;      // up to its end
+    bool reached_end = false;  // up to its end
     bool is_revoking = false;  // it is revoked once all its records are acknowledged
     bool is_paused = false;
     bool must_commit_start = false;  // no records are returned until the initial position is committed
@@ -232,8 +232,8 @@ class GroupConsumer {
   std::vector<CommitRequest> queued_commits_;     // for the next commit
   std::vector<CommitRequest> in_flight_commits_;  // that the commit in flight completes
   bool committing_ = false;
-  bool committing_start_ = false;  // the commit in flight has an initial position
-  bool lost_acked_offsets_ = false;     // acknowledged offsets were lost before they were committed
+  bool committing_start_ = false;    // the commit in flight has an initial position
+  bool lost_acked_offsets_ = false;  // acknowledged offsets were lost before they were committed
   Instant next_commit_;
   Instant committed_at_;  // when the last commit began
   size_t pending_list_offsets_ = 0;

@@ -58,7 +58,7 @@ class ClassicGroupProtocol final : public GroupProtocol {
   Step step_ = Step::joining;
   bool in_flight_ = false;
   bool blocks_on_rebalance_ = false;  // the request in flight is a JoinGroup or a SyncGroup
-  uint64_t request_count_ = 0;     // numbers the requests: a late response to an earlier one is ignored
+  uint64_t request_count_ = 0;        // numbers the requests: a late response to an earlier one is ignored
   Instant next_;
   MemberPartitions claimed_partitions_;     // the owned partitions in its last JoinGroup
   std::vector<std::string> joined_topics_;  // the subscription in its last JoinGroup

@@ -81,7 +81,7 @@ void GroupMember::on_topics(const wire::MetadataResponse& response) {
   }
   std::ranges::sort(topics);
   for (const std::string& topic : options_.topics) {
-    if (!std::ranges::binary_search(topics, topic)) coordinator_.metadata.forget(topic);  // it was deleted
+    if (!std::ranges::binary_search(topics, topic)) coordinator_.metadata.remove_topic(topic);  // it was deleted
   }
   std::optional<Pattern> pattern = std::move(pattern_);
   subscribe(std::move(topics));

@@ -142,8 +142,9 @@ void ClientConnection::on_sasl_handshake(const ClientResponse& raw_response, Ins
   if (response.error_code != 0) {
     std::string offered;
     for (const auto& name : response.mechanisms) offered += (offered.empty() ? "" : ", ") + std::string(name.view());
-    return fail_authentication(offered.empty() ? "its listener does not use SASL"
-                                  : "its listener offers " + offered + ", and not " + options_.credentials->mechanism);
+    return fail_authentication(offered.empty()
+                                   ? "its listener does not use SASL"
+                                   : "its listener offers " + offered + ", and not " + options_.credentials->mechanism);
   }
   OTTLA_ASSERT(options_.entropy != nullptr);
   sasl_ = make_sasl_client(*options_.credentials, *options_.entropy);

@@ -7,7 +7,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kFindCoordinatorBackoff = Duration::from_ms(50);  // after a failed request
-constexpr wire::Version kSingleKeyMaxVersion = 3;                                 // the last version with a single key
+constexpr wire::Version kSingleKeyMaxVersion = 3;                    // the last version with a single key
 
 }  // namespace
 
@@ -24,7 +24,7 @@ Instant ClientCoordinators::next_deadline() const {
 }
 
 void ClientCoordinators::send_find_coordinator(const CoordinatorKey& key) {
-  const BrokerId broker = network_.any();
+  const BrokerId broker = network_.any_ready_broker();
   const auto version = network_.version_for<wire::FindCoordinatorRequest>(broker, kSingleKeyMaxVersion);
   if (!version) return;
   wire::FindCoordinatorRequest request;

@@ -45,8 +45,8 @@ class ClientCoordinators {
   ClientNetwork& network_;
   std::map<CoordinatorKey, BrokerId> known_;
   std::map<CoordinatorKey, ErrorCode> lookup_errors_;
-  uint64_t last_failed_count_ = 0;   // connections that had failed when it last looked
-  Instant response_deadline_;  // one request at a time, until then
+  uint64_t last_failed_count_ = 0;  // connections that had failed when it last looked
+  Instant response_deadline_;       // one request at a time, until then
   Instant not_before_;
 };
 

@@ -18,7 +18,7 @@ void ClientMetadata::add_topic(std::string_view topic) {
   not_before_ = std::min(not_before_, network_.now());  // the backoff is only for retries
 }
 
-void ClientMetadata::forget(std::string_view topic) {
+void ClientMetadata::remove_topic(std::string_view topic) {
   if (const auto found = tracked_topics_.find(topic); found != tracked_topics_.end()) tracked_topics_.erase(found);
   if (const auto found = topics_.find(topic); found != topics_.end()) {
     names_.erase(found->second.id);
@@ -61,7 +61,7 @@ void ClientMetadata::tick() {
   if (response_deadline_ > network_.now()) return;
   if (std::exchange(response_deadline_, Instant()) != Instant()) stale_ = true;
   if (!stale_ || not_before_ > network_.now()) return;
-  if (const BrokerId broker = network_.any(); broker != kNoBroker) send_request(broker);
+  if (const BrokerId broker = network_.any_ready_broker(); broker != kNoBroker) send_request(broker);
 }
 
 Instant ClientMetadata::next_deadline() const {

@@ -41,7 +41,7 @@ class ClientMetadata {
   [[nodiscard]] Instant next_deadline() const;
 
   void add_topic(std::string_view topic);
-  void forget(std::string_view topic);
+  void remove_topic(std::string_view topic);
   // Marks the cache as stale, so that it is refreshed soon.
   void refresh() { stale_ = true; }
 

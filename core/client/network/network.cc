@@ -143,13 +143,14 @@ bool ClientNetwork::ready(BrokerId broker) {
     found->second.endpoint = home->second.endpoint;
   }
   Node& node = found->second;
-  if (node.state == State::idle && node.retry_at <= now_) begin(node);
+  if (node.state == State::idle && node.retry_at <= now_) initiate_connect(node);
   return node.state == State::open && node.connection->ready();
 }
 
 Instant ClientNetwork::unresponsive_at(const Node& node) {
   if (node.state == State::idle) return Instant::never();
-  return node.state == State::connecting ? node.connect_started_at + kUnresponsiveAfter : node.connection->unresponsive_at();
+  return node.state == State::connecting ? node.connect_started_at + kUnresponsiveAfter
+                                         : node.connection->unresponsive_at();
 }
 
 bool ClientNetwork::is_unresponsive(BrokerId broker) const {
@@ -161,7 +162,7 @@ bool ClientNetwork::any_unresponsive() const {
   return std::ranges::any_of(nodes_, [&](const auto& entry) { return unresponsive_at(entry.second) <= now_; });
 }
 
-BrokerId ClientNetwork::any() {
+BrokerId ClientNetwork::any_ready_broker() {
   bool is_connecting = false;
   std::optional<BrokerId> first;      // that is ready
   BrokerId unresponsive = kNoBroker;  // the last resort
@@ -188,7 +189,7 @@ BrokerId ClientNetwork::any() {
   for (auto at = next; at != end; ++at) {
     if (at->second.state != State::idle || at->second.retry_at > now_) continue;
     last_tried_ = at->first;
-    begin(at->second);
+    initiate_connect(at->second);
     return kNoBroker;
   }
   last_tried_.reset();
@@ -236,7 +237,7 @@ bool ClientNetwork::send(BrokerId broker, const wire::Message& message, const vo
   return true;
 }
 
-void ClientNetwork::begin(Node& node) {
+void ClientNetwork::initiate_connect(Node& node) {
   node.id = ClientConnectionId(next_id_++);
   node.state = State::connecting;
   node.connect_started_at = now_;

@@ -64,11 +64,11 @@ class ClientNetwork {
       std::string file{};
       std::string password{};
     };
-    Store trusted{};  // the truststore; empty: the system's
-    Store own{};      // the keystore, for mutual TLS
+    Store truststore{};  // empty: the system's
+    Store keystore{};    // for mutual TLS
     std::optional<std::string> key_password{};
-    bool checks_name = true;  // hostname verification
-    bool enable_tls_1_2 = true;    // the versions of TLS
+    bool checks_name = true;     // hostname verification
+    bool enable_tls_1_2 = true;  // the versions of TLS
     bool enable_tls_1_3 = true;
     std::vector<std::string> cipher_suites{};  // empty: the defaults
   };
@@ -113,7 +113,7 @@ class ClientNetwork {
   bool ready(BrokerId broker);
   // Any ready broker, in round-robin order. An unresponsive one is returned only if no other can be reached. If none is
   // ready, it connects to one and returns kNoBroker.
-  BrokerId any();
+  BrokerId any_ready_broker();
   [[nodiscard]] bool is_unresponsive(BrokerId broker) const;
   [[nodiscard]] bool any_unresponsive() const;
   [[nodiscard]] size_t in_flight_count(BrokerId broker) const;
@@ -162,10 +162,10 @@ class ClientNetwork {
   [[nodiscard]] const Node* node(BrokerId broker) const;
   Node* node_of(ClientConnectionId id);
   [[nodiscard]] static Instant unresponsive_at(const Node& node);
-  void begin(Node& node);
+  void initiate_connect(Node& node);
   void dispatch_responses(Node& node);
-  void drop(Node& node);   // ends the connection, with a backoff before the next attempt
-  void fail(Node& node);   // the same, and counts a failure
+  void drop(Node& node);              // ends the connection, with a backoff before the next attempt
+  void fail(Node& node);              // the same, and counts a failure
   void close_connection(Node& node);  // closes it, if there is one
   void close_failed_connections();
 
@@ -178,8 +178,8 @@ class ClientNetwork {
   uint64_t failed_ = 0;
   std::string authentication_error_;
   uint64_t malformed_ = 0;
-  std::optional<BrokerId> last_tried_;  // by any(), when it had to connect
-  BrokerId last_any_ = kNoBroker;       // that any() has returned
+  std::optional<BrokerId> last_tried_;  // by any_ready_broker(), when it had to connect
+  BrokerId last_any_ = kNoBroker;       // that any_ready_broker() has returned
 };
 
 }  // namespace ottla

@@ -17,9 +17,9 @@ int32_t murmur2(BytesView bytes);
 PartitionIndex partition_of_key(BytesView key, size_t partition_count);
 
 enum class Partitioning : uint8_t {
-  by_key,          // records without a key stick to one partition until a batch is full (KIP-480)
+  by_key,       // records without a key stick to one partition until a batch is full (KIP-480)
   ignore_keys,  // sticky, as if no record had a key
-  round_robin,     // the next partition for each record, whatever its key
+  round_robin,  // the next partition for each record, whatever its key
 };
 
 // Chooses the partitions of one topic's records.
@@ -35,7 +35,7 @@ class Partitioner {
   Partitioning partitioning_;
   size_t batch_size_;
   size_t sticky_ = SIZE_MAX;  // where records without a key go
-  size_t polled_ = 0;          // bytes that have gone there in a row
+  size_t polled_ = 0;         // bytes that have gone there in a row
 };
 
 }  // namespace ottla

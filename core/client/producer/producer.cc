@@ -77,7 +77,8 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   if (transactions_ != nullptr) {
     if (!in_transaction_ || pending_end_) return ErrorCode::invalid_state;
     const ErrorCode abortable_error = transactions_->abortable_error();
-    if (abortable_error != ErrorCode::none) return is_authorization_error(abortable_error) ? abortable_error : ErrorCode::transaction_abortable;
+    if (abortable_error != ErrorCode::none)
+      return is_authorization_error(abortable_error) ? abortable_error : ErrorCode::transaction_abortable;
   }
   if (!has_buffer_space()) return ErrorCode::queue_full;
   if (recent_ == nullptr || recent_->partition != partition) {
@@ -142,7 +143,8 @@ void Producer::tick() {
   if (transactions_ != nullptr) {
     transactions_->tick();
     // The coordinator has refused to add a partition, so its records would wait until delivery.timeout.ms.
-    if (buffered_size_ > 0 && is_authorization_error(transactions_->abortable_error())) abort_batches(transactions_->abortable_error());
+    if (buffered_size_ > 0 && is_authorization_error(transactions_->abortable_error()))
+      abort_batches(transactions_->abortable_error());
   }
   std::vector<BrokerId> brokers;
   bool needs_producer_id = false;
@@ -194,7 +196,7 @@ void Producer::take_deliveries(std::vector<Delivery>& deliveries) {
 
 void Producer::request_producer_id() {
   if (producer_id_in_flight_ || producer_id_not_before_ > network_.now()) return;
-  const BrokerId broker = network_.any();
+  const BrokerId broker = network_.any_ready_broker();
   const auto version = network_.version_for<wire::InitProducerIdRequest>(broker, 5);
   if (!version) return;
   wire::InitProducerIdRequest request;
@@ -358,7 +360,7 @@ void Producer::reset_sequences(PartitionQueue& queue) {
 void Producer::expire(PartitionQueue& queue) {
   while (!queue.batches.empty() && !queue.batches.front().sent) {
     const bool is_expired = queue.batches.front().created + options_.delivery_timeout <= network_.now();
-    const ErrorCode error = is_expired ? ErrorCode::timed_out : metadata_.refusal(queue.partition.topic);
+    const ErrorCode error = is_expired ? ErrorCode::timed_out : metadata_.topic_error(queue.partition.topic);
     if (error == ErrorCode::none) return;
     if (queue.batches.front().sequence != kNoSequence) queue.muted = queue.needs_sequence_reset = true;
     complete_batch(queue, 0, error, Offset(-1));
@@ -458,7 +460,7 @@ void Producer::on_response(const ClientResponse& raw_response, const Sent& sent)
 
 ErrorCode Producer::begin_transaction() {
   if (in_transaction_) return ErrorCode::invalid_state;
-  if (refusal() != ErrorCode::none) return refusal();
+  if (fatal_error() != ErrorCode::none) return fatal_error();
   in_transaction_ = true;
   return ErrorCode::none;
 }
@@ -503,7 +505,8 @@ void Producer::end_if_possible() {
     }
     done(error);
   };
-  if (pending_end_->commit && transactions_->abortable_error() != ErrorCode::none) return ended(transactions_->abortable_error());
+  if (pending_end_->commit && transactions_->abortable_error() != ErrorCode::none)
+    return ended(transactions_->abortable_error());
   if (!idle() || transactions_->is_adding()) return;
   if (!pending_end_->commit && transactions_->abort_waits_for_in_flight() && pending_responses_ > 0) return;
   if (std::exchange(pending_end_->is_in_flight, true)) return;

@@ -105,8 +105,8 @@ bool ClassicGroup::supports_protocols(std::string_view type,
 }
 
 size_t ClassicGroup::joined_count() const {
-  return static_cast<size_t>(
-      std::count_if(members.begin(), members.end(), [](const auto& entry) { return entry.second.awaiting_join != nullptr; }));
+  return static_cast<size_t>(std::count_if(members.begin(), members.end(),
+                                           [](const auto& entry) { return entry.second.awaiting_join != nullptr; }));
 }
 
 Duration ClassicGroup::rebalance_timeout() const {
@@ -126,7 +126,8 @@ ClassicMember& ClassicGroup::add(ClassicMember member, std::string_view type) {
 
 void ClassicGroup::remove(std::string_view member) {
   if (const auto given = pending.find(member); given != pending.end()) pending.erase(given);
-  if (const auto not_synced = pending_sync_members.find(member); not_synced != pending_sync_members.end()) pending_sync_members.erase(not_synced);
+  if (const auto not_synced = pending_sync_members.find(member); not_synced != pending_sync_members.end())
+    pending_sync_members.erase(not_synced);
   const auto found = members.find(member);
   if (found == members.end()) return;
   const ClassicMember& removed = found->second;
@@ -164,8 +165,9 @@ std::string ClassicGroup::choose_protocol() const {
   std::map<std::string, size_t, std::less<>> votes;
   for (const auto& [id, member] : members) {
     for (const ClassicMember::Protocol& protocol_offered : member.protocols) {
-      const bool all = std::all_of(members.begin(), members.end(),
-                                   [&](const auto& other) { return other.second.supports_protocol(protocol_offered.name); });
+      const bool all = std::all_of(members.begin(), members.end(), [&](const auto& other) {
+        return other.second.supports_protocol(protocol_offered.name);
+      });
       if (!all) continue;
       ++votes[protocol_offered.name];
       break;

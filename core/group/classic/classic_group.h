@@ -2,10 +2,10 @@
 // complete (ClassicGroupRecord in group_state.h), and a load rebuilds the group from that. If a rebalance was in
 // progress, its members start it again.
 //
-//   empty        no members
-//   preparing    members join; JoinGroup responses wait until all have joined, or until the rebalance timeout
-//   completing   everyone has joined; SyncGroup responses wait for the leader's assignment
-//   stable       every member has its assignment, or may fetch it
+//   empty                  no members
+//   preparing_rebalance    JoinGroup responses wait until all members have joined, or until the rebalance timeout
+//   completing_rebalance   everyone has joined; SyncGroup responses wait for the leader's assignment
+//   stable                 every member has its assignment, or may fetch it
 #pragma once
 
 #include <map>
@@ -36,10 +36,10 @@ struct ClassicMember {
   std::vector<Protocol> protocols;  // in order of preference
   std::string assignment;
 
-  bool is_new = false;    // has not received its id yet, so it cannot send heartbeats
+  bool is_new = false;          // has not received its id yet, so it cannot send heartbeats
   GroupReplyPtr awaiting_join;  // a JoinGroup that waits
   GroupReplyPtr awaiting_sync;  // a SyncGroup that waits
-  Instant expires;        // the session's deadline
+  Instant expires;              // the session's deadline
 
   [[nodiscard]] std::string_view metadata(std::string_view protocol) const;  // empty: it does not support the protocol
   [[nodiscard]] bool supports_protocol(std::string_view protocol) const;
@@ -57,9 +57,10 @@ class ClassicGroup {
   [[nodiscard]] const std::string& id() const { return id_; }
 
   ClassicGroupState state = ClassicGroupState::empty;
-  bool is_initial_rebalance = false;  // the first rebalance of an empty group: waits for more members even when all have joined
-  bool new_member_added = false;  // during this round of the initial delay
-  Duration initial_delay_remaining;          // how much longer the initial delay may become
+  bool is_initial_rebalance =
+      false;  // the first rebalance of an empty group: waits for more members even when all have joined
+  bool new_member_added = false;     // during this round of the initial delay
+  Duration initial_delay_remaining;  // how much longer the initial delay may become
   int32_t generation = 0;
   std::optional<std::string> protocol_type;
   std::optional<std::string> protocol;
@@ -68,8 +69,8 @@ class ClassicGroup {
   std::map<std::string, ClassicMember, std::less<>> members;
   std::map<std::string, std::string, std::less<>> static_members;  // member id by instance id
   std::map<std::string, Instant, std::less<>>
-      pending;                                  // member ids given to clients that have yet to join, with deadlines
-  std::set<std::string, std::less<>> pending_sync_members;  // members that have not sent SyncGroup in this generation
+      pending;  // member ids given to clients that have yet to join, with deadlines
+  std::set<std::string, std::less<>> pending_sync_members;   // members that have not sent SyncGroup in this generation
   std::optional<std::set<std::string, std::less<>>> topics;  // that members subscribe to; nothing: not known
   Instant join_deadline = Instant::never();
   Instant sync_deadline = Instant::never();

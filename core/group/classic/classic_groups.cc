@@ -121,7 +121,8 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
 void ClassicGroups::schedule(ClassicGroup& group) {
   const Instant at = group.next_deadline();
   if (at >= group.next_timeout_check) return;
-  if (group.next_timeout_check != Instant::never()) soft_state_.timer_queue.erase({group.next_timeout_check, group.id()});
+  if (group.next_timeout_check != Instant::never())
+    soft_state_.timer_queue.erase({group.next_timeout_check, group.id()});
   group.next_timeout_check = at;
   soft_state_.timer_queue.emplace(at, group.id());
 }
@@ -240,7 +241,8 @@ void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinG
   update_member(member, request, std::move(reply));
   if (group.state == ClassicGroupState::preparing_rebalance) return complete_if_all_joined(group);
   // The assignment that the leader is computing may name the member by its old id.
-  if (group.state == ClassicGroupState::completing_rebalance) return prepare_rebalance(group, "a static member rejoined");
+  if (group.state == ClassicGroupState::completing_rebalance)
+    return prepare_rebalance(group, "a static member rejoined");
   if (group.choose_protocol() != group.protocol) {
     return prepare_rebalance(group, "a static member changed its protocol");
   }
@@ -275,7 +277,8 @@ void ClassicGroups::add_member(ClassicGroup& group, const wire::JoinGroupRequest
   member.is_new = true;
   member.expires = now_ + kNewMemberJoinTimeout;
   update_member(member, request, std::move(reply));
-  if (group.state == ClassicGroupState::preparing_rebalance && group.is_initial_rebalance) group.new_member_added = true;
+  if (group.state == ClassicGroupState::preparing_rebalance && group.is_initial_rebalance)
+    group.new_member_added = true;
   group.add(std::move(member), request.protocol_type.view());
   rebalance_or_complete(group, "a member joins");
 }
@@ -323,13 +326,15 @@ void ClassicGroups::rebalance_or_complete(ClassicGroup& group, std::string_view 
 }
 
 void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view reason) {
-  if (group.state == ClassicGroupState::completing_rebalance) fail_pending_syncs(group, ErrorCode::rebalance_in_progress);
+  if (group.state == ClassicGroupState::completing_rebalance)
+    fail_pending_syncs(group, ErrorCode::rebalance_in_progress);
   group.pending_sync_members.clear();
   group.sync_deadline = Instant::never();
   group.is_initial_rebalance = group.state == ClassicGroupState::empty;
   group.state = ClassicGroupState::preparing_rebalance;
   group.since = wall_;
-  context_.sink->debug("begins a rebalance", {{"group", group.id()}, {"generation", group.generation}, {"why", reason}});
+  context_.sink->debug("begins a rebalance",
+                       {{"group", group.id()}, {"generation", group.generation}, {"why", reason}});
   if (!group.is_initial_rebalance) {
     group.join_deadline = now_ + group.rebalance_timeout();
     return complete_if_all_joined(group);
@@ -351,7 +356,8 @@ void ClassicGroups::on_initial_delay_elapsed(ClassicGroup& group) {
 }
 
 void ClassicGroups::complete_if_all_joined(ClassicGroup& group) {
-  if (group.state == ClassicGroupState::preparing_rebalance && !group.is_initial_rebalance && group.all_joined()) complete_join(group);
+  if (group.state == ClassicGroupState::preparing_rebalance && !group.is_initial_rebalance && group.all_joined())
+    complete_join(group);
 }
 
 void ClassicGroups::complete_join(ClassicGroup& group) {
@@ -390,7 +396,9 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
 void ClassicGroups::on_sync_timeout(ClassicGroup& group) {
   group.sync_deadline = Instant::never();
   if (group.pending_sync_members.empty()) return;
-  for (const std::string& id : std::vector<std::string>(group.pending_sync_members.begin(), group.pending_sync_members.end())) group.remove(id);
+  for (const std::string& id :
+       std::vector<std::string>(group.pending_sync_members.begin(), group.pending_sync_members.end()))
+    group.remove(id);
   prepare_rebalance(group, "members did not sync");
 }
 
@@ -417,7 +425,8 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr re
       (contradicts(request.protocol_type, group.protocol_type) || contradicts(request.protocol_name, group.protocol))) {
     error = ErrorCode::inconsistent_group_protocol;
   }
-  if (error == ErrorCode::none && group.state == ClassicGroupState::preparing_rebalance) error = ErrorCode::rebalance_in_progress;
+  if (error == ErrorCode::none && group.state == ClassicGroupState::preparing_rebalance)
+    error = ErrorCode::rebalance_in_progress;
   if (error != ErrorCode::none) return send_sync_error(writer_, std::move(reply), error);
 
   group.pending_sync_members.erase(std::string(id));
@@ -503,17 +512,20 @@ ErrorCode ClassicGroups::check_commit(const Committer& committer) const {
   if (committer.is_standalone()) {
     if (!committer.in_transaction) return ErrorCode::unknown_member_id;
   } else {
-    if (const ErrorCode error = group.check_member(committer.member, committer.instance); error != ErrorCode::none) return error;
+    if (const ErrorCode error = group.check_member(committer.member, committer.instance); error != ErrorCode::none)
+      return error;
     if (committer.generation != group.generation) return ErrorCode::illegal_generation;
   }
   // The member knows the new generation, but not yet its assignment.
-  if (!committer.in_transaction && group.state == ClassicGroupState::completing_rebalance) return ErrorCode::rebalance_in_progress;
+  if (!committer.in_transaction && group.state == ClassicGroupState::completing_rebalance)
+    return ErrorCode::rebalance_in_progress;
   return ErrorCode::none;
 }
 
 void ClassicGroups::on_offset_commit(std::string_view of, std::string_view id) {
   ClassicGroup* group = find_mutable(of);
-  if (group == nullptr || (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing_rebalance))
+  if (group == nullptr ||
+      (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing_rebalance))
     return;
   if (ClassicMember* member = group->find(id)) renew_session(*group, *member);
 }
@@ -533,11 +545,12 @@ void ClassicGroups::leave(const wire::LeaveGroupRequest& request, GroupReplyPtr 
     return respond_with(response, writer_, std::move(reply));
   }
   bool any_left = false;
-  const auto response = build_leave_group_response(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
-    const ErrorCode error = remove_leaving_member(*group, leaving);
-    any_left |= error == ErrorCode::none;
-    return error;
-  });
+  const auto response =
+      build_leave_group_response(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
+        const ErrorCode error = remove_leaving_member(*group, leaving);
+        any_left |= error == ErrorCode::none;
+        return error;
+      });
   if (any_left && group->state != ClassicGroupState::empty) rebalance_or_complete(*group, "members left");
   schedule(*group);
   respond_with(response, writer_, std::move(reply));

@@ -48,7 +48,7 @@ class ClassicGroups {
   void on_offset_commit(std::string_view group, std::string_view member);
   // `out` keeps views of the group: they are valid until the next turn.
   static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out);
-  // Removes a group without members, and its record. The error is the journal's; then nothing has happened.
+  // Removes a group without members, and its record. The error is the writer's; then nothing has happened.
   ErrorCode remove(std::string_view group);
 
   // --- Upgrade and downgrade. The caller writes the records.
@@ -69,7 +69,8 @@ class ClassicGroups {
  private:
   struct SoftState {
     std::map<std::string, ClassicGroup, std::less<>> groups;
-    std::set<std::pair<Instant, std::string>> timer_queue;  // ClassicGroup::next_timeout_check of every group that has one
+    std::set<std::pair<Instant, std::string>>
+        timer_queue;  // ClassicGroup::next_timeout_check of every group that has one
   };
 
   [[nodiscard]] ClassicGroup* find_mutable(std::string_view group);

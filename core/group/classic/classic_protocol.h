@@ -31,10 +31,11 @@ void send_join_error(CoordinatorWriter& writer, GroupReplyPtr reply, std::string
 void send_sync_error(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
 void send_heartbeat_response(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
 
-// The response to a LeaveGroup. `remove_leaving_member` removes one member and returns its error. Before version 3 a request has
-// one member, whose error is the top-level error.
+// The response to a LeaveGroup. `remove_leaving_member` removes one member and returns its error. Before version 3 a
+// request has one member, whose error is the top-level error.
 template <class RemoveLeavingMember>
-wire::LeaveGroupResponse build_leave_group_response(const wire::LeaveGroupRequest& request, GroupReply& reply, RemoveLeavingMember&& remove_leaving_member) {
+wire::LeaveGroupResponse build_leave_group_response(const wire::LeaveGroupRequest& request, GroupReply& reply,
+                                                    RemoveLeavingMember&& remove_leaving_member) {
   constexpr wire::Version kBatchedMembersMinVersion = 3;
   wire::LeaveGroupResponse response;
   if (reply.version() < kBatchedMembersMinVersion) {

@@ -45,7 +45,7 @@ ErrorCode ConsumerGroups::apply_classic_join(const wire::JoinGroupRequest& reque
   const auto subscription = read_subscription(request.protocols[0].metadata.view().text(), *context_.image);
   if (!subscription) return ErrorCode::inconsistent_group_protocol;
   update.group = request.group_id.view();
-  begin(update);
+  load_group_epoch(update);
   if (const ErrorCode error = find_classic_member(request, new_id, update); error != ErrorCode::none) return error;
   // It was a member until its session timed out. Others may own its partitions now, so it has to begin with none.
   if (update.old_member == nullptr && !request.member_id.empty() && !subscription->owned.empty()) {
@@ -88,7 +88,7 @@ bool ConsumerGroups::supports_protocols(std::string_view group, const wire::Join
 }
 
 ErrorCode ConsumerGroups::find_classic_member(const wire::JoinGroupRequest& request, std::string_view new_id,
-                                       MemberUpdate& update) const {
+                                              MemberUpdate& update) const {
   const bool is_new = request.member_id.empty();
   update.id = is_new ? new_id : request.member_id.view();
   if (request.group_instance_id) {
@@ -96,7 +96,7 @@ ErrorCode ConsumerGroups::find_classic_member(const wire::JoinGroupRequest& requ
     if (static_member_id == nullptr && !is_new) return ErrorCode::unknown_member_id;
     if (static_member_id != nullptr && *static_member_id != update.id) {
       if (!is_new) return ErrorCode::fenced_instance_id;
-      replace(update, *static_member_id);
+      replace_static_member(update, *static_member_id);
       return ErrorCode::none;
     }
   }
@@ -114,7 +114,7 @@ ErrorCode ConsumerGroups::find_classic_member(const wire::JoinGroupRequest& requ
 // --- SyncGroup and Heartbeat
 
 ErrorCode ConsumerGroups::check_classic_member(std::string_view group, std::string_view member,
-                                        const wire::Nullable<wire::String>& instance, int32_t generation) const {
+                                               const wire::Nullable<wire::String>& instance, int32_t generation) const {
   if (instance) {
     const std::string* static_member_id = static_member(group, instance->view());
     if (static_member_id == nullptr) return ErrorCode::unknown_member_id;
@@ -130,7 +130,8 @@ ErrorCode ConsumerGroups::check_classic_member(std::string_view group, std::stri
 void ConsumerGroups::schedule_join_timeout(std::string_view group, std::string_view member) {
   Session& session = soft_state_.sessions[MemberKey(MemberKeyView(group, member))];
   if (session.rebalance_deadline != Instant::never()) return;
-  session.rebalance_deadline = now_ + hard_state_.consumer_members.find(MemberKeyView(group, member))->rebalance_timeout;
+  session.rebalance_deadline =
+      now_ + hard_state_.consumer_members.find(MemberKeyView(group, member))->rebalance_timeout;
   schedule(session);
 }
 
@@ -191,7 +192,8 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, Gr
   session.expires = now_ + member.classic->session_timeout;
   schedule(session);
   const bool is_behind = hard_state_.consumer_groups.find(group)->epoch > current.epoch;
-  const bool may_have_more = current.state == CurrentAssignment::State::unreleased && !waits_on_unreleased_partitions(group, id);
+  const bool may_have_more =
+      current.state == CurrentAssignment::State::unreleased && !waits_on_unreleased_partitions(group, id);
   const bool must_rejoin = is_behind || current.state == CurrentAssignment::State::unrevoked || may_have_more;
   if (must_rejoin) schedule_join_timeout(group, id);
   send_heartbeat_response(writer_, std::move(reply), must_rejoin ? ErrorCode::rebalance_in_progress : ErrorCode::none);
@@ -200,13 +202,15 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, Gr
 // --- LeaveGroup
 
 void ConsumerGroups::classic_leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply) {
-  const auto response = build_leave_group_response(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
-    return remove_classic_member(request.group_id.view(), leaving);
-  });
+  const auto response =
+      build_leave_group_response(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
+        return remove_classic_member(request.group_id.view(), leaving);
+      });
   respond_with(response, writer_, std::move(reply));
 }
 
-ErrorCode ConsumerGroups::remove_classic_member(std::string_view group, const wire::LeaveGroupRequest::Member& leaving) {
+ErrorCode ConsumerGroups::remove_classic_member(std::string_view group,
+                                                const wire::LeaveGroupRequest::Member& leaving) {
   std::string id(leaving.member_id.view());
   if (leaving.group_instance_id) {
     const std::string* static_member_id = static_member(group, leaving.group_instance_id->view());

@@ -32,7 +32,8 @@ Partitions partitions_of(const wire::Array<wire::ConsumerGroupHeartbeatRequest::
 
 void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                                bool is_classic, GroupReplyPtr reply) {
-  if (const HeartbeatError failure = check(request, is_classic, reply->version())) return refuse(std::move(reply), failure);
+  if (const HeartbeatError failure = check(request, is_classic, reply->version()))
+    return refuse(std::move(reply), failure);
   if (request.member_epoch < 0) return leave(request, std::move(reply));
   for (const wire::String& topic : request.subscribed_topic_names.or_empty()) {
     if (!reply->is_topic_authorized(GroupReply::TopicUse::subscription, topic.view()))
@@ -41,7 +42,7 @@ void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& reques
   MemberUpdate update;
   update.client = reply.get();
   update.group = request.group_id.view();
-  begin(update);
+  load_group_epoch(update);
   if (const HeartbeatError failure = find_member(request, update)) return refuse(std::move(reply), failure);
   update.old_assignment = update.current;
   apply_request(request, client, update);
@@ -63,7 +64,8 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
   if (update.group_epoch > target_epoch) {
     target = compute_target_assignment(update);
     target_epoch = update.group_epoch;
-  } else if (const Partitions* known = hard_state_.member_targets.find(MemberKeyView(update.group, update.stored_id()))) {
+  } else if (const Partitions* known =
+                 hard_state_.member_targets.find(MemberKeyView(update.group, update.stored_id()))) {
     target = *known;
   }
   reconcile(update, target, target_epoch, owned);
@@ -80,8 +82,8 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
   return error;
 }
 
-ConsumerGroups::HeartbeatError ConsumerGroups::check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
-                                              wire::Version version) const {
+ConsumerGroups::HeartbeatError ConsumerGroups::check(const wire::ConsumerGroupHeartbeatRequest& request,
+                                                     bool is_classic, wire::Version version) const {
   if (HeartbeatError failure = validate_request(request, version)) return failure;
   if (is_classic) return {ErrorCode::group_id_not_found, "The group uses the classic protocol."};
   if (request.member_epoch != 0 && !has(request.group_id.view())) {
@@ -91,7 +93,7 @@ ConsumerGroups::HeartbeatError ConsumerGroups::check(const wire::ConsumerGroupHe
 }
 
 ConsumerGroups::HeartbeatError ConsumerGroups::validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
-                                                         wire::Version version) const {
+                                                                wire::Version version) const {
   constexpr size_t kMax = limits::kGroupStringSizeMax;
   const auto invalid = [](std::string reason) { return HeartbeatError{ErrorCode::invalid_request, std::move(reason)}; };
   if (request.group_id.empty()) return invalid("GroupId can't be empty.");
@@ -132,13 +134,13 @@ ConsumerGroups::HeartbeatError ConsumerGroups::validate_request(const wire::Cons
   return {};
 }
 
-void ConsumerGroups::begin(MemberUpdate& update) const {
+void ConsumerGroups::load_group_epoch(MemberUpdate& update) const {
   const ConsumerGroup* group = hard_state_.consumer_groups.find(update.group);
   update.group_epoch = group == nullptr ? 0 : group->epoch;
 }
 
 // A static member that rejoins with a new member id takes over the assignment of the old one.
-void ConsumerGroups::replace(MemberUpdate& update, const std::string& static_member_id) const {
+void ConsumerGroups::replace_static_member(MemberUpdate& update, const std::string& static_member_id) const {
   const MemberKeyView key(update.group, static_member_id);
   update.replaced = static_member_id;
   update.old_member = hard_state_.consumer_members.find(key);
@@ -151,14 +153,16 @@ void ConsumerGroups::replace(MemberUpdate& update, const std::string& static_mem
 }
 
 ConsumerGroups::HeartbeatError ConsumerGroups::find_member(const wire::ConsumerGroupHeartbeatRequest& request,
-                                                    MemberUpdate& update) const {
+                                                           MemberUpdate& update) const {
   const bool joins = request.member_epoch == 0;
   update.id = request.member_id.view();
   if (update.id.empty()) update.id = Uuid::random(*context_.entropy).text();
-  const std::string* static_member_id = request.instance_id ? static_member(update.group, request.instance_id->view()) : nullptr;
+  const std::string* static_member_id =
+      request.instance_id ? static_member(update.group, request.instance_id->view()) : nullptr;
   if (request.instance_id && !joins) {
     if (static_member_id == nullptr) return {ErrorCode::unknown_member_id, "No member has this instance id."};
-    if (*static_member_id != update.id) return {ErrorCode::fenced_instance_id, "Another member has taken over this instance id."};
+    if (*static_member_id != update.id)
+      return {ErrorCode::fenced_instance_id, "Another member has taken over this instance id."};
   }
   if (static_member_id != nullptr && *static_member_id != update.id) {
     const MemberKeyView held(update.group, *static_member_id);
@@ -167,7 +171,7 @@ ConsumerGroups::HeartbeatError ConsumerGroups::find_member(const wire::ConsumerG
     if (!released && !hard_state_.consumer_members.find(held)->classic) {
       return {ErrorCode::unreleased_instance_id, "Another member still holds this instance id."};
     }
-    replace(update, *static_member_id);
+    replace_static_member(update, *static_member_id);
     return {};
   }
   update.old_member = hard_state_.consumer_members.find(MemberKeyView(update.group, update.id));
@@ -230,9 +234,10 @@ void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
   }
   const bool topics_changed = changes.topics_changed != context_.topics_changed;
   const bool patterns_changed = resolve_patterns(update, topics_changed);
-  const bool changed = update.old_member == nullptr || patterns_changed || update.old_member->topics != update.member.topics ||
-                       update.old_member->pattern != update.member.pattern || update.old_member->assignor != update.member.assignor ||
-                       update.old_member->rack != update.member.rack;
+  const bool changed =
+      update.old_member == nullptr || patterns_changed || update.old_member->topics != update.member.topics ||
+      update.old_member->pattern != update.member.pattern || update.old_member->assignor != update.member.assignor ||
+      update.old_member->rack != update.member.rack;
   if (update.old_member == nullptr || update.replaced || *update.old_member != update.member) {
     add_consumer_member(update.records, key, update.member);
   }
@@ -249,8 +254,8 @@ void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
 Duration ConsumerGroups::heartbeat_interval_for(const MemberUpdate& update) const {
   const Duration configured = context_.consumer_timeouts(update.group).heartbeat_interval;
   const auto changes = soft_state_.groups.find(update.group);
-  const bool recently =
-      changes != soft_state_.groups.end() && changes->second.epoch_bumped && now_ - changes->second.changed < kRecentChangeWindow;
+  const bool recently = changes != soft_state_.groups.end() && changes->second.epoch_bumped &&
+                        now_ - changes->second.changed < kRecentChangeWindow;
   const bool is_stable = update.current.state == CurrentAssignment::State::stable && !recently;
   return is_stable ? configured : std::min(configured, kRebalanceHeartbeatInterval);
 }
@@ -262,8 +267,9 @@ void ConsumerGroups::send_response(const wire::ConsumerGroupHeartbeatRequest& re
   response.member_id = wire::String(std::string_view(update.id));
   response.member_epoch = update.current.epoch;
   response.heartbeat_interval_ms = static_cast<int32_t>(heartbeat_interval_for(update).ms());
-  const bool is_full_request = request.member_epoch == 0 || (request.rebalance_timeout_ms != -1 && request.topic_partitions &&
-                                                   (request.subscribed_topic_names || request.subscribed_topic_regex));
+  const bool is_full_request =
+      request.member_epoch == 0 || (request.rebalance_timeout_ms != -1 && request.topic_partitions &&
+                                    (request.subscribed_topic_names || request.subscribed_topic_regex));
   if (is_full_request || update.current.assigned != update.old_assignment.assigned) {
     const Partitions& assigned = update.current.assigned;
     auto topics = arena.array<wire::ConsumerGroupHeartbeatResponse::TopicPartitions>(assigned.size());
@@ -337,11 +343,11 @@ std::vector<std::string> ConsumerGroups::matching_topics(std::string_view text, 
 std::set<std::string> ConsumerGroups::patterns_in_use(std::string_view group, std::string_view except) const {
   std::set<std::string> used;
   hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}),
-                                       [&](const MemberKey& key, const ConsumerMember& member) {
-                                         if (key.group != group) return false;
-                                         if (key.member != except && member.pattern) used.insert(*member.pattern);
-                                         return true;
-                                       });
+                                             [&](const MemberKey& key, const ConsumerMember& member) {
+                                               if (key.group != group) return false;
+                                               if (key.member != except && member.pattern) used.insert(*member.pattern);
+                                               return true;
+                                             });
   return used;
 }
 
@@ -357,11 +363,13 @@ void ConsumerGroups::drop_unused_patterns(CoordinatorRecords& records, std::stri
 std::set<std::string_view> ConsumerGroups::subscribed(const MemberUpdate& update) const {
   std::set<std::string_view> topics(update.member.topics.begin(), update.member.topics.end());
   for (const auto& [pattern, found] : update.patterns) topics.insert(found.begin(), found.end());
-  hard_state_.consumer_members.for_each_from(MemberKeyView(update.group, {}), [&](const MemberKey& key, const auto& member) {
-    if (key.group != update.group) return false;
-    if (!update.is(key.member)) topics.insert(member.topics.begin(), member.topics.end());
-    return true;
-  });
+  hard_state_.consumer_members.for_each_from(MemberKeyView(update.group, {}),
+                                             [&](const MemberKey& key, const auto& member) {
+                                               if (key.group != update.group) return false;
+                                               if (!update.has_id(key.member))
+                                                 topics.insert(member.topics.begin(), member.topics.end());
+                                               return true;
+                                             });
   return topics;
 }
 
@@ -373,11 +381,12 @@ bool ConsumerGroups::is_subscribed_to(std::string_view group, std::string_view t
     return !found;
   });
   if (found) return true;
-  hard_state_.consumer_patterns.for_each_from(PatternKeyView(group, {}), [&](const PatternKey& key, const auto& pattern) {
-    if (key.group != group) return false;
-    found = std::binary_search(pattern.topics.begin(), pattern.topics.end(), topic);
-    return !found;
-  });
+  hard_state_.consumer_patterns.for_each_from(
+      PatternKeyView(group, {}), [&](const PatternKey& key, const auto& pattern) {
+        if (key.group != group) return false;
+        found = std::binary_search(pattern.topics.begin(), pattern.topics.end(), topic);
+        return !found;
+      });
   return found;
 }
 
@@ -411,11 +420,11 @@ size_t ConsumerGroups::member_count(std::string_view group) const {
 const std::string* ConsumerGroups::static_member(std::string_view group, std::string_view instance) const {
   const std::string* found = nullptr;
   hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}),
-                                       [&](const MemberKey& key, const ConsumerMember& member) {
-                                         if (key.group != group) return false;
-                                         if (member.instance == instance) found = &key.member;
-                                         return found == nullptr;
-                                       });
+                                             [&](const MemberKey& key, const ConsumerMember& member) {
+                                               if (key.group != group) return false;
+                                               if (member.instance == instance) found = &key.member;
+                                               return found == nullptr;
+                                             });
   return found;
 }
 
@@ -428,10 +437,12 @@ ErrorCode ConsumerGroups::check_member(std::string_view group, std::string_view 
   return known->classic ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
 }
 
-ErrorCode ConsumerGroups::check_commit(const Committer& by) const {
-  if (by.in_transaction && by.is_standalone()) return ErrorCode::none;  // the producer does not know the member
-  const ErrorCode error = check_member(by.group, by.member, by.generation);
-  const bool is_translated = by.in_transaction && !by.supports_newer_errors() && error == ErrorCode::stale_member_epoch;
+ErrorCode ConsumerGroups::check_commit(const Committer& committer) const {
+  if (committer.in_transaction && committer.is_standalone())
+    return ErrorCode::none;  // the producer does not know the member
+  const ErrorCode error = check_member(committer.group, committer.member, committer.generation);
+  const bool is_translated =
+      committer.in_transaction && !committer.supports_newer_errors() && error == ErrorCode::stale_member_epoch;
   return is_translated ? ErrorCode::illegal_generation : error;
 }
 
@@ -453,7 +464,8 @@ void ConsumerGroups::leave(const wire::ConsumerGroupHeartbeatRequest& request, G
   if (request.member_epoch == kStaticLeaveEpoch) {
     // The member keeps its assignment until it rejoins, or until its session times out.
     CurrentAssignment left_assignment;
-    if (const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, id))) left_assignment = *current;
+    if (const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, id)))
+      left_assignment = *current;
     left_assignment.epoch = kStaticLeaveEpoch;
     left_assignment.revoking.clear();
     left_assignment.state = CurrentAssignment::State::stable;
@@ -512,10 +524,11 @@ void ConsumerGroups::add_all_tombstones(CoordinatorRecords& records, std::string
   add_tombstones(records, group);
 }
 
-void ConsumerGroups::forget(std::string_view group) {
+void ConsumerGroups::drop_soft_state(std::string_view group) {
   auto at = soft_state_.sessions.lower_bound(MemberKeyView(group, {}));
   while (at != soft_state_.sessions.end() && at->first.group == group) at = soft_state_.sessions.erase(at);
-  if (const auto changes = soft_state_.groups.find(group); changes != soft_state_.groups.end()) soft_state_.groups.erase(changes);
+  if (const auto changes = soft_state_.groups.find(group); changes != soft_state_.groups.end())
+    soft_state_.groups.erase(changes);
 }
 
 void ConsumerGroups::start_sessions(std::string_view group) {
@@ -597,11 +610,12 @@ std::string_view ConsumerGroups::state(std::string_view group) const {
   const int32_t epoch = hard_state_.consumer_groups.find(group)->epoch;
   if (target == nullptr || target->epoch < epoch) return "Assigning";
   bool reconciled = true;
-  hard_state_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& current) {
-    if (key.group != group) return false;
-    reconciled = current.state == CurrentAssignment::State::stable && current.epoch == epoch;
-    return reconciled;
-  });
+  hard_state_.current_assignments.for_each_from(
+      MemberKeyView(group, {}), [&](const MemberKey& key, const auto& current) {
+        if (key.group != group) return false;
+        reconciled = current.state == CurrentAssignment::State::stable && current.epoch == epoch;
+        return reconciled;
+      });
   return reconciled ? "Stable" : "Reconciling";
 }
 
@@ -639,30 +653,27 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena, Descri
   out.assignor_name = std::string_view(context_.settings.consumer_assignors.front());
   const auto members = arena.array<Described::Member>(member_count(group));
   size_t at = 0;
-  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}),
-                                       [&](const MemberKey& key, const ConsumerMember& member) {
-                                         if (key.group != group) return false;
-                                         Described::Member& one = members[at++];
-                                         one.member_id = std::string_view(key.member);
-                                         if (member.instance)
-                                           one.instance_id = wire::String(std::string_view(*member.instance));
-                                         if (member.rack) one.rack_id = wire::String(std::string_view(*member.rack));
-                                         one.client_id = std::string_view(member.client_id);
-                                         one.client_host = std::string_view(member.client_host);
-                                         const auto names = arena.array<wire::String>(member.topics.size());
-                                         for (size_t i = 0; i < names.size(); ++i)
-                                           names[i] = std::string_view(member.topics[i]);
-                                         one.subscribed_topic_names = names;
-                                         if (member.pattern)
-                                           one.subscribed_topic_regex = wire::String(std::string_view(*member.pattern));
-                                         const CurrentAssignment* current = hard_state_.current_assignments.find(key);
-                                         if (current != nullptr) one.member_epoch = current->epoch;
-                                         one.assignment = list(current == nullptr ? nullptr : &current->assigned);
-                                         one.target_assignment = list(hard_state_.member_targets.find(key));
-                                         one.member_type = member.classic ? 0 : 1;
-                                         if (member.assignor) out.assignor_name = std::string_view(*member.assignor);
-                                         return true;
-                                       });
+  hard_state_.consumer_members.for_each_from(
+      MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& member) {
+        if (key.group != group) return false;
+        Described::Member& one = members[at++];
+        one.member_id = std::string_view(key.member);
+        if (member.instance) one.instance_id = wire::String(std::string_view(*member.instance));
+        if (member.rack) one.rack_id = wire::String(std::string_view(*member.rack));
+        one.client_id = std::string_view(member.client_id);
+        one.client_host = std::string_view(member.client_host);
+        const auto names = arena.array<wire::String>(member.topics.size());
+        for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(member.topics[i]);
+        one.subscribed_topic_names = names;
+        if (member.pattern) one.subscribed_topic_regex = wire::String(std::string_view(*member.pattern));
+        const CurrentAssignment* current = hard_state_.current_assignments.find(key);
+        if (current != nullptr) one.member_epoch = current->epoch;
+        one.assignment = list(current == nullptr ? nullptr : &current->assigned);
+        one.target_assignment = list(hard_state_.member_targets.find(key));
+        one.member_type = member.classic ? 0 : 1;
+        if (member.assignor) out.assignor_name = std::string_view(*member.assignor);
+        return true;
+      });
   out.members = members;
 }
 

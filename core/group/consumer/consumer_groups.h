@@ -68,7 +68,7 @@ class ConsumerGroups {
   // Removes everything of the group, its members included.
   void add_all_tombstones(CoordinatorRecords& records, std::string_view group) const;
   // The group has become a classic group, or was removed.
-  void forget(std::string_view group);
+  void drop_soft_state(std::string_view group);
   // The group was upgraded from a classic group. Its members' sessions start now.
   void start_sessions(std::string_view group);
 
@@ -82,7 +82,7 @@ class ConsumerGroups {
   // Validates a member's id and epoch: none, unknown_member_id, stale_member_epoch, illegal_generation.
   [[nodiscard]] ErrorCode check_member(std::string_view group, std::string_view member, int32_t epoch) const;
   // Whether the client may commit offsets.
-  [[nodiscard]] ErrorCode check_commit(const Committer& by) const;
+  [[nodiscard]] ErrorCode check_commit(const Committer& committer) const;
   // Removes an empty group.
   void add_tombstones(CoordinatorRecords& records, std::string_view group) const;
 
@@ -126,18 +126,18 @@ class ConsumerGroups {
     TopicsByPattern patterns;  // of the whole group
     CoordinatorRecords records;
 
-    [[nodiscard]] bool is(std::string_view other) const { return other == id || (replaced && other == *replaced); }
+    [[nodiscard]] bool has_id(std::string_view other) const { return other == id || (replaced && other == *replaced); }
     [[nodiscard]] const std::string& stored_id() const { return replaced ? *replaced : id; }
   };
 
   // ConsumerGroupHeartbeat
   [[nodiscard]] HeartbeatError validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
-                                         wire::Version version) const;
+                                                wire::Version version) const;
   [[nodiscard]] HeartbeatError check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
-                              wire::Version version) const;
+                                     wire::Version version) const;
   HeartbeatError find_member(const wire::ConsumerGroupHeartbeatRequest& request, MemberUpdate& update) const;
-  void begin(MemberUpdate& update) const;
-  void replace(MemberUpdate& update, const std::string& static_member_id) const;
+  void load_group_epoch(MemberUpdate& update) const;
+  void replace_static_member(MemberUpdate& update, const std::string& static_member_id) const;
   void apply_request(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                      MemberUpdate& update) const;
   ErrorCode update_assignment(MemberUpdate& update, const std::optional<Partitions>& owned);
@@ -164,7 +164,7 @@ class ConsumerGroups {
                                                   int32_t target_epoch, const std::optional<Partitions>& owned) const;
   // The partitions among `wanted` that members other than `is_member` own, or have yet to revoke.
   [[nodiscard]] Partitions owned_by_others(const Partitions& wanted, std::string_view group,
-                                          const std::function<bool(std::string_view)>& is_member) const;
+                                           const std::function<bool(std::string_view)>& is_member) const;
   [[nodiscard]] bool waits_on_unreleased_partitions(std::string_view group, std::string_view member) const;
 
   // Members and sessions
@@ -174,14 +174,17 @@ class ConsumerGroups {
   [[nodiscard]] const std::string* static_member(std::string_view group, std::string_view instance) const;
   void renew_session(const MemberUpdate& update);
   [[nodiscard]] Duration session_timeout(std::string_view group, const ConsumerMember& member) const;
-  void schedule(const Session& session) { next_deadline_ = std::min({next_deadline_, session.expires, session.rebalance_deadline}); }
+  void schedule(const Session& session) {
+    next_deadline_ = std::min({next_deadline_, session.expires, session.rebalance_deadline});
+  }
 
   // classic_members.cc
   ErrorCode apply_classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                std::string_view new_id, MemberUpdate& update);
-  ErrorCode find_classic_member(const wire::JoinGroupRequest& request, std::string_view new_id, MemberUpdate& update) const;
+  ErrorCode find_classic_member(const wire::JoinGroupRequest& request, std::string_view new_id,
+                                MemberUpdate& update) const;
   [[nodiscard]] ErrorCode check_classic_member(std::string_view group, std::string_view member,
-                                        const wire::Nullable<wire::String>& instance, int32_t generation) const;
+                                               const wire::Nullable<wire::String>& instance, int32_t generation) const;
   [[nodiscard]] ErrorCode check_sync(const wire::SyncGroupRequest& request) const;
   [[nodiscard]] bool supports_protocols(std::string_view group, const wire::JoinGroupRequest& request) const;
   ErrorCode remove_classic_member(std::string_view group, const wire::LeaveGroupRequest::Member& leaving);

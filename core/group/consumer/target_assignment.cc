@@ -108,11 +108,12 @@ Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
     ids.push_back(id);
     if (member.assignor) ++votes[*member.assignor];
   };
-  hard_state_.consumer_members.for_each_from(MemberKeyView(update.group, {}), [&](const MemberKey& key, const auto& member) {
-    if (key.group != update.group) return false;
-    if (!update.is(key.member)) add(key.member, member, key.member);
-    return true;
-  });
+  hard_state_.consumer_members.for_each_from(MemberKeyView(update.group, {}),
+                                             [&](const MemberKey& key, const auto& member) {
+                                               if (key.group != update.group) return false;
+                                               if (!update.has_id(key.member)) add(key.member, member, key.member);
+                                               return true;
+                                             });
   add(update.id, update.member, update.stored_id());
 
   const std::vector<Partitions> assignments =
@@ -153,7 +154,7 @@ CurrentAssignment ConsumerGroups::next_assignment(const MemberUpdate& update, co
   }
   const Partitions wanted = difference(target, after.assigned);
   const Partitions held =
-      owned_by_others(wanted, update.group, [&](std::string_view member) { return update.is(member); });
+      owned_by_others(wanted, update.group, [&](std::string_view member) { return update.has_id(member); });
   after.assigned = union_of(after.assigned, difference(wanted, held));
   after.revoking.clear();
   after.epoch = target_epoch;
@@ -162,7 +163,7 @@ CurrentAssignment ConsumerGroups::next_assignment(const MemberUpdate& update, co
 }
 
 Partitions ConsumerGroups::owned_by_others(const Partitions& wanted, std::string_view group,
-                                          const std::function<bool(std::string_view)>& is_member) const {
+                                           const std::function<bool(std::string_view)>& is_member) const {
   Partitions held;
   if (wanted.empty()) return held;
   hard_state_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& other) {

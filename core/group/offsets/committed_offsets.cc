@@ -26,8 +26,8 @@ void CommittedOffsets::commit(const wire::OffsetCommitRequest& request, ErrorCod
 void CommittedOffsets::commit(const wire::TxnOffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall,
                               GroupReplyPtr reply) {
   const ProducerIdAndEpoch transaction{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
-  commit<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(request, validation_error, transaction, std::nullopt, wall,
-                                                                      std::move(reply));
+  commit<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(request, validation_error, transaction,
+                                                                      std::nullopt, wall, std::move(reply));
 }
 
 template <class Request, class Response>
@@ -118,7 +118,8 @@ void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_st
                                        wire::OffsetFetchResponse::Partition& out) const {
   // An open transaction may be about to replace the offset. Its marker may also be written here and not be committed
   // yet.
-  if (require_stable && (hard_state_.unstable.find(key) != nullptr || hard_state_.unstable.find_committed(key) != nullptr)) {
+  if (require_stable &&
+      (hard_state_.unstable.find(key) != nullptr || hard_state_.unstable.find_committed(key) != nullptr)) {
     return fill_no_offset(key.partition.value(), out, ErrorCode::unstable_offset_commit);
   }
   const CommittedOffset* committed = hard_state_.offsets.find_committed(key);
@@ -160,8 +161,8 @@ void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, wi
 
 // --- Deletion: by OffsetDelete, by expiration, with the topic or with the group
 
-void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCode validation_error, const OffsetUsage& use,
-                              GroupReplyPtr reply) {
+void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCode validation_error,
+                              const OffsetUsage& use, GroupReplyPtr reply) {
   using Response = wire::OffsetDeleteResponse;
   Response response;
   response.error_code = static_cast<int16_t>(validation_error);
@@ -219,7 +220,8 @@ bool CommittedOffsets::expire(std::string_view group, const OffsetUsage& use, Ti
     const Timestamp from = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
     const bool is_expired =
         committed.expires_at ? wall >= *committed.expires_at : wall - from >= context_.settings.offset_retention;
-    if (is_expired && !use.is_subscribed_to(key.topic) && hard_state_.unstable.find(key) == nullptr) keys_to_delete.push_back(key);
+    if (is_expired && !use.is_subscribed_to(key.topic) && hard_state_.unstable.find(key) == nullptr)
+      keys_to_delete.push_back(key);
     return true;
   });
   if (keys_to_delete.empty()) return true;

@@ -34,8 +34,10 @@ class CommittedOffsets {
       : context_(context), writer_(writer), hard_state_(hard_state) {}
 
   // `validation_error` is the group's validation of the client. An error there is returned for every partition.
-  void commit(const wire::OffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall, GroupReplyPtr reply);
-  void commit(const wire::TxnOffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall, GroupReplyPtr reply);
+  void commit(const wire::OffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall,
+              GroupReplyPtr reply);
+  void commit(const wire::TxnOffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall,
+              GroupReplyPtr reply);
 
   // Returns only offsets whose records are committed, as far as this node knows: a deposed leader that has not noticed
   // it would return stale offsets. `out` keeps views of the hard state (valid until the next turn) and of `arena`.
@@ -43,7 +45,8 @@ class CommittedOffsets {
              wire::OffsetFetchResponse::Group& out) const;
 
   // `validation_error`: as in commit().
-  void remove(const wire::OffsetDeleteRequest& request, ErrorCode validation_error, const OffsetUsage& use, GroupReplyPtr reply);
+  void remove(const wire::OffsetDeleteRequest& request, ErrorCode validation_error, const OffsetUsage& use,
+              GroupReplyPtr reply);
   // These three write in batches. False: a batch could not be written, and the rest is still there.
   bool remove_group(std::string_view group) { return remove_all(hard_state_.offset_keys(group)); }
   bool remove_topics(const std::set<std::string, std::less<>>& topics);

@@ -28,7 +28,8 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
       switch (prng.below(12)) {
         case 0:
         case 1: {
-          JoinParams params{.group = group, .protocols = {{"range", subscription_to({kTopicA})}}, .rebalance_ms = 20'000};
+          JoinParams params{
+              .group = group, .protocols = {{"range", subscription_to({kTopicA})}}, .rebalance_ms = 20'000};
           if (prng.chance(1, 3)) params.instance = "i" + std::to_string(prng.below(3));
           ExchangePtr exchange = fixture.join(params);
           if (!params.instance && error_of(exchange) == ErrorCode::member_id_required) {
@@ -44,10 +45,10 @@ TEST(ClassicGroup, random_histories_leave_a_log_whose_replay_gives_the_same_stat
           if (members.empty()) break;
           const Member& member = prng.pick(std::span(members));
           const JoinParams params{.group = member.group,
-                          .member = member.id,
-                          .instance = member.instance,
-                          .protocols = {{"range", subscription_to({kTopicA})}},
-                          .rebalance_ms = 20'000};
+                                  .member = member.id,
+                                  .instance = member.instance,
+                                  .protocols = {{"range", subscription_to({kTopicA})}},
+                                  .rebalance_ms = 20'000};
           joining.push_back({params, fixture.join(params)});
           exchanges.push_back(joining.back().exchange);
           break;

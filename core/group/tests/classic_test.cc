@@ -262,8 +262,8 @@ TEST(StaticMember, starts_a_rebalance_if_it_returns_and_had_partitions_to_revoke
   const Partitions all{{topic, PartitionIndex(0)}, {topic, PartitionIndex(1)}};
   for (const bool revokes : {true, false}) {
     const JoinParams params{.group = revokes ? "gives-up" : "keeps",
-                    .instance = "one",
-                    .protocols = {{"cooperative-sticky", subscription_to({kTopicA}, all, image)}}};
+                            .instance = "one",
+                            .protocols = {{"cooperative-sticky", subscription_to({kTopicA}, all, image)}}};
     const auto first = fixture.join(params);
     fixture.advance_time(kInitialDelay);
     const Member member = member_of(params, first);

@@ -189,8 +189,9 @@ std::vector<Member> GroupFixture::stable_group(size_t count, const JoinParams& p
     const bool is_leader = joins[0]->response_count == 1 && groups().classic_group(params.group)->is_leader(member.id);
     sync(member, is_leader ? assignments : std::vector<std::pair<std::string, std::string>>());
   }
-  std::stable_partition(members.begin(), members.end(),
-                        [&](const Member& member) { return groups().classic_group(params.group)->is_leader(member.id); });
+  std::stable_partition(members.begin(), members.end(), [&](const Member& member) {
+    return groups().classic_group(params.group)->is_leader(member.id);
+  });
   EXPECT_EQ(state_of(params.group), "Stable");
   return members;
 }

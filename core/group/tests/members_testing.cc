@@ -94,7 +94,8 @@ void ClassicConsumer::joined() {
   id_ = response.member_id.view();
   generation_ = response.generation_id;
   const bool is_leader = response.leader.view() == id_;
-  syncing_ = fixture_.sync(as_member(), is_leader ? assign(response) : std::vector<std::pair<std::string, std::string>>());
+  syncing_ =
+      fixture_.sync(as_member(), is_leader ? assign(response) : std::vector<std::pair<std::string, std::string>>());
   if (syncing_->has_response()) synced();
 }
 

@@ -10,7 +10,7 @@ namespace {
 
 // Lets every member act a few times, as its timers would make it do.
 void run_until_stable(GroupFixture& fixture, const std::vector<ClassicConsumer*>& classic,
-            const std::vector<Consumer*>& consumers, int rounds = 12) {
+                      const std::vector<Consumer*>& consumers, int rounds = 12) {
   for (int i = 0; i < rounds; ++i) {
     fixture.advance_time(Duration::from_ms(500));
     for (ClassicConsumer* one : classic) one->step();

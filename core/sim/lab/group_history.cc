@@ -41,10 +41,11 @@ std::vector<std::string> GroupHistory::members() const {
   std::vector<std::string> found;
   const GroupCoordinator* group = coordinator();
   if (group == nullptr) return found;
-  group->hard_state().consumer_members.for_each_from(MemberKeyView(group_, ""), [&](const MemberKey& key, const auto& one) {
-    if (key.group == group_) found.push_back(one.client_id);
-    return key.group == group_;
-  });
+  group->hard_state().consumer_members.for_each_from(MemberKeyView(group_, ""),
+                                                     [&](const MemberKey& key, const auto& one) {
+                                                       if (key.group == group_) found.push_back(one.client_id);
+                                                       return key.group == group_;
+                                                     });
   const ClassicGroup* classic = group->classic_group(group_);
   if (classic == nullptr) return found;
   for (const auto& [id, one] : classic->members) found.push_back(one.client_id);
@@ -65,7 +66,8 @@ GroupHistory::Ownership GroupHistory::ownership(const TopicPartition& partition)
 std::optional<Offset> GroupHistory::committed(const TopicPartition& partition) const {
   const GroupCoordinator* group = coordinator();
   if (group == nullptr) return std::nullopt;
-  const auto* found = group->hard_state().offsets.find_committed(OffsetKeyView(group_, partition.topic, partition.partition));
+  const auto* found =
+      group->hard_state().offsets.find_committed(OffsetKeyView(group_, partition.topic, partition.partition));
   return found == nullptr ? std::nullopt : std::optional(found->offset);
 }
 

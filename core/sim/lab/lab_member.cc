@@ -17,7 +17,8 @@ GroupConsumerOptions LabMember::next_options() {
   return options;
 }
 
-std::vector<LabMember::ProcessedRecord> LabMember::records_of(const CompletedFetch& fetched, DecompressionScratch& scratch) {
+std::vector<LabMember::ProcessedRecord> LabMember::records_of(const CompletedFetch& fetched,
+                                                              DecompressionScratch& scratch) {
   std::vector<ProcessedRecord> records;
   const auto read = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {
     records.push_back({.partition = fetched.partition,

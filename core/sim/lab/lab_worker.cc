@@ -144,7 +144,7 @@ void LabWorker::read(Process& process) {
 
 void LabWorker::write(Process& process) {
   if (options_.exactly_once) {
-    if (process.producer->refusal() != ErrorCode::none) return committed(process, process.producer->refusal());
+    if (process.producer->fatal_error() != ErrorCode::none) return committed(process, process.producer->fatal_error());
     if (!process.producer->is_ready()) return;  // it looks again when the coordinator has responded
     (void)process.producer->begin_transaction();
   }

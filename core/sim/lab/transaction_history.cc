@@ -21,7 +21,8 @@ const char* TransactionHistory::text(TransactionStatus status) {
 TransactionPtr TransactionHistory::find() const {
   const Broker* leader = world_.leader_of({std::string(kTransactionStateTopic), PartitionIndex(0)});
   const TransactionCoordinator* coordinator = leader == nullptr ? nullptr : BrokerView(*leader).transactions();
-  const TransactionPtr* found = coordinator == nullptr ? nullptr : coordinator->hard_state().transactions.find_committed(id_);
+  const TransactionPtr* found =
+      coordinator == nullptr ? nullptr : coordinator->hard_state().transactions.find_committed(id_);
   return found == nullptr ? nullptr : *found;
 }
 

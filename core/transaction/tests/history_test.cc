@@ -36,7 +36,8 @@ class History {
         if (!clients_.empty()) end(client(), prng_.chance(2, 3));
         return;
       case 8:
-        return fixture.advance_time(Duration::from_ms(static_cast<int64_t>(prng_.below(prng_.chance(1, 3) ? 12'000 : 2'000))));
+        return fixture.advance_time(
+            Duration::from_ms(static_cast<int64_t>(prng_.below(prng_.chance(1, 3) ? 12'000 : 2'000))));
       case 9:
         if (prng_.chance(1, 3)) fixture.fail_over();
         return;

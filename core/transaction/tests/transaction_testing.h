@@ -51,7 +51,7 @@ class TestMarkers final : public MarkerChannel {
   void take_waiting();
   void drop_waiting();  // requests that wait never get a response
 
-  bool hold = false;                             // requests wait for take_waiting()
+  bool hold = false;                                    // requests wait for take_waiting()
   std::map<TopicPartition, ErrorCode> injected_errors;  // partitions that return an error instead of writing
   [[nodiscard]] size_t waiting_count() const { return waiting_.size(); }
   // The last marker of this producer and epoch in the partition: true for a commit, false for an abort, or none.

@@ -102,7 +102,7 @@ bool GroupClient::churn() {
 }
 
 void GroupClient::poll() {
-  GroupConsumer::Taken taken;
+  GroupConsumer::PollResult taken;
   client_.client().update_time(world_.clock().now());
   const bool any = consumer_->poll(taken);
   const ConsumerError failure = consumer_->take_error();

@@ -201,7 +201,7 @@ void TopicLifecycleClient::poll() {
 void TopicLifecycleClient::remove() {
   state_ = State::deleting;
   existing_.erase(topic_);
-  client_.client().metadata().forget(topic_);
+  client_.client().metadata().remove_topic(topic_);
   client_.client().admin().delete_topic(topic_, Duration::from_s(10), [this](const TopicOutcome& outcome) {
     state_ = State::idle;
     invariants_.topic_deleted(topic_);

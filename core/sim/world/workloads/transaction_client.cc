@@ -38,9 +38,9 @@ void TransactionClient::crash() {
 }
 
 void TransactionClient::act() {
-  if (producer_->refusal() != ErrorCode::none) {
+  if (producer_->fatal_error() != ErrorCode::none) {
     return invariants_.report_violation("a client that made no mistake cannot write in transactions any more: " +
-                                        std::string(error_name(producer_->refusal())));
+                                        std::string(error_name(producer_->fatal_error())));
   }
   if (!quiescing_ && prng_.chance(1, 200)) return crash();
   if (ending_ || !producer_->is_ready()) return;
