@@ -17,7 +17,7 @@ struct Expected {
   Offset committed_end;                               // readers have seen everything below
   Offset deleted_to;
   // The last batch of its producer, which may send it again.
-  std::optional<std::pair<std::vector<std::string>, log_testing::Producing>> last;
+  std::optional<std::pair<std::vector<std::string>, log_testing::ProducerFields>> last;
   int32_t next_sequence = 0;
   bool unchecked_crash = false;
   int64_t producer = 1;  // a new one begins when the log may have lost sequences
@@ -152,21 +152,21 @@ class History {
     const bool again = expected.last.has_value() && prng_.chance(1, 6);
     if (!again) {
       const bool idempotent = prng_.chance(1, 2);
-      log_testing::Producing producing;
+      log_testing::ProducerFields producer_fields;
       std::vector<std::string> values;
       for (uint64_t left = 1 + prng_.below(3); left > 0; --left) values.push_back("v" + std::to_string(next_value_++));
       if (idempotent) {
-        producing = {.id = ProducerId(expected.producer),
+        producer_fields = {.id = ProducerId(expected.producer),
                      .epoch = ProducerEpoch(0),
                      .sequence = Sequence(expected.next_sequence)};
       }
-      expected.last = {values, producing};
+      expected.last = {values, producer_fields};
     }
     const auto values = expected.last->first;
-    const auto producing = expected.last->second;
-    if (again && producing.id == kNoProducer) return;
+    const auto producer_fields = expected.last->second;
+    if (again && producer_fields.id == kNoProducer) return;
     const auto appended = replica->append(
-        {.batch = batch_of(values, producing, world_.wall), .max_timestamp = world_.wall, .now = world_.wall});
+        {.batch = batch_of(values, producer_fields, world_.wall), .max_timestamp = world_.wall, .now = world_.wall});
     trace_ += appended.ok() ? (again ? " again" : " append") : " (append)";
     if (!appended.ok()) {
       // The batch was refused, and may still be there after a power cut. The client goes on as a new producer.
@@ -178,8 +178,8 @@ class History {
       ++expected.producer;
       return;
     }
-    if (producing.id != kNoProducer) {
-      expected.next_sequence = producing.sequence.value() + static_cast<int32_t>(values.size());
+    if (producer_fields.id != kNoProducer) {
+      expected.next_sequence = producer_fields.sequence.value() + static_cast<int32_t>(values.size());
     }
     int64_t offset = appended->first_offset.value();
     if (appended->duplicate) {

@@ -256,10 +256,10 @@ TEST(Replica, hides_an_open_transaction_from_committed_readers) {
 TEST(Replica, recognizes_a_repeated_batch_after_a_restart) {
   ReplicaWorld world(15);
   world.create_topic("t", 1);
-  const log_testing::Producing producing{.id = ProducerId(7), .epoch = ProducerEpoch(0), .sequence = Sequence(0)};
-  ASSERT_TRUE(world.append("t", 0, {"a", "b"}, producing).ok());
+  const log_testing::ProducerFields producer_fields{.id = ProducerId(7), .epoch = ProducerEpoch(0), .sequence = Sequence(0)};
+  ASSERT_TRUE(world.append("t", 0, {"a", "b"}, producer_fields).ok());
   world.restart();
-  const auto again = world.append("t", 0, {"a", "b"}, producing);
+  const auto again = world.append("t", 0, {"a", "b"}, producer_fields);
   ASSERT_TRUE(again.ok());
   EXPECT_TRUE(again->duplicate);
   EXPECT_EQ(again->first_offset, Offset(0));

@@ -10,13 +10,13 @@
 
 namespace ottla::replica_testing {
 
-Bytes batch_of(const std::vector<std::string>& values, const log_testing::Producing& producing, Timestamp now) {
+Bytes batch_of(const std::vector<std::string>& values, const log_testing::ProducerFields& producer_fields, Timestamp now) {
   BatchBuilder builder;
   BytesBuffer out;
-  builder.start({.producer_id = producing.id,
-                 .producer_epoch = producing.epoch,
-                 .base_sequence = producing.sequence,
-                 .transactional = producing.transactional},
+  builder.start({.producer_id = producer_fields.id,
+                 .producer_epoch = producer_fields.epoch,
+                 .base_sequence = producer_fields.sequence,
+                 .transactional = producer_fields.transactional},
                 out);
   for (const std::string& text : values) {
     const size_t equals = text.find('=');
@@ -238,9 +238,9 @@ Replica& ReplicaWorld::ready(const std::string& topic, int32_t partition) {
 
 LogResult<AppendedBatch> ReplicaWorld::append(const std::string& topic, int32_t partition,
                                               const std::vector<std::string>& values,
-                                              const log_testing::Producing& producing) {
+                                              const log_testing::ProducerFields& producer_fields) {
   return ready(topic, partition)
-      .append({.batch = batch_of(values, producing, wall), .max_timestamp = wall, .now = wall});
+      .append({.batch = batch_of(values, producer_fields, wall), .max_timestamp = wall, .now = wall});
 }
 
 Values ReplicaWorld::values(Replica& replica, std::optional<Offset> end) {

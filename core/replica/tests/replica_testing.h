@@ -88,7 +88,7 @@ class ReplicaWorld {
   [[nodiscard]] Replica* find(const std::string& topic, int32_t partition = 0);
   Replica& ready(const std::string& topic, int32_t partition = 0);  // waits until it is loaded
   LogResult<AppendedBatch> append(const std::string& topic, int32_t partition, const std::vector<std::string>& values,
-                                  const log_testing::Producing& producing = {});
+                                  const log_testing::ProducerFields& producer_fields = {});
   // Reads everything up to `end`, which is the high watermark if none is given, with cold reads where they are needed.
   Values values(Replica& replica, std::optional<Offset> end = std::nullopt);
   Values values(const std::string& topic, int32_t partition = 0) { return values(ready(topic, partition)); }
@@ -106,6 +106,6 @@ class ReplicaWorld {
 };
 
 // A batch as a producer sends it. "key=value" has a key; a value of "-" is a tombstone.
-Bytes batch_of(const std::vector<std::string>& values, const log_testing::Producing& producing, Timestamp now);
+Bytes batch_of(const std::vector<std::string>& values, const log_testing::ProducerFields& producer_fields, Timestamp now);
 
 }  // namespace ottla::replica_testing
