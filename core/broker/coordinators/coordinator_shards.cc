@@ -194,7 +194,7 @@ bool CoordinatorShards::turn() {
 }
 
 void CoordinatorShards::stop_waiting() {
-  for (CoordinatorShard* coordinator : serving()) coordinator->rolled_back(ErrorCode::not_coordinator);
+  for (CoordinatorShard* coordinator : serving()) coordinator->on_rolled_back(ErrorCode::not_coordinator);
 }
 
 void CoordinatorShards::stop() {
