@@ -21,8 +21,8 @@ struct HeldHost {
 
 }  // namespace
 
-OTTLA_TEST_DISK_CONFORMANCE(WriteBackDisk, HeldHost);
-INSTANTIATE_TYPED_TEST_SUITE_P(WriteBackDisk, ThreadConformance, testing::Types<HeldHost>);
+OTTLA_TEST_DISK_CONFORMANCE(HeldDisk, HeldHost);
+INSTANTIATE_TYPED_TEST_SUITE_P(HeldDisk, ThreadConformance, testing::Types<HeldHost>);
 
 namespace {
 
