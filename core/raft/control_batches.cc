@@ -70,7 +70,7 @@ BatchOptions control_batch(Offset base, LeaderEpoch epoch) {
 
 }  // namespace
 
-Bytes epoch_start_batch(const EpochStart& start, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder) {
+Bytes epoch_start_batch(const LeaderChangeInfo& start, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder) {
   BytesBuffer out;
   builder.start(control_batch(Offset(0), epoch), out);
   ChangeVoters all;

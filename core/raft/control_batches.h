@@ -14,13 +14,13 @@ namespace ottla {
 
 // The first batch of an epoch: LeaderChange. In the very first epoch it also names the voters, and declares that they
 // are kept in the log (kraft.version 1).
-struct EpochStart {
+struct LeaderChangeInfo {
   Voter leader;
   VoterSet voters;
   VoterSet granted;  // those who voted for the leader
   bool with_voters = false;
 };
-Bytes epoch_start_batch(const EpochStart& start, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder);
+Bytes epoch_start_batch(const LeaderChangeInfo& start, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder);
 
 // A change of voters.
 Bytes voters_batch(const QuorumMembers& members, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder);

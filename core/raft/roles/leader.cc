@@ -32,7 +32,7 @@ void Leader::begin_epoch() {
   Log* log = context_.log.ready();
   if (log == nullptr) return;
   const bool bootstraps = context_.log.empty();
-  const EpochStart start{.leader = context_.self,
+  const LeaderChangeInfo start{.leader = context_.self,
                        .voters = bootstraps ? bootstrap_.initial_voters() : voters(),
                        .granted = bootstraps ? VoterSet{context_.self} : granted_,
                        .with_voters = bootstraps};
