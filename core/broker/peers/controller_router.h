@@ -29,7 +29,7 @@ class LocalController : public ControllerChannel {
  public:
   [[nodiscard]] virtual BrokerId leader() const = 0;    // of the quorum; kNoBroker if this node knows none
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;  // of that leadership
-  [[nodiscard]] virtual bool leads() const = 0;         // it can serve requests
+  [[nodiscard]] virtual bool is_active() const = 0;     // it can serve requests
   // The responses that can be sent now. Valid until the next call.
   virtual std::span<const ControllerReply> take_responses() = 0;
 };

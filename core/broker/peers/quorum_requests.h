@@ -40,7 +40,7 @@ class QuorumRequestHandler final : public LocalController {
   ControllerRequestId send(ControllerRequest request) override;
   [[nodiscard]] BrokerId leader() const override { return options_.quorum->leader(); }
   [[nodiscard]] LeaderEpoch epoch() const override { return options_.quorum->epoch(); }
-  [[nodiscard]] bool leads() const override { return options_.controller->is_active(); }
+  [[nodiscard]] bool is_active() const override { return options_.controller->is_active(); }
   std::span<const ControllerReply> take_responses() override;
 
  private:

@@ -17,7 +17,7 @@ class ScriptedLocal final : public LocalController {
  public:
   [[nodiscard]] BrokerId leader() const override { return leader_now; }
   [[nodiscard]] LeaderEpoch epoch() const override { return epoch_now; }
-  [[nodiscard]] bool leads() const override { return decides; }
+  [[nodiscard]] bool is_active() const override { return decides; }
   ControllerRequestId send(ControllerRequest request) override {
     requests.push_back(std::move(request));
     return ControllerRequestId(requests.size());
