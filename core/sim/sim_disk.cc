@@ -12,11 +12,11 @@ class SimLock final : public DirectoryLock {
  public:
   explicit SimLock(SimDisk& disk) : disk_(disk), boot_(disk.boot_) {
     disk_.locked_ = true;
-    ++disk_.handle_count_;
+    ++disk_.holders_;
   }
   ~SimLock() override {
     if (boot_ == disk_.boot_) disk_.locked_ = false;
-    --disk_.handle_count_;
+    --disk_.holders_;
   }
 
  private:
@@ -33,7 +33,7 @@ SimDisk::SimDisk(uint64_t seed, SimDiskOptions options)
   OTTLA_ASSERT(options.history_max > 0);
 }
 
-SimDisk::~SimDisk() { OTTLA_ASSERT(handle_count_ == 0, handle_count_); }
+SimDisk::~SimDisk() { OTTLA_ASSERT(holders_ == 0, holders_); }
 
 bool SimDisk::changes(IoOperation operation) {
   switch (operation) {

@@ -111,7 +111,7 @@ class SimDisk final : public Disk {
   std::optional<uint64_t> changes_left_;
   uint64_t change_count_ = 0;
   uint64_t boot_ = 1;                 // rises with each crash; files that were opened in an earlier boot fail
-  uint32_t handle_count_ = 0;         // Files and locks that refer to this disk, those of earlier boots included
+  uint32_t holders_ = 0;              // Files and locks that refer to this disk, those of earlier boots included
   std::vector<SimFile*> files_open_;  // once for each File since the last crash, in the order of opening
   uint64_t sync_all_errors_unseen_ = 0;
   bool powered_ = true;

@@ -13,12 +13,12 @@ SimOpenFile::SimOpenFile(SimDisk& disk, std::shared_ptr<SimFile> file, std::stri
       boot_(disk.boot_),
       errors_seen_(file_->write_errors) {
   disk_.files_open_.push_back(file_.get());
-  ++disk_.handle_count_;
+  ++disk_.holders_;
   ++file_->open_count;
 }
 
 SimOpenFile::~SimOpenFile() {
-  --disk_.handle_count_;
+  --disk_.holders_;
   if (boot_ != disk_.boot_) return;
   std::vector<SimFile*>& open = disk_.files_open_;
   open.erase(std::find(open.begin(), open.end(), file_.get()));

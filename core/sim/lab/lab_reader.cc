@@ -57,7 +57,7 @@ void LabReader::poll() {
     return;
   }
   if (std::exchange(has_finished_, false)) finish();
-  GroupConsumer::RecordedStep taken;
+  GroupConsumer::PollResult taken;
   while (pending_.empty() && consumer_->poll(taken)) {
     std::vector<int64_t> offsets;
     for (ProcessedRecord& record : records_of(taken.fetched, scratch_)) {

@@ -125,7 +125,7 @@ void LabWorker::schedule(Process& process, Phase next) {
 void LabWorker::read(Process& process) {
   std::deque<ProcessedRecord>& waiting = process.waiting;
   if (!waiting.empty() && !has_partition(*process.consumer, waiting.front().partition)) waiting.clear();
-  GroupConsumer::RecordedStep taken;
+  GroupConsumer::PollResult taken;
   while (waiting.empty()) {
     if (!process.consumer->poll(taken)) return;
     std::vector<int64_t> offsets;

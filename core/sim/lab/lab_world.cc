@@ -36,7 +36,7 @@ LabWorld::LabWorld(const LabOptions& options) : world_(options.seed, options_of(
   world_.links().set_slow_one_in(0);
   for (size_t i = 0; i < node_count(); ++i) {
     world_.machine(i).jobs().set_delays(
-        {.least = Duration::from_us(50), .most = Duration::from_us(500), .slow_one_in = 0});
+        {.min = Duration::from_us(50), .max = Duration::from_us(500), .slow_one_in = 0});
     world_.machine(i).log().set_min_level(LogLevel::info);
   }
 }

@@ -306,7 +306,7 @@ TEST(SimDisk, outlives_its_files) {
         SimDisk disk(1);
         file = disk.create("a").value();
       },
-      "handle_count_");
+      "holders_");
 }
 
 }  // namespace
