@@ -56,12 +56,12 @@ class BoundedQueue {
 
   [[nodiscard]] T& front() { return (*this)[0]; }
   [[nodiscard]] const T& front() const { return (*this)[0]; }
-  // `index` counts from the front.
-  [[nodiscard]] T& operator[](size_t index) {
-    OTTLA_ASSERT(index < size_, index, size_);
-    return *std::launder(reinterpret_cast<T*>(slots_[slot_index(index)].memory));
+  // `at` counts from the front.
+  [[nodiscard]] T& operator[](size_t at) {
+    OTTLA_ASSERT(at < size_, at, size_);
+    return *std::launder(reinterpret_cast<T*>(slots_[slot_index(at)].memory));
   }
-  [[nodiscard]] const T& operator[](size_t index) const { return const_cast<BoundedQueue&>(*this)[index]; }
+  [[nodiscard]] const T& operator[](size_t at) const { return const_cast<BoundedQueue&>(*this)[at]; }
 
   // Iterates from front to back. Any push or pop invalidates it.
   template <class Queue, class Value>
@@ -74,7 +74,7 @@ class BoundedQueue {
     using reference = Value&;
 
     Iterator() = default;
-    Iterator(Queue* queue, size_t index) : queue_(queue), index_(index) {}
+    Iterator(Queue* queue, size_t at) : queue_(queue), index_(at) {}
     Value& operator*() const { return (*queue_)[index_]; }
     Value* operator->() const { return &**this; }
     Iterator& operator++() {
@@ -98,9 +98,9 @@ class BoundedQueue {
     alignas(T) unsigned char memory[sizeof(T)];
   };
 
-  [[nodiscard]] size_t slot_index(size_t index) const {
+  [[nodiscard]] size_t slot_index(size_t at) const {
     const size_t left = capacity_ - first_;
-    return index < left ? first_ + index : index - left;
+    return at < left ? first_ + at : at - left;
   }
 
   std::unique_ptr<Slot[]> slots_;
