@@ -41,7 +41,7 @@ class ParkedMemoryPool {
   ParkedMemoryPool& operator=(const ParkedMemoryPool&) = delete;
   ~ParkedMemoryPool();
 
-  void* take(size_t size);
+  void* allocate(size_t size);
   void release_to_pool(void* memory, size_t size);
 
  private:

@@ -27,7 +27,7 @@ ParkedMemoryPool::~ParkedMemoryPool() {
   }
 }
 
-void* ParkedMemoryPool::take(size_t size) {
+void* ParkedMemoryPool::allocate(size_t size) {
   if (size > kSizeMax) return ::operator new(size);
   auto& list = free_[(size - 1) / kStep];
   if (list.empty()) return ::operator new((size + kStep - 1) / kStep * kStep);

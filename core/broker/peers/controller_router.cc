@@ -32,7 +32,7 @@ ControllerResponse refusal(ErrorCode error, std::string_view why) {
 
 BrokerId ControllerRouter::controller() const {
   const BrokerId leader = options_.single_node ? options_.self : options_.controller->leader();
-  return leader == options_.self && !options_.controller->leads() ? kNoBroker : leader;
+  return leader == options_.self && !options_.controller->is_active() ? kNoBroker : leader;
 }
 
 void ControllerRouter::tick(Instant now) {
