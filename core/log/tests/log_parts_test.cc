@@ -131,7 +131,7 @@ TEST(SyncProgress, takes_the_disk_for_broken_after_several_failures_in_a_row) {
   EXPECT_TRUE(sync.record_failure());
 }
 
-TEST(PendingSeal, notes_epochs_that_came_while_the_file_was_written) {
+TEST(Unsealed, notes_epochs_that_came_while_the_file_was_written) {
   LeaderEpochs epochs;
   PendingSeal unsealed;
   epochs.assign(LeaderEpoch(1), Offset(5));

@@ -265,7 +265,7 @@ TEST(BatchCheck, every_flaw_has_a_test) {
   }
 }
 
-TEST(BatchError, its_code_tells_the_producer_whether_to_try_again) {
+TEST(BatchRefusal, its_code_tells_the_producer_whether_to_try_again) {
   for (size_t i = 0; i < kBatchErrorKindCount; ++i) {
     const auto kind = static_cast<BatchErrorKind>(i);
     EXPECT_NE(error_code(kind), ErrorCode::none);

@@ -51,7 +51,7 @@ void expect_checksums_of(const ChunkChecksums& checksums, const ChecksummedSegme
   EXPECT_FALSE(checksums.chunk_at(at).has_value());
 }
 
-TEST(ChunkChecksums, cover_all_bytes_though_only_the_heads_were_read) {
+TEST(ChunkSums, cover_all_bytes_though_only_the_heads_were_read) {
   Prng prng(1);
   ChecksummedSegment segment;
   EXPECT_FALSE(segment.appended.chunk_at(0).has_value());
@@ -64,7 +64,7 @@ TEST(ChunkChecksums, cover_all_bytes_though_only_the_heads_were_read) {
   EXPECT_GT(segment.appended.all().size(), 5u);
 }
 
-TEST(ChunkChecksums, close_a_chunk_when_it_is_large_enough) {
+TEST(ChunkSums, close_a_chunk_when_it_is_large_enough) {
   Prng prng(2);
   ChecksummedSegment segment;
   segment.add(prng, kChunkSize - 1);
@@ -75,7 +75,7 @@ TEST(ChunkChecksums, close_a_chunk_when_it_is_large_enough) {
   EXPECT_EQ(segment.appended.chunk_at(kChunkSize + 60)->end, kChunkSize + 121);
 }
 
-TEST(ChunkChecksums, go_on_after_they_were_written_down) {
+TEST(ChunkSums, go_on_after_they_were_written_down) {
   for (const size_t last : {size_t{61}, static_cast<size_t>(kChunkSize)}) {
     Prng prng(3);
     ChecksummedSegment segment;
@@ -90,7 +90,7 @@ TEST(ChunkChecksums, go_on_after_they_were_written_down) {
   EXPECT_EQ(ChunkChecksums::of({}), ChunkChecksums());
 }
 
-TEST(ChunkChecksums, keep_whole_chunks_when_truncated_anywhere) {
+TEST(ChunkSums, keep_whole_chunks_when_truncated_anywhere) {
   EXPECT_TRUE(rc::check([] {
     Prng prng(*rc::gen::arbitrary<uint64_t>());
     ChecksummedSegment segment;
