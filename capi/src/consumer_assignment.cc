@@ -16,9 +16,9 @@ using ottla::SharedClient;
 using ottla::Timestamp;
 using ottla::TopicPartition;
 using ottla::capi::check;
+using ottla::capi::consumer_closed_error;
 using ottla::capi::fail;
 using ottla::capi::null_argument_error;
-using ottla::capi::consumer_closed_error;
 using ottla::capi::start_consumer_operation;
 
 namespace {
@@ -83,7 +83,8 @@ ottla_error* ottla_consumer_subscribe_pattern(ottla_consumer* consumer, const ch
 
 ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count, const char* const* topics,
                                    const int32_t* partitions) noexcept {
-  if (count > 0 && (topics == nullptr || partitions == nullptr)) return null_argument_error(__func__, "the list of partitions");
+  if (count > 0 && (topics == nullptr || partitions == nullptr))
+    return null_argument_error(__func__, "the list of partitions");
   ottla::MemberPartitions assignment;
   for (size_t at = 0; at < count; ++at) {
     if (topics[at] == nullptr) return null_argument_error(__func__, "the name of a topic");
@@ -116,9 +117,10 @@ ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer, ottla_event
 ottla_error* ottla_consumer_seek(ottla_consumer* consumer, const char* topic, int32_t partition,
                                  int64_t offset) noexcept {
   if (offset < 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an offset must not be negative");
-  return with_consumer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& topic_partition) {
-    return reader.seek(topic_partition, Offset(offset));
-  });
+  return with_consumer(consumer, topic, partition, __func__,
+                       [&](GroupReader& reader, const TopicPartition& topic_partition) {
+                         return reader.seek(topic_partition, Offset(offset));
+                       });
 }
 
 ottla_error* ottla_consumer_seek_to_timestamp(ottla_consumer* consumer, const char* topic, int32_t partition,
@@ -128,19 +130,22 @@ ottla_error* ottla_consumer_seek_to_timestamp(ottla_consumer* consumer, const ch
                 std::string(__func__) +
                     ": expects milliseconds since 1970, OTTLA_TIMESTAMP_EARLIEST or OTTLA_TIMESTAMP_LATEST");
   }
-  return with_consumer(consumer, topic, partition, __func__, [&](GroupReader& reader, const TopicPartition& topic_partition) {
-    return reader.seek(topic_partition, Timestamp::from_ms(timestamp));
-  });
+  return with_consumer(consumer, topic, partition, __func__,
+                       [&](GroupReader& reader, const TopicPartition& topic_partition) {
+                         return reader.seek(topic_partition, Timestamp::from_ms(timestamp));
+                       });
 }
 
 ottla_error* ottla_consumer_pause(ottla_consumer* consumer, const char* topic, int32_t partition) noexcept {
-  return with_consumer(consumer, topic, partition, __func__,
-                       [](GroupReader& reader, const TopicPartition& topic_partition) { return reader.pause(topic_partition, true); });
+  return with_consumer(
+      consumer, topic, partition, __func__,
+      [](GroupReader& reader, const TopicPartition& topic_partition) { return reader.pause(topic_partition, true); });
 }
 
 ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic, int32_t partition) noexcept {
-  return with_consumer(consumer, topic, partition, __func__,
-                       [](GroupReader& reader, const TopicPartition& topic_partition) { return reader.pause(topic_partition, false); });
+  return with_consumer(
+      consumer, topic, partition, __func__,
+      [](GroupReader& reader, const TopicPartition& topic_partition) { return reader.pause(topic_partition, false); });
 }
 
 ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic, int32_t partition, ottla_queue* queue,

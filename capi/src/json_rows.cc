@@ -249,7 +249,8 @@ Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const st
   });
   if (row == rows.end()) {
     const bool is_binary = cell.format_ == "z" || cell.format_ == "Z" || cell.format_ == "vz";
-    return Failure(column_error(path, is_binary ? "has bytes, which JSON cannot express; leave it out, or encode it as text"
+    return Failure(column_error(path, is_binary
+                                          ? "has bytes, which JSON cannot express; leave it out, or encode it as text"
                                           : "has a type that cannot become JSON (Arrow's format \"" + cell.format_ +
                                                 "\"); leave it out, or change its type"));
   }

@@ -61,7 +61,8 @@ ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue
   *producer = nullptr;
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
-  if (transactional_id == nullptr || *transactional_id == 0) return null_argument_error(__func__, "the transactional id");
+  if (transactional_id == nullptr || *transactional_id == 0)
+    return null_argument_error(__func__, "the transactional id");
   if (!client->settings.producer().idempotent) {
     return fail(ErrorCode::bad_setting, "transactions need acks=all and enable.idempotence=true");
   }
@@ -138,7 +139,8 @@ ottla_error* ottla_producer_send_with_headers(ottla_producer* producer, const ch
                               .key = bytes_of(key, key_size),
                               .value = bytes_of(value, value_size),
                               .headers = headers};
-  const auto sent = producer->writer.send(topic, explicit_partition(partition), record, tag, ottla::capi::wait_duration(wait_ms));
+  const auto sent =
+      producer->writer.send(topic, explicit_partition(partition), record, tag, ottla::capi::wait_duration(wait_ms));
   return sent.ok() ? nullptr : fail(sent.error());
 }
 
@@ -150,7 +152,8 @@ ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topi
   *sent_count = 0;
   if (ottla_error* error = check(producer, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
-  if (count > 0 && (values == nullptr || value_sizes == nullptr)) return null_argument_error(__func__, "the values or their sizes");
+  if (count > 0 && (values == nullptr || value_sizes == nullptr))
+    return null_argument_error(__func__, "the values or their sizes");
   if ((keys == nullptr) != (key_sizes == nullptr)) return null_argument_error(__func__, "the keys or their sizes");
   if (partition < -1) return invalid_partition_error(__func__, partition);
   const Timestamp now = ottla::wall_now();
@@ -160,8 +163,8 @@ ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topi
     if (keys != nullptr) records[at].key = bytes_of(keys[at], key_sizes[at]);
     records[at].value = bytes_of(values[at], value_sizes[at]);
   }
-  const auto sent =
-      producer->writer.send(topic, explicit_partition(partition), records, first_tag, ottla::capi::wait_duration(wait_ms), *sent_count);
+  const auto sent = producer->writer.send(topic, explicit_partition(partition), records, first_tag,
+                                          ottla::capi::wait_duration(wait_ms), *sent_count);
   return sent.ok() ? nullptr : fail(sent.error());
 }
 

@@ -73,7 +73,8 @@ std::string absolute(std::string_view path) {
 // Members are in the order of their use: each may use those above it, and is destroyed before them. The nodes live
 // on the loop's thread.
 struct EmbeddedCluster::Components {
-  Components(SettingValues values, size_t count, LogSink& log) : settings(std::move(values)), node_count(count), sink(log) {}
+  Components(SettingValues values, size_t count, LogSink& log)
+      : settings(std::move(values)), node_count(count), sink(log) {}
 
   std::optional<EphemeralDirectory> directory;
   SettingValues settings;

@@ -33,7 +33,7 @@ bool add(X509* to, X509* issuer, int what, const std::string& value) {
   X509V3_CTX context;
   ssl.X509V3_set_ctx(&context, issuer, to, nullptr, nullptr, 0);
   const SslPtr<X509_EXTENSION> extension(ssl.X509V3_EXT_conf_nid(nullptr, &context, what, value.c_str()),
-                                           ssl.X509_EXTENSION_free);
+                                         ssl.X509_EXTENSION_free);
   return extension != nullptr && ssl.X509_add_ext(to, extension.get(), -1) == 1;
 }
 
@@ -63,12 +63,12 @@ Result<std::string, std::string> issue_certificate(const std::string& authority,
   const auto* text = reinterpret_cast<const unsigned char*>(short_name.c_str());
   uint64_t number = 0;
   bool succeeded = ssl.RAND_bytes(reinterpret_cast<unsigned char*>(&number), sizeof(number)) == 1 &&
-                 ssl.ASN1_INTEGER_set_uint64(ssl.X509_get_serialNumber(made.get()), number >> 1 | 1) == 1 &&
-                 ssl.X509_set_version(made.get(), X509_VERSION_3) == 1 &&
-                 ssl.X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1 &&
-                 ssl.X509_set_issuer_name(made.get(),
-                                          issuer == nullptr ? subject : ssl.X509_get_subject_name(issuer.get())) == 1 &&
-                 ssl.X509_set_pubkey(made.get(), key.get()) == 1;
+                   ssl.ASN1_INTEGER_set_uint64(ssl.X509_get_serialNumber(made.get()), number >> 1 | 1) == 1 &&
+                   ssl.X509_set_version(made.get(), X509_VERSION_3) == 1 &&
+                   ssl.X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1 &&
+                   ssl.X509_set_issuer_name(
+                       made.get(), issuer == nullptr ? subject : ssl.X509_get_subject_name(issuer.get())) == 1 &&
+                   ssl.X509_set_pubkey(made.get(), key.get()) == 1;
   // The clocks of clients may be behind.
   ssl.X509_gmtime_adj(ssl.X509_getm_notBefore(made.get()), -kDay);
   ssl.X509_gmtime_adj(ssl.X509_getm_notAfter(made.get()), days * kDay);
@@ -76,13 +76,13 @@ Result<std::string, std::string> issue_certificate(const std::string& authority,
   succeeded = succeeded && add(made.get(), signer, NID_subject_key_identifier, "hash");
   if (issuer == nullptr) {
     succeeded = succeeded && add(made.get(), signer, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
-              add(made.get(), signer, NID_key_usage, "critical,keyCertSign,cRLSign");
+                add(made.get(), signer, NID_key_usage, "critical,keyCertSign,cRLSign");
   } else {
     succeeded = succeeded && add(made.get(), signer, NID_basic_constraints, "critical,CA:FALSE") &&
-              add(made.get(), signer, NID_key_usage, "critical,digitalSignature") &&
-              add(made.get(), signer, NID_ext_key_usage, uses) &&
-              add(made.get(), signer, NID_authority_key_identifier, "keyid") &&
-              (names.empty() || add(made.get(), signer, NID_subject_alt_name, names));
+                add(made.get(), signer, NID_key_usage, "critical,digitalSignature") &&
+                add(made.get(), signer, NID_ext_key_usage, uses) &&
+                add(made.get(), signer, NID_authority_key_identifier, "keyid") &&
+                (names.empty() || add(made.get(), signer, NID_subject_alt_name, names));
   }
   if (!succeeded || ssl.X509_sign(made.get(), issuer_key.get(), ssl.EVP_sha256()) == 0) {
     ssl.ERR_clear_error();

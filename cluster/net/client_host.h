@@ -52,7 +52,7 @@ class ClientHost {
     bool connecting = true;  // or in the TLS handshake
     OutputQueue output;
     std::unique_ptr<TlsSession> tls{};  // null: plain text
-    bool wants_writable = true;            // what the connection or its handshake waits for
+    bool wants_writable = true;         // what the connection or its handshake waits for
   };
   using Sockets = std::map<ClientConnectionId, Socket>;
 

@@ -195,8 +195,8 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
     for (const MemoryBio reader(*options.trusted); const auto one = reader.next_certificate();)
       ssl.SSL_CTX_add_client_CA(context, one.get());
     ssl.ERR_clear_error();
-    ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (options.require_client_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
-                           nullptr);
+    ssl.SSL_CTX_set_verify(
+        context, SSL_VERIFY_PEER | (options.require_client_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
     // No session is resumed, so every connection shows its certificate anew.
     ssl.SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
     ssl.SSL_CTX_set_num_tickets(context, 0);

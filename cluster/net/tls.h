@@ -75,7 +75,7 @@ class TlsServer {
     bool enable_tls_1_2 = true;  // beside TLS 1.3
     bool enable_tls_1_3 = true;
     std::optional<std::string> trusted{};  // PEM: clients are asked for a certificate that one of these CAs has signed
-    bool require_client_certificate = false;        // of every client
+    bool require_client_certificate = false;  // of every client
     // By their IANA names; empty: OpenSSL's. A version of TLS for which there is none is not used.
     std::vector<std::string> cipher_suites{};
   };
@@ -101,9 +101,9 @@ class TlsServer {
 class TlsClient {
  public:
   struct Options {
-    std::string trusted{};    // PEM; empty: those that the system trusts
+    std::string trusted{};        // PEM; empty: those that the system trusts
     bool verify_hostname = true;  // a server must have a certificate for the host name that the client used
-    std::string own{};        // PEM: the key and the certificates for servers that request them
+    std::string own{};            // PEM: the key and the certificates for servers that request them
     std::optional<std::string> key_password{};
     // In place of `trusted`: the fingerprint of the only trusted CA. The server has to include that CA in its chain.
     std::string pinned{};

@@ -63,7 +63,8 @@ std::string joined(const std::vector<std::string>& parts) {
 
 class NodeRunner {
  public:
-  NodeRunner(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, StartupSecurity secure, Instant begun)
+  NodeRunner(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, StartupSecurity secure,
+             Instant begun)
       : loaded_(loaded),
         secure_(std::move(secure)),
         open_disk_(open_disk),
@@ -150,7 +151,8 @@ class NodeRunner {
     if (authenticator_->id() == kNoBroker || node.source(settings::kNodeId.name) != ConfigSource::default_config)
       return {};
     OTTLA_ASSERT(
-        node.set(settings::kNodeId.name, std::to_string(authenticator_->id().value()), ConfigSource::static_broker).ok());
+        node.set(settings::kNodeId.name, std::to_string(authenticator_->id().value()), ConfigSource::static_broker)
+            .ok());
     return {};
   }
 

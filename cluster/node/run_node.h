@@ -17,8 +17,8 @@
 namespace ottla {
 
 // Exit codes of the program.
-inline constexpr int kNodeStopped = 0;  // a signal stopped it
-inline constexpr int kNodeFailed = 1;   // it could not start or had to give up
+inline constexpr int kNodeStopped = 0;      // a signal stopped it
+inline constexpr int kNodeFailed = 1;       // it could not start or had to give up
 inline constexpr int kNodeConfigError = 2;  // its settings are wrong
 
 int run_node(const SettingsSource& source, const OpenDisk& open_disk = open_posix_disk, size_t node_count = 1);

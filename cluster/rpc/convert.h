@@ -17,8 +17,8 @@
 
 namespace ottla {
 
-// If `zero_copy_buffers` is given, large batches are not copied: the message refers to them, and they are added there. They must
-// live until the message is sent.
+// If `zero_copy_buffers` is given, large batches are not copied: the message refers to them, and they are added there.
+// They must live until the message is sent.
 void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* zero_copy_buffers = nullptr);
 void write(const PeerNode& node, peer::Node::Builder to);
 void write(const CertificateRequest& value, peer::CertificateRequest::Builder to);

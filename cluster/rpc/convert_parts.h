@@ -21,7 +21,8 @@ void write(const ControllerResponse& value, peer::ControllerResponse::Builder to
 void write(const TransactionCheck& value, peer::TransactionCheck::Builder to);
 void write(const WriteMarkersRequest& value, peer::WriteMarkersRequest::Builder to);
 void write(const TransactionCheckResult& value, peer::TransactionCheckResult::Builder to);
-void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to, std::vector<Bytes>* zero_copy_buffers);
+void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to,
+           std::vector<Bytes>* zero_copy_buffers);
 
 // Nothing if the kind of message is unknown. They throw what Cap'n Proto throws.
 std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message);

@@ -71,7 +71,8 @@ bool is_zero_copy_eligible(const Bytes& batches) {
          reinterpret_cast<uintptr_t>(batches.data()) % alignof(capnp::word) == 0;
 }
 
-void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message, std::vector<Bytes>* zero_copy_buffers) {
+void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message,
+           std::vector<Bytes>* zero_copy_buffers) {
   const auto& [window, partitions] = value;
   auto to = message.initBatches();
   to.setCatchingUp(window == ReplicationWindow::catching_up);
@@ -123,7 +124,8 @@ ReplicationProgress::Partition read_progress_partition(peer::ReplicationProgress
 
 }  // namespace
 
-void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to, std::vector<Bytes>* zero_copy_buffers) {
+void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to,
+           std::vector<Bytes>* zero_copy_buffers) {
   if (const auto* batches = std::get_if<ReplicationBatches>(&value)) return write(*batches, to, zero_copy_buffers);
   std::visit(
       [&](const auto& what) {

@@ -33,7 +33,9 @@ void write(const WriteMarkersRequest& value, peer::WriteMarkersRequest::Builder 
   }
 }
 std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reader from) {
-  const auto read_topic_partition = [](peer::PartitionAndEpoch::Reader led) { return read_partition(led.getPartition()); };
+  const auto read_topic_partition = [](peer::PartitionAndEpoch::Reader led) {
+    return read_partition(led.getPartition());
+  };
   const auto read_epoch = [](peer::PartitionAndEpoch::Reader led) { return LeaderEpoch(led.getLeaderEpoch()); };
   return WriteMarkersRequest{
       .markers = {.producer = {ProducerId(from.getProducerId()), ProducerEpoch(from.getProducerEpoch())},

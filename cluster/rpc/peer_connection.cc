@@ -20,7 +20,8 @@ PeerConnection& connection_at(const ConnectionRef& connection_ref) {
 
 class Service final : public peer::PeerService::Server {
  public:
-  Service(ConnectionRef connection_ref, PeerConnection::Owner& owner) : connection_ref_(std::move(connection_ref)), owner_(owner) {}
+  Service(ConnectionRef connection_ref, PeerConnection::Owner& owner)
+      : connection_ref_(std::move(connection_ref)), owner_(owner) {}
 
   kj::Promise<void> describe(DescribeContext context) override {
     owner_.on_describe(connection_at(connection_ref_), context.getResults());
@@ -34,7 +35,9 @@ class Service final : public peer::PeerService::Server {
     owner_.on_open_data(connection_at(connection_ref_), context);
     return kj::READY_NOW;
   }
-  kj::Promise<void> enroll(EnrollContext context) override { return owner_.on_enroll(connection_at(connection_ref_), context); }
+  kj::Promise<void> enroll(EnrollContext context) override {
+    return owner_.on_enroll(connection_at(connection_ref_), context);
+  }
   kj::Promise<void> requestCertificate(RequestCertificateContext context) override {
     return owner_.on_certificate_request(connection_at(connection_ref_), context);
   }
@@ -46,7 +49,8 @@ class Service final : public peer::PeerService::Server {
 
 class Receiver final : public peer::MessageReceiver::Server {
  public:
-  Receiver(ConnectionRef connection_ref, PeerConnection::Owner& owner) : connection_ref_(std::move(connection_ref)), owner_(owner) {}
+  Receiver(ConnectionRef connection_ref, PeerConnection::Owner& owner)
+      : connection_ref_(std::move(connection_ref)), owner_(owner) {}
 
   kj::Promise<void> deliver(DeliverContext context) override {
     const auto params = context.getParams();

@@ -81,7 +81,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     std::unique_ptr<Link> next;        // being opened, by either node
     std::vector<PeerMessage> waiting;  // until a link is open
     bool wants_link = false;           // an attempt is under way, or starts at `connect_at`
-    Instant connect_deadline;                // if no link is open by then
+    Instant connect_deadline;          // if no link is open by then
     Instant connect_at;
     bool tried_both = false;         // addresses, since a link was wanted
     bool is_refused = false;         // by the machine at one of them

@@ -80,7 +80,7 @@ class Pattern {
   };
   struct Instruction {
     Op op;
-    uint32_t to = 0;    // fork and jump: the next instruction; take: the set
+    uint32_t to = 0;           // fork and jump: the next instruction; take: the set
     uint32_t alternative = 0;  // fork: the second branch
   };
   // The instructions that wait for the next character, each at most once.

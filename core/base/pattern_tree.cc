@@ -218,8 +218,10 @@ class Parser {
       return std::nullopt;
     }
     const auto [min_count, max_count] = *counts;
-    if (min_count > Pattern::kRepeatMax || max_count > Pattern::kRepeatMax) fail("a repetition of more than 1000 times");
-    if (max_count != PatternNode::kUnbounded && min_count > max_count) fail("a repetition's least count is above its greatest");
+    if (min_count > Pattern::kRepeatMax || max_count > Pattern::kRepeatMax)
+      fail("a repetition of more than 1000 times");
+    if (max_count != PatternNode::kUnbounded && min_count > max_count)
+      fail("a repetition's least count is above its greatest");
     return counts;
   }
   // {n}, {n,}, {n,m}

@@ -28,7 +28,7 @@ struct PatternNode {
   Kind kind = Kind::nothing;
   uint32_t child = kNone;  // the first
   uint32_t next = kNone;   // its parent's next child
-  int min_count = 0;           // repeat
+  int min_count = 0;       // repeat
   int max_count = 0;
   Pattern::Set set;
 };

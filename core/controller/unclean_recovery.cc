@@ -7,7 +7,7 @@
 namespace ottla {
 
 bool UncleanRecovery::Partition::is_ready_to_elect(const MetadataImage& image, const PartitionImage& partition,
-                                              Instant now) const {
+                                                   Instant now) const {
   if (now >= since + kReportTimeout) return true;
   return std::ranges::all_of(partition.replicas(), [&](BrokerId id) {
     const BrokerImage* broker = image.find_broker(id);

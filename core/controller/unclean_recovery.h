@@ -34,7 +34,8 @@ class UncleanRecovery {
     bool awaits_operator = false;  // there is nothing more to do without an operator
 
     // Whether it is time to choose.
-    [[nodiscard]] bool is_ready_to_elect(const MetadataImage& image, const PartitionImage& partition, Instant now) const;
+    [[nodiscard]] bool is_ready_to_elect(const MetadataImage& image, const PartitionImage& partition,
+                                         Instant now) const;
     // The replica with the longest log of the newest epoch, whose broker may lead. Null: there is none.
     [[nodiscard]] const Candidate* best(const MetadataImage& image) const;
   };

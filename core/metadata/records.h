@@ -24,7 +24,7 @@
 namespace ottla {
 
 inline constexpr int16_t kMetadataVersionLevel = 30;  // 4.3-IV0
-inline constexpr int16_t kMetadataVersionMin = 30;  // the lowest level that we can write
+inline constexpr int16_t kMetadataVersionMin = 30;    // the lowest level that we can write
 
 // The version of each record at that level. All other records have only one version.
 template <wire::WireMessage M>

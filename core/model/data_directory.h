@@ -5,8 +5,8 @@
 
 namespace ottla {
 
-// A secure node keeps its certificates here (cluster/node/security/security_setup.h). They are there before the directory
-// has anything else.
+// A secure node keeps its certificates here (cluster/node/security/security_setup.h). They are there before the
+// directory has anything else.
 inline constexpr std::string_view kSecretsDirectoryName = "ottla.secure";
 
 // The entries that a data directory may have before it is formatted.

@@ -93,7 +93,7 @@ struct Setting {
   SettingDefault kafka_default;
   SettingDefault node_default;
   SettingDefault embedded_default;
-  std::string_view description;         // one sentence
+  std::string_view description;     // one sentence
   std::string_view default_reason;  // why our default differs from Kafka's; empty when it does not
 
   SettingSupport support = SettingSupport::supported;
@@ -107,7 +107,7 @@ struct Setting {
   double lowest = std::numeric_limits<double>::lowest();
   double highest = std::numeric_limits<double>::max();
   std::string_view words = {};  // the legal values, or legal elements of a list, separated by spaces
-  bool ignore_case = false;        // whether words match in upper and lower case alike
+  bool ignore_case = false;     // whether words match in upper and lower case alike
   const SettingValidator* rule = nullptr;
 
   // Node settings that apply when this one is not set, separated by spaces; the first that is set wins.

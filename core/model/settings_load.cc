@@ -24,7 +24,8 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
   const std::string name(listener.name);
   const std::string_view protocol = listener_protocol(node, listener.name);
   if (protocol.empty()) {
-    errors.push_back(config_error("listeners: " + name + " has no protocol; expects it in listener.security.protocol.map"));
+    errors.push_back(
+        config_error("listeners: " + name + " has no protocol; expects it in listener.security.protocol.map"));
     return;
   }
   const bool uses_sasl = protocol.starts_with("SASL_");
@@ -37,23 +38,25 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
     return;
   }
   if (uses_sasl && !node.get(settings::kSaslEnabledMechanisms, listener.name).next().has_value()) {
-    errors.push_back(config_error("listeners: clients authenticate with SASL at " + name +
-                         ", but sasl.enabled.mechanisms names no mechanism; expects SCRAM-SHA-512 or SCRAM-SHA-256"));
+    errors.push_back(
+        config_error("listeners: clients authenticate with SASL at " + name +
+                     ", but sasl.enabled.mechanisms names no mechanism; expects SCRAM-SHA-512 or SCRAM-SHA-256"));
   }
   const bool sends_secrets = contains(node.get(settings::kSaslEnabledMechanisms, name), "PLAIN") ||
                              contains(node.get(settings::kSaslEnabledMechanisms, name), "OAUTHBEARER");
   if (uses_sasl && sends_secrets && !is_encrypted && !is_loopback(listener.host)) {
-    errors.push_back(config_error("listeners: " + name +
-                         " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would show secrets to everyone "
-                         "on the way; expects SASL_SSL"));
+    errors.push_back(
+        config_error("listeners: " + name +
+                     " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would show secrets to everyone "
+                     "on the way; expects SASL_SSL"));
     return;
   }
   const bool authenticates_clients =
       uses_sasl || (is_encrypted && node.get(settings::kSslClientAuth, name) == "required");
   // Each protocol has another danger on an untrusted network.
   const std::string risk = !authenticates_clients ? "who can reach it may read and write"
-                             : !is_encrypted        ? "on the way may read and change what is sent"
-                                                    : "";
+                           : !is_encrypted        ? "on the way may read and change what is sent"
+                                                  : "";
   if (!risk.empty() && !is_loopback(listener.host) && !node.get(settings::kInsecureListeners)) {
     errors.push_back({ErrorCode::unsupported_setting,
                       "listeners: " + name + " is refused: it is " + std::string(protocol) +
@@ -100,7 +103,8 @@ void check_listeners(const SettingValues& node, std::vector<SettingError>& error
     const bool known = std::any_of(seen.begin(), seen.end(),
                                    [&](std::string_view name) { return same_listener(name, listener->name); });
     if (!known)
-      errors.push_back(config_error("advertised.listeners: " + std::string(listener->name) + " is not one of listeners"));
+      errors.push_back(
+          config_error("advertised.listeners: " + std::string(listener->name) + " is not one of listeners"));
   }
 }
 
@@ -130,9 +134,10 @@ void check_listener_roles(const SettingValues& node, std::vector<SettingError>& 
           config_error("listeners: " + name + " is the controller's, and process.roles says that this node is none"));
     }
     if (!is_controller_listener && !has_role(node, "broker")) {
-      errors.push_back(config_error("listeners: " + name +
-                           " is for clients, and a node with process.roles=controller serves none; expects only "
-                           "listeners that controller.listener.names has"));
+      errors.push_back(
+          config_error("listeners: " + name +
+                       " is for clients, and a node with process.roles=controller serves none; expects only "
+                       "listeners that controller.listener.names has"));
     }
   }
   if (!has_role(node, "controller") && !node.get(settings::kSecure)) check_inter_broker_listener(node, errors);
@@ -162,7 +167,7 @@ void check_voters(const SettingValues& node, std::vector<SettingError>& errors) 
   if (seen.empty()) return;
   if (has_role(node, "controller") && std::find(seen.begin(), seen.end(), id) == seen.end()) {
     errors.push_back(config_error(name + "does not name this node, " + std::to_string(id) +
-                         "; to let it join the others, use ottla.join instead"));
+                                  "; to let it join the others, use ottla.join instead"));
   }
   if (seen.size() > limits::kQuorumVotersMax) {
     errors.push_back(config_error(name + "names more than " + std::to_string(limits::kQuorumVotersMax) + " nodes"));
@@ -183,17 +188,17 @@ void check_quorum(const SettingValues& node, std::vector<SettingError>& errors) 
   const bool joins = count(node.get(settings::kJoin)) > 0;
   if (has_role(node, "controller") && servers > limits::kQuorumVotersMax) {
     errors.push_back(config_error("controller.quorum.bootstrap.servers: names more than " +
-                         std::to_string(limits::kQuorumVotersMax) + " nodes"));
+                                  std::to_string(limits::kQuorumVotersMax) + " nodes"));
   }
   if (joins && bootstraps) {
     errors.push_back(
         config_error("ottla.join: cannot be combined with controller.quorum.voters or "
-            "controller.quorum.bootstrap.servers, which bootstrap a cluster"));
+                     "controller.quorum.bootstrap.servers, which bootstrap a cluster"));
   }
   if (!joins && !bootstraps && !has_role(node, "controller")) {
     errors.push_back(
         config_error("process.roles: a node that is only a broker cannot bootstrap a cluster; expects the address of "
-            "another node in controller.quorum.bootstrap.servers, controller.quorum.voters or ottla.join"));
+                     "another node in controller.quorum.bootstrap.servers, controller.quorum.voters or ottla.join"));
   }
 }
 

@@ -164,7 +164,8 @@ std::optional<SettingValues::ResolvedValue> SettingValues::resolve_default(const
   return std::nullopt;
 }
 
-std::optional<SettingValues::ResolvedValue> SettingValues::resolve(const Setting& setting, std::string_view listener) const {
+std::optional<SettingValues::ResolvedValue> SettingValues::resolve(const Setting& setting,
+                                                                   std::string_view listener) const {
   if (!listener.empty()) {
     if (const Entry* entry = listener_entry_of(listener, setting.name)) {
       return ResolvedValue{entry->name, *entry->value, 1, entry->source};

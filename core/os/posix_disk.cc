@@ -109,7 +109,8 @@ IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open_or_create(std::string direc
 IoResult<FilePtr> PosixDisk::create(std::string_view path) {
   const std::string at = os_path(path);
   OTTLA_TRY(FileDescriptor file, open_at(root_.number(), at.c_str(), O_RDWR | O_CREAT | O_EXCL, IoOperation::create));
-  return FilePtr(std::make_shared<PosixFile>(std::move(file), path, Access::read_write, sync_mode_ == SyncMode::enabled));
+  return FilePtr(
+      std::make_shared<PosixFile>(std::move(file), path, Access::read_write, sync_mode_ == SyncMode::enabled));
 }
 
 IoResult<FilePtr> PosixDisk::open(std::string_view path, Access access) {

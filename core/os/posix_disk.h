@@ -23,7 +23,8 @@ class PosixDisk final : public Disk {
   // Opens `directory`, a path as people give it. It must exist.
   static IoResult<std::unique_ptr<PosixDisk>> open(std::string directory, SyncMode sync_mode = SyncMode::enabled);
   // Like open(), but creates the directory durably if its parent exists.
-  static IoResult<std::unique_ptr<PosixDisk>> open_or_create(std::string directory, SyncMode sync_mode = SyncMode::enabled);
+  static IoResult<std::unique_ptr<PosixDisk>> open_or_create(std::string directory,
+                                                             SyncMode sync_mode = SyncMode::enabled);
 
   IoResult<FilePtr> create(std::string_view path) override;
   IoResult<FilePtr> open(std::string_view path, Access access) override;

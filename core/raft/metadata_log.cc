@@ -25,8 +25,8 @@ std::optional<Offset> next_offset_after(BytesView batches) {
 MetadataLog::MetadataLog(const QuorumOptions& options, LogDirectory& directory, Jobs& jobs, LogSink& sink)
     : partition_{std::string(kMetadataTopic), PartitionIndex(0)},
       directory_(directory),
-      snapshots_({.bytes_between_snapshots = options.snapshot_after, .interval = options.snapshot_interval}, directory.disk,
-                 partition_.text(), jobs, sink) {}
+      snapshots_({.bytes_between_snapshots = options.snapshot_after, .interval = options.snapshot_interval},
+                 directory.disk, partition_.text(), jobs, sink) {}
 
 // The leader may still send batches while the directory stops.
 Log* MetadataLog::ready() const {

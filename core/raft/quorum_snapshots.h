@@ -22,7 +22,7 @@ class QuorumSnapshots {
   using Snapshot = ReplicatedLog::Snapshot;
   struct Options {
     int64_t bytes_between_snapshots = 0;  // a snapshot is due after so many bytes of records
-    Duration interval;         // or after this time, if there was any record; 0: only by size
+    Duration interval;                    // or after this time, if there was any record; 0: only by size
   };
 
   // The references outlive this. `directory` is the log's.

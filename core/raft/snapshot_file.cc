@@ -127,7 +127,8 @@ Job::Step QuorumFilesRead::step() { return has_listed_ ? read_newest() : list_fi
 
 Job::Step QuorumFilesRead::list_files() {
   has_listed_ = true;
-  const auto bytes = read_whole_file(disk_, directory_ + "/" + std::string(kQuorumStateFile), limits::kQuorumStateSizeMax);
+  const auto bytes =
+      read_whole_file(disk_, directory_ + "/" + std::string(kQuorumStateFile), limits::kQuorumStateSizeMax);
   if (bytes.ok()) {
     auto state = decode_quorum_state(*bytes);
     state_damaged_ = !state.ok();

@@ -27,7 +27,8 @@ bool is_cluster_id(std::string_view text) {
 // These may lie in a directory that is to be formatted: the system makes some of them, and a start that was interrupted
 // leaves the others behind.
 bool counts_as_empty(const DirectoryEntry& entry) {
-  return is_allowed_before_format(entry.name) || entry.name == std::string(kSecretsDirectoryName) + std::string(kReplacementSuffix) ||
+  return is_allowed_before_format(entry.name) ||
+         entry.name == std::string(kSecretsDirectoryName) + std::string(kReplacementSuffix) ||
          entry.name == std::string(kMetaPropertiesFile) + std::string(kReplacementSuffix);
 }
 

@@ -10,10 +10,11 @@ namespace ottla {
 namespace {
 
 constexpr std::string_view kClusterWideSettings[] = {"log.flush.interval.messages", "min.insync.replicas",
-                                        "ottla.default.durability", "unclean.leader.election.enable"};
+                                                     "ottla.default.durability", "unclean.leader.election.enable"};
 // The settings of topics that fall back to them.
 constexpr std::string_view kTopicOverrides[] = {settings::kFlushMessages.name, settings::kMinInsyncReplicas.name,
-                                          settings::kDurability.name, settings::kUncleanLeaderElectionEnable.name};
+                                                settings::kDurability.name,
+                                                settings::kUncleanLeaderElectionEnable.name};
 
 }  // namespace
 

@@ -21,8 +21,8 @@ namespace ottla::wire {
 // is allocated until text() is called.
 struct Error {
   enum class Code : uint8_t {
-    truncated,          // the input ends before the value does
-    trailing_bytes,        // there are bytes after the last field
+    truncated,        // the input ends before the value does
+    trailing_bytes,   // there are bytes after the last field
     unexpected_null,  // null, which this version does not allow
     length,           // a negative length other than -1
     count,            // more elements or tags than fit into the remaining bytes
@@ -53,7 +53,7 @@ Result<void, Error> decode(const Message& message, BytesView bytes, Version vers
 // Reads a message at the start of `bytes`, and returns its size. `elements_max` limits the elements of all its arrays
 // together, for callers that have work with each of them.
 Result<size_t, Error> decode_prefix(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
-                                   size_t elements_max = SIZE_MAX);
+                                    size_t elements_max = SIZE_MAX);
 
 // A position in the output of encode() where the sender inserts records without copying them.
 struct Gap {

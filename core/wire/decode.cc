@@ -187,21 +187,21 @@ Cursor read_struct(DecodeState& r, Cursor at, const Schema& schema, void* out) {
 }
 
 }  // namespace
-}  // namespace reading
+}  // namespace decoding
 
 Result<size_t, Error> decode_prefix(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
-                                   size_t elements_max) {
+                                    size_t elements_max) {
   OTTLA_ASSERT(message.versions.contains(version), message.name(), version);
   OTTLA_ASSERT(bytes.size() < View::kNull, bytes.size());
   // A null cursor means failure, so even an empty input needs an address.
   static constexpr uint8_t kNothing = 0;
   if (bytes.data() == nullptr) bytes = BytesView(&kNothing, 0);
   decoding::DecodeState r{bytes.begin(),           bytes.end(),  arena,   limits::arena_size_max(bytes.size()),
-                     limits::kTagsSkippedMax, elements_max, version, {}};
+                          limits::kTagsSkippedMax, elements_max, version, {}};
   message.schema->set_defaults(out);
   const decoding::Cursor at = message.flexible.contains(version)
-                                 ? decoding::read_struct<true>(r, r.begin, *message.schema, out)
-                                 : decoding::read_struct<false>(r, r.begin, *message.schema, out);
+                                  ? decoding::read_struct<true>(r, r.begin, *message.schema, out)
+                                  : decoding::read_struct<false>(r, r.begin, *message.schema, out);
   if (at == nullptr) return Failure(r.error);
   return static_cast<size_t>(at - r.begin);
 }

@@ -36,8 +36,8 @@
 // lacks the field, a decoded message holds the default. A nullable field whose default is not null needs the
 // initializer `= empty` or `= ""`.
 //
-// The struct's .cc is one line, OTTLA_WIRE_MESSAGE(DeleteTopicsRequest), from schema_builder.h, where the list becomes a
-// Schema while compiling. The list itself is cheap to include.
+// The struct's .cc is one line, OTTLA_WIRE_MESSAGE(DeleteTopicsRequest), from schema_builder.h, where the list becomes
+// a Schema while compiling. The list itself is cheap to include.
 #pragma once
 
 #include <array>

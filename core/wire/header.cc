@@ -29,7 +29,8 @@ Result<size_t, Error> skip_tags(BytesView frame, size_t at, const char* header) 
     if (tag.used == 0) return failed(Code::truncated, at, header, nullptr);
     at += tag.used;
     const auto size = next();
-    if (size.used == 0 || size.value > frame.size() - at - size.used) return failed(Code::truncated, at, header, nullptr);
+    if (size.used == 0 || size.value > frame.size() - at - size.used)
+      return failed(Code::truncated, at, header, nullptr);
     at += size.used + size.value;
   }
   return at;

@@ -32,7 +32,7 @@ Failure<Error> failed(Error::Code code, size_t position, const char* field) {
 }
 
 Result<RecordEnvelope, Error> checked(const Message* message, size_t type_at, uint32_t version, size_t version_at,
-                                  BytesView body) {
+                                      BytesView body) {
   if (message == nullptr) return failed(Error::Code::unknown_record, type_at, "type");
   if (version > INT16_MAX || !message->versions.contains(static_cast<Version>(version))) {
     return failed(Error::Code::unknown_version, version_at, "version");

@@ -76,8 +76,8 @@ struct Schema {
   const void* prototype;
   uint32_t size;  // of the struct in memory
   uint16_t field_count;
-  uint16_t tags_begin;  // index of the first tagged field
-  uint16_t min_wire_size;    // the fewest bytes that one can take on the wire in any version; at least 1
+  uint16_t tags_begin;     // index of the first tagged field
+  uint16_t min_wire_size;  // the fewest bytes that one can take on the wire in any version; at least 1
   uint16_t alignment;
 
   [[nodiscard]] constexpr std::span<const Field> all() const { return {fields, field_count}; }

@@ -191,7 +191,7 @@ class PythonProducer {
   static constexpr uint64_t kNumberMask = (uint64_t{1} << 23) - 1;
   static constexpr size_t kChunkSize = 256;
   static constexpr uint64_t kReservedCount = uint64_t{1} << 40;  // more records than a generation ever has
-  static constexpr uint32_t kPollEvery = 4096;          // records
+  static constexpr uint32_t kPollEvery = 4096;                   // records
 
   // Registers a BulkResult, and has the tag of its first record. Nobody waits for the result once this is destroyed.
   struct BulkScope {

@@ -232,11 +232,12 @@ void diagnose(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
 
 void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
-    found.push_back({"The metadata quorum has no leader: " + std::string(kMetadataUnavailable) + ", and failures go unnoticed.",
-                     "A majority of the voters must run, and reach each other. " +
-                         (cluster.unreachable.empty()
-                              ? "The nodes' logs show the cause."
-                              : capital(nodes_text(cluster.unreachable)) + " cannot be reached from here.")});
+    found.push_back(
+        {"The metadata quorum has no leader: " + std::string(kMetadataUnavailable) + ", and failures go unnoticed.",
+         "A majority of the voters must run, and reach each other. " +
+             (cluster.unreachable.empty()
+                  ? "The nodes' logs show the cause."
+                  : capital(nodes_text(cluster.unreachable)) + " cannot be reached from here.")});
     return;  // the metadata of nodes and partitions is stale, and advice from it could do harm
   }
   ByNodes by_down;

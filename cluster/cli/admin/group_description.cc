@@ -90,8 +90,8 @@ std::optional<GroupDescription> fetch_classic_group(ClusterClient& client, const
   info.assignor = group.protocol_data.view();
   for (const Response::Member& member : group.members) {
     add_member(info, member);
-    const auto record =
-        wire::parse_record_envelope(wire::message_of<wire::ConsumerProtocolAssignment>(), member.member_assignment.view());
+    const auto record = wire::parse_record_envelope(wire::message_of<wire::ConsumerProtocolAssignment>(),
+                                                    member.member_assignment.view());
     wire::ConsumerProtocolAssignment assignment;
     if (!record.ok() || !wire::decode(record->body, record->version, client.arena(), assignment).ok()) continue;
     for (const auto& topic : assignment.assigned_partitions) assign(info, topic.topic.view(), topic.partitions);

@@ -209,7 +209,8 @@ void print_words(const CLI::App& program, std::vector<std::string> words) {
   const std::string& last = words.back();
   for (const Candidate& candidate : find_candidates(read_line(program, words), last)) {
     if (candidate.word != kFiles && !candidate.word.starts_with(last)) continue;
-    std::printf("%s%s%s\n", candidate.word.c_str(), candidate.description.empty() ? "" : "\t", candidate.description.c_str());
+    std::printf("%s%s%s\n", candidate.word.c_str(), candidate.description.empty() ? "" : "\t",
+                candidate.description.c_str());
   }
 }
 

@@ -146,7 +146,8 @@ void remove_voter(const QuorumOptions& options) {
   request.cluster_id = wire::null;
   request.voter_id = node.id;
   request.voter_directory_id = node.directory;
-  print_result(options, client.send<wire::RemoveRaftVoterResponse>(request, kVoterChangeTimeout + ClusterClient::kTimeout),
+  print_result(options,
+               client.send<wire::RemoveRaftVoterResponse>(request, kVoterChangeTimeout + ClusterClient::kTimeout),
                "Node " + std::to_string(node.id) + " is no longer a voter.");
 }
 

@@ -10,11 +10,11 @@ namespace ottla {
 namespace {
 
 constexpr std::string_view kPerNodeSettings[] = {settings::kNodeId.name,
-                                           settings::kBrokerId.name,
-                                           settings::kControllerQuorumVoters.name,
-                                           settings::kControllerQuorumBootstrapServers.name,
-                                           settings::kProcessRoles.name,
-                                           settings::kJoin.name};
+                                                 settings::kBrokerId.name,
+                                                 settings::kControllerQuorumVoters.name,
+                                                 settings::kControllerQuorumBootstrapServers.name,
+                                                 settings::kProcessRoles.name,
+                                                 settings::kJoin.name};
 
 // Builds the settings of one node.
 class NodeSettingsBuilder {
@@ -46,7 +46,9 @@ class NodeSettingsBuilder {
 
  private:
   static void add(std::string& list, const std::string& part) { list += (list.empty() ? "" : ",") + part; }
-  [[nodiscard]] bool is_configured(std::string_view name) const { return all_.source(name) == ConfigSource::static_broker; }
+  [[nodiscard]] bool is_configured(std::string_view name) const {
+    return all_.source(name) == ConfigSource::static_broker;
+  }
 
   // This node's port, given the port of the first node.
   uint16_t next(uint16_t port) {

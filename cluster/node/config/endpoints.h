@@ -21,7 +21,7 @@ struct Endpoint {
   std::string advertised_host;          // empty: the machine's name
   uint16_t advertised_port = 0;         // 0: the one that is bound
   std::vector<std::string> mechanisms;  // for SASL; empty: the listener has no SASL
-  bool allows_port_fallback = false;        // the port is a default, so another one may be used when it is taken
+  bool allows_port_fallback = false;    // the port is a default, so another one may be used when it is taken
 };
 
 // The listeners for clients, in the order of `listeners`, and those of the controller, where other nodes connect. A

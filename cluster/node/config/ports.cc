@@ -13,7 +13,8 @@ namespace {
 
 constexpr int kPortsTried = 50;
 
-Result<FileDescriptor, NetError> listen_with_port_fallback(const Endpoint& endpoint, const SocketOptions& options, LogSink& sink) {
+Result<FileDescriptor, NetError> listen_with_port_fallback(const Endpoint& endpoint, const SocketOptions& options,
+                                                           LogSink& sink) {
   auto socket = listen_at(endpoint.host, endpoint.port, options);
   const auto is_taken = [&] { return !socket.ok() && socket.error().code == ErrorCode::address_in_use; };
   if (!endpoint.allows_port_fallback || !is_taken()) return socket;
@@ -82,7 +83,7 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
 }
 
 std::string inter_node_address(const SettingValues& node, const std::vector<BoundListener>& controllers,
-                              const std::vector<BoundListener>& clients) {
+                               const std::vector<BoundListener>& clients) {
   const Endpoint* at = &(controllers.empty() ? clients : controllers).front().endpoint;
   const auto name = node.find(settings::kInterBrokerListenerName);
   for (const BoundListener& listener : clients) {

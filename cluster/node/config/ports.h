@@ -32,6 +32,6 @@ StartError cannot_listen(const std::string& what, const NetError& error);
 // The address at which other nodes connect to this one: the controller's listener, or if there is none, that of
 // inter.broker.listener.name or else the first.
 std::string inter_node_address(const SettingValues& node, const std::vector<BoundListener>& controllers,
-                              const std::vector<BoundListener>& clients);
+                               const std::vector<BoundListener>& clients);
 
 }  // namespace ottla

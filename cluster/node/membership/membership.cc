@@ -27,19 +27,21 @@ void keep_id(SettingValues& node, BrokerId id) {
 }
 
 // Bootstraps a cluster with the other voters, or rejoins it.
-Result<ClusterDiscovery::DiscoveredCluster, StartError> find_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
-                                                      std::vector<VoterAddress> voters,
-                                                      std::vector<BoundListener>& clients,
-                                                      std::vector<BoundListener>& controllers) {
+Result<ClusterDiscovery::DiscoveredCluster, StartError> find_cluster(Loop& loop, const NodeOptions& options,
+                                                                     const PeerNode& self,
+                                                                     std::vector<VoterAddress> voters,
+                                                                     std::vector<BoundListener>& clients,
+                                                                     std::vector<BoundListener>& controllers) {
   const bool ids_known =
       std::all_of(voters.begin(), voters.end(), [](const auto& each) { return each.id != kNoBroker; });
-  if (ids_known && !self.cluster.empty()) return ClusterDiscovery::DiscoveredCluster{self.cluster, std::move(voters), true};
+  if (ids_known && !self.cluster.empty())
+    return ClusterDiscovery::DiscoveredCluster{self.cluster, std::move(voters), true};
   ClusterDiscovery finder(loop, *options.links,
-                       {.self = self,
-                        .voters = std::move(voters),
-                        .entropy = options.entropy,
-                        .threads = options.threads,
-                        .sink = options.sink});
+                          {.self = self,
+                           .voters = std::move(voters),
+                           .entropy = options.entropy,
+                           .threads = options.threads,
+                           .sink = options.sink});
   // The others' settings may name any of these, but no node connects to a listener with SASL or TLS. Those are not
   // served yet.
   std::vector<BoundListener*> listeners;
@@ -60,10 +62,10 @@ Result<ClusterDiscovery::DiscoveredCluster, StartError> find_cluster(Loop& loop,
   return *finder.found();
 }
 
-Result<ClusterJoiner::DiscoveredCluster, StartError> join_cluster(Loop& loop, const NodeOptions& options, const PeerNode& self,
-                                                      std::vector<std::string> seeds,
-                                                      const std::vector<BoundListener>& clients,
-                                                      const std::vector<BoundListener>& controllers) {
+Result<ClusterJoiner::DiscoveredCluster, StartError> join_cluster(Loop& loop, const NodeOptions& options,
+                                                                  const PeerNode& self, std::vector<std::string> seeds,
+                                                                  const std::vector<BoundListener>& clients,
+                                                                  const std::vector<BoundListener>& controllers) {
   // The broker registers again under its new id, with the directories that it has then.
   RegisterBroker broker{
       .incarnation = self.incarnation, .rack = {}, .listeners = {}, .directories = {}, .features = {}};
@@ -107,7 +109,8 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
   broker.joined = !seeds.empty();
   broker.voters.emplace();
   if (!seeds.empty()) {
-    OTTLA_TRY(const ClusterJoiner::DiscoveredCluster found, join_cluster(loop, options, self, seeds, clients, controllers));
+    OTTLA_TRY(const ClusterJoiner::DiscoveredCluster found,
+              join_cluster(loop, options, self, seeds, clients, controllers));
     origin = NodeOrigin::joined;
     self.id = found.id;
     broker.cluster_id = found.cluster_id;
@@ -116,7 +119,8 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
       options.links->add(id, address);
     }
   } else if (!voters.empty()) {
-    OTTLA_TRY(const ClusterDiscovery::DiscoveredCluster found, find_cluster(loop, options, self, voters, clients, controllers));
+    OTTLA_TRY(const ClusterDiscovery::DiscoveredCluster found,
+              find_cluster(loop, options, self, voters, clients, controllers));
     if (found.existed) origin = NodeOrigin::joined;
     broker.cluster_id = found.cluster_id;
     for (const VoterAddress& voter : found.voters) {

@@ -77,7 +77,9 @@ Result<std::string, std::string> JwtValidator::subject_of(std::string_view token
   if (std::ranges::none_of(keys_, matches_header) || header.contains("crit"))
     return refuse("is not signed by a known key, with RS256 or ES256");
   const std::string signature = from_base64url(token.substr(signed_part.size() + 1));
-  const auto verify_signature = [&](const Key& one) { return matches_header(one) && one.key.verify_signature(signed_part, signature); };
+  const auto verify_signature = [&](const Key& one) {
+    return matches_header(one) && one.key.verify_signature(signed_part, signature);
+  };
   if (std::ranges::none_of(keys_, verify_signature)) return refuse("has a wrong signature");
 
   const Json claims = parse_json(from_base64url(signed_part.substr(token.find('.') + 1)));

@@ -63,7 +63,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   [[nodiscard]] bool holds_ca_keys() const { return !nodes_authority_.empty(); }
   CertificateResponse invite(const NodeIdentity& requester, const std::string& hash);
   [[nodiscard]] Result<CertificateResponse, std::string> issue_certificates(const CertificateRequest& request,
-                                                                 const NodeIdentity& identity) const;
+                                                                            const NodeIdentity& identity) const;
 
   Loop& loop_;
   Links& links_;

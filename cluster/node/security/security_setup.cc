@@ -81,7 +81,7 @@ Result<void, std::string> make_private(const std::string& directory, bool is_own
 
 // The key comes last: without it, the next start makes both files anew.
 Result<void, std::string> make_ca_files(const SecretsDirectory& secrets, std::string_view with_key,
-                                               std::string_view without, const std::string& name) {
+                                        std::string_view without, const std::string& name) {
   if (secrets.has(with_key)) return {};
   OTTLA_TRY(const std::string authority, make_ca(name));
   OTTLA_TRY(const CertificateInfo info, read_certificate(authority));
@@ -165,9 +165,8 @@ Result<void, std::string> SecuritySetup::make_bootstrap_files(Entropy& entropy) 
   if (!directory_.has(secure_file::kSaslSecret))
     OTTLA_TRY_DONE(directory_.write(secure_file::kSaslSecret, make_password(entropy)));
   OTTLA_TRY_DONE(make_ca_files(directory_, secure_file::kClientCa, secure_file::kClientTruststore,
-                                      "Ottla's authority for " + names_.front()));
-  return make_ca_files(directory_, secure_file::kNodeCa, secure_file::kNodeTruststore,
-                              "Ottla's authority for nodes");
+                               "Ottla's authority for " + names_.front()));
+  return make_ca_files(directory_, secure_file::kNodeCa, secure_file::kNodeTruststore, "Ottla's authority for nodes");
 }
 
 void SecuritySetup::apply_to(NodeOptions& options) const {

@@ -1,5 +1,5 @@
-// Makes what a secure node needs (secrets_directory.h), and the settings that use it. The first start does that before the
-// node accepts any client. If it is killed halfway, the next start continues with what is there.
+// Makes what a secure node needs (secrets_directory.h), and the settings that use it. The first start does that before
+// the node accepts any client. If it is killed halfway, the next start continues with what is there.
 //
 //   configure() -> make() -> apply_to() -> the node starts -> finish()
 //

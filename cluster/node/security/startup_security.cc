@@ -27,8 +27,8 @@ Result<LockedDirectory, StartError> choose_directory(SettingValues& node, bool i
 
 }  // namespace
 
-Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const SettingsSource& source, size_t node_count,
-                                              Entropy& entropy) {
+Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const SettingsSource& source,
+                                                    size_t node_count, Entropy& entropy) {
   StartupSecurity start;
   const bool joins = node_count == 1 && !join_addresses(node).empty();
   const bool is_invited = joins && (!source.token.empty() || !source.token_file.empty());
@@ -51,9 +51,10 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
     OTTLA_TRY(start.directory, lock_data_directory(data));
   }
   if (!secrets.exists() && has_address_book(data)) {
-    return config_error(data +
-                  " has the data of a node of several, and no folder ottla.secure. Only a single node can be made "
-                  "secure; others join it with empty directories");
+    return config_error(
+        data +
+        " has the data of a node of several, and no folder ottla.secure. Only a single node can be made "
+        "secure; others join it with empty directories");
   }
   const bool has_data = start.directory.disk->status("meta.properties").ok();
   if (!joins && !has_data && secrets.has(secure_file::kInvited))
@@ -61,7 +62,8 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
   if (joins && !secrets.has(secure_file::kNode)) {
     if (!is_invited) return config_error(kHowToJoin);
     if (has_data || secrets.exists())
-      return config_error(data + " has the data of another cluster; an invited node needs an empty directory (log.dirs)");
+      return config_error(data +
+                          " has the data of another cluster; an invited node needs an empty directory (log.dirs)");
     using Text = Result<std::string, std::string>;
     const Text token =
         source.token_file.empty() ? Text(source.token) : read_user_file(source.token_file, limits::kTokenSizeMax);

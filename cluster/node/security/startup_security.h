@@ -11,13 +11,13 @@
 namespace ottla {
 
 struct StartupSecurity {
-  LockedDirectory directory;              // the first one, if it had to be opened already
-  std::optional<SecuritySetup> files;        // none: the node is not secure
+  LockedDirectory directory;               // the first one, if it had to be opened already
+  std::optional<SecuritySetup> files;      // none: the node is not secure
   std::optional<Incarnation> incarnation;  // of a node that has just been admitted
 };
 
 // An error with the code bad_setting is one of the command line or the settings.
-Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const SettingsSource& source, size_t node_count,
-                                              Entropy& entropy);
+Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const SettingsSource& source,
+                                                    size_t node_count, Entropy& entropy);
 
 }  // namespace ottla

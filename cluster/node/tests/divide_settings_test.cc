@@ -11,7 +11,8 @@ namespace {
 
 SettingValues settings_of(const std::vector<std::pair<std::string, std::string>>& given) {
   SettingValues values(SettingScope::node, SettingProfile::node);
-  for (const auto& [name, value] : given) EXPECT_TRUE(values.set(name, value, ConfigSource::static_broker).ok()) << name;
+  for (const auto& [name, value] : given)
+    EXPECT_TRUE(values.set(name, value, ConfigSource::static_broker).ok()) << name;
   return values;
 }
 

@@ -14,9 +14,9 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kConcurrentConnections = 32;              // connections at a time
-constexpr int kEndMs = 10'000;                // a connection ends by then
-constexpr size_t kMemoryGrowthMax = 8 << 20;  // of one pass over everything, after a first one
+constexpr size_t kConcurrentConnections = 32;  // connections at a time
+constexpr int kEndMs = 10'000;                 // a connection ends by then
+constexpr size_t kMemoryGrowthMax = 8 << 20;   // of one pass over everything, after a first one
 
 class HostileSockets : public testing::Test {
  protected:

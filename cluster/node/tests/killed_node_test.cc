@@ -1,8 +1,8 @@
 // Kills a node with kill -9 while clients produce, fifty times on the same directory.
 #include <gtest/gtest.h>
 
-#include "cluster/node/tests/write_back_disk_testing.h"
 #include "cluster/node/tests/kill_rounds_testing.h"
+#include "cluster/node/tests/write_back_disk_testing.h"
 #include "core/os/tests/temporary_directory_testing.h"
 
 namespace ottla {

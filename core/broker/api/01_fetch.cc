@@ -249,7 +249,8 @@ bool FetchOperation::attempt(WaitPolicy wait_policy) {
   // Taken once for all attempts: the arena gives nothing back.
   if (parts_.empty()) {
     const size_t count = fetch_session != nullptr ? fetch_session->size() : items_.size();
-    parts_ = std::span(static_cast<PartitionResult*>(context_->arena().allocate(count * sizeof(PartitionResult))), count);
+    parts_ =
+        std::span(static_cast<PartitionResult*>(context_->arena().allocate(count * sizeof(PartitionResult))), count);
   }
   if (fetch_session != nullptr) {
     fetch_session->keep_dirty([&](FetchPartition& item) {

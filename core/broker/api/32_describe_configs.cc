@@ -194,8 +194,9 @@ class ConfigDescriber {
     config.config_type = static_cast<int8_t>(setting.type);
     config.documentation = wire::null;
     if (request_.include_documentation) {
-      config.documentation = setting.support_reason.empty() ? wire::String(setting.description)
-                                                            : join(setting.description, " Here: ", setting.support_reason);
+      config.documentation = setting.support_reason.empty()
+                                 ? wire::String(setting.description)
+                                 : join(setting.description, " Here: ", setting.support_reason);
     }
   }
 

@@ -9,7 +9,7 @@ namespace {
 
 using Request = wire::DescribeClientQuotasRequest;
 
-struct Refusal {
+struct FilterError {
   ErrorCode error = ErrorCode::none;
   std::string_view why;
 };
@@ -18,7 +18,7 @@ enum : unsigned { kUser = 1, kClientId = 2, kIp = 4 };
 constexpr int8_t kMatchTypeExact = 0;
 constexpr int8_t kMatchLast = 2;
 
-Refusal check(const Request& request) {
+FilterError check(const Request& request) {
   unsigned seen = 0;
   for (const Request::Component& component : request.components) {
     const std::string_view type = component.entity_type;
@@ -44,7 +44,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   wire::DescribeClientQuotasResponse response;
   response.error_message = wire::null;
   const bool allowed = RequestAuthorizer(services, *context).cluster(AclOperation::describe_configs);
-  const Refusal refusal = allowed ? check(request) : Refusal{ErrorCode::cluster_authorization_failed, {}};
+  const FilterError refusal = allowed ? check(request) : FilterError{ErrorCode::cluster_authorization_failed, {}};
   if (refusal.error != ErrorCode::none) {
     response.error_code = static_cast<int16_t>(refusal.error);
     response.error_message = refusal.why;

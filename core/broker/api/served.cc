@@ -73,7 +73,7 @@ const void* decode_body(RequestContext& context) {
   void* body = context.arena().allocate(message.schema->size);
   message.schema->set_defaults(body);
   const auto size = wire::decode_prefix(message, context.body(), context.version(), context.arena(), body,
-                                       limits::kRequestElementsMax);
+                                        limits::kRequestElementsMax);
   if (!size.ok()) {
     context.close_connection("a request that cannot be read");
     return nullptr;

@@ -18,7 +18,8 @@ bool may_join(const MetadataImage& image, const AlterPartition::Replica& replica
 // The leader's log has failed. It may lack anything, so it counts as lost until it has caught up.
 ErrorCode replace_leader(Operation& operation, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  PartitionChangeBuilder builder(partition, live_brokers(operation), policy_of(operation, topic, partition).min_isr_size);
+  PartitionChangeBuilder builder(partition, live_brokers(operation),
+                                 policy_of(operation, topic, partition).min_isr_size);
   find_replica(builder.now(), partition.leader)->available = false;
   on_broker_restart(builder.now(), partition.leader, ShutdownKind::disk_lost);
   builder.elect(false);

@@ -43,7 +43,8 @@ void allocate_producer_ids(Operation& operation, const AllocateProducerIds& requ
 
 // Adds the records that fence a broker, unless it is fenced already.
 void fence_broker(Operation& operation, BrokerId broker);
-// The periodic work on the partitions of a cluster with several brokers. `rebalance`: preferred replicas become leaders.
+// The periodic work on the partitions of a cluster with several brokers. `rebalance`: preferred replicas become
+// leaders.
 void reconcile_partitions(Operation& operation, bool rebalance);
 // Adds the first records of an empty metadata log.
 void bootstrap(Operation& operation);

@@ -25,7 +25,9 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   LogResult<> save_snapshot(Snapshot snapshot) override;
   void observe(Observer* observer) override { observer_ = observer; }
   uint64_t request_leadership_check() override { return ++check_; }
-  [[nodiscard]] uint64_t confirmed_leadership_check() const override { return leader_epoch_ && !is_partitioned_ ? check_ : 0; }
+  [[nodiscard]] uint64_t confirmed_leadership_check() const override {
+    return leader_epoch_ && !is_partitioned_ ? check_ : 0;
+  }
   [[nodiscard]] FormerLeader former_leader() const override { return former_; }
   [[nodiscard]] bool is_becoming_voter(BrokerId) const override { return false; }
 

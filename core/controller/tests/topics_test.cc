@@ -304,7 +304,8 @@ class Reassignments : public Topics {
  protected:
   using Ids = std::vector<int32_t>;
   void SetUp() override {
-    ASSERT_TRUE(cluster.node.set("broker.session.timeout.ms", "1000000", ConfigSource::static_broker).ok());  // no heartbeats
+    ASSERT_TRUE(
+        cluster.node.set("broker.session.timeout.ms", "1000000", ConfigSource::static_broker).ok());  // no heartbeats
     cluster.restart(LeaderEpoch(2));
     for (const int32_t id : {1, 2, 3}) cluster.start_broker(id);
     create("a", 1, 2);

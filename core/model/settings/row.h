@@ -158,7 +158,8 @@ constexpr Row topic(std::string_view name, SettingType type, SettingDefault valu
 constexpr Row group(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
   return row(bit(SettingScope::group), name, type, value, description).changed_by(SettingMutability::per_resource);
 }
-constexpr Row client_metrics(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
+constexpr Row client_metrics(std::string_view name, SettingType type, SettingDefault value,
+                             std::string_view description) {
   return row(bit(SettingScope::client_metrics), name, type, value, description)
       .changed_by(SettingMutability::per_resource)
       .no_effect(kNoTelemetry);

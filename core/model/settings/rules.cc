@@ -200,7 +200,9 @@ bool is_share_offset_reset(std::string_view value) {
   return value == "earliest" || value == "latest";
 }
 
-bool is_offset_reset(std::string_view value) { return trim_whitespace(value) == "none" || is_share_offset_reset(value); }
+bool is_offset_reset(std::string_view value) {
+  return trim_whitespace(value) == "none" || is_share_offset_reset(value);
+}
 
 }  // namespace setting_validators
 }  // namespace ottla

@@ -66,22 +66,22 @@ inline constexpr SettingValidator kProtocolMap{
     "pairs as NAME:PROTOCOL, separated by commas; protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL"};
 inline constexpr SettingValidator kEndpoints{are_endpoints, "addresses as host:port, separated by commas"};
 inline constexpr SettingValidator kLoopbackEndpoint{is_loopback_endpoint,
-                                               "an address of this machine alone, as 127.0.0.1:port"};
+                                                    "an address of this machine alone, as 127.0.0.1:port"};
 inline constexpr SettingValidator kVoters{are_voters, "voters as id@host:port, separated by commas"};
 inline constexpr SettingValidator kThrottledReplicas{are_throttled_replicas,
-                                                "replicas as partition:broker, separated by commas, or * for all"};
+                                                     "replicas as partition:broker, separated by commas, or * for all"};
 inline constexpr SettingValidator kCountPerAddress{are_counts_of_addresses,
-                                              "exceptions as address:count, separated by commas"};
+                                                   "exceptions as address:count, separated by commas"};
 inline constexpr SettingValidator kNotEmpty{is_not_empty, "a value that is not empty"};
 inline constexpr SettingValidator kTopicNamePrefix{is_topic_name_prefix,
-                                             "the beginning of a topic name: letters, digits, '.', '_' and '-'"};
+                                                   "the beginning of a topic name: letters, digits, '.', '_' and '-'"};
 inline constexpr SettingValidator kGzipLevel{is_gzip_level, "-1, or a level from 1 to 9"};
 inline constexpr SettingValidator kDistinct{are_distinct, "a list without duplicates"};
 inline constexpr SettingValidator kConsumerAssignors{are_consumer_assignors, "uniform, range, or both"};
-inline constexpr SettingValidator kShareOffsetReset{is_share_offset_reset,
-                                               "earliest, latest, or by_duration:PnDTnHnMnS with a number for each n"};
-inline constexpr SettingValidator kOffsetReset{is_offset_reset,
-                                          "earliest, latest, none, or by_duration:PnDTnHnMnS with a number for each n"};
+inline constexpr SettingValidator kShareOffsetReset{
+    is_share_offset_reset, "earliest, latest, or by_duration:PnDTnHnMnS with a number for each n"};
+inline constexpr SettingValidator kOffsetReset{
+    is_offset_reset, "earliest, latest, none, or by_duration:PnDTnHnMnS with a number for each n"};
 
 }  // namespace setting_validators
 }  // namespace ottla

@@ -33,9 +33,9 @@ void Leader::begin_epoch() {
   if (log == nullptr) return;
   const bool bootstraps = context_.log.empty();
   const LeaderChangeInfo start{.leader = context_.self,
-                       .voters = bootstraps ? bootstrap_.initial_voters() : voters(),
-                       .granted = bootstraps ? VoterSet{context_.self} : granted_,
-                       .with_voters = bootstraps};
+                               .voters = bootstraps ? bootstrap_.initial_voters() : voters(),
+                               .granted = bootstraps ? VoterSet{context_.self} : granted_,
+                               .with_voters = bootstraps};
   const auto appended = append_control_batch(*log, epoch_start_batch(start, epoch_, context_.wall_time, builder_));
   if (!appended.ok()) {
     context_.sink.warn("cannot begin a new epoch", {{"error", text(appended.error().code())}});

@@ -45,7 +45,7 @@ class QuorumCluster {
     std::unique_ptr<Consumer> consumer;
     Instant paused_until;
     bool needs_turn = true;  // something happened to it
-    Offset checked_end;        // of the consumer's values that were compared
+    Offset checked_end;      // of the consumer's values that were compared
   };
 
   // --- Faults

@@ -157,8 +157,8 @@ class History {
       for (uint64_t left = 1 + prng_.below(3); left > 0; --left) values.push_back("v" + std::to_string(next_value_++));
       if (idempotent) {
         producer_fields = {.id = ProducerId(expected.producer),
-                     .epoch = ProducerEpoch(0),
-                     .sequence = Sequence(expected.next_sequence)};
+                           .epoch = ProducerEpoch(0),
+                           .sequence = Sequence(expected.next_sequence)};
       }
       expected.last = {values, producer_fields};
     }

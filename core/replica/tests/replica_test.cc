@@ -256,7 +256,8 @@ TEST(Replica, hides_an_open_transaction_from_committed_readers) {
 TEST(Replica, recognizes_a_repeated_batch_after_a_restart) {
   ReplicaWorld world(15);
   world.create_topic("t", 1);
-  const log_testing::ProducerFields producer_fields{.id = ProducerId(7), .epoch = ProducerEpoch(0), .sequence = Sequence(0)};
+  const log_testing::ProducerFields producer_fields{
+      .id = ProducerId(7), .epoch = ProducerEpoch(0), .sequence = Sequence(0)};
   ASSERT_TRUE(world.append("t", 0, {"a", "b"}, producer_fields).ok());
   world.restart();
   const auto again = world.append("t", 0, {"a", "b"}, producer_fields);

@@ -10,7 +10,8 @@
 
 namespace ottla::replica_testing {
 
-Bytes batch_of(const std::vector<std::string>& values, const log_testing::ProducerFields& producer_fields, Timestamp now) {
+Bytes batch_of(const std::vector<std::string>& values, const log_testing::ProducerFields& producer_fields,
+               Timestamp now) {
   BatchBuilder builder;
   BytesBuffer out;
   builder.start({.producer_id = producer_fields.id,

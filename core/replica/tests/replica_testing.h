@@ -106,6 +106,7 @@ class ReplicaWorld {
 };
 
 // A batch as a producer sends it. "key=value" has a key; a value of "-" is a tombstone.
-Bytes batch_of(const std::vector<std::string>& values, const log_testing::ProducerFields& producer_fields, Timestamp now);
+Bytes batch_of(const std::vector<std::string>& values, const log_testing::ProducerFields& producer_fields,
+               Timestamp now);
 
 }  // namespace ottla::replica_testing

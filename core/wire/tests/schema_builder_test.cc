@@ -96,7 +96,8 @@ struct NoVersion {
 static_assert(validate_fields<NoVersion>() == SchemaError::versions);
 
 static_assert(schema_builder::WireType<Nullable<Array<Good>>> && schema_builder::WireType<double>);
-static_assert(!schema_builder::WireType<float> && !schema_builder::WireType<std::string_view> && !schema_builder::WireType<int*>);
+static_assert(!schema_builder::WireType<float> && !schema_builder::WireType<std::string_view> &&
+              !schema_builder::WireType<int*>);
 
 TEST(Lowering, fields_have_kafkas_names) {
   const Schema& schema = schema_builder::Table<Good>::kSchema;
