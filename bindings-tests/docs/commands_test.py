@@ -78,7 +78,7 @@ STEPS = {
     "ottla user reset admin": [SECURE[0], "stop 1", "{}", "ottla node", "ottla cluster"],
     "ottla acl allow": [*SECURE, "{} billing read topic salaries"],
     "ottla acl why billing write salaries": [*SECURE, "{} || [ $? = 1 ]"],
-    "ottla --command-config": [*SECURE, "ottla topic list --command-config billing.properties"],
+    "ottla topic list --command-config billing.properties": [*SECURE, "{}"],
     "--command-config": [*SECURE, "ottla topic list {} billing.properties"],
     "kcat -F": [*SECURE, "{} billing.librdkafka.conf -L"],
     "openssl x509 -subject -nameopt RFC2253": [f"{{}} -noout -in {CERTIFICATE}"],

@@ -260,3 +260,8 @@ def test_the_command_ends_quietly_when_its_pipe_is_closed():
         timeout=120,
     )
     assert (done.stdout, done.stderr) == ("> topic orders\n", "")
+
+
+def test_a_replication_factor_without_a_workload_is_refused():
+    with pytest.raises(ValueError, match="needs a workload"):
+        ottla.Simulation(nodes=3, replication_factor=2)

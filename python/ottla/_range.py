@@ -39,7 +39,8 @@ def timestamp_of(time: Position, what: str) -> int:
             try:
                 time = datetime.datetime.fromisoformat(time)
             except ValueError:
-                forms = f'{number}, a datetime, "-1h" (s, m, h, d, w) or "2026-01-31T12:00:00+00:00"'
+                ends = "" if is_for_record else '"earliest", "latest", '
+                forms = f'{number}, {ends}a datetime, "-1h" (s, m, h, d, w) or "2026-01-31T12:00:00+00:00"'
                 raise ValueError(f"{what}: expects {forms}, not {time!r}") from None
     if isinstance(time, datetime.timedelta):
         time = datetime.datetime.now(datetime.timezone.utc) - abs(time)

@@ -243,6 +243,8 @@ class Simulation:
         settings: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,
     ) -> None:
+        if replication_factor is not None and workload is None:
+            raise ValueError("replication_factor needs a workload; without one, give it to create_topic()")
         pairs = list(pairs_of(None, settings, keywords))
         self._set(_native.Simulation(pairs, nodes, seed), seed, nodes)
         if workload is not None:
