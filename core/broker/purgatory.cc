@@ -53,7 +53,7 @@ void ParkedMemoryPool::release_to_pool(void* memory, size_t size) {
 }
 
 void* Parked::operator new(size_t size, ParkedMemoryPool& memory) {
-  return new (memory.take(sizeof(Origin) + size)) Origin{&memory, sizeof(Origin) + size} + 1;
+  return new (memory.allocate(sizeof(Origin) + size)) Origin{&memory, sizeof(Origin) + size} + 1;
 }
 
 void Parked::operator delete(void* parked) {
