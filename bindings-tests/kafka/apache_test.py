@@ -12,7 +12,17 @@ from apache import ApacheKafka
 TESTS = pathlib.Path(__file__).parents[1] / "python"
 FILES = [
     f"{name}_test.py"
-    for name in ("connection", "table", "group", "consumer", "aio", "fork_and_exit", "wrong_values", "admin", "scenario")
+    for name in (
+        "connection",
+        "table",
+        "group",
+        "consumer",
+        "aio",
+        "fork_and_exit",
+        "wrong_values",
+        "admin",
+        "scenario",
+    )
 ]
 SECONDS = 600
 # Otherwise members would get their assignments every five seconds, and those be computed once a second.
