@@ -55,7 +55,13 @@ void CoordinatorShards::apply(const ImagePtr& image, const MetadataDelta& delta)
   const TopicImage& topic = *image->find_topic(options_.topic);
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const PartitionIndex index(static_cast<int32_t>(i));
-    if (topic.partitions[i].leader == options_.self && !is_empty(topic, index)) (void)shard(topic, index);
+    if (topic.partitions[i].leader != options_.self) {
+      // Requests that wait for this coordinator must be rejected now. Their clients go on at the new leader, so in a
+      // later leadership of this broker an old commit would overwrite newer ones.
+      load_ended_ |= shards_.contains(index);
+    } else if (!is_empty(topic, index)) {
+      (void)shard(topic, index);
+    }
   }
 }
 

@@ -85,6 +85,16 @@ TEST(Simulation, fills_an_empty_replica_after_a_deletion_was_lost) {
       "");
 }
 
+// A broker leads __consumer_offsets for a moment, too short to load it, and again three seconds later.
+TEST(Simulation, rejects_commits_that_wait_for_a_load_when_the_leadership_ends) {
+  constexpr uint64_t kSeed = 1031;
+  const RunProfile& profile = profile_of(kSeed);
+  EXPECT_EQ(
+      profile.run(kSeed, {.machine_count = profile.machine_count, .replication_factor = profile.replication_factor})
+          .violation,
+      "");
+}
+
 TEST(Simulation, is_a_function_of_its_seed) {
   for (const RunProfile& profile : run_profiles()) {
     SCOPED_TRACE(std::string(profile.name) + " on " + std::to_string(profile.machine_count) + " machine(s) with " +
