@@ -25,7 +25,7 @@ std::vector<SegmentInfo> segment_infos(const Log& log) {
   return info;
 }
 
-CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset stable_end,
+CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset last_stable_offset,
                                   Offset compacted_end, const LogSettings& settings, Timestamp now) {
   OTTLA_ASSERT(!segments.empty());
   CompactionRange range;
@@ -37,7 +37,7 @@ CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset 
   range.compactable_end = segments.back().base;
   for (const SegmentInfo& segment : closed) {
     const bool young = settings.min_compaction_lag_ms > 0 && segment.largest_timestamp > too_young;
-    if (segment.end > stable_end || (young && segment.end > range.first_dirty)) {
+    if (segment.end > last_stable_offset || (young && segment.end > range.first_dirty)) {
       range.compactable_end = segment.base;
       break;
     }

@@ -44,8 +44,8 @@ struct CompactionRange {
   }
 };
 // `compacted_end` comes from the cleaner checkpoint. If it lies outside the log, everything is dirty. Compaction leaves
-// alone what is at or above `stable_end`, the active segment, and what is younger than min.compaction.lag.ms.
-CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset stable_end,
+// alone what is at or above `last_stable_offset`, the active segment, and what is younger than min.compaction.lag.ms.
+CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset last_stable_offset,
                                   Offset compacted_end, const LogSettings& settings, Timestamp now);
 
 // A run of segments, [first, end) of `segments`, that becomes one segment. It has as many as stay within segment.bytes,

@@ -21,7 +21,7 @@ Bytes sum_of(BytesView checkpoint) {
 // removed the older record that it replaced. And if a segment was never whole on the disk, recovery could not tell what
 // became of it.
 Offset compactable_below(const Log& log, Offset high_watermark) {
-  return log.stable_end(std::min(high_watermark, log.synced_end()));
+  return log.last_stable_offset(std::min(high_watermark, log.synced_end()));
 }
 
 // Makes the names in the directories durable, then writes what relies on them.

@@ -149,7 +149,7 @@ LogResult<> Log::begin_epoch(LeaderEpoch epoch) {
   return {};
 }
 
-Offset Log::stable_end(Offset high_watermark) const {
+Offset Log::last_stable_offset(Offset high_watermark) const {
   const std::optional<Offset> unstable = producers_.first_unstable_offset(high_watermark);
   // A transaction may have begun below a log start that was raised since.
   return unstable.has_value() ? std::min(std::max(*unstable, log_start_), high_watermark) : high_watermark;

@@ -156,7 +156,7 @@ class Log {
   }
   // Readers of committed records stop here, at or below `high_watermark`. (As in Kafka, recovery after a clean shutdown
   // does not know of transactions that ended above the high watermark, and does not stop before them.)
-  [[nodiscard]] Offset stable_end(Offset high_watermark) const;
+  [[nodiscard]] Offset last_stable_offset(Offset high_watermark) const;
   // The high watermark never falls, so transactions that ended below it can be forgotten.
   void advance_high_watermark(Offset high_watermark) {
     high_watermark_ = high_watermark;

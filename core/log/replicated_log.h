@@ -1,7 +1,7 @@
 // A log that several nodes agree on, as the state machines built on it see it. Raft implements it for the metadata log,
 // and a replica for every other partition; the state machine runtime uses it. Neither side knows the other.
 //
-// Ends, each at or below the one before (see the glossary): log_end, durable_end, committed_end, and stable_end, where
+// Ends, each at or below the one before (see the glossary): log_end, durable_end, committed_end, and last_stable_offset, where
 // readers of committed transactions stop. Records below committed_end never change.
 //
 // Everything happens on one loop. Notifications come in the implementation's own turn, never during a call of the
@@ -84,7 +84,7 @@ class ReplicatedLog {
   [[nodiscard]] virtual Offset log_end() const = 0;
   [[nodiscard]] virtual Offset durable_end() const = 0;
   [[nodiscard]] virtual Offset committed_end() const = 0;
-  [[nodiscard]] virtual Offset stable_end() const = 0;
+  [[nodiscard]] virtual Offset last_stable_offset() const = 0;
   // The epoch in which this node leads; none when it does not.
   [[nodiscard]] virtual std::optional<LeaderEpoch> leading() const = 0;
 

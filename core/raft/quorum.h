@@ -105,7 +105,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] Offset log_end() const override { return context_.log.end(); }
   [[nodiscard]] Offset durable_end() const override { return context_.log.durable_end(); }
   [[nodiscard]] Offset committed_end() const override { return context_.log.high_watermark(); }
-  [[nodiscard]] Offset stable_end() const override { return context_.log.high_watermark(); }
+  [[nodiscard]] Offset last_stable_offset() const override { return context_.log.high_watermark(); }
   [[nodiscard]] std::optional<LeaderEpoch> leading() const override;
   // Drops the log at most up to the end of the older one of the two snapshots.
   LogResult<> drop_prefix(Offset end) override;

@@ -60,7 +60,7 @@ LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
 Offset Replica::readable_end(Isolation isolation) const {
   switch (isolation) {
     case Isolation::uncommitted: return high_watermark_;
-    case Isolation::committed: return stable_end();
+    case Isolation::committed: return last_stable_offset();
     case Isolation::log_end: return log_.log_end();
   }
   OTTLA_UNREACHABLE("an isolation without an end");

@@ -94,7 +94,7 @@ class Replica {
   // False for a moment after an election: clients may have seen records above the new leader's high watermark, until
   // that reaches the start of its epoch.
   [[nodiscard]] bool is_high_watermark_current() const { return high_watermark_ >= epoch_start_; }
-  [[nodiscard]] Offset stable_end() const { return log_.stable_end(high_watermark_); }
+  [[nodiscard]] Offset last_stable_offset() const { return log_.last_stable_offset(high_watermark_); }
   // A partitioned leader may have been replaced, and then has stale state. Starts a leadership check with the replicas
   // that may have been elected. Returns the check's number; 0: there is no such replica. The replica gives a notice
   // when a check is confirmed.

@@ -25,7 +25,7 @@ class ReplicaLog final : public ReplicatedLog {
   [[nodiscard]] Offset log_end() const override { return replica_.log_end(); }
   [[nodiscard]] Offset durable_end() const override { return replica_.durable_end(); }
   [[nodiscard]] Offset committed_end() const override { return replica_.high_watermark(); }
-  [[nodiscard]] Offset stable_end() const override { return replica_.stable_end(); }
+  [[nodiscard]] Offset last_stable_offset() const override { return replica_.last_stable_offset(); }
   [[nodiscard]] std::optional<LeaderEpoch> leading() const override;
 
   LogResult<> drop_prefix(Offset end) override;

@@ -50,10 +50,10 @@ TEST(CompactorTransactions, keeps_markers_until_their_horizon_and_then_drops_the
   EXPECT_LT(one.markers().size(), written.size());
   EXPECT_GT(one.world.marks.count(Mark::marker_dropped), 0U);
   EXPECT_EQ(one.committed(), after_write_transactions());
-  EXPECT_EQ(one.log().stable_end(one.log().log_end()), one.log().log_end()) << "no transaction looks open";
+  EXPECT_EQ(one.log().last_stable_offset(one.log().log_end()), one.log().log_end()) << "no transaction looks open";
   one.world.crash();
   EXPECT_EQ(one.committed(), after_write_transactions());
-  EXPECT_EQ(one.log().stable_end(one.log().log_end()), one.log().log_end());
+  EXPECT_EQ(one.log().last_stable_offset(one.log().log_end()), one.log().log_end());
 }
 
 TEST(CompactorTransactions, leaves_an_open_transaction_and_everything_above_it_alone) {

@@ -17,7 +17,7 @@ class MemoryLog final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] Offset log_end() const override { return end_; }
   [[nodiscard]] Offset durable_end() const override { return committed_; }
   [[nodiscard]] Offset committed_end() const override { return committed_; }
-  [[nodiscard]] Offset stable_end() const override { return committed_; }
+  [[nodiscard]] Offset last_stable_offset() const override { return committed_; }
   [[nodiscard]] std::optional<LeaderEpoch> leading() const override { return leader_epoch_; }
   LogResult<> drop_prefix(Offset end) override;
   std::optional<Snapshot> take_snapshot() override { return snapshot_; }

@@ -163,10 +163,10 @@ TEST(Log, hides_open_transactions_behind_the_stable_end_and_lists_aborted_ones) 
       .id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(0), .transactional = true};
   world.append(log, {"before"});
   world.append(log, {"in it"}, sending);
-  EXPECT_EQ(log.stable_end(log.log_end()), Offset(1));
+  EXPECT_EQ(log.last_stable_offset(log.log_end()), Offset(1));
   world.end_transaction(log, false, ProducerId(5), ProducerEpoch(0));
-  EXPECT_EQ(log.stable_end(log.log_end()), Offset(3));
-  EXPECT_EQ(log.stable_end(Offset(2)), Offset(1)) << "ended, but the marker is not below the high watermark";
+  EXPECT_EQ(log.last_stable_offset(log.log_end()), Offset(3));
+  EXPECT_EQ(log.last_stable_offset(Offset(2)), Offset(1)) << "ended, but the marker is not below the high watermark";
   const auto aborted = log.aborted_in(Offset(0), Offset(3));
   ASSERT_TRUE(aborted.ok());
   ASSERT_EQ(aborted->aborted.size(), 1U);
@@ -189,7 +189,7 @@ TEST(Log, a_marker_of_transaction_version_2_has_an_epoch_of_its_own) {
   };
   EXPECT_EQ(end(ProducerEpoch(3)).error(), LogError::producer_fenced) << "the data has this epoch";
   EXPECT_TRUE(end(ProducerEpoch(4)).ok());
-  EXPECT_EQ(log.stable_end(log.log_end()), log.log_end());
+  EXPECT_EQ(log.last_stable_offset(log.log_end()), log.log_end());
 }
 
 TEST(Log, a_failed_append_changes_nothing) {

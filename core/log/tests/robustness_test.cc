@@ -119,13 +119,13 @@ TEST(LogRobustness, transactions_that_ended_below_the_high_watermark_are_forgott
     world.end_transaction(log, true, ProducerId(7), ProducerEpoch(0));
   }
   EXPECT_EQ(log.producers().unreplicated_transaction_count(), 100U);
-  EXPECT_EQ(log.stable_end(Offset(101)), Offset(100));
+  EXPECT_EQ(log.last_stable_offset(Offset(101)), Offset(100));
   log.advance_high_watermark(Offset(101));
   EXPECT_EQ(log.producers().unreplicated_transaction_count(), 50U);
-  EXPECT_EQ(log.stable_end(Offset(101)), Offset(100));
+  EXPECT_EQ(log.last_stable_offset(Offset(101)), Offset(100));
   log.advance_high_watermark(log.log_end());
   EXPECT_EQ(log.producers().unreplicated_transaction_count(), 0U);
-  EXPECT_EQ(log.stable_end(log.log_end()), log.log_end());
+  EXPECT_EQ(log.last_stable_offset(log.log_end()), log.log_end());
 }
 
 TEST(LogRobustness, the_stable_end_is_never_below_the_log_start) {
@@ -134,10 +134,10 @@ TEST(LogRobustness, the_stable_end_is_never_below_the_log_start) {
   world.append(log, {"open"}, from(1, 0, true));
   for (int more = 0; more < 5; ++more) world.append(log, {"x"});
   world.run_until_idle();
-  EXPECT_EQ(log.stable_end(log.log_end()), Offset(0));
+  EXPECT_EQ(log.last_stable_offset(log.log_end()), Offset(0));
   ASSERT_TRUE(log.raise_log_start(Offset(3)).ok());
-  EXPECT_EQ(log.stable_end(log.log_end()), Offset(3));
-  EXPECT_EQ(log.stable_end(Offset(2)), Offset(2));
+  EXPECT_EQ(log.last_stable_offset(log.log_end()), Offset(3));
+  EXPECT_EQ(log.last_stable_offset(Offset(2)), Offset(2));
 }
 
 // The first seal after a restart writes the side file again. It must keep the producers' windows, whose snapshot is

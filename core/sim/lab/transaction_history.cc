@@ -42,7 +42,7 @@ void TransactionHistory::sample() {
       now.first = producer ? producer->transaction_first_offset.value_or(Offset(-1)) : Offset(-1);
       now.log_end = replica->log_end();
       now.high_watermark = replica->high_watermark();
-      now.last_stable_offset = replica->stable_end();
+      now.last_stable_offset = replica->last_stable_offset();
     }
     if (before != last_.end() && before->second == now) continue;
     last_[partition.partition] = now;

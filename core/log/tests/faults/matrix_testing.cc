@@ -111,7 +111,7 @@ std::optional<LogView> LogView::of(LogWorld& world, Log& log, const std::vector<
   }
   view.log_start = log.log_start();
   view.log_end = log.log_end();
-  view.stable_end = log.stable_end(log.log_end());
+  view.last_stable_offset = log.last_stable_offset(log.log_end());
   view.epochs = log.epochs().lines();
   BytesBuffer bytes;
   log.producers().encode_snapshot(bytes);
@@ -121,7 +121,7 @@ std::optional<LogView> LogView::of(LogWorld& world, Log& log, const std::vector<
 
 std::string describe(const LogView& view) {
   std::string text = "[" + std::to_string(view.log_start.value()) + ", " + std::to_string(view.log_end.value()) +
-                     ") stable to " + std::to_string(view.stable_end.value()) + ", aborted";
+                     ") stable to " + std::to_string(view.last_stable_offset.value()) + ", aborted";
   for (const AbortedTransaction& one : view.aborted) {
     text += " " + std::to_string(one.first_offset.value()) + "-" + std::to_string(one.last_offset.value());
   }

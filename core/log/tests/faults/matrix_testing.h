@@ -35,7 +35,7 @@ std::vector<size_t> batch_bounds(std::string_view segment);
 struct LogView {
   Offset log_start;
   Offset log_end;
-  Offset stable_end;
+  Offset last_stable_offset;
   std::map<int64_t, std::string> values;
   std::vector<AbortedTransaction> aborted;
   std::vector<EpochStart> epochs;

@@ -163,7 +163,7 @@ std::string compare_stable_end(const Log& log, const LogModel& model) {
     if (!transaction.marker.has_value()) expected = std::min(expected, transaction.first);
   }
   expected = std::max(expected, model.log_start);
-  const Offset reported = log.stable_end(log.log_end());
+  const Offset reported = log.last_stable_offset(log.log_end());
   return reported == expected ? "" : "the stable end is " + number(expected) + ", the log reports " + number(reported);
 }
 

@@ -166,7 +166,7 @@ void HistoryRun::compact(const Operation& operation) {
     const Log* log = ready_log();
     if (log == nullptr || over()) return;
     if (!cleaner_->compacting()) {
-      const Offset below = std::min(log->stable_end(model_.acknowledged), log->active().base());
+      const Offset below = std::min(log->last_stable_offset(model_.acknowledged), log->active().base());
       model_.compacted_below = std::max(model_.compacted_below, below);
       model_.committed = std::max(model_.committed, model_.acknowledged);
     }
