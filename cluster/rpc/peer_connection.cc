@@ -35,8 +35,8 @@ class Service final : public peer::PeerService::Server {
     owner_.on_open_data(connection_at(connection_ref_), context);
     return kj::READY_NOW;
   }
-  kj::Promise<void> enroll(EnrollContext context) override {
-    return owner_.on_enroll(connection_at(connection_ref_), context);
+  kj::Promise<void> allocate_id(AllocateIdContext context) override {
+    return owner_.on_allocate_id(connection_at(connection_ref_), context);
   }
   kj::Promise<void> requestCertificate(RequestCertificateContext context) override {
     return owner_.on_certificate_request(connection_at(connection_ref_), context);

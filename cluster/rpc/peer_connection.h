@@ -24,14 +24,14 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
     using OpenContext = capnp::CallContext<peer::PeerService::OpenParams, peer::PeerService::OpenResults>;
     using OpenDataContext = capnp::CallContext<peer::PeerService::OpenDataParams, peer::PeerService::OpenDataResults>;
 
-    using EnrollContext = capnp::CallContext<peer::PeerService::EnrollParams, peer::PeerService::EnrollResults>;
+    using AllocateIdContext = capnp::CallContext<peer::PeerService::AllocateIdParams, peer::PeerService::AllocateIdResults>;
     using RequestCertificateContext =
         capnp::CallContext<peer::PeerService::RequestCertificateParams, peer::PeerService::RequestCertificateResults>;
 
     virtual void on_describe(PeerConnection& connection, peer::PeerService::DescribeResults::Builder self) = 0;
     virtual void on_open(PeerConnection& control, OpenContext context) = 0;
     virtual void on_open_data(PeerConnection& data, OpenDataContext context) = 0;
-    virtual kj::Promise<void> on_enroll(PeerConnection& connection, EnrollContext context) = 0;
+    virtual kj::Promise<void> on_allocate_id(PeerConnection& connection, AllocateIdContext context) = 0;
     virtual kj::Promise<void> on_certificate_request(PeerConnection& connection, RequestCertificateContext context) = 0;
     // Fails if the connection belongs to no link.
     virtual void on_message(PeerConnection& connection, uint64_t number, peer::Message::Reader received) = 0;

@@ -618,9 +618,9 @@ void PeerLinks::describe_node(const std::string& address, Callback<NodeDescripti
       [callback](std::string why) { callback(Failure(std::move(why))); }, timeout_);
 }
 
-void PeerLinks::enroll(const std::string& address, RegisterBroker broker, Callback<ControllerResponse> callback) {
+void PeerLinks::allocate_id(const std::string& address, RegisterBroker broker, Callback<ControllerResponse> callback) {
   const auto on_response = [this, callback](PeerConnection& connection,
-                                            peer::PeerService::EnrollResults::Reader received) {
+                                            peer::PeerService::AllocateIdResults::Reader received) {
     if (connection.is_closed) return;
     const auto message = read(received.getResponse());
     const auto* response = message.has_value() ? std::get_if<ControllerResponse>(&message->what) : nullptr;
@@ -633,7 +633,7 @@ void PeerLinks::enroll(const std::string& address, RegisterBroker broker, Callba
   connect_unlinked(
       address,
       [this, on_response, message](PeerConnection& connection) {
-        auto request = connection.service().enrollRequest();
+        auto request = connection.service().allocateIdRequest();
         write(message, request.initRequest());
         connection.add(
             request.send().then([&connection, on_response](auto&& received) { on_response(connection, received); },
@@ -661,7 +661,7 @@ void PeerLinks::on_describe(PeerConnection& connection, peer::PeerService::Descr
   }
 }
 
-kj::Promise<void> PeerLinks::on_enroll(PeerConnection& connection, EnrollContext context) {
+kj::Promise<void> PeerLinks::on_allocate_id(PeerConnection& connection, AllocateIdContext context) {
   KJ_REQUIRE(authenticator_ == nullptr, "a secure cluster takes nodes by invitation");
   auto message = read(context.getParams().getRequest());
   const auto* request = message.has_value() ? std::get_if<ControllerRequest>(&message->what) : nullptr;
@@ -674,20 +674,20 @@ kj::Promise<void> PeerLinks::on_enroll(PeerConnection& connection, EnrollContext
 
 // The broker receives the request as one of node -1, and its response goes to that node.
 kj::Promise<PeerMessage> PeerLinks::register_new_node(PeerMessage message) {
-  KJ_REQUIRE(listener_ != nullptr && enrollments_.size() < limits::kUnauthenticatedPeersMax, "retry later");
+  KJ_REQUIRE(listener_ != nullptr && id_requests_.size() < limits::kUnauthenticatedPeersMax, "retry later");
   auto pending = kj::newPromiseAndFulfiller<PeerMessage>();
   message.correlation_id = ++last_number_;
-  enrollments_.emplace(last_number_, kj::mv(pending.fulfiller));
+  id_requests_.emplace(last_number_, kj::mv(pending.fulfiller));
   events_.push_back({kNoBroker, std::move(message)});
   return kj::mv(pending.promise);
 }
 
 void PeerLinks::respond_to_new_node(PeerMessage response) {
-  const auto at = enrollments_.find(response.correlation_id);
-  if (at == enrollments_.end()) return;
+  const auto at = id_requests_.find(response.correlation_id);
+  if (at == id_requests_.end()) return;
   response.correlation_id = 0;
   at->second->fulfill(std::move(response));
-  enrollments_.erase(at);
+  id_requests_.erase(at);
 }
 
 // --- Authentication in a secure cluster

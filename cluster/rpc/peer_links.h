@@ -26,7 +26,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   void set_self(PeerNode self) override { self_ = std::move(self); }
   void start(PeerNode self, PeerListener& listener) override;
   void describe_node(const std::string& address, Callback<NodeDescription> callback) override;
-  void enroll(const std::string& address, RegisterBroker broker, Callback<ControllerResponse> callback) override;
+  void allocate_id(const std::string& address, RegisterBroker broker, Callback<ControllerResponse> callback) override;
 
   [[nodiscard]] LinkStats counts() const override;
   void set_authenticator(PeerAuthenticator& authenticator) override { authenticator_ = &authenticator; }
@@ -128,7 +128,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
                         std::function<void(std::string)> failed, Duration timeout);
   void close_unlinked(PeerConnection& connection, const std::string& why);
   void on_describe(PeerConnection& connection, peer::PeerService::DescribeResults::Builder self) override;
-  kj::Promise<void> on_enroll(PeerConnection& connection, EnrollContext context) override;
+  kj::Promise<void> on_allocate_id(PeerConnection& connection, AllocateIdContext context) override;
   kj::Promise<PeerMessage> register_new_node(PeerMessage message);
   void respond_to_new_node(PeerMessage response);
 
@@ -178,7 +178,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   std::vector<uint64_t> closed_;                     // to be destroyed in the next turn, when no call of theirs runs
   std::map<uint64_t, UnlinkedConnection> unlinked_;  // by the number of the connection
   std::map<uint64_t, kj::Own<kj::PromiseFulfiller<PeerMessage>>>
-      enrollments_;  // new nodes that wait for an id, by correlation id
+      id_requests_;  // new nodes that wait for an id, by correlation id
   uint64_t last_number_ = 0;
   std::deque<PeerEvent> events_;
   LinkStats counts_;

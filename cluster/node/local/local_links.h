@@ -43,7 +43,7 @@ class LocalLinks final : public Links {
   // --- Links. The nodes know each other, and need no addresses.
   void add(BrokerId, std::string) override {}
   void describe_node(const std::string&, Callback<NodeDescription>) override {}
-  void enroll(const std::string&, RegisterBroker, Callback<ControllerResponse>) override {}
+  void allocate_id(const std::string&, RegisterBroker, Callback<ControllerResponse>) override {}
   void set_self(PeerNode) override {}
   void start(PeerNode self, PeerListener& listener) override;
 

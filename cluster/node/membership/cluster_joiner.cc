@@ -58,7 +58,7 @@ void ClusterJoiner::query(size_t contact) {
         if (response.ok()) {
           me.on_description(me.contacts_[contact], *response);
           if (!me.outcome_.has_value() && me.found_.id == kNoBroker && !me.found_.cluster_id.empty())
-            me.enroll(contact);
+            me.allocate_id(contact);
         } else {
           me.contacts_[contact].error = response.error();
           const auto is_lost = [](const Contact& one) { return !one.error.empty(); };
@@ -107,14 +107,14 @@ void ClusterJoiner::on_duplicate_id(Contact& contact, const std::string& address
 }
 
 // One request at a time: the controller may be known by two addresses, and would give two ids.
-void ClusterJoiner::enroll(size_t contact) {
-  if (std::exchange(is_enrolling_, true)) return;
+void ClusterJoiner::allocate_id(size_t contact) {
+  if (std::exchange(is_requesting_id_, true)) return;
   contacts_[contact].is_in_flight = true;
-  links_.enroll(contacts_[contact].address, options_.broker,
+  links_.allocate_id(contacts_[contact].address, options_.broker,
                 [self = self_, contact](const Result<ControllerResponse, std::string>& response) {
                   if (*self == nullptr) return;
                   ClusterJoiner& me = **self;
-                  me.is_enrolling_ = me.contacts_[contact].is_in_flight = false;
+                  me.is_requesting_id_ = me.contacts_[contact].is_in_flight = false;
                   if (response.ok()) {
                     me.on_registered(me.contacts_[contact], *response);
                   } else {

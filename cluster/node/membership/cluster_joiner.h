@@ -55,7 +55,7 @@ class ClusterJoiner final : private EventHandler {
   [[nodiscard]] Instant next_deadline() const override { return outcome_.has_value() ? Instant::never() : poll_at_; }
   void query(size_t contact);
   void on_description(Contact& contact, const NodeDescription& description);
-  void enroll(size_t contact);
+  void allocate_id(size_t contact);
   void on_registered(Contact& contact, const ControllerResponse& response);
   void log_waiting();
   // Another process has this node's id.
@@ -69,7 +69,7 @@ class ClusterJoiner final : private EventHandler {
   const bool is_member_;  // the node belonged to a cluster when it started
   std::vector<Contact> contacts_;
   DiscoveredCluster found_;
-  bool is_enrolling_ = false;
+  bool is_requesting_id_ = false;
   std::optional<Result<DiscoveredCluster, StartError>> outcome_;
   Instant now_;
   Instant poll_at_;

@@ -55,7 +55,7 @@ class Callee final : public PeerConnection::Owner, private EventHandler {
     data.set_authenticated(context.getParams().getReceiver(), limits::kPeerControlSizeMax);
     context.getResults().setReceiver(data.own_receiver());
   }
-  kj::Promise<void> on_enroll(PeerConnection&, EnrollContext context) override {
+  kj::Promise<void> on_allocate_id(PeerConnection&, AllocateIdContext context) override {
     KJ_REQUIRE(read(context.getParams().getRequest()).has_value());
     return kj::READY_NOW;
   }

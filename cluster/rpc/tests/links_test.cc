@@ -334,19 +334,19 @@ TEST_F(LinksTest, report_why_nobody_responds) {
 TEST_F(LinksTest, pass_the_request_for_an_id_on_to_the_broker) {
   const auto one = node(1);
   const auto foreign_node = node(9);
-  one->recorder.respond_to_enrollments_via(&one->links());
+  one->recorder.respond_to_id_requests_via(&one->links());
   std::optional<Result<ControllerResponse, std::string>> response;
-  const auto enroll = [&](BrokerId id) {
+  const auto allocate_id = [&](BrokerId id) {
     response.reset();
     RegisterBroker broker;
     broker.id = id;
-    foreign_node->links().enroll(one->address(), broker, [&](const auto& result) { response = result; });
+    foreign_node->links().allocate_id(one->address(), broker, [&](const auto& result) { response = result; });
     expect([&] { return response.has_value(); });
   };
-  enroll(kNoBroker);
+  allocate_id(kNoBroker);
   ASSERT_TRUE(response->ok()) << response->error();
   EXPECT_EQ(std::get<BrokerRegistered>((*response)->what).id, BrokerId(5));
-  enroll(BrokerId(3));  // a node with an id opens a link
+  allocate_id(BrokerId(3));  // a node with an id opens a link
   EXPECT_FALSE(response->ok());
 }
 

@@ -35,7 +35,7 @@ class PeerRecorder final : public PeerListener {
   void on_foreign_node(const PeerNode& foreign_node) override { claims.push_back(foreign_node.cluster); }
 
   // Responds to requests for an id with 5.
-  void respond_to_enrollments_via(Links* links) { responder_ = links; }
+  void respond_to_id_requests_via(Links* links) { responder_ = links; }
 
   [[nodiscard]] size_t count(std::string_view text) const;
   std::vector<std::string> lines;

@@ -79,7 +79,7 @@ TEST_F(SecureLinks, trust_the_certificate_and_not_what_a_node_claims) {
 }
 
 TEST_F(SecureLinks, disclose_nothing_to_a_foreign_node) {
-  one_.recorder.respond_to_enrollments_via(&one_.links());
+  one_.recorder.respond_to_id_requests_via(&one_.links());
   SecureNode foreign_node(*this, 2, 0);
   expect_rejection(foreign_node, one_, 1, "it needs an invitation");
   int response_count = 0;
@@ -88,7 +88,7 @@ TEST_F(SecureLinks, disclose_nothing_to_a_foreign_node) {
     EXPECT_FALSE(response.ok());
   };
   foreign_node.links().describe_node(one_.address(), expect_none);
-  foreign_node.links().enroll(one_.address(), {}, expect_none);
+  foreign_node.links().allocate_id(one_.address(), {}, expect_none);
   foreign_node.links().send_certificate_request(
       one_.address(), {.what = CertificateRequest::What::fetch_authorities}, [&](const auto& response) {
         ++response_count;
