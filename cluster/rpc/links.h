@@ -120,7 +120,8 @@ class Links : public PeerTransport {
   // The object may be destroyed before that.
   virtual void describe_node(const std::string& address, Callback<NodeDescription> callback) = 0;
   // Asks the node at an address for an id, if it is the controller. For a node that has none and cannot open links.
-  virtual void allocate_id(const std::string& address, RegisterBroker broker, Callback<ControllerResponse> callback) = 0;
+  virtual void allocate_id(const std::string& address, RegisterBroker broker,
+                           Callback<ControllerResponse> callback) = 0;
   // Sets the description of this node. It has no links before start().
   virtual void set_self(PeerNode self) = 0;
   virtual void start(PeerNode self, PeerListener& listener) = 0;

@@ -48,7 +48,7 @@
 # The Node in PeerService.open() and in its response must match the sender's certificate.
 #
 # A caller without such a certificate can do one thing: PeerService.requestCertificate() with `join`. Nobody can call
-# PeerService.allocate_id().
+# PeerService.allocateId().
 #
 # Versions
 # --------
@@ -93,7 +93,7 @@ interface PeerService @0x81b2759590b5ee6a {
   openData @2 (link :UInt64, receiver :MessageReceiver) -> (receiver :MessageReceiver);
   # Fails if there is no such link. Each connection has its own receivers, one at either end.
 
-  allocate_id @3 (request :Message) -> (response :Message);
+  allocateId @3 (request :Message) -> (response :Message);
   # For a new node without an id, which can open no link. It asks the controller to register it under the id -1, and the
   # response has the id that it gets. If the callee is not the controller, it returns an error, and the new node tries
   # another.
@@ -338,7 +338,7 @@ struct ControllerRequest {
       timeoutMs @6 :Int64;
     }
     registerBroker :group {
-      id @7 :Int32;  # -1: the node has none yet (PeerService.enroll)
+      id @7 :Int32;  # -1: the node has none yet (PeerService.allocateId)
       incarnation @8 :Uuid;
       rack @9 :Text;  # null: none
       listeners @10 :List(Listener);

@@ -35,7 +35,7 @@ class Service final : public peer::PeerService::Server {
     owner_.on_open_data(connection_at(connection_ref_), context);
     return kj::READY_NOW;
   }
-  kj::Promise<void> allocate_id(AllocateIdContext context) override {
+  kj::Promise<void> allocateId(AllocateIdContext context) override {
     return owner_.on_allocate_id(connection_at(connection_ref_), context);
   }
   kj::Promise<void> requestCertificate(RequestCertificateContext context) override {

@@ -24,7 +24,8 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
     using OpenContext = capnp::CallContext<peer::PeerService::OpenParams, peer::PeerService::OpenResults>;
     using OpenDataContext = capnp::CallContext<peer::PeerService::OpenDataParams, peer::PeerService::OpenDataResults>;
 
-    using AllocateIdContext = capnp::CallContext<peer::PeerService::AllocateIdParams, peer::PeerService::AllocateIdResults>;
+    using AllocateIdContext =
+        capnp::CallContext<peer::PeerService::AllocateIdParams, peer::PeerService::AllocateIdResults>;
     using RequestCertificateContext =
         capnp::CallContext<peer::PeerService::RequestCertificateParams, peer::PeerService::RequestCertificateResults>;
 

@@ -8,7 +8,7 @@
 namespace ottla {
 namespace {
 
-Duration span(const SettingValues& values, const settings::IntegerSetting& setting) {
+Duration duration_of(const SettingValues& values, const settings::IntegerSetting& setting) {
   return Duration::from_ms(values.get(setting));
 }
 
@@ -30,23 +30,23 @@ LogSettings::LogSettings()
 
 LogSettings::LogSettings(const SettingValues& topic, const SettingValues& node)
     : segment_size_max(topic.get(settings::kSegmentBytes)),
-      segment_age_max(span(topic, settings::kSegmentMs)),
-      segment_jitter_max(span(topic, settings::kSegmentJitterMs)),
+      segment_age_max(duration_of(topic, settings::kSegmentMs)),
+      segment_jitter_max(duration_of(topic, settings::kSegmentJitterMs)),
       segment_index_size_max(topic.get(settings::kSegmentIndexBytes)),
       index_interval(topic.get(settings::kIndexIntervalBytes)),
       preallocate(topic.get(settings::kPreallocate)),
       persisted(topic.get(settings::kDurability) == "persisted" || topic.get(settings::kFlushMessages) == 1),
-      flush_interval(span(topic, settings::kFlushMs)),
+      flush_interval(duration_of(topic, settings::kFlushMs)),
       flush_records(topic.get(settings::kFlushMessages)),
       retention_ms(topic.get(settings::kRetentionMs)),
       retention_size(topic.get(settings::kRetentionBytes)),
-      file_delete_delay(span(topic, settings::kFileDeleteDelayMs)),
+      file_delete_delay(duration_of(topic, settings::kFileDeleteDelayMs)),
       delete_retention_ms(topic.get(settings::kDeleteRetentionMs)),
       min_compaction_lag_ms(topic.get(settings::kMinCompactionLagMs)),
       max_compaction_lag_ms(topic.get(settings::kMaxCompactionLagMs)),
       min_cleanable_dirty_ratio(topic.get(settings::kMinCleanableDirtyRatio)),
       batch_size_max(std::min(static_cast<size_t>(topic.get(settings::kMaxMessageBytes)), limits::kBatchSizeMax)),
-      producer_expiration(span(node, settings::kProducerIdExpirationMs)) {
+      producer_expiration(duration_of(node, settings::kProducerIdExpirationMs)) {
   const CleanupPolicy cleanup = read_cleanup_policy(topic);
   deletes = cleanup.deletes;
   compacts = cleanup.compacts;

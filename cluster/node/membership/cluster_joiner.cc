@@ -111,16 +111,16 @@ void ClusterJoiner::allocate_id(size_t contact) {
   if (std::exchange(is_requesting_id_, true)) return;
   contacts_[contact].is_in_flight = true;
   links_.allocate_id(contacts_[contact].address, options_.broker,
-                [self = self_, contact](const Result<ControllerResponse, std::string>& response) {
-                  if (*self == nullptr) return;
-                  ClusterJoiner& me = **self;
-                  me.is_requesting_id_ = me.contacts_[contact].is_in_flight = false;
-                  if (response.ok()) {
-                    me.on_registered(me.contacts_[contact], *response);
-                  } else {
-                    me.contacts_[contact].error = response.error();
-                  }
-                });
+                     [self = self_, contact](const Result<ControllerResponse, std::string>& response) {
+                       if (*self == nullptr) return;
+                       ClusterJoiner& me = **self;
+                       me.is_requesting_id_ = me.contacts_[contact].is_in_flight = false;
+                       if (response.ok()) {
+                         me.on_registered(me.contacts_[contact], *response);
+                       } else {
+                         me.contacts_[contact].error = response.error();
+                       }
+                     });
 }
 
 void ClusterJoiner::on_registered(Contact& contact, const ControllerResponse& response) {

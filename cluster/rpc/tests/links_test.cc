@@ -255,8 +255,8 @@ TEST_F(LinksTest, refuse_nodes_that_do_not_fit_with_a_sentence_that_names_both) 
   EXPECT_TRUE(two->sink.lines.at(0).find("reached " + here + " where node 3 was expected") != std::string::npos)
       << two->sink.lines[0];
   EXPECT_TRUE(one->recorder.lines.empty());
-  EXPECT_FALSE(one->recorder.claims.empty());
-  EXPECT_THAT(one->recorder.claims, testing::Each("other"));
+  EXPECT_FALSE(one->recorder.foreign_clusters.empty());
+  EXPECT_THAT(one->recorder.foreign_clusters, testing::Each("other"));
 }
 
 TEST_F(LinksTest, open_when_large_messages_wait_at_both_nodes) {
@@ -381,10 +381,10 @@ class HostileLinks : public LinksTest {
     (void)clients_.back()->try_send(bytes);
     if (and_close) clients_.back()->close();
     if (clients_.size() < 32) return;
-    drain_clients();
+    expect_peer_is_served();
     clients_.clear();
   }
-  void drain_clients() {
+  void expect_peer_is_served() {
     friend_->send(1, ++last_);
     expect([&] { return !one_->recorder.numbers.empty() && one_->recorder.numbers.back() == last_; });
     EXPECT_THAT(friend_->recorder.lines, testing::ElementsAre("opened 1 process 1"));
@@ -419,7 +419,7 @@ TEST_F(HostileLinks, survive_malformed_frames) {
     TestClient impostor(one_->port());
     (void)impostor.try_send(kPreface + frame.substr(0, 200'000));
     EXPECT_TRUE(loop_.run_until([&] { return has_ended(impostor); }));
-    drain_clients();
+    expect_peer_is_served();
   }
 }
 
@@ -431,7 +431,7 @@ TEST_F(HostileLinks, accept_nodes_beside_idle_unauthenticated_connections) {
   }
   expect([&] { return has_ended(*clients_.front()); });
   EXPECT_FALSE(has_ended(*clients_.back()));
-  drain_clients();
+  expect_peer_is_served();
 }
 
 // The first bytes of a real call, truncated at every byte and with every bit flipped.
@@ -463,7 +463,7 @@ TEST_F(HostileLinks, survive_calls_that_are_truncated_or_damaged) {
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << bit % 8));
     offer(damaged, bit % 2 == 0);
   }
-  drain_clients();
+  expect_peer_is_served();
 }
 
 }  // namespace

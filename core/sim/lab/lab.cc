@@ -225,7 +225,7 @@ LabResult<std::string> Lab::create_topic(Step& step) {
   const int32_t partition_count = topic.partition_count;
   admin().client().admin().create_topic(std::move(topic), Duration::from_s(60),
                                         [outcome](const TopicOutcome& result) { *outcome = result; });
-  admin().changed();
+  admin().wakeup();
   const bool is_ready = world_.wait([&] {
     if (!outcome->has_value()) return false;
     if ((*outcome)->error != ErrorCode::none) return true;
@@ -307,7 +307,7 @@ void Lab::create_coordinator_topics() {
             *is_ready = error == ErrorCode::none && response.coordinators[0].error_code == 0;
             *in_flight = *is_ready;
           });
-      admin().changed();
+      admin().wakeup();
       return false;
     });
   }

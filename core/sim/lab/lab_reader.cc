@@ -17,7 +17,7 @@ LabReader::LabReader(LabWorld& world, std::string its_name, Membership membershi
 void LabReader::begin() {
   consumer_ = &client_.client().add_consumer(next_options());
   set_state(State::running);
-  client_.changed();
+  client_.wakeup();
 }
 
 void LabReader::discard_pending() {
@@ -38,7 +38,7 @@ void LabReader::leave() {
   discard_pending();
   consumer_->leave();
   set_state(State::has_left);
-  client_.changed();
+  client_.wakeup();
 }
 
 void LabReader::pause() {
@@ -70,7 +70,7 @@ void LabReader::poll() {
   if (pending_.empty() || std::exchange(is_processing_, true)) return;
   finish_event_ = world_.world().clock().after(processing_time_, [this] {
     has_finished_ = true;
-    client_.changed();
+    client_.wakeup();
   });
 }
 

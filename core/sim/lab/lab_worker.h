@@ -68,8 +68,8 @@ class LabWorker final : public LabMember {
   void schedule(Process& process, Phase next);
   void end(Process& process);
   static void wake(const Process& process) {
-    process.client->changed();
-    process.producer_client->changed();
+    process.client->wakeup();
+    process.producer_client->wakeup();
   }
   [[nodiscard]] Process* now();
 

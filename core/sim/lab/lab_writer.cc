@@ -13,7 +13,7 @@ LabWriter::LabWriter(LabWorld& world, size_t number, Options options)
       prng_(world.world().prng().fork()) {
   client_.client().metadata().add_topic(options_.topic);
   client_.on_turn = [this] { poll(); };
-  client_.changed();
+  client_.wakeup();
 }
 
 std::string LabWriter::value(size_t index) const {
@@ -55,7 +55,7 @@ void LabWriter::write() {
     records_.back().completed = world_.now();
     records_.back().error = error;
   }
-  client_.changed();
+  client_.wakeup();
 }
 
 void LabWriter::poll() {

@@ -126,7 +126,7 @@ SimClient::~SimClient() {
   world_.clock().cancel(timer_);
 }
 
-void SimClient::changed() {
+void SimClient::wakeup() {
   if (turn_event_) return;
   const Instant at = std::max(paused_until_, world_.clock().now() + Duration::from_us(prng_.between(1, 50)));
   turn_event_ = world_.clock().at(at, [this] { turn(); });
@@ -137,14 +137,14 @@ void SimClient::pause(Duration duration) {
   paused_until_ = world_.clock().now() + duration;
   if (turn_event_) world_.clock().cancel(*turn_event_);
   turn_event_.reset();
-  changed();
+  wakeup();
 }
 
 void SimClient::resume() {
   paused_until_ = Instant();
   if (turn_event_) world_.clock().cancel(*turn_event_);
   turn_event_.reset();
-  changed();
+  wakeup();
 }
 
 void SimClient::drop_connections() {
@@ -168,21 +168,21 @@ void SimClient::drop_connections(const std::function<bool(const Connection&)>& w
     refused_.push_back(connection.id);
     return true;
   });
-  changed();
+  wakeup();
 }
 
 void SimClient::connect(ClientConnectionId id, const ClientEndpoint& to) {
   const SimConnectionPtr socket = world_.connect(to);
   if (socket == nullptr) {
     refused_.push_back(id);
-    return changed();
+    return wakeup();
   }
   connections_.push_back({id, socket, to});
   ++connected_count_;
-  socket->to_client.on_arrival = [this] { changed(); };
-  socket->to_broker.on_writable = [this] { changed(); };
+  socket->to_client.on_arrival = [this] { wakeup(); };
+  socket->to_broker.on_writable = [this] { wakeup(); };
   connected_.push_back(id);
-  changed();
+  wakeup();
 }
 
 void SimClient::take(Connection& connection) {
@@ -236,7 +236,7 @@ void SimClient::turn() {
   world_.clock().cancel(timer_);
   const Instant next = client_.next_deadline();
   if (next != Instant::never()) {
-    timer_ = world_.clock().at(std::max(next, world_.clock().now() + Duration::from_us(1)), [this] { changed(); });
+    timer_ = world_.clock().at(std::max(next, world_.clock().now() + Duration::from_us(1)), [this] { wakeup(); });
   }
 }
 

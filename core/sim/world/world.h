@@ -23,7 +23,7 @@ namespace ottla::sim {
 
 class World;
 
-// A client on a machine of its own, which never breaks. After using client(), call changed(), so that the client gets a
+// A client on a machine of its own, which never breaks. After using client(), call wakeup(), so that the client gets a
 // turn. `on_turn` is called in every turn, after the client has taken what came in.
 class SimClient {
  public:
@@ -31,7 +31,7 @@ class SimClient {
   ~SimClient();
 
   Client& client() { return client_; }
-  void changed();
+  void wakeup();
   std::function<void()> on_turn;
   // Pauses the client: it reads nothing and sends nothing.
   void pause(Duration duration);

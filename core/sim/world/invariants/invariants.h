@@ -95,11 +95,11 @@ class Invariants {
  private:
   static bool all_partitions(const TopicPartition&) { return true; }
   // at_risk: acknowledged before a power cut that may have taken it
-  enum class Status : uint8_t { open, acknowledged, uncertain, at_risk };
+  enum class Status : uint8_t { in_flight, acknowledged, uncertain, at_risk };
   struct Record {
     const TopicPartition* partition;
     uint32_t producer;
-    Status status = Status::open;
+    Status status = Status::in_flight;
     Offset offset{-1};
   };
   struct Partition {

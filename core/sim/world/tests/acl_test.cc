@@ -26,7 +26,7 @@ bool deny_reading(World& world, SimClient& client, const std::string& topic) {
       [result](ErrorCode error, const wire::CreateAclsResponse& response) {
         *result = error == ErrorCode::none && response.results[0].error_code == 0;
       });
-  client.changed();
+  client.wakeup();
   return world.run_until([&] { return result->has_value(); }, Duration::from_s(60)) && **result;
 }
 

@@ -47,7 +47,7 @@ class ThreeNodes : public testing::Test {
     SimClient& client = world_->add_client();
     client.client().admin().create_topic({.name = topic, .replication_factor = 1}, Duration::from_s(10),
                                          [&](const TopicOutcome& outcome) { result = outcome.error; });
-    client.changed();
+    client.wakeup();
     EXPECT_TRUE(until([&] { return result.has_value(); }, Duration::from_s(30)));
     return result.value_or(ErrorCode::timed_out);
   }
@@ -129,7 +129,7 @@ TEST_F(ThreeNodes, add_and_remove_voters_on_request) {
   std::vector<Voter> voters;
   std::vector<Voter> observers;
   const auto describe = [&] {
-    client.changed();  // it was idle, and its request gets a deadline by its own clock
+    client.wakeup();  // it was idle, and its request gets a deadline by its own clock
     world_->run(Duration::from_ms(1));
     bool done = false;
     client.client().admin().call<Describe, Described>(
@@ -156,7 +156,7 @@ TEST_F(ThreeNodes, add_and_remove_voters_on_request) {
             observers.push_back({BrokerId(one.replica_id), one.replica_directory_id});
           }
         });
-    client.changed();
+    client.wakeup();
     EXPECT_TRUE(until([&] { return done; }));
   };
   const auto send_request = [&]<class Request, class Response>(const Voter& voter, Request, Response) {
@@ -172,7 +172,7 @@ TEST_F(ThreeNodes, add_and_remove_voters_on_request) {
         [&](ErrorCode error, const Response& response) {
           result = error == ErrorCode::none ? error_from_wire(response.error_code) : error;
         });
-    client.changed();
+    client.wakeup();
     EXPECT_TRUE(until([&] { return result.has_value(); }, Duration::from_s(30)));
     return result.value_or(ErrorCode::timed_out);
   };

@@ -33,7 +33,7 @@ class ThreeReplicas : public testing::Test {
     client.client().admin().create_topic(
         {.name = "t", .partition_count = 1, .replication_factor = 3, .settings = {{"ottla.durability", durability}}},
         Duration::from_s(10), [&](const TopicOutcome& outcome) { result = outcome.error; });
-    client.changed();
+    client.wakeup();
     ASSERT_TRUE(until([&] { return result.has_value(); }));
     ASSERT_EQ(result, ErrorCode::none);
     producer_.emplace(*world_, *invariants_, 1, std::vector{kPartition}, ProducerOptions(), Duration::from_ms(1));
@@ -58,7 +58,7 @@ class ThreeReplicas : public testing::Test {
         [&](ErrorCode error, const wire::IncrementalAlterConfigsResponse& response) {
           result = error != ErrorCode::none ? error : static_cast<ErrorCode>(response.responses[0].error_code);
         });
-    client.changed();
+    client.wakeup();
     ASSERT_TRUE(until([&] { return result.has_value(); }));
     ASSERT_EQ(result, ErrorCode::none);
   }
@@ -277,7 +277,7 @@ TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_les
       invariants_->delete_requested(kPartition, offset);
       client.client().admin().delete_records(kPartition, offset, Duration::from_s(30),
                                              [&](const OffsetOutcome& outcome) { result = outcome.error; });
-      client.changed();
+      client.wakeup();
       EXPECT_TRUE(until([&] { return result.has_value(); }, Duration::from_s(40)));
       return result.value_or(ErrorCode::unknown_server_error);
     };
@@ -310,7 +310,7 @@ void send_to_coordinator(World& world, SimClient& client, const CoordinatorKey& 
         is_finished = true;
       },
       highest, key);
-  client.changed();
+  client.wakeup();
   EXPECT_TRUE(world.run_until([&] { return is_finished; }, Duration::from_s(20)));
 }
 

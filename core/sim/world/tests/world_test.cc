@@ -22,7 +22,7 @@ class OneBroker : public testing::Test {
   SimMachine& machine() { return world_->machine(); }
   Client& client() { return client_->client(); }
   bool until(const std::function<bool()>& done, Duration at_most = Duration::from_s(30)) {
-    client_->changed();
+    client_->wakeup();
     return world_->run_until(done, at_most);
   }
   ErrorCode create(const std::string& topic, bool persisted = true, int32_t partitions = 1) {
@@ -181,7 +181,7 @@ TEST_F(OneBroker, a_producer_reports_batches_that_it_gave_up) {
     for (const ErrorCode error : delivery_errors(producer)) result.push_back(error);
   };
   write(producer, partition, 3);
-  client_->changed();
+  client_->wakeup();
   world_->run(Duration::from_us(60));  // they are in flight
   machine().cut_power();
   client_->pause(Duration::from_s(20));
@@ -195,7 +195,7 @@ TEST_F(OneBroker, a_producer_reports_batches_that_it_gave_up) {
                        Duration::from_s(5),
                        [&](const TopicOutcome& outcome) { made = outcome.error == ErrorCode::none; });
   });
-  world_->clients().back().changed();
+  world_->clients().back().wakeup();
   ASSERT_TRUE(world_->run_until([&] { return made; }, Duration::from_s(15)));
   world_->run_until([&] { return result.size() == 3; }, Duration::from_s(100));
   EXPECT_EQ(result, (std::vector{ErrorCode::message_too_large, ErrorCode::transport, ErrorCode::transport}));

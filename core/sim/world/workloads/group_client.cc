@@ -50,7 +50,7 @@ GroupClient::GroupClient(World& world, Invariants& invariants, ProcessedRecords&
       down_until_(world.clock().now() + Duration::from_ms(prng_.between(0, 1'000))),
       task_(world, prng_.fork(), Duration::from_ms(2), Duration::from_ms(40), [this] { act(); }) {
   for (const std::string& topic : options_.member.topics) client_.client().metadata().add_topic(topic);
-  client_.changed();
+  client_.wakeup();
 }
 
 void GroupClient::act() {
@@ -62,7 +62,7 @@ void GroupClient::act() {
     poll();
   }
   if (!committing_ && prng_.chance(1, 5)) commit();
-  client_.changed();
+  client_.wakeup();
 }
 
 // Starts, leaves, crashes, pauses or stops polling, at random. Returns whether it can work now.
@@ -80,7 +80,7 @@ bool GroupClient::churn() {
     consumer_ = &client_.client().add_consumer(options_);
     committing_ = false;
     work_.clear();
-    client_.changed();
+    client_.wakeup();
     return false;
   }
   if (consumer_->take_poll_timeout()) ++departures_;
@@ -93,7 +93,7 @@ bool GroupClient::churn() {
     case 1:
       leaving_ = true;
       consumer_->leave();
-      client_.changed();
+      client_.wakeup();
       break;
     case 2: client_.pause(options_.member.session_timeout + Duration::from_ms(prng_.between(-500, 1'000))); break;
     default: down_until_ = now + options_.poll_interval_max + Duration::from_ms(prng_.between(-500, 1'000)); break;

@@ -31,7 +31,7 @@ GroupMember::GroupMember(World& world, Invariants& invariants, GroupInvariants& 
       down_until_(world.clock().now() + Duration::from_ms(prng_.between(0, 1'000))),
       task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {
   for (const std::string& topic : options_.topics) client_.client().metadata().add_topic(topic);
-  client_.changed();
+  client_.wakeup();
 }
 
 PartitionSet GroupMember::owned() const {

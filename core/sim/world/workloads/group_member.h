@@ -129,10 +129,10 @@ void GroupMember::send_request_to(ClientTarget to, bool& busy, std::function<voi
         if (process != process_) return;
         busy = false;
         done(error, response, *sent);
-        client_.changed();
+        client_.wakeup();
       },
       highest, std::move(to));
-  client_.changed();
+  client_.wakeup();
 }
 
 }  // namespace ottla::sim

@@ -50,7 +50,7 @@ void ZombieCommitter::act() {
                                      std::to_string(as->epoch));
       },
       kOffsetsByNameMaxVersion, CoordinatorKey::of_group(as->group));
-  client_.changed();
+  client_.wakeup();
 }
 
 StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariants, TopicPartition partition)
@@ -78,7 +78,7 @@ void StaleCoordinatorProbe::act() {
         }
       },
       kOffsetsByNameMaxVersion, at);
-  commit_client_.changed();
+  commit_client_.wakeup();
 }
 
 void StaleCoordinatorProbe::fetch_offset(const std::string& group, BrokerId at) {
@@ -95,7 +95,7 @@ void StaleCoordinatorProbe::fetch_offset(const std::string& group, BrokerId at) 
                                      " at node " + std::to_string(at.value()));
       },
       kOffsetsByNameMaxVersion, at);
-  fetch_client_.changed();
+  fetch_client_.wakeup();
 }
 
 TxnOffsetCommitter::TxnOffsetCommitter(World& world, Invariants& invariants, std::string name, TopicPartition partition)
@@ -118,7 +118,7 @@ void TxnOffsetCommitter::send_request(CoordinatorKey to, std::function<void(Requ
         done(error, response);
       },
       highest, std::move(to));
-  client_.changed();
+  client_.wakeup();
 }
 
 void TxnOffsetCommitter::act() {

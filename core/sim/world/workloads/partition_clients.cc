@@ -25,7 +25,7 @@ void ListOffsetsClient::act() {
         if (outcome.error != ErrorCode::none) return;
         on_response(partition, {.end = outcome.offset, .epoch = outcome.epoch, .losses = losses});
       });
-  client_.changed();
+  client_.wakeup();
 }
 
 // One request is in flight at a time, so this one was sent after the last response had arrived.
@@ -52,7 +52,7 @@ ReassignmentClient::ReassignmentClient(World& world, Invariants& invariants, std
 void ReassignmentClient::act() {
   using Request = wire::AlterPartitionReassignmentsRequest;
   using Response = wire::AlterPartitionReassignmentsResponse;
-  client_.changed();  // after long pauses its clock would be behind, and the next request have too little time
+  client_.wakeup();  // after long pauses its clock would be behind, and the next request have too little time
   if (in_flight_) return;
   in_flight_ = true;
   const TopicPartition partition = prng_.pick(std::span(partitions_));
@@ -89,7 +89,7 @@ void ReassignmentClient::act() {
         if (error == ErrorCode::none) error = error_from_wire(response.responses[0].partitions[0].error_code);
         on_response(partition, replicas, error);
       });
-  client_.changed();
+  client_.wakeup();
 }
 
 void ReassignmentClient::on_response(const TopicPartition& partition, const std::vector<int32_t>& replicas,

@@ -144,7 +144,7 @@ void RawTransactionalProducer::fetch_input_offset() {
 
 void RawTransactionalProducer::ready() {
   ready_ = true;
-  client_.changed();
+  client_.wakeup();
 }
 
 void RawTransactionalProducer::poll() {
@@ -349,7 +349,7 @@ void RawTransactionalProducer::send_as_zombie(const char* what, TransactionReque
         if (refusal == ErrorCode::none && !may_succeed) invariants_.report_violation(text + ", and it was done");
       },
       highest, std::move(to));
-  zombie_.changed();
+  zombie_.wakeup();
 }
 
 void RawTransactionalProducer::send_zombie_request() {

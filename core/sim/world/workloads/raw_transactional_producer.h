@@ -170,7 +170,7 @@ void RawTransactionalProducer::send_request(const char* what, ClientTarget to,
         });
       },
       highest, to);
-  client_.changed();
+  client_.wakeup();
 }
 
 template <class Request, class Response>

@@ -56,7 +56,7 @@ void VerifiableProducer::act() {
     if (i == 0) first = group.last;
   }
   groups_.emplace(first, group);
-  client_.changed();
+  client_.wakeup();
 }
 
 void VerifiableProducer::use_partitioner() {
@@ -105,7 +105,7 @@ VerifiableConsumer::VerifiableConsumer(World& world, Invariants& invariants, std
       task_(world, prng_.fork(), Duration::from_ms(20), Duration::from_ms(400), [this] { act(); }) {
   client_.on_turn = [this] { poll(); };
   for (const TopicPartition& partition : partitions_) fetcher_.assign(partition, Offset(0));
-  client_.changed();
+  client_.wakeup();
 }
 
 void VerifiableConsumer::act() {
@@ -115,7 +115,7 @@ void VerifiableConsumer::act() {
   const int64_t back =
       prng_.chance(1, 20) ? position->value() : prng_.between(0, std::min<int64_t>(position->value(), 30));
   fetcher_.assign(partition, *position - back);
-  client_.changed();
+  client_.wakeup();
 }
 
 void VerifiableConsumer::poll() {
@@ -165,7 +165,7 @@ void TopicLifecycleClient::create() {
       invariants_.report_violation("topic " + topic_ + " was refused: " + std::string(error_name(outcome.error)) + " " +
                                    outcome.message);
   });
-  client_.changed();
+  client_.wakeup();
 }
 
 // Writes to every partition right after the creation, with several batches in flight.
@@ -181,7 +181,7 @@ void TopicLifecycleClient::produce() {
       OTTLA_ASSERT(error == ErrorCode::none);
     }
   }
-  client_.changed();
+  client_.wakeup();
 }
 
 void TopicLifecycleClient::poll() {
@@ -209,7 +209,7 @@ void TopicLifecycleClient::remove() {
     ++operations_;
     deleted_.insert(topic_);
   });
-  client_.changed();
+  client_.wakeup();
 }
 
 DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
@@ -235,7 +235,7 @@ void DeleteRecordsClient::act() {
   client_.client().admin().delete_records(
       partition, target, Duration::from_s(10),
       [this, partition, target](const OffsetOutcome& outcome) { on_response(partition, target, outcome); });
-  client_.changed();
+  client_.wakeup();
 }
 
 void DeleteRecordsClient::on_response(const TopicPartition& partition, Offset target, const OffsetOutcome& outcome) {
@@ -265,7 +265,7 @@ PartitionContents read_all(World& world, SimClient& client, Invariants& invarian
   std::optional<OffsetOutcome> last;
   admin.list_offset(partition, kOffsetEarliest, at_most, [&](const OffsetOutcome& outcome) { first = outcome; });
   admin.list_offset(partition, kOffsetLatest, at_most, [&](const OffsetOutcome& outcome) { last = outcome; });
-  client.changed();
+  client.wakeup();
   world.run_until([&] { return first && last; }, at_most + Duration::from_s(30));
   OTTLA_ASSERT(first && last);  // the client completes every call before its deadline
   for (const auto& outcome : {*first, *last}) {
@@ -286,7 +286,7 @@ PartitionContents read_all(World& world, SimClient& client, Invariants& invarian
     done |= fetcher.position(partition) >= whole.end;
   };
   fetcher.assign(partition, whole.start);
-  client.changed();
+  client.wakeup();
   world.run_until([&] { return done || !whole.error.empty(); }, at_most);
   if (!done && whole.error.empty())
     whole.error = "no records come from offset " + std::to_string(fetcher.position(partition)->value()) + " on";

@@ -201,7 +201,7 @@ void RecordWorkload::check_topics(SimClient& client) {
   const auto& deleted = topic_clients_.front().deleted();
   for (const std::string& topic : existing) metadata.add_topic(topic);
   for (const std::string& topic : deleted) metadata.add_topic(topic);
-  client.changed();
+  client.wakeup();
   const auto known = [&](const std::string& topic) { return metadata.find(topic) != nullptr; };
   if (!wait(
           [&] {

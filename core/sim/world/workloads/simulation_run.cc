@@ -139,7 +139,7 @@ void SimulationRun::create_topics(const std::vector<PermanentTopic>& topics) {
       partitions_.push_back({permanent.name, PartitionIndex(index)});
     }
   }
-  client.changed();
+  client.wakeup();
   wait([&] { return made == topics.size(); }, "the first topics are not created");
 }
 

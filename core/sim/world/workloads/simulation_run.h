@@ -149,7 +149,7 @@ bool SimulationRun::request_until(SimClient& client, const std::function<void(Re
           if (!accepted) client.client().admin().refresh_metadata();
         },
         highest, to);
-    client.changed();
+    client.wakeup();
   };
   return wait(
       [&] {

@@ -40,7 +40,7 @@ void TopicAdminClient::act() {
   } else {
     client_.client().admin().delete_topic(topic_, kTopicAdminTimeout, done);
   }
-  client_.changed();
+  client_.wakeup();
 }
 
 void TopicAdminClient::on_response(ErrorCode error) {
@@ -85,7 +85,7 @@ void TopicAdminClient::look_up() {
         invariants_.report_violation("topic " + topic_ + " is unknown to the node that has created it");
       },
       wire::kVersionLast, client_.requests(wire::message_of<wire::CreateTopicsRequest>().key).last);
-  client_.changed();
+  client_.wakeup();
 }
 
 }  // namespace ottla::sim

@@ -25,7 +25,7 @@ void TransactionClient::start() {
        .linger = Duration::from_ms(prng_.between(0, 3)),
        .transactions = TransactionManager::Options{.id = "transaction-client-" + std::to_string(number_),
                                                    .timeout = Duration::from_s(900)}});
-  client_.changed();
+  client_.wakeup();
 }
 
 // A new process takes over. What the old one has sent may still arrive.
@@ -61,7 +61,7 @@ void TransactionClient::write() {
     transactions_.record_write(*transaction_, number, std::nullopt);
     if (producer_->append(partition, record, number) != ErrorCode::none) return end(false);
   }
-  client_.changed();
+  client_.wakeup();
 }
 
 void TransactionClient::end(bool commit) {
@@ -70,7 +70,7 @@ void TransactionClient::end(bool commit) {
   producer_->end_transaction(commit, {}, Instant::never(), [this, commit, which = *transaction_](ErrorCode error) {
     if (transaction_ == which) ended(commit, error);
   });
-  client_.changed();
+  client_.wakeup();
 }
 
 void TransactionClient::ended(bool commit, ErrorCode error) {

@@ -22,7 +22,7 @@ VoterAdminClient::VoterAdminClient(World& world, ClusterInvariants& invariants)
       task_(world, prng_.fork(), Duration::from_ms(100), Duration::from_s(5), [this] { act(); }) {}
 
 void VoterAdminClient::act() {
-  client_.changed();  // after long pauses its clock would be behind, and the next request have too little time
+  client_.wakeup();  // after long pauses its clock would be behind, and the next request have too little time
   if (in_flight_ || quiescing_ || world_.clock().now() < idle_until_) return;
   describe_quorum([this] {
     const bool may_remove = voters_.size() > kVotersMin;
@@ -61,7 +61,7 @@ void VoterAdminClient::describe_quorum(const std::function<void()>& then) {
         observers_ = list(quorum.observers);
         then();
       });
-  client_.changed();
+  client_.wakeup();
 }
 
 void VoterAdminClient::change(const Voter& voter, bool adds) {
@@ -88,7 +88,7 @@ void VoterAdminClient::change(const Voter& voter, bool adds) {
   } else {
     admin.call<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>(kVoterAdminTimeout, build, done);
   }
-  client_.changed();
+  client_.wakeup();
 }
 
 void VoterAdminClient::on_response(const Voter& voter, bool adds, ErrorCode error) {
