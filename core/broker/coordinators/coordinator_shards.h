@@ -92,7 +92,7 @@ class CoordinatorShards {
   ImagePtr image_;
   std::map<PartitionIndex, Shard> shards_;
   std::vector<ParkedId> waiting_;
-  bool load_ended_ = false;  // a coordinator was dropped while it was loading
+  bool load_ended_ = false;  // a coordinator was dropped or lost its leadership, so waiting requests start again
   bool stopped_ = false;
   Instant now_;
   Timestamp wall_;
