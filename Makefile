@@ -46,14 +46,13 @@ notebooks: ## install what is missing, and open the notebooks in a browser
 	@build/notebooks-env/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) notebooks
 
 test: ## install what is missing, build, and run the tests of every module, binding and page, and of librdkafka and Java
-	@.ci/setup build test python clients
-	@.ci/build test
+	@.ci/setup build test python
+	@.ci/setup clients & .ci/build test; built=$$?; wait $$! && exit $$built  # downloads while it compiles
 	@.ci/wheel --of build/release --into build/python-env $(PYTHONS) || [ $$? = 3 ]  # 3: the registry does not answer, and the tests report that
 	@.ci/test build/release
 
 test-all: test ## make test, and then all other clients, Kafka's tools, Apache Kafka itself, faults, the notebooks and 800 more seeds
-	@.ci/setup all-clients
-	@.ci/build test benchmarks
+	@.ci/setup all-clients & .ci/build test benchmarks; built=$$?; wait $$! && exit $$built
 	@.ci/test build/release --rest
 
 mutants: ## check that the tests catch every mutant; ONLY=a,b picks some by name, SAMPLE=5 by the commit's hash

@@ -241,9 +241,16 @@ def make_tree(tmp_path):
 
 
 def test_two_targets_of_a_parallel_make_do_not_share_a_build_folder(make_tree):
-    assert make(make_tree, "-j4", "test", "asan", "build").returncode == 0
+    assert make(make_tree, "-j4", "tsan", "asan", "build").returncode == 0
     lines = (make_tree / "log").read_text().split()
     assert lines == ["begin", "end"] * (len(lines) // 2) and len(lines) >= 16
+
+
+@pytest.mark.parametrize("name, arguments", [("setup", "clients"), ("build", "test")])
+def test_a_step_that_fails_beside_another_fails_make_test(make_tree, name, arguments):
+    assert make(make_tree, "test").returncode == 0
+    (make_tree / ".ci" / name).write_text(f'#!/bin/sh\n[ "$*" != {arguments} ]\n')
+    assert make(make_tree, "test").returncode != 0
 
 
 def test_a_benchmark_that_fails_fails_the_run(make_tree):

@@ -8,6 +8,7 @@ reason. With OTTLA_REQUIRE set such a skip is a failure, unless a registry does 
 the clients.
 """
 
+import concurrent.futures
 import dataclasses
 import hashlib
 import pathlib
@@ -171,12 +172,20 @@ def java(program, *classpath, logging=None):
     return ["java", *options, "-cp", ":".join([*map(str, classpath), f"{JARS}/*"]), program]
 
 
-def main():
-    for name in sys.argv[1:] or GROUPS:
+def get_each(names):
+    for name in names:
         try:
             get(name)
         except Missing as missing:
             print(f"setup: {name}: {missing}", flush=True)
+
+
+def main():
+    """Fetches from several registries at once. The groups of Java take turns, since they share Maven's repository."""
+    names = sys.argv[1:] or list(GROUPS)
+    of_java = [name for name in names if {"mvn", "javac"} & set(GROUPS[name].needs)]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(get_each, [of_java, *([name] for name in names if name not in of_java)]))
 
 
 if __name__ == "__main__":
