@@ -1,5 +1,6 @@
 """`ottla node` as a process. It takes a free port and keeps it when it is started again."""
 
+import collections
 import concurrent.futures
 import contextlib
 import os
@@ -17,6 +18,7 @@ PROGRAM = pathlib.Path(
 ).resolve()
 READY_SECONDS = 30
 ID = 7
+PORT_LOCKS = collections.deque(maxlen=100)
 
 
 def reserved_port():
@@ -24,6 +26,8 @@ def reserved_port():
     while True:
         port = random.randrange(10_000, 30_000)
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            # Until its node listens there, this name keeps all tests on this machine from choosing the port again.
+            PORT_LOCKS.append(socket.create_server(f"\0ottla-test-port-{port}", family=socket.AF_UNIX))
             return port
 
 
@@ -127,7 +131,9 @@ class Nodes:
             return id, node
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            self.nodes = dict(pool.map(start, controllers))
+            # A node that exits at its start fails first, and says why. The others only wait for it.
+            started = concurrent.futures.as_completed([pool.submit(start, id) for id in controllers])
+            self.nodes = dict(sorted(future.result() for future in started))
         self.address = ",".join(node.address for node in self.nodes.values())
 
     def __getitem__(self, id):

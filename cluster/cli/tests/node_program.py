@@ -1,5 +1,6 @@
 """`ottla node` as a process of a test."""
 
+import collections
 import contextlib
 import os
 import pathlib
@@ -37,11 +38,16 @@ def eventually(holds):
     return found
 
 
+PORT_LOCKS = collections.deque(maxlen=100)
+
+
 def stable_port():
     """A free port that the system gives to nobody by itself, so that a node can come back to it."""
     while True:
         port = random.randrange(10_000, 30_000)
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            # Until its node listens there, this name keeps all tests on this machine from choosing the port again.
+            PORT_LOCKS.append(socket.create_server(f"\0ottla-test-port-{port}", family=socket.AF_UNIX))
             return port
 
 
