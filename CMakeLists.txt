@@ -62,6 +62,7 @@ if(OTTLA_BUILT)
 endif()
 
 include(.cmake/packages.cmake)
+include(.cmake/llhttp.cmake)
 if(OTTLA_TESTS)
   find_package(GTest REQUIRED)
   add_library(ottla_test_main INTERFACE)
@@ -79,7 +80,7 @@ include(.cmake/modules.cmake)
 # The sources that stay out of the unity build.
 set(alone core/wire/internal_records.cc core/wire/registry.cc  # declare what the messages' files define
           core/wire/tests/allocation_test.cc core/base/tests/alloc_count_testing.cc  # replace operator new
-          cluster/node/spdlog_sink.cc cluster/node/run_node.cc  # need spdlog, which libottla.so does without
+          cluster/node/spdlog_sink.cc cluster/node/run_node.cc cluster/node/node_threads.cc  # need spdlog, which libottla.so does without
           cluster/node/security/invitation.cc cluster/node/security/startup_security.cc  # the same for Cap'n Proto's RPC
           core/record/batch_check.cc)  # is 8 % faster alone, as the compiler inlines more
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -89,6 +90,8 @@ set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(OTTLA_INNER_MODULES core/sim/world core/sim/lab)  # modules that lie inside another module's folder
 ottla_module(core/base)
 ottla_module(core/model    USES core/base)
+ottla_module(core/json     USES core/base core/model LINKS nlohmann_json::nlohmann_json)
+ottla_module(core/http     USES core/base)
 ottla_module(core/io       USES core/base)
 ottla_module(core/os       USES core/base core/io)
 ottla_module(core/record   USES core/base core/model LINKS ZLIB::ZLIB snappy lz4 zstd)
@@ -101,23 +104,26 @@ ottla_module(core/metadata USES core/base core/model core/record core/wire)
 ottla_module(core/access   USES core/base core/model core/wire core/metadata)
 ottla_module(core/group    USES core/base core/model core/record core/wire core/assignor core/io core/log core/state_machine core/metadata TEST_USES core/sim core/controller)
 ottla_module(core/transaction USES core/base core/model core/record core/wire core/io core/log core/state_machine core/metadata TEST_USES core/sim core/controller)
+ottla_module(core/registry USES core/base core/model core/json core/http core/state_machine)
 ottla_module(core/replica  USES core/base core/model core/record core/io core/log core/cleanup core/metadata TEST_USES core/sim core/os core/controller)
 ottla_module(core/controller USES core/base core/model core/record core/wire core/log core/io core/state_machine core/metadata core/access core/replica TEST_USES core/sim)
 ottla_module(core/raft     USES core/base core/model core/record core/wire core/io core/log TEST_USES core/sim)
 ottla_module(core/client   USES core/base core/model core/wire core/record core/assignor core/access core/metadata)
-ottla_module(core/broker   USES core/base core/model core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/access core/group core/transaction core/raft core/controller core/replica TEST_USES core/sim core/os)
+ottla_module(core/broker   USES core/base core/model core/json core/http core/registry core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/access core/group core/transaction core/raft core/controller core/replica TEST_USES core/sim core/os)
 ottla_module(core/sim      USES core/base core/model core/io core/record core/wire core/assignor)
 ottla_module(core/sim/world USES core/base core/model core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/group core/transaction core/raft core/controller
-                               core/replica core/client core/broker core/sim)
+                               core/replica core/client core/json core/http core/registry core/broker core/sim)
 ottla_module(core/sim/lab USES core/base core/model core/io core/record core/wire core/log core/metadata core/group core/transaction core/replica
                              core/client core/broker core/sim core/sim/world)
 ottla_module(cluster/net  USES core/base core/model core/io core/os core/client core/broker LINKS ottla_capnp ${CMAKE_DL_LIBS})
-ottla_module(cluster/rpc  USES core/base core/model core/io core/os core/metadata core/broker cluster/net LINKS ottla_capnp)
-ottla_module(cluster/node USES core/base core/model core/io core/os core/metadata core/access core/broker cluster/net cluster/rpc LINKS spdlog::spdlog nlohmann_json::nlohmann_json TEST_USES core/client core/sim core/sim/world)
+ottla_module(cluster/http USES core/base core/model core/os core/http core/broker cluster/net LINKS ottla_llhttp)
+ottla_module(cluster/schema USES core/base core/model core/json core/registry LINKS ottla_protobuf ottla_re2)
+ottla_module(cluster/rpc  USES core/base core/model core/http core/io core/os core/metadata core/broker cluster/net LINKS ottla_capnp)
+ottla_module(cluster/node USES core/base core/model core/http core/registry cluster/http cluster/schema core/io core/os core/metadata core/access core/broker cluster/net cluster/rpc LINKS spdlog::spdlog nlohmann_json::nlohmann_json TEST_USES core/client core/sim core/sim/world)
 ottla_module(cluster/embedded USES core/base core/model core/io core/os core/broker cluster/net cluster/node TEST_USES core/client)
-ottla_module(cluster/client USES core/base core/model core/os core/record core/wire core/client cluster/net LINKS nlohmann_json::nlohmann_json TEST_USES core/broker cluster/node cluster/embedded)
-ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client cluster/net cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)
-ottla_module(capi USES core/base core/model core/client core/record core/os core/sim/lab cluster/client cluster/embedded LINKS ottla_headers)
+ottla_module(cluster/client USES core/base core/model core/os core/record core/wire core/client core/json core/http core/registry cluster/net cluster/http cluster/schema LINKS nlohmann_json::nlohmann_json TEST_USES core/broker cluster/node cluster/embedded)
+ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client core/json core/http core/registry cluster/net cluster/schema cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)
+ottla_module(capi USES core/base core/model core/client core/record core/os core/json core/registry core/sim/lab cluster/schema cluster/client cluster/embedded LINKS ottla_headers)
 
 if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing
   target_link_options(sasl_fuzz PRIVATE LINKER:--wrap=_ZN5ottla6pbkdf2ENS_4Sha2ENS_9BytesViewES1_i)
@@ -129,6 +135,9 @@ endif()
 include(.cmake/python.cmake)
 if(OTTLA_TESTS)
   include(.cmake/bench.cmake)
+  add_executable(schema_driver cluster/schema/tests/schema_driver.cc)
+  target_link_libraries(schema_driver PRIVATE cluster_schema ottla_flags)
+  set_target_properties(schema_driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")
 endif()
 
 ottla_write_tables()

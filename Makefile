@@ -1,7 +1,7 @@
 # Ottla. `make help` lists the targets. CMake presets build everything under build/, and make only starts them.
 .DEFAULT_GOAL := build
-.PHONY: build wheel wheels demo notebooks docs docs-serve docs-update test test-all mutants check-layers asan tsan bench microbench fuzz sim histories soak fault-test \
-        bench-failover format lint clean help
+.PHONY: build wheel wheels demo notebooks docs docs-serve docs-update test test-all mutants check-layers asan tsan bench microbench fuzz sim histories sql-cases soak fault-test \
+        sql-fault-test flink-test bench-failover format lint clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
 
@@ -11,16 +11,19 @@ FIRST_SEED ?= 1001
 TRACE ?= 0
 DISKS ?= 0
 HISTORIES ?= 100000
+CASES ?= 2000
 SECONDS ?= 180
 PYTHONS ?= python3
 PROCESSORS ?= x86_64
 SEED ?= 1000000
 ROUNDS ?= 20
+KILLS ?= 100
 ONLY ?=
 SAMPLE ?=
 SUITE ?= main
 OUT ?= build/bench/$(SUITE)
 AGAINST ?=
+SIZES ?=
 
 build: ## build the release preset; the program is build/release/bin/ottla
 	@.ci/setup build
@@ -78,8 +81,9 @@ test-all: test ## make test, and then all other clients, Kafka's tools, Apache K
 	@.ci/test build/release --rest
 
 mutants: ## check that the tests catch every mutant; ONLY=a,b picks some by name, SAMPLE=5 by the commit's hash
-	@.ci/setup build test
+	@.ci/setup build test python
 	@.ci/build test
+	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
 	@.ci/mutants build/release $(if $(ONLY),--only $(ONLY)) $(if $(SAMPLE),--sample $(SAMPLE))
 
 check-layers: ## check that the modules keep to the layer table, and that the checker can fail
@@ -99,12 +103,12 @@ tsan: ## the tests of the modules that use threads, under the thread sanitizer; 
 	@.ci/build tsan
 	@OTTLA_SEEDS=100 .ci/test build/tsan --programs-only
 
-bench: ## measure Ottla beside Apache Kafka and the floor, into OUT; AGAINST=path/to/ottla compares two builds; ONLY=fetch picks scenarios
+bench: ## measure Ottla beside Apache Kafka and the floor, into OUT; AGAINST=path/to/ottla compares two builds; ONLY=fetch picks scenarios; SUITE=scale measures large clusters, SUITE=registry the schema registry, SUITE=sql continuous SQL
 	@.ci/setup build test python clients
 	@.ci/build release
-	@.ci/build test bench_load bench_floor
+	@.ci/build test bench_load bench_floor $(if $(filter scale,$(SUITE)),scale_bench)
 	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
-	@build/python-env/bin/python cluster/bench/bench.py --suite $(SUITE) --out $(OUT) $(if $(AGAINST),--against $(AGAINST)) $(if $(ONLY),--only '$(ONLY)')
+	@build/python-env/bin/python cluster/bench/bench.py --suite $(SUITE) --out $(OUT) $(if $(AGAINST),--against $(AGAINST)) $(if $(ONLY),--only '$(ONLY)') $(if $(SIZES),--sizes '$(SIZES)')
 
 microbench: ## run the modules' micro-benchmarks
 	@.ci/setup build test
@@ -126,6 +130,12 @@ histories: ## run HISTORIES (100000) more random histories of a log, from SEED (
 	@.ci/build test core_log_test
 	@OTTLA_HISTORIES=$(HISTORIES) OTTLA_SEED=$(SEED) build/release/test/core_log_test --gtest_filter='LogHistory.random*'
 
+sql-cases: ## compare CASES (2000) more random continuous queries, from SEED (1000000) on, with their batch answers
+	@.ci/setup build python
+	@.ci/build release
+	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
+	@OTTLA_SQL_CASES=$(CASES) OTTLA_SQL_SEED=$(SEED) build/python-env/bin/python -m pytest -q bindings-tests/sql/oracle_test.py
+
 soak: ## churn clients, topics and restarts of a node for SECONDS (180), and check memory, descriptors and records
 	@.ci/setup build test
 	@.ci/build release
@@ -135,6 +145,19 @@ fault-test: ## write through three nodes while the leader is killed ROUNDS (20) 
 	@.ci/setup build test clients
 	@.ci/build release cluster_cli
 	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_FAULT_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/fault_test.py
+
+sql-fault-test: ## run continuous queries while workers and leaders are killed KILLS (100) times, and on a million records
+	@.ci/setup build test python
+	@.ci/build release
+	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
+	@OTTLA_SQL_KILLS=$(KILLS) OTTLA_SQL_TAKE_OVER_SECONDS=10 OTTLA_SQL_IDLE_SECONDS=2 OTTLA_SQL_RECORDS=1000000 OTTLA_PROGRAM=build/release/bin/ottla \
+	  build/python-env/bin/python -m pytest -q -s bindings-tests/sql/workers_test.py bindings-tests/sql/recovery_test.py
+
+flink-test: ## run queries of SQL on Ottla and on a local Apache Flink, and compare their results
+	@.ci/setup build python flink
+	@.ci/build release
+	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
+	@build/python-env/bin/python -m pytest -q bindings-tests/sql/flink_jobs.py
 
 bench-failover: ## measure the failover time when nodes are killed, paused or restarted, ROUNDS (20) times each
 	@.ci/setup build test clients

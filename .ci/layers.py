@@ -44,11 +44,16 @@ ONLY_IN = [
         ["cluster/net", "cluster/node", "cluster/rpc", "cluster/embedded"],
         "KJ and Cap'n Proto only in the modules of cluster/ that have a loop",
     ),
+    (r"^google/protobuf/", ["cluster/schema"], "libprotobuf only in cluster/schema"),
+    (r"^re2/", ["cluster/schema/json_schema/regex.cc"], "RE2 only behind cluster/schema/json_schema/regex.h"),
     (r"^spdlog/", ["cluster/node"], "spdlog only in cluster/node; other modules log through LogSink"),
     (r"^(pybind11/|Python\.h$)", ["python"], "pybind11 only in python/"),
-    (r"^(nlohmann/|CLI/)", ["cluster"], "nlohmann/json and CLI11 only in cluster/: CLI and admin output"),
+    (r"^nlohmann/", ["cluster", "core/json/json.cc"], "nlohmann/json only in cluster/; core reads JSON with core/json"),
+    (r"^llhttp\.h$", ["cluster/http/parser.cc"], "llhttp only behind cluster/http/parser.h"),
+    (r"^CLI/", ["cluster"], "CLI11 only in cluster/"),
+    (r"^mutex$", ["cluster", "capi", "python", "core/os"], "no threads below cluster/; only core/os is called by them"),
     (
-        r"^(thread|mutex|shared_mutex|condition_variable|future|semaphore|barrier|latch|stop_token|pthread\.h)$",
+        r"^(thread|shared_mutex|condition_variable|future|semaphore|barrier|latch|stop_token|pthread\.h)$",
         ["cluster", "capi", "python"],
         "no threads below cluster/",
     ),
@@ -60,8 +65,8 @@ ONLY_IN = [
     (r"^(exception|stdexcept)$", ["cluster", "capi", "python"], "no exceptions in core"),
     (
         r"^(sys/socket\.h|sys/un\.h|netinet/.*|arpa/.*|netdb\.h|sys/epoll\.h|poll\.h|sys/select\.h)$",
-        ["cluster/net"],
-        "sockets only in cluster/net",
+        ["cluster/net", "cluster/http/client.cc"],
+        "sockets only in cluster/net, and in the HTTP client, which blocks and has no loop",
     ),
     (
         r"^(unistd\.h|fcntl\.h|dirent\.h|signal\.h|csignal|errno\.h|cerrno|sys/.*|linux/.*|filesystem|fstream|iostream)$",
@@ -143,6 +148,11 @@ MODULE_C_SYMBOLS = [
         "core/record",
         r"^(crc32|adler32|(in|de)flate.*|LZ4.*|XXH.*|ZSTD.*|snappy_.*|malloc|free|calloc)$",
         "the compression libraries",
+    ),
+    (
+        "core/json",
+        r"^(localeconv|(__isoc23_)?strto(d|ll|ull)|__errno_location|(__)?snprintf(_chk)?|__assert_fail)$",
+        "nlohmann/json converts numbers and words its errors",
     ),
     ("core/os", r".*", "the one module with system calls"),
 ]

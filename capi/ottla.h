@@ -217,8 +217,9 @@ OTTLA_API ottla_options* ottla_options_create(void) OTTLA_NOEXCEPT;
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set(ottla_options* options, const char* name,
                                                          const char* value) OTTLA_NOEXCEPT;
 
-/* Sets how many nodes a cluster has: from 1, the default, to 9. The number is checked when the options are used.
- * (since 0.1) */
+/* Sets how many nodes a cluster has: from 1, the default, to 100. Up to nine are all voters; of more, the first five
+ * are. The number is checked when the options are used. So is the process's limit on file descriptors, which must
+ * allow 32 for each of several nodes. The library does not raise it. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set_node_count(ottla_options* options,
                                                                     int32_t count) OTTLA_NOEXCEPT;
 
@@ -277,6 +278,12 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_bootstrap_servers(const ott
 /* The directory that holds the data of all nodes; the first one if there are several directories. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster,
                                                                     const char** directory) OTTLA_NOEXCEPT;
+
+/* The URL of the cluster's schema registry: "http://127.0.0.1:40124". The first call opens its port, which all nodes
+ * share, and which stays open when one is killed. The text lives as long as the handle. Fails with INVALID_STATE if the
+ * setting ottla.schema.registry.listener is off, and with OUT_OF_RESOURCES. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_schema_registry_url(ottla_cluster* cluster,
+                                                                         const char** url) OTTLA_NOEXCEPT;
 
 /* Ends one node as kill -9 ends a process. `number` counts from 1, and is the node's id in a cluster of several. Fails
  * with INVALID_STATE if the node does not run. (since 0.1) */
@@ -446,19 +453,36 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_many(ottla_producer* 
                                                                 int64_t wait_ms, uint64_t first_tag,
                                                                 size_t* sent_count) OTTLA_NOEXCEPT;
 
-/* A table whose rows become records: each is a JSON object with the columns as its fields. */
+/* A table whose rows become records. */
 typedef struct ottla_table ottla_table;
 
-/* Opens a table from Arrow's C interface, and takes ownership of the stream. `key` names the column that has the keys,
- * which must be text, and `timestamp` the one with the records' timestamps; both may be NULL. In the JSON, timestamps
- * become ISO 8601. Fails with INVALID_ARGUMENT, and names the column, if a column cannot become JSON. (since 0.1) */
+/* Opens a table from Arrow's C interface, and takes ownership of the stream. Each value is a JSON object with the
+ * columns as its fields. `key` names the column that has the keys, which must be text, and `timestamp` the one with the
+ * records' timestamps; both may be NULL. In the JSON, timestamps become ISO 8601. Fails with INVALID_ARGUMENT, and
+ * names the column, if a column cannot become JSON. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key,
                                                         const char* timestamp, ottla_table** table) OTTLA_NOEXCEPT;
+
+/* A parsed schema with its references. It never changes. */
+typedef struct ottla_schema ottla_schema;
+
+/* Opens a table whose columns are the parts of records, and takes ownership of the stream. The columns are value and
+ * optionally key (both bytes or text), timestamp (timestamps, or milliseconds since 1970), headers (lists of structs of
+ * a name and a value, or maps) and partition. A null is a null key or value, the time now, no headers, or the partition
+ * that the key chooses. A column offset is left out. Any other column, or another type, is an INVALID_ARGUMENT.
+ *
+ * With a schema, a column of text has plain JSON, which is encoded as by ottla_schema_encode. Bytes are always sent as
+ * they are. The schemas and the messages may be NULL. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_table_open_records(struct ArrowArrayStream* stream,
+                                                                const ottla_schema* key_schema, const char* key_message,
+                                                                const ottla_schema* value_schema,
+                                                                const char* value_message,
+                                                                ottla_table** table) OTTLA_NOEXCEPT;
 
 /* Sends the next rows of a table, about a thousand. Repeat it until `sent_count` is 0 without an error. Errors and tags
  * are those of ottla_producer_send_many. A row with NaN, an infinity, a date outside the years 0 to 9999 or a timestamp
  * before 1970 is an INVALID_ARGUMENT, after the rows before it were sent. Timestamps are rounded down to milliseconds.
- * (since 0.1) */
+ * In a transaction, the error may be that of an earlier record, which the commit would report too. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic,
                                                                  ottla_table* table, int64_t wait_ms,
                                                                  uint64_t first_tag, size_t* sent_count) OTTLA_NOEXCEPT;
@@ -487,6 +511,12 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_offset_to_transaction
                                                                                  ottla_consumer* consumer,
                                                                                  const char* topic, int32_t partition,
                                                                                  int64_t next_offset) OTTLA_NOEXCEPT;
+
+/* Has the transaction commit `next_offset` for a group that has no members. All offsets of a transaction belong to one
+ * group, and to any topics. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_group_offset_to_transaction(
+    ottla_producer* producer, const char* group, const char* topic, int32_t partition,
+    int64_t next_offset) OTTLA_NOEXCEPT;
 
 /* Commits the transaction, once all its records are stored. An event with the tag reports the result. After an error
  * the transaction is still open, and must be aborted. (since 0.1) */
@@ -706,6 +736,228 @@ OTTLA_API void ottla_batch_header_values(const ottla_batch* batch, const int64_t
 
 /* Frees the batch. (since 0.1) */
 OTTLA_API void ottla_batch_destroy(ottla_batch* batch) OTTLA_NOEXCEPT;
+
+/* The records that one poll has read from all partitions of a consumer, and the positions after it. It never changes,
+ * so several threads may use it. */
+typedef struct ottla_batches ottla_batches;
+
+/* Waits up to `wait_ms` until a position moves, and then takes what has been fetched of all partitions: up to
+ * `record_count_max` records, and about 32 MiB. `batches` is set also if there are none. The records are acknowledged
+ * as those of ottla_consumer_poll are.
+ *
+ * `end_count` partitions, given by `topics` and `partitions`, stop at their `ends` in this call: no record from there
+ * on is returned, and the position does not pass them. If all partitions are at their ends, the call does not wait, and
+ * `at_end` is true. With auto.offset.reset=none, a position that a partition does not have is an OFFSET_OUT_OF_RANGE.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll_batches(ottla_consumer* consumer, size_t record_count_max,
+                                                                   size_t end_count, const char* const* topics,
+                                                                   const int32_t* partitions, const int64_t* ends,
+                                                                   int64_t wait_ms, ottla_batches** batches,
+                                                                   bool* at_end) OTTLA_NOEXCEPT;
+
+/* The number of partitions that the consumer had, with or without records; 0 for NULL. (since 0.1) */
+OTTLA_API size_t ottla_batches_partition_count(const ottla_batches* batches) OTTLA_NOEXCEPT;
+
+/* Describes one of them. `start_offset` and `next_offset` are its positions before and after the poll. A position also
+ * moves past transaction markers and aborted records. `end_offset` is what the latest fetch has told: the last stable
+ * offset, or with read_uncommitted the high watermark. An offset that is not known yet is -1. Any of the pointers may
+ * be NULL. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_batches_partition(const ottla_batches* batches, size_t index,
+                                                               const char** topic, int32_t* partition,
+                                                               size_t* record_count, int64_t* start_offset,
+                                                               int64_t* next_offset,
+                                                               int64_t* end_offset) OTTLA_NOEXCEPT;
+
+/* Exports the records of one topic, any number of times and without copying them. The columns are those of
+ * ottla_reader_export, with keys and values as bytes. The stream may outlive the handle. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_batches_export(const ottla_batches* batches, const char* topic,
+                                                            struct ArrowArrayStream* stream) OTTLA_NOEXCEPT;
+
+/* Frees the batches. (since 0.1) */
+OTTLA_API void ottla_batches_destroy(ottla_batches* batches) OTTLA_NOEXCEPT;
+
+/* ---- Schemas ----------------------------------------------------------------------------------------------------- */
+
+/* A client of a schema registry: the cluster's own, or any other with Confluent's REST API. Its calls wait in the
+ * caller's thread, up to `wait_ms`, and retry meanwhile. With a `wait_ms` of 0 they answer from the cache, or fail with
+ * TIMED_OUT and send nothing. So an event loop tries 0 first, and then repeats the call in another thread.
+ *
+ * They fail with RESOURCE_NOT_FOUND for an unknown subject, version or id; with POLICY_VIOLATION for an incompatible
+ * schema; with INVALID_ARGUMENT for an invalid one; with SASL_AUTHENTICATION_FAILED or TOPIC_AUTHORIZATION_FAILED; with
+ * TIMED_OUT if the registry does not answer; and with INVALID_STATE if no registry is known. The message has the
+ * registry's text and its code.
+ *
+ * Values cross as plain JSON: bytes in base64, decimals with all their digits, dates and times in ISO 8601, and a union
+ * as its value, or as {"BRANCH": value} if two branches look alike. */
+typedef struct ottla_registry ottla_registry;
+
+/* Bytes that a call has made. */
+typedef struct ottla_buffer ottla_buffer;
+
+/* The bytes. A '\0' follows them, so a text can be used as a string. (since 0.1) */
+OTTLA_API const char* ottla_buffer_data(const ottla_buffer* buffer) OTTLA_NOEXCEPT;
+
+/* Their number; 0 for NULL. (since 0.1) */
+OTTLA_API size_t ottla_buffer_size(const ottla_buffer* buffer) OTTLA_NOEXCEPT;
+
+/* Frees the buffer. (since 0.1) */
+OTTLA_API void ottla_buffer_destroy(ottla_buffer* buffer) OTTLA_NOEXCEPT;
+
+/* Makes a client of a registry, and connects to nothing yet. It has the settings of `client`, and then those of
+ * `options`; one of the two may be NULL. The setting schema.registry.url has URLs, separated by commas, and
+ * basic.auth.user.info has USER:PASSWORD. Without a URL the client's cluster is asked for that of its own registry,
+ * which gets the client's credentials. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_open(ottla_client* client, const ottla_options* options,
+                                                           ottla_registry** registry) OTTLA_NOEXCEPT;
+
+/* The URLs of the registry, without credentials; "" if no setting and no broker names one. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_url(ottla_registry* registry, int64_t wait_ms,
+                                                          const char** url) OTTLA_NOEXCEPT;
+
+/* Sends any request of the REST API: "GET" and "/subjects?deleted=true". `body` is JSON, or NULL. The error reports
+ * only whether a response arrived; the registry's own errors are in `status` and `response`. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_request(ottla_registry* registry, const char* method,
+                                                              const char* target, const char* body, int64_t wait_ms,
+                                                              int32_t* status, ottla_buffer** response) OTTLA_NOEXCEPT;
+
+#define OTTLA_SCHEMA_AVRO     1
+#define OTTLA_SCHEMA_JSON     2
+#define OTTLA_SCHEMA_PROTOBUF 3
+
+/* Registers a schema as the next version of a subject, unless the subject has it already. `type` is one of
+ * OTTLA_SCHEMA_... A Protobuf text may be a FileDescriptorProto in base64. `references` is NULL, or JSON like
+ * [{"name": "shop.Money", "subject": "money", "version": 1}]. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_register(ottla_registry* registry, const char* subject,
+                                                               int32_t type, const char* text, const char* references,
+                                                               int64_t wait_ms, ottla_schema** schema) OTTLA_NOEXCEPT;
+
+/* Finds a schema among the versions of a subject, and registers nothing. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_lookup(ottla_registry* registry, const char* subject,
+                                                             int32_t type, const char* text, const char* references,
+                                                             int64_t wait_ms, ottla_schema** schema) OTTLA_NOEXCEPT;
+
+/* Parses a schema that need not be registered, to read records with it. Only its references are fetched. It has no id,
+ * so it cannot encode. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_parse(ottla_registry* registry, int32_t type, const char* text,
+                                                            const char* references, int64_t wait_ms,
+                                                            ottla_schema** schema) OTTLA_NOEXCEPT;
+
+#define OTTLA_SCHEMA_VERSION_LATEST (-1) /* the registry is asked each time */
+
+/* Fetches a version of a subject. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_get_version(ottla_registry* registry, const char* subject,
+                                                                  int32_t version, int64_t wait_ms,
+                                                                  ottla_schema** schema) OTTLA_NOEXCEPT;
+
+/* Fetches the schema with an id. `subject` chooses the context, and may be NULL. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_get_id(ottla_registry* registry, const char* subject, int32_t id,
+                                                             int64_t wait_ms, ottla_schema** schema) OTTLA_NOEXCEPT;
+
+/* Closes the connections, and releases the client. Decoders go on with the schemas that they have fetched, and fail with
+ * CLOSED where they need another. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_registry_close(ottla_registry* registry) OTTLA_NOEXCEPT;
+
+/* Frees the handle. Unless it was closed, its decoders keep the connections. (since 0.1) */
+OTTLA_API void ottla_registry_destroy(ottla_registry* registry) OTTLA_NOEXCEPT;
+
+/* As ottla_registry_parse, but without a registry. Each of the `reference_count` references has a name, and a schema
+ * that was parsed before. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_schema_parse(int32_t type, const char* text, size_t reference_count,
+                                                          const char* const* names,
+                                                          const ottla_schema* const* references,
+                                                          ottla_schema** schema) OTTLA_NOEXCEPT;
+
+/* The id; -1 if the schema has none. (since 0.1) */
+OTTLA_API int32_t ottla_schema_id(const ottla_schema* schema) OTTLA_NOEXCEPT;
+
+/* The version in the subject that was asked for; -1 if it is unknown. (since 0.1) */
+OTTLA_API int32_t ottla_schema_version(const ottla_schema* schema) OTTLA_NOEXCEPT;
+
+/* One of OTTLA_SCHEMA_...; 0 for NULL. (since 0.1) */
+OTTLA_API int32_t ottla_schema_type(const ottla_schema* schema) OTTLA_NOEXCEPT;
+
+/* The text. (since 0.1) */
+OTTLA_API const char* ottla_schema_text(const ottla_schema* schema) OTTLA_NOEXCEPT;
+
+/* Describes the schema's values, alike for all formats. `message` is the full name of a Protobuf message; NULL means
+ * the first. The description is a JSON array of types, and the first is that of the whole value. Each has a "kind":
+ * null, boolean, int32, int64, uint32, uint64, float32, float64, string, uuid, enumeration, bytes, decimal, date, time,
+ * timestamp, list, map, record, choice or json. Where they apply it has "name", "precision", "scale", "local",
+ * "ambiguous" (a choice whose values name their branch), and "children": [{"name": "id", "type": INDEX}]. These are a
+ * list's element, a map's key and value, a record's fields, or a choice's branches. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_schema_describe(const ottla_schema* schema, const char* message,
+                                                             ottla_buffer** description) OTTLA_NOEXCEPT;
+
+/* Encodes a value in plain JSON as a key or value in Confluent's wire format, with the schema's id in front. A value
+ * that does not fit is an INVALID_RECORD, which names the field. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_schema_encode(const ottla_schema* schema, const char* message,
+                                                           const char* json, size_t json_size,
+                                                           ottla_buffer** encoded) OTTLA_NOEXCEPT;
+
+/* Frees the schema. (since 0.1) */
+OTTLA_API void ottla_schema_destroy(ottla_schema* schema) OTTLA_NOEXCEPT;
+
+/* Decodes keys or values, each by the schema that it names: with an id in front, or with a GUID in a header. */
+typedef struct ottla_decoder ottla_decoder;
+
+/* Decoded keys or values, as columns. */
+typedef struct ottla_decoded ottla_decoded;
+
+/* Creates a decoder. `subject` chooses the context of ids, and may be NULL. With a `reader` schema all values are
+ * resolved to it, or to its Protobuf `message`. With NULL each value is as its own schema has it. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_decoder_open(ottla_registry* registry, const char* subject,
+                                                          const ottla_schema* reader, const char* message,
+                                                          ottla_decoder** decoder) OTTLA_NOEXCEPT;
+
+/* Decodes one key or value. `header` is the value of the record's header __key_schema_id or __value_schema_id, or NULL.
+ * `decoded` has one row. Bytes that cannot be decoded, or that name an unknown schema, are an INVALID_RECORD.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_decoder_decode(ottla_decoder* decoder, const void* data, size_t size,
+                                                            const void* header, size_t header_size, int64_t wait_ms,
+                                                            ottla_decoded** decoded) OTTLA_NOEXCEPT;
+
+/* Decodes the values of a batch, or with `keys` its keys. `decoded` has a row for each record. A bad record does not
+ * fail the call: its row has an error. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_decoder_decode_batch(ottla_decoder* decoder, const ottla_batch* batch,
+                                                                  bool keys, int64_t wait_ms,
+                                                                  ottla_decoded** decoded) OTTLA_NOEXCEPT;
+
+/* Like ottla_reader_export, but a column with a decoder has the type of that decoder's reader schema. Either decoder may
+ * be NULL, and may be destroyed after this call. A record that cannot be decoded ends the stream with an error that
+ * names its offset; with `bad_as_null` its cell is null instead. Each table waits up to `wait_ms` for the registry.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_export_typed(ottla_reader* reader, bool text_keys, bool text_values,
+                                                                 const ottla_decoder* keys, const ottla_decoder* values,
+                                                                 bool bad_as_null, int64_t wait_ms,
+                                                                 struct ArrowArrayStream* stream) OTTLA_NOEXCEPT;
+
+/* Decodes the records of one topic. `decoded` has only that topic, and its export has more columns: decoded_key and
+ * decoded_value, with the types of the decoders' reader schemas, and problem. Either decoder may be NULL, and then its
+ * column is missing. A cell that cannot be decoded is null, and problem has the reason as text. An error of the
+ * registry fails the call. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_batches_decode(const ottla_batches* batches, const char* topic,
+                                                            const ottla_decoder* keys, const ottla_decoder* values,
+                                                            int64_t wait_ms, ottla_batches** decoded) OTTLA_NOEXCEPT;
+
+/* Frees the decoder. (since 0.1) */
+OTTLA_API void ottla_decoder_destroy(ottla_decoder* decoder) OTTLA_NOEXCEPT;
+
+/* The values in plain JSON, in the form of ottla_batch_keys. A row is null if the key or value was null, or is bad.
+ * (since 0.1) */
+OTTLA_API void ottla_decoded_json(const ottla_decoded* decoded, const int64_t** bounds, const uint8_t** bytes,
+                                  const uint8_t** is_set) OTTLA_NOEXCEPT;
+
+/* Why a row is bad; NULL if it is not. (since 0.1) */
+OTTLA_API const char* ottla_decoded_error(const ottla_decoded* decoded, size_t index) OTTLA_NOEXCEPT;
+
+/* For each row, the number of its type among those of this result, from 0 on; -1 if the row is null. (since 0.1) */
+OTTLA_API const int32_t* ottla_decoded_types(const ottla_decoded* decoded) OTTLA_NOEXCEPT;
+
+/* The type with a number, as ottla_schema_describe gives it; NULL if there is none. (since 0.1) */
+OTTLA_API const char* ottla_decoded_description(const ottla_decoded* decoded, int32_t type) OTTLA_NOEXCEPT;
+
+/* Frees the result. (since 0.1) */
+OTTLA_API void ottla_decoded_destroy(ottla_decoded* decoded) OTTLA_NOEXCEPT;
 
 /* ---- A simulation ------------------------------------------------------------------------------------------------ */
 

@@ -141,6 +141,12 @@ class Cluster {
     throw_if(ottla_cluster_data_directory(handle_.get(), &directory));
     return directory;
   }
+  // The first call opens the registry's port.
+  [[nodiscard]] std::string schema_registry_url() const {
+    const char* url = nullptr;
+    throw_if(ottla_cluster_schema_registry_url(handle_.get(), &url));
+    return url;
+  }
 
   // One node of the cluster, by its number from 1 on (ottla_cluster_kill_node, ottla_cluster_start_node).
   void kill_node(int32_t number) const { throw_if(ottla_cluster_kill_node(handle_.get(), number)); }
@@ -200,6 +206,7 @@ class Events {
   [[nodiscard]] int32_t partition(size_t index) const noexcept { return ottla_events_partitions(handle_.get())[index]; }
   [[nodiscard]] int64_t offset(size_t index) const noexcept { return ottla_events_offsets(handle_.get())[index]; }
   [[nodiscard]] std::string_view text(size_t index) const noexcept { return ottla_events_text(handle_.get(), index); }
+  [[nodiscard]] ottla_events* handle() const noexcept { return handle_.get(); }
 
  private:
   detail::Owned<ottla_events, ottla_events_destroy> handle_;
@@ -272,6 +279,8 @@ class Client {
   detail::Owned<ottla_client, ottla_client_destroy> handle_;
 };
 
+class Schema;
+
 // A table whose rows become records (ottla_table). It takes over the stream.
 class Table {
  public:
@@ -281,9 +290,15 @@ class Table {
                               timestamp.empty() ? nullptr : timestamp.c_str(), &opened));
     handle_.reset(opened);
   }
+  // One whose columns are the parts of records (ottla_table_open_records). A schema encodes a column of JSON texts.
+  [[nodiscard]] static Table of_records(ArrowArrayStream* stream, const Schema* key = nullptr,
+                                        const Schema* value = nullptr, const std::string& key_message = {},
+                                        const std::string& value_message = {});
   [[nodiscard]] ottla_table* handle() const noexcept { return handle_.get(); }
 
  private:
+  Table() = default;
+
   detail::Owned<ottla_table, ottla_table_destroy> handle_;
 };
 
@@ -312,6 +327,12 @@ class Producer {
     handle_.reset(opened);
   }
   void begin_transaction() const { throw_if(ottla_producer_begin_transaction(handle_.get())); }
+  // For a group without members (ottla_producer_send_group_offset_to_transaction).
+  void send_group_offset_to_transaction(const std::string& group, const std::string& topic, int32_t partition,
+                                        int64_t next_offset) const {
+    throw_if(ottla_producer_send_group_offset_to_transaction(handle_.get(), group.c_str(), topic.c_str(), partition,
+                                                             next_offset));
+  }
   void commit_transaction(uint64_t tag) const { throw_if(ottla_producer_commit_transaction(handle_.get(), tag)); }
   void abort_transaction(uint64_t tag) const { throw_if(ottla_producer_abort_transaction(handle_.get(), tag)); }
   void send(const std::string& topic, const Record& record, uint64_t tag, int64_t wait_ms = -1) const {
@@ -404,6 +425,46 @@ class Batch {
   detail::Owned<ottla_batch, ottla_batch_destroy> handle_;
 };
 
+class Decoder;
+
+// The records of one poll of all partitions (ottla_batches).
+class Batches {
+ public:
+  struct Partition {
+    const char* topic = nullptr;
+    int32_t partition = 0;
+    size_t record_count = 0;
+    int64_t start_offset = 0;
+    int64_t next_offset = 0;
+    int64_t end_offset = 0;
+  };
+
+  explicit Batches(ottla_batches* polled) : handle_(polled) {}
+
+  [[nodiscard]] std::vector<Partition> partitions() const {
+    std::vector<Partition> all(ottla_batches_partition_count(handle_.get()));
+    for (size_t at = 0; at < all.size(); ++at) {
+      Partition& one = all[at];
+      throw_if(ottla_batches_partition(handle_.get(), at, &one.topic, &one.partition, &one.record_count,
+                                       &one.start_offset, &one.next_offset, &one.end_offset));
+    }
+    return all;
+  }
+  // The records of one topic, which the caller releases (ottla_batches_export).
+  [[nodiscard]] ArrowArrayStream table(const std::string& topic) const {
+    ArrowArrayStream stream{};
+    throw_if(ottla_batches_export(handle_.get(), topic.c_str(), &stream));
+    return stream;
+  }
+  // The same records with typed columns (ottla_batches_decode). A decoder may be null.
+  [[nodiscard]] Batches decode(const std::string& topic, const Decoder* keys, const Decoder* values,
+                               int64_t wait_ms) const;
+  [[nodiscard]] ottla_batches* handle() const noexcept { return handle_.get(); }
+
+ private:
+  detail::Owned<ottla_batches, ottla_batches_destroy> handle_;
+};
+
 // Reads ranges of partitions (ottla_reader).
 class Reader {
  public:
@@ -431,6 +492,9 @@ class Reader {
     throw_if(ottla_reader_export(handle_.get(), text_keys, text_values, stream));
     (void)handle_.release();
   }
+  // The same with typed columns (ottla_reader_export_typed). A decoder may be null.
+  void export_typed_to(ArrowArrayStream* stream, bool text_keys, bool text_values, const Decoder* keys,
+                       const Decoder* values, bool bad_as_null, int64_t wait_ms) &&;
 
  private:
   detail::Owned<ottla_reader, ottla_reader_destroy> handle_;
@@ -470,6 +534,26 @@ class Consumer {
     return Batch(batch);
   }
   [[nodiscard]] bool at_end() const noexcept { return at_end_; }
+  struct End {
+    std::string topic;
+    int32_t partition = 0;
+    int64_t offset = 0;
+  };
+  // The next records of all partitions, below their ends (ottla_consumer_poll_batches). It sets at_end(), too.
+  [[nodiscard]] Batches poll_batches(size_t record_count_max, int64_t wait_ms, const std::vector<End>& ends = {}) {
+    std::vector<const char*> topics;
+    std::vector<int32_t> partitions;
+    std::vector<int64_t> offsets;
+    for (const End& end : ends) {
+      topics.push_back(end.topic.c_str());
+      partitions.push_back(end.partition);
+      offsets.push_back(end.offset);
+    }
+    ottla_batches* batches = nullptr;
+    throw_if(ottla_consumer_poll_batches(handle_.get(), record_count_max, ends.size(), topics.data(), partitions.data(),
+                                         offsets.data(), wait_ms, &batches, &at_end_));
+    return Batches(batches);
+  }
   // Whether the records of the last poll are still assigned to this member (ottla_consumer_is_assignment_valid).
   [[nodiscard]] bool is_assignment_valid() const {
     bool is_valid = false;
@@ -563,6 +647,215 @@ inline void send_offset_to_transaction(const Producer& producer, const Consumer&
                                        int32_t partition, int64_t next_offset) {
   throw_if(ottla_producer_send_offset_to_transaction(producer.handle(), consumer.handle(), topic.c_str(), partition,
                                                      next_offset));
+}
+
+// --- Schemas
+
+namespace detail {
+inline std::string take_text(ottla_buffer* made) {
+  const Owned<ottla_buffer, ottla_buffer_destroy> buffer(made);
+  return {ottla_buffer_data(made), ottla_buffer_size(made)};
+}
+inline const char* or_null(const std::string& text) { return text.empty() ? nullptr : text.c_str(); }
+}  // namespace detail
+
+// A parsed schema (ottla_schema). An empty `message` means the first of a Protobuf file.
+class Schema {
+ public:
+  explicit Schema(ottla_schema* found) : handle_(found) {}
+  // Needs no registry. `references` has the schemas that it uses, with their names.
+  static Schema parse(int32_t type, const std::string& text,
+                      const std::vector<std::pair<std::string, const Schema*>>& references = {}) {
+    std::vector<const char*> names;
+    std::vector<const ottla_schema*> schemas;
+    for (const auto& [name, schema] : references) {
+      names.push_back(name.c_str());
+      schemas.push_back(schema != nullptr ? schema->handle() : nullptr);
+    }
+    ottla_schema* parsed = nullptr;
+    throw_if(ottla_schema_parse(type, text.c_str(), names.size(), names.data(), schemas.data(), &parsed));
+    return Schema(parsed);
+  }
+  // Parses it without a registry (ottla_schema_parse).
+  Schema(int32_t type, const std::string& text,
+         const std::vector<std::pair<std::string, const Schema*>>& references = {}) {
+    std::vector<const char*> names;
+    std::vector<const ottla_schema*> schemas;
+    for (const auto& [name, schema] : references) {
+      names.push_back(name.c_str());
+      schemas.push_back(schema != nullptr ? schema->handle() : nullptr);
+    }
+    ottla_schema* parsed = nullptr;
+    throw_if(ottla_schema_parse(type, text.c_str(), names.size(), names.data(), schemas.data(), &parsed));
+    handle_.reset(parsed);
+  }
+
+  [[nodiscard]] int32_t id() const noexcept { return ottla_schema_id(handle_.get()); }
+  [[nodiscard]] int32_t version() const noexcept { return ottla_schema_version(handle_.get()); }
+  // One of OTTLA_SCHEMA_...
+  [[nodiscard]] int32_t type() const noexcept { return ottla_schema_type(handle_.get()); }
+  [[nodiscard]] std::string_view text() const noexcept { return ottla_schema_text(handle_.get()); }
+  [[nodiscard]] std::string describe(const std::string& message = {}) const {
+    ottla_buffer* description = nullptr;
+    throw_if(ottla_schema_describe(handle_.get(), detail::or_null(message), &description));
+    return detail::take_text(description);
+  }
+  // A key or value in Confluent's wire format.
+  [[nodiscard]] std::string encode(std::string_view json, const std::string& message = {}) const {
+    ottla_buffer* encoded = nullptr;
+    throw_if(ottla_schema_encode(handle_.get(), detail::or_null(message), json.empty() ? "" : json.data(), json.size(),
+                                 &encoded));
+    return detail::take_text(encoded);
+  }
+  [[nodiscard]] ottla_schema* handle() const noexcept { return handle_.get(); }
+
+ private:
+  detail::Owned<ottla_schema, ottla_schema_destroy> handle_;
+};
+
+// A client of a schema registry (ottla_registry). `references` is JSON, or empty.
+class Registry {
+ public:
+  static constexpr int64_t kWaitMs = 30'000;
+  struct Response {
+    int32_t status = 0;
+    std::string body;
+  };
+
+  explicit Registry(const Client& client, const Options& options = {}) : Registry(client.handle(), options) {}
+  explicit Registry(const Options& options) : Registry(nullptr, options) {}
+
+  [[nodiscard]] std::string url(int64_t wait_ms = kWaitMs) const {
+    const char* found = nullptr;
+    throw_if(ottla_registry_url(handle_.get(), wait_ms, &found));
+    return found;
+  }
+  [[nodiscard]] Response request(const std::string& method, const std::string& target, const std::string& body = {},
+                                 int64_t wait_ms = kWaitMs) const {
+    int32_t status = 0;
+    ottla_buffer* response = nullptr;
+    throw_if(ottla_registry_request(handle_.get(), method.c_str(), target.c_str(), detail::or_null(body), wait_ms,
+                                    &status, &response));
+    return {status, detail::take_text(response)};
+  }
+  Schema register_schema(const std::string& subject, int32_t type, const std::string& text,
+                         const std::string& references = {}, int64_t wait_ms = kWaitMs) const {
+    return fetch(ottla_registry_register, subject.c_str(), type, text.c_str(), detail::or_null(references), wait_ms);
+  }
+  [[nodiscard]] Schema lookup(const std::string& subject, int32_t type, const std::string& text,
+                              const std::string& references = {}, int64_t wait_ms = kWaitMs) const {
+    return fetch(ottla_registry_lookup, subject.c_str(), type, text.c_str(), detail::or_null(references), wait_ms);
+  }
+  [[nodiscard]] Schema parse(int32_t type, const std::string& text, const std::string& references = {},
+                             int64_t wait_ms = kWaitMs) const {
+    return fetch(ottla_registry_parse, type, text.c_str(), detail::or_null(references), wait_ms);
+  }
+  [[nodiscard]] Schema get_version(const std::string& subject, int32_t version = OTTLA_SCHEMA_VERSION_LATEST,
+                                   int64_t wait_ms = kWaitMs) const {
+    return fetch(ottla_registry_get_version, subject.c_str(), version, wait_ms);
+  }
+  [[nodiscard]] Schema get_id(const std::string& subject, int32_t id, int64_t wait_ms = kWaitMs) const {
+    return fetch(ottla_registry_get_id, subject.c_str(), id, wait_ms);
+  }
+  void close() const { throw_if(ottla_registry_close(handle_.get())); }
+  [[nodiscard]] ottla_registry* handle() const noexcept { return handle_.get(); }
+
+ private:
+  Registry(ottla_client* client, const Options& options) {
+    ottla_registry* opened = nullptr;
+    throw_if(ottla_registry_open(client, options.handle(), &opened));
+    handle_.reset(opened);
+  }
+  template <class Function, class... Arguments>
+  Schema fetch(Function function, Arguments... arguments) const {
+    ottla_schema* found = nullptr;
+    throw_if(function(handle_.get(), arguments..., &found));
+    return Schema(found);
+  }
+
+  detail::Owned<ottla_registry, ottla_registry_destroy> handle_;
+};
+
+// Decoded keys or values (ottla_decoded).
+class Decoded {
+ public:
+  explicit Decoded(ottla_decoded* made) : handle_(made) {}
+
+  // Nothing if the key or value was null, or is bad.
+  [[nodiscard]] std::optional<std::string_view> json(size_t index = 0) const {
+    const int64_t* bounds = nullptr;
+    const uint8_t* bytes = nullptr;
+    const uint8_t* is_set = nullptr;
+    ottla_decoded_json(handle_.get(), &bounds, &bytes, &is_set);
+    if (is_set[index] == 0) return std::nullopt;
+    return std::string_view(reinterpret_cast<const char*>(bytes) + bounds[index],
+                            static_cast<size_t>(bounds[index + 1] - bounds[index]));
+  }
+  // Null unless the row is bad.
+  [[nodiscard]] const char* error(size_t index) const noexcept { return ottla_decoded_error(handle_.get(), index); }
+  [[nodiscard]] int32_t type(size_t index) const noexcept { return ottla_decoded_types(handle_.get())[index]; }
+  // Null if there is no such type.
+  [[nodiscard]] const char* description(int32_t number) const noexcept {
+    return ottla_decoded_description(handle_.get(), number);
+  }
+
+ private:
+  detail::Owned<ottla_decoded, ottla_decoded_destroy> handle_;
+};
+
+// Decodes keys or values by the schemas that they name (ottla_decoder).
+class Decoder {
+ public:
+  explicit Decoder(const Registry& registry, const std::string& subject = {}, const Schema* reader = nullptr,
+                   const std::string& message = {}) {
+    ottla_decoder* opened = nullptr;
+    throw_if(ottla_decoder_open(registry.handle(), subject.c_str(), reader != nullptr ? reader->handle() : nullptr,
+                                detail::or_null(message), &opened));
+    handle_.reset(opened);
+  }
+  [[nodiscard]] Decoded decode(std::string_view bytes, std::optional<std::string_view> header = {},
+                               int64_t wait_ms = Registry::kWaitMs) const {
+    const auto data_of = [](std::string_view text) { return text.empty() ? "" : text.data(); };
+    ottla_decoded* decoded = nullptr;
+    throw_if(ottla_decoder_decode(handle_.get(), data_of(bytes), bytes.size(), header ? data_of(*header) : nullptr,
+                                  header ? header->size() : 0, wait_ms, &decoded));
+    return Decoded(decoded);
+  }
+  [[nodiscard]] Decoded decode(const Batch& batch, bool keys = false, int64_t wait_ms = Registry::kWaitMs) const {
+    ottla_decoded* decoded = nullptr;
+    throw_if(ottla_decoder_decode_batch(handle_.get(), batch.handle(), keys, wait_ms, &decoded));
+    return Decoded(decoded);
+  }
+  [[nodiscard]] ottla_decoder* handle() const noexcept { return handle_.get(); }
+
+ private:
+  detail::Owned<ottla_decoder, ottla_decoder_destroy> handle_;
+};
+
+inline void Reader::export_typed_to(ArrowArrayStream* stream, bool text_keys, bool text_values, const Decoder* keys,
+                                    const Decoder* values, bool bad_as_null, int64_t wait_ms) && {
+  throw_if(ottla_reader_export_typed(handle_.get(), text_keys, text_values, keys != nullptr ? keys->handle() : nullptr,
+                                     values != nullptr ? values->handle() : nullptr, bad_as_null, wait_ms, stream));
+  (void)handle_.release();
+}
+
+inline Batches Batches::decode(const std::string& topic, const Decoder* keys, const Decoder* values,
+                               int64_t wait_ms) const {
+  ottla_batches* decoded = nullptr;
+  throw_if(ottla_batches_decode(handle_.get(), topic.c_str(), keys != nullptr ? keys->handle() : nullptr,
+                                values != nullptr ? values->handle() : nullptr, wait_ms, &decoded));
+  return Batches(decoded);
+}
+
+inline Table Table::of_records(ArrowArrayStream* stream, const Schema* key, const Schema* value,
+                               const std::string& key_message, const std::string& value_message) {
+  ottla_table* opened = nullptr;
+  throw_if(ottla_table_open_records(stream, key != nullptr ? key->handle() : nullptr, detail::or_null(key_message),
+                                    value != nullptr ? value->handle() : nullptr, detail::or_null(value_message),
+                                    &opened));
+  Table table;
+  table.handle_.reset(opened);
+  return table;
 }
 
 // A cluster whose time, network and disks are simulated (ottla_simulation).

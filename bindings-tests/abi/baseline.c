@@ -29,6 +29,7 @@ HANDLE(ottla_producer);
 HANDLE(ottla_consumer);
 HANDLE(ottla_table);
 HANDLE(ottla_batch);
+HANDLE(ottla_batches);
 HANDLE(ottla_reader);
 HANDLE(ottla_simulation);
 
@@ -62,6 +63,7 @@ SIGNATURE(ottla_options_destroy, void, ottla_options*);
 SIGNATURE(ottla_cluster_open, ottla_error*, const ottla_options*, ottla_cluster**);
 SIGNATURE(ottla_cluster_bootstrap_servers, ottla_error*, const ottla_cluster*, const char**);
 SIGNATURE(ottla_cluster_data_directory, ottla_error*, const ottla_cluster*, const char**);
+SIGNATURE(ottla_cluster_schema_registry_url, ottla_error*, ottla_cluster*, const char**);
 SIGNATURE(ottla_cluster_kill_node, ottla_error*, ottla_cluster*, int32_t);
 SIGNATURE(ottla_cluster_start_node, ottla_error*, ottla_cluster*, int32_t);
 SIGNATURE(ottla_cluster_pause_node, ottla_error*, ottla_cluster*, int32_t);
@@ -115,6 +117,20 @@ SIGNATURE(ottla_producer_send_table, ottla_error*, ottla_producer*, const char*,
 SIGNATURE(ottla_table_destroy, void, ottla_table*);
 SIGNATURE(ottla_producer_flush, ottla_error*, ottla_producer*);
 SIGNATURE(ottla_producer_destroy, void, ottla_producer*);
+SIGNATURE(ottla_table_open_records, ottla_error*, struct ArrowArrayStream*, const ottla_schema*, const char*,
+          const ottla_schema*, const char*, ottla_table**);
+SIGNATURE(ottla_producer_send_group_offset_to_transaction, ottla_error*, ottla_producer*, const char*, const char*,
+          int32_t, int64_t);
+
+SIGNATURE(ottla_consumer_poll_batches, ottla_error*, ottla_consumer*, size_t, size_t, const char* const*,
+          const int32_t*, const int64_t*, int64_t, ottla_batches**, bool*);
+SIGNATURE(ottla_batches_partition_count, size_t, const ottla_batches*);
+SIGNATURE(ottla_batches_partition, ottla_error*, const ottla_batches*, size_t, const char**, int32_t*, size_t*,
+          int64_t*, int64_t*, int64_t*);
+SIGNATURE(ottla_batches_export, ottla_error*, const ottla_batches*, const char*, struct ArrowArrayStream*);
+SIGNATURE(ottla_batches_decode, ottla_error*, const ottla_batches*, const char*, const ottla_decoder*,
+          const ottla_decoder*, int64_t, ottla_batches**);
+SIGNATURE(ottla_batches_destroy, void, ottla_batches*);
 
 SIGNATURE(ottla_simulation_open, ottla_error*, const ottla_options*, uint64_t, ottla_simulation**);
 SIGNATURE(ottla_simulation_execute, ottla_error*, ottla_simulation*, const char*, const char**);
@@ -167,6 +183,55 @@ SIGNATURE(ottla_batch_header_bounds, const int64_t*, const ottla_batch*);
 SIGNATURE(ottla_batch_header_names, void, const ottla_batch*, const int64_t**, const uint8_t**, const uint8_t**);
 SIGNATURE(ottla_batch_header_values, void, const ottla_batch*, const int64_t**, const uint8_t**, const uint8_t**);
 SIGNATURE(ottla_batch_destroy, void, ottla_batch*);
+
+HANDLE(ottla_registry);
+HANDLE(ottla_schema);
+HANDLE(ottla_buffer);
+HANDLE(ottla_decoder);
+HANDLE(ottla_decoded);
+CONSTANT(OTTLA_SCHEMA_AVRO, 1);
+CONSTANT(OTTLA_SCHEMA_JSON, 2);
+CONSTANT(OTTLA_SCHEMA_PROTOBUF, 3);
+CONSTANT(OTTLA_SCHEMA_VERSION_LATEST, -1);
+SIGNATURE(ottla_buffer_data, const char*, const ottla_buffer*);
+SIGNATURE(ottla_buffer_size, size_t, const ottla_buffer*);
+SIGNATURE(ottla_buffer_destroy, void, ottla_buffer*);
+SIGNATURE(ottla_registry_open, ottla_error*, ottla_client*, const ottla_options*, ottla_registry**);
+SIGNATURE(ottla_registry_url, ottla_error*, ottla_registry*, int64_t, const char**);
+SIGNATURE(ottla_registry_request, ottla_error*, ottla_registry*, const char*, const char*, const char*, int64_t,
+          int32_t*, ottla_buffer**);
+SIGNATURE(ottla_registry_register, ottla_error*, ottla_registry*, const char*, int32_t, const char*, const char*,
+          int64_t, ottla_schema**);
+SIGNATURE(ottla_registry_lookup, ottla_error*, ottla_registry*, const char*, int32_t, const char*, const char*, int64_t,
+          ottla_schema**);
+SIGNATURE(ottla_registry_parse, ottla_error*, ottla_registry*, int32_t, const char*, const char*, int64_t,
+          ottla_schema**);
+SIGNATURE(ottla_registry_get_version, ottla_error*, ottla_registry*, const char*, int32_t, int64_t, ottla_schema**);
+SIGNATURE(ottla_registry_get_id, ottla_error*, ottla_registry*, const char*, int32_t, int64_t, ottla_schema**);
+SIGNATURE(ottla_registry_close, ottla_error*, ottla_registry*);
+SIGNATURE(ottla_registry_destroy, void, ottla_registry*);
+SIGNATURE(ottla_schema_parse, ottla_error*, int32_t, const char*, size_t, const char* const*,
+          const ottla_schema* const*, ottla_schema**);
+SIGNATURE(ottla_schema_id, int32_t, const ottla_schema*);
+SIGNATURE(ottla_schema_version, int32_t, const ottla_schema*);
+SIGNATURE(ottla_schema_type, int32_t, const ottla_schema*);
+SIGNATURE(ottla_schema_text, const char*, const ottla_schema*);
+SIGNATURE(ottla_schema_describe, ottla_error*, const ottla_schema*, const char*, ottla_buffer**);
+SIGNATURE(ottla_schema_encode, ottla_error*, const ottla_schema*, const char*, const char*, size_t, ottla_buffer**);
+SIGNATURE(ottla_schema_destroy, void, ottla_schema*);
+SIGNATURE(ottla_decoder_open, ottla_error*, ottla_registry*, const char*, const ottla_schema*, const char*,
+          ottla_decoder**);
+SIGNATURE(ottla_decoder_decode, ottla_error*, ottla_decoder*, const void*, size_t, const void*, size_t, int64_t,
+          ottla_decoded**);
+SIGNATURE(ottla_decoder_decode_batch, ottla_error*, ottla_decoder*, const ottla_batch*, bool, int64_t, ottla_decoded**);
+SIGNATURE(ottla_reader_export_typed, ottla_error*, ottla_reader*, bool, bool, const ottla_decoder*,
+          const ottla_decoder*, bool, int64_t, struct ArrowArrayStream*);
+SIGNATURE(ottla_decoder_destroy, void, ottla_decoder*);
+SIGNATURE(ottla_decoded_json, void, const ottla_decoded*, const int64_t**, const uint8_t**, const uint8_t**);
+SIGNATURE(ottla_decoded_error, const char*, const ottla_decoded*, size_t);
+SIGNATURE(ottla_decoded_types, const int32_t*, const ottla_decoded*);
+SIGNATURE(ottla_decoded_description, const char*, const ottla_decoded*, int32_t);
+SIGNATURE(ottla_decoded_destroy, void, ottla_decoded*);
 
 CONSTANT(OTTLA_LOG_DEBUG, 0);
 CONSTANT(OTTLA_LOG_INFO, 1);

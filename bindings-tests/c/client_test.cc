@@ -478,6 +478,44 @@ TEST_F(CClient, subscribes_assigns_seeks_and_pauses) {
   EXPECT_THROW(ottla::Consumer::create(client, "g", true).subscribe_pattern("("), ottla::Error);
 }
 
+TEST_F(CClient, copies_polled_batches_with_their_offsets_in_a_transaction) {
+  const ottla::Producer producer(client, queue);
+  for (uint64_t tag = 0; tag < 3; ++tag) producer.send("t", {.value = std::to_string(tag), .partition = 1}, tag);
+  producer.flush();
+  wait_for_results(3);
+  auto consumer = ottla::Consumer::create(client, std::nullopt, false);
+  consumer.assign({{"t", 1}});
+  EXPECT_THAT([&] { (void)consumer.poll_batches(0, 0); },
+              testing::ThrowsMessage<ottla::Error>(HasSubstr("at least 1")));
+
+  ArrowArrayStream stream{};
+  {
+    const ottla::Batches batches = consumer.poll_batches(100, kTimeoutMs, {{"t", 1, 2}});
+    EXPECT_TRUE(consumer.at_end());
+    EXPECT_THAT(batches.partitions(), testing::ElementsAre(testing::FieldsAre(testing::StrEq("t"), 1, 2U, 0, 2, 3)));
+    stream = batches.table("t");  // it outlives the batches
+  }
+  const ottla::Producer copier(client, queue, "copier", 0);
+  wait_for_results(1);
+  copier.begin_transaction();
+  const auto table = ottla::Table::of_records(&stream);
+  EXPECT_EQ(copier.send("t", table, 0), 2U);
+  EXPECT_EQ(copier.send("t", table, 2), 0U);
+  copier.send_group_offset_to_transaction("g", "t", 1, 2);
+  copier.commit_transaction(2);
+  wait_for_results(3);
+
+  auto next = ottla::Consumer::create(client, "g", false);
+  next.assign({{"t", 1}});
+  std::vector<std::string> values;
+  while (values.size() < 3) {
+    const ottla::Batch batch = next.poll(kTimeoutMs);
+    ASSERT_GT(batch.size(), 0U);
+    for (size_t i = 0; i < batch.size(); ++i) values.emplace_back(*batch.value(i));
+  }
+  EXPECT_THAT(values, testing::ElementsAre("2", "0", "1"));
+}
+
 TEST(CClientSettings, are_kafkas) {
   const auto error_of =
       [](std::initializer_list<std::pair<std::string_view, std::string_view>> settings) -> std::string {

@@ -165,10 +165,10 @@ TEST(CCluster, may_have_several_nodes) {
 
 TEST(CCluster, has_a_sensible_number_of_nodes) {
   const ScopedTmpdir temporary;
-  for (const int32_t count : {-1, 0, 10}) {
+  for (const int32_t count : {-1, 0, 101}) {
     const Opened opened = open_cluster({}, count);
     EXPECT_EQ(ottla_error_code(opened.error.get()), OTTLA_ERROR_BAD_SETTING);
-    EXPECT_NE(message_of(opened.error).find("expects 1 to 9"), std::string::npos) << message_of(opened.error);
+    EXPECT_NE(message_of(opened.error).find("expects 1 to 100"), std::string::npos) << message_of(opened.error);
   }
   EXPECT_EQ(temporary.count(), 0U);
 }

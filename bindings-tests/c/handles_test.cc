@@ -18,6 +18,7 @@ TEST(CHandles, null_is_refused) {
   EXPECT_EQ(code_of(ottla_cluster_open(nullptr, nullptr)), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of(ottla_cluster_bootstrap_servers(nullptr, &text)), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of(ottla_cluster_data_directory(nullptr, &text)), OTTLA_ERROR_INVALID_ARGUMENT);
+  EXPECT_EQ(code_of(ottla_cluster_schema_registry_url(nullptr, &text)), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of(ottla_cluster_close(nullptr)), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of(ottla_options_set(nullptr, "num.partitions", "1")), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of(ottla_options_set_log(nullptr, nullptr, nullptr)), OTTLA_ERROR_INVALID_ARGUMENT);

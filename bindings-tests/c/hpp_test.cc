@@ -28,6 +28,16 @@ TEST(Hpp, a_cluster_is_open_as_long_as_its_scope) {
   EXPECT_EQ(temporary.count(), 0U);
 }
 
+TEST(Hpp, a_cluster_has_one_url_for_its_schema_registry_until_it_closes) {
+  ottla::Cluster cluster;
+  const std::string url = cluster.schema_registry_url();
+  EXPECT_TRUE(url.starts_with("http://127.0.0.1:")) << url;
+  cluster.kill_node(1);
+  EXPECT_EQ(cluster.schema_registry_url(), url);
+  cluster.close();
+  EXPECT_THROW((void)cluster.schema_registry_url(), ottla::Error);
+}
+
 TEST(Hpp, leaves_nothing_behind_when_its_scope_throws) {
   const ScopedTmpdir temporary;
   EXPECT_THROW(

@@ -10,7 +10,8 @@ PAGE = (ROOT / "docs/reference/differences.md").read_text(encoding="utf-8")
 CLIENT_SCOPES = ("producer", "consumer", "admin", "clients", "producer_and_consumer")
 # The constants of limits.h, in the order of the page's rows.
 LIMITS = """
-    kFrameSizeMax kBatchUncompressedSizeMax kRequestElementsMax kTagsSkippedMax kPartitionsMax kQuorumVotersMax kAclsMax
+    kFrameSizeMax kBatchUncompressedSizeMax kRequestElementsMax kTagsSkippedMax kPartitionsMax
+    kPartitionsPerTopicMax kReplicasPerBrokerMax kQuorumVotersMax kAclsMax
     kProducersMax kTransactionalIdsMax kTransactionRecordSizeMax kGroupStringSizeMax kPatternSizeMax
     kConfigResourcesDescribedMax kAutoCreatedTopicsMax kFetchSessionPartitionsMax kPendingAuthenticationsMax
     kUnauthenticatedRequestsMax

@@ -91,13 +91,16 @@ def command(program, *words):
     )
 
 
-def sim():
-    """`ottla sim` is written in Python, so its help has the layout of argparse."""
-    text = output(sys.executable, "-m", "ottla", "sim", "--help")
-    found = re.findall(r"^  (\S+(?: \S+)?)\s\s+(.*)", text, re.M)
-    arguments = [f"* `{left}`: {sentence(right)}" for left, right in found if not left.startswith("-h")]
+def python_command(name, usage):
+    """A command that is written in Python, so its help has the layout of argparse."""
+    text = output(sys.executable, "-m", "ottla", name, "--help")
+    arguments = []
+    for left, right in re.findall(r"^  (\S+(?: \S+)*)\s\s+(.*)", text, re.M):
+        names = re.sub(r" \S+, ", ", ", left).split(", ")  # before Python 3.13, each name has the value
+        if names[0] != "-h":
+            arguments.append(f"* {codes(names)}: {sentence(right)}")
     summary = sentence(text.split("\n\n")[1]) + " This command comes only with the Python package."
-    return Command("ottla sim", summary, "ottla sim [OPTIONS] [LINE...]", arguments, [], [])
+    return Command(f"ottla {name}", summary, f"ottla {name} [OPTIONS] {usage}", arguments, [], [])
 
 
 def link(name):
@@ -116,7 +119,7 @@ def section(one, level):
 
 
 def render(program):
-    commands = [*command(program).subcommands, sim()]
+    commands = [*command(program).subcommands, python_command("sql", "[SQL]"), python_command("sim", "[LINE...]")]
     rows = "".join(f"| {link(one.name)} | {one.summary.partition('. ')[0].rstrip('.')}. |\n" for one in commands)
     topic = next(one for one in commands if one.name == "ottla topic")
     page = [

@@ -28,10 +28,12 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Requests": "ottla_(request|response|fetch)",
     "Connections": "ottla_(connections|frames|sockets)",
     "Topics": "ottla_(topic|partitions)",
-    "Logs": "ottla_(log|replicas|sync)",
+    "Logs": "ottla_(log|replicas|segment|sync)",
     "Metadata and its quorum": "ottla_(metadata|quorum)",
     "Links between nodes": "ottla_link",
-    "Process": "ottla_turns|process",
+    "The schema registry": "ottla_registry",
+    "The schema registry's port": "ottla_http",
+    "Process": "ottla_(turn|jobs|limit)|process",
 }
 APIS = """\
 # Kafka APIs and versions
@@ -97,7 +99,7 @@ def scrape(node):
 
 
 def metrics(folder):
-    with contextlib.closing(Nodes(folder)) as nodes:
+    with contextlib.closing(Nodes(folder, {"ottla.metrics.partitions.max": 10})) as nodes:
         address = ("--bootstrap-server", nodes.address)
         subprocess.run([PROGRAM, "produce", "orders", *address], input=b"tea\n", check=True)
         deadline, found = time.monotonic() + 60, {}

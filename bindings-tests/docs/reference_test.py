@@ -6,6 +6,7 @@ The site fills the Python pages from the docstrings; site_test.py checks that th
 
 import importlib
 import os
+import pkgutil
 import re
 
 import pytest
@@ -62,11 +63,11 @@ def test_the_picture_of_the_front_page_is_current():
 
 
 def test_the_python_pages_have_every_public_name():
-    ottla = pytest.importorskip("ottla", reason="the Python package is not installed")
+    pytest.importorskip("ottla", reason="the Python package is not installed")
     public = {path.stem for path in (ROOT / "python/ottla").glob("[a-z]*.py")}
     assert public == {name[1:] for name in PUBLIC_MODULES if name}
     pages = "".join(path.read_text() for path in (REFERENCE / "python").glob("*.md"))
     modules = [importlib.import_module("ottla" + name) for name in PUBLIC_MODULES]
-    shown = [eval(path, {"ottla": ottla}) for path in re.findall(r"^::: (\S+)", pages, re.M)]
+    shown = [pkgutil.resolve_name(path) for path in re.findall(r"^::: (\S+)", pages, re.M)]
     names = {f"{module.__name__}.{name}": getattr(module, name) for module in modules for name in module.__all__}
     assert [name for name, value in names.items() if not any(value is one for one in shown)] == []

@@ -15,6 +15,7 @@ FILES = [
     for name in (
         "connection",
         "table",
+        "arrow",
         "group",
         "consumer",
         "aio",
@@ -23,6 +24,11 @@ FILES = [
         "admin",
         "scenario",
     )
+]
+SQL = [
+    "handles_test.py::test_a_query_runs_pauses_and_continues_on_another_connection",
+    "handles_test.py::test_a_push_query_of_a_table_has_the_present_rows_and_then_changes_and_deletions",
+    "statements_test.py::test_or_replace_computes_a_table_anew_unless_its_text_is_the_same",
 ]
 SECONDS = 600
 # Otherwise members would get their assignments every five seconds, and those be computed once a second.
@@ -37,6 +43,14 @@ NEW = {
 }
 
 
+def run_tests(address, tests):
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *tests]
+    done = subprocess.run(
+        command, env={**os.environ, "OTTLA_BOOTSTRAP": address}, capture_output=True, text=True, timeout=SECONDS
+    )
+    assert done.returncode == 0, done.stdout[-10_000:] + done.stderr
+
+
 @pytest.mark.parametrize("jars, settings", [("tools", NEW), ("old_broker", {})], ids=["4.3", "3.9"])
 def test_our_client_works_with_apache_kafka(jars, settings, tmp_path):
     pytest.importorskip("ottla", reason="the Python package is not installed: the package registry does not answer")
@@ -45,8 +59,5 @@ def test_our_client_works_with_apache_kafka(jars, settings, tmp_path):
     except fetched.Missing as missing:
         pytest.skip(str(missing))
     with ApacheKafka(folder, tmp_path / "kafka", settings) as address:
-        command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *(TESTS / file for file in FILES)]
-        done = subprocess.run(
-            command, env={**os.environ, "OTTLA_BOOTSTRAP": address}, capture_output=True, text=True, timeout=SECONDS
-        )
-    assert done.returncode == 0, done.stdout[-10_000:] + done.stderr
+        run_tests(address, [TESTS / file for file in FILES])
+        run_tests(address, [TESTS.parent / "sql" / test for test in SQL])

@@ -19,6 +19,7 @@ import re
 import subprocess
 import sys
 import threading
+import time
 
 import fetched
 import languages
@@ -31,6 +32,7 @@ SOURCES = {
     "rust": "rust/src/*.rs",
 }
 RESPONSE_SECONDS = 60
+STARTED = (int(time.time()) - 3600) * 1000  # a time for records; retention would delete those of a fixed one
 REFEREE, STAND_IN = (
     "confluent-kafka",
     "kafka-python",

@@ -14,12 +14,14 @@ import hashlib
 import pathlib
 import shutil
 import sys
+import zipfile
 
 import languages
 from fetching import BUILD, CLIENTS, Missing, alone, run
 
 HERE = pathlib.Path(__file__).parent
 SOURCES = HERE / "drivers"
+OF_REGISTRY = "../../schemas/clients"  # from SOURCES: the clients of the schema registry
 JARS = BUILD / "kafka-tools"
 DEPENDENCY_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
 
@@ -60,17 +62,42 @@ def make_java(to):
     run("the Java client", ["javac", "-d", to, "-cp", f"{JARS}/*", *sorted((SOURCES / "java").glob("*.java"))])
 
 
-def make_node(to):
+def make_avro(to):
+    sources = HERE.parent / "schemas" / "avro_java"
+    copy_jars("Avro's Java library", sources / "pom.xml", to)
+    run("the Avro oracle", ["javac", "-d", to, "-cp", f"{to}/*", sources / "AvroOracle.java"])
+
+
+def make_flink(to):
+    sources = SOURCES / "flink"
+    pip = [sys.executable, "-m", "pip", "download", "-q", "--no-input", "--no-deps", "--only-binary=:all:"]
+    run("Flink", [*pip, "--require-hashes", "-d", to, "-r", sources / "requirements.txt"])
+    (wheel,) = to.glob("*.whl")
+    with zipfile.ZipFile(wheel) as files:
+        for name in files.namelist():
+            if name.startswith("pyflink/lib/") and name.endswith(".jar"):
+                (to / pathlib.Path(name).name).write_bytes(files.read(name))
+    wheel.unlink()
+    for artifact, checksum in map(str.split, (sources / "jars.txt").read_text().splitlines()):
+        copy = [f"{DEPENDENCY_PLUGIN}:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={to}"]
+        run(artifact, ["mvn", "-q", "-B", *copy])
+        jar = to / f"{'-'.join(artifact.split(':')[1:])}.jar"
+        if hashlib.sha256(jar.read_bytes()).hexdigest() != checksum:
+            raise Missing(f"{jar.name} does not have the checksum that jars.txt names")
+    run("the local Flink", ["javac", "-proc:none", "-d", to, "-cp", f"{to}/*", sources / "LocalFlink.java"])
+
+
+def make_node(to, sources="node"):
     """The drivers are copied beside the packages, since Node looks for packages there."""
     for name in ("package.json", "package-lock.json"):
-        shutil.copy(SOURCES / "node" / name, to)
+        shutil.copy(SOURCES / sources / name, to)
     run(
         "the Node clients",
         ["npm", "ci", "--silent", "--no-audit", "--no-fund", "--ignore-scripts"],
         cwd=to,
         env=languages.environment("node"),
     )
-    for source in (SOURCES / "node").glob("*.mjs"):
+    for source in (SOURCES / sources).glob("*.mjs"):
         shutil.copy(source, to)
 
 
@@ -84,8 +111,8 @@ def go_environment():
     return languages.environment("go") | {name: str(value) for name, value in places.items()}
 
 
-def make_go(to):
-    run("the Go clients", ["go", "build", "-o", f"{to}/", "./..."], cwd=SOURCES / "go", env=go_environment())
+def make_go(to, sources="go"):
+    run("the Go clients", ["go", "build", "-o", f"{to}/", "./..."], cwd=SOURCES / sources, env=go_environment())
 
 
 def make_rust(to):
@@ -115,9 +142,17 @@ GROUPS = {
     "old_broker": Group(BUILD / "kafka-3.9", ("java", "mvn"), ("../broker-3.9.xml",), make_old_broker),
     "python": Group(CLIENTS / "python", (), ("python/requirements.txt",), make_python, lambda: sys.version_info[:2]),
     "java": Group(CLIENTS / "java", ("javac",), ("../pom.xml", "java/*.java"), make_java),
+    "avro": Group(CLIENTS / "avro", ("javac", "mvn"), ("../../schemas/avro_java/*",), make_avro),
+    "flink": Group(BUILD / "flink", ("javac", "mvn"), ("flink/*",), make_flink),
     "node": Group(CLIENTS / "node", (), ("node/*",), make_node),
     "go": Group(CLIENTS / "go", (), ("go/go.*", "go/*/*.go"), make_go),
     "rust": Group(CLIENTS / "rust", (), ("rust/Cargo.toml", "rust/src/*.rs"), make_rust),
+    "registry_node": Group(
+        CLIENTS / "registry-node", (), (f"{OF_REGISTRY}/node/*",), lambda to: make_node(to, f"{OF_REGISTRY}/node")
+    ),
+    "registry_go": Group(
+        CLIENTS / "registry-go", (), (f"{OF_REGISTRY}/go/*",), lambda to: make_go(to, f"{OF_REGISTRY}/go")
+    ),
 }
 
 
@@ -182,7 +217,7 @@ def get_each(names):
 
 def main():
     """Fetches from several registries at once. The groups of Java take turns, since they share Maven's repository."""
-    names = sys.argv[1:] or list(GROUPS)
+    names = sys.argv[1:] or [name for name in GROUPS if name != "flink"]  # Flink is large, and has a target of its own
     of_java = [name for name in names if {"mvn", "javac"} & set(GROUPS[name].needs)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(get_each, [of_java, *([name] for name in names if name not in of_java)]))

@@ -6,6 +6,7 @@ import subprocess
 import time
 
 import pytest
+from clients import STARTED
 
 # --- kcat
 
@@ -160,7 +161,7 @@ def test_settings_tell_where_they_come_from(confluent, admin, node):
 def test_offsets_are_listed(confluent, admin, node):
     producer = confluent.Producer({"bootstrap.servers": node.address})
     for i in range(10):
-        producer.produce("listed-offsets", str(i), timestamp=1_700_000_000_000 - abs(i - 6))
+        producer.produce("listed-offsets", str(i), timestamp=STARTED - abs(i - 6))
     assert producer.flush(30) == 0
     done(admin.delete_records([confluent.TopicPartition("listed-offsets", 0, 4)]))
     spec = confluent.admin.OffsetSpec

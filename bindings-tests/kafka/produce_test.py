@@ -10,7 +10,7 @@ import random
 import subprocess
 import time
 
-from clients import Record, Refused
+from clients import STARTED, Record, Refused
 from matrix import each, needs
 from node import PROGRAM
 
@@ -75,18 +75,18 @@ def check(client, referee, topic, wrote, result, partition=0):
 
 
 WHOLE = [
-    Record(b"value", b"key", (("name", b"content"), ("second", b"")), 1_700_000_000_123),
-    Record(b"no key", None, (), 1_700_000_000_124),
-    Record(b"", b"", (), 1_700_000_000_125),
-    Record(None, b"a tombstone", (), 1_700_000_000_126),
+    Record(b"value", b"key", (("name", b"content"), ("second", b"")), STARTED + 123),
+    Record(b"no key", None, (), STARTED + 124),
+    Record(b"", b"", (), STARTED + 125),
+    Record(None, b"a tombstone", (), STARTED + 126),
     Record(
         bytes(range(256)),
         bytes(range(255, -1, -1)),
         (("bytes", bytes(range(256))), ("again", b"1"), ("again", b"2")),
-        1_700_000_000_100,
+        STARTED + 100,
     ),
-    Record("äöü€😀".encode(), "ключ".encode(), (("größe", b"x" * 300),), 1_700_000_000_999),
-    Record(b"null header", b"k", (("nothing", None),), 1_700_000_001_000),
+    Record("äöü€😀".encode(), "ключ".encode(), (("größe", b"x" * 300),), STARTED + 999),
+    Record(b"null header", b"k", (("nothing", None),), STARTED + 1000),
 ]
 
 
@@ -96,7 +96,7 @@ def test_records_arrive_whole(client, referee, node, topic, codec):
     wrote = list(
         sent(
             client,
-            WHOLE + [Record(b"%d " % i + b"abc" * 40, b"k%d" % i, (), 1_700_000_002_000 + i) for i in range(100)],
+            WHOLE + [Record(b"%d " % i + b"abc" * 40, b"k%d" % i, (), STARTED + 2000 + i) for i in range(100)],
         )
     )
     result = client.produce(topic, wrote, codec=codec)

@@ -39,7 +39,7 @@ CONSTANTS = {"true": 1, "false": 0, "INT32_MAX": 2**31 - 1, "INT32_MIN": -(2**31
 DECLARATION = re.compile(
     r"struct (?P<struct>\w+) \{|^ *(?P<end>\};)|Api kApi\{\d+, \w+\([^)]*\), (?P<flexible>.*)\};"
     r"|^ +(?P<type>[\w<>:]+) (?P<member>\w+)(?: =\s+(?P<default>[^;]+))?;"
-    r"|field<&\w+::(?P<field>\w+)>\((?P<versions>\w+\(.*?\))?\)(?:\s*\.nullable\((?:\w+\(.*?\))?\))?(?:\s*\.tagged\((?P<tag>\d+))?",
+    r"|field<&\w+::(?P<field>\w+)>\((?P<versions>\w+\(.*?\))?\)(?:\s*\.nullable\((?:\w+\(.*?\))?\))?(?:\s*\.tagged\((?P<tag>\w+))?",
     re.M,
 )
 Field = collections.namedtuple("Field", "name kind is_array is_nullable default versions tag")
@@ -67,7 +67,7 @@ def read_field(member, field, structs):
         is_nullable,
         default,
         read_versions(field["versions"] or "always"),
-        field["tag"],
+        "1000" if field["tag"] == "kFirstOttlaTag" else field["tag"],
     )
 
 

@@ -4,11 +4,10 @@ import concurrent.futures
 import time
 
 import pytest
-from clients import Record, Refused
+from clients import STARTED, Record, Refused
 from matrix import each, needs
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
-STARTED = 1_700_000_000_000
 OFFSET_OUT_OF_RANGE = 1
 
 

@@ -304,3 +304,69 @@ def every_window_has_late_orders(sales, late):
 @after(7, "changelog")
 def the_latest_values_are_the_complete_counts(totals, arrivals):
     assert totals == collections.Counter(order["bought"][11:16] for _, order in arrivals)
+
+
+# --- 8: schema evolution
+
+
+@after(8, "refused")
+def the_refused_class_has_left_no_trace(subject, old_app):
+    assert subject.versions() == [1] and len(list(old_app.read())) == 6
+
+
+@after(8, "resolve")
+def each_app_sees_its_own_fields(new_view, old_view):
+    assert [vars(one) for one in old_view] == [{"id": 6, "tea": "green"}, {"id": 7, "tea": "mint"}]
+    assert [one.cups for one in new_view] == [1, 2]
+
+
+@after(8, "broken")
+def the_old_app_misses_the_tea(failure):
+    assert "offset 20" in failure and "tea" in failure
+
+
+@after(8, "broken")
+def only_a_transitive_level_refuses_the_tea_as_a_number(subject, make_dataclass):
+    fourth = make_dataclass("Order", [("id", int), ("tea", int, 0)])
+    assert subject.check(fourth) == []
+    subject.set_compatibility("BACKWARD_TRANSITIVE")
+    assert subject.check(fourth) != []
+    subject.set_compatibility("BACKWARD")
+
+
+# --- 9: continuous SQL
+
+
+@after(9, "more")
+def the_table_has_the_sums_of_all_orders(sales, arrivals):
+    sums = collections.Counter()
+    for _, order in arrivals:
+        sums[order["tea"]] += order["euros"]
+    assert {row.tea: row.euros for row in sales} == sums and sales.status().late == 0
+
+
+@after(9, "waits")
+def the_last_minute_is_missing(minutes):
+    assert sorted(row.window_start.minute for row in minutes) == list(range(9))
+    assert "12:10:30" in minutes.status().waits_for
+
+
+@after(9, "close-window")
+def a_later_order_closes_the_last_minute(minutes):
+    assert sorted(row.window_start.minute for row in minutes) == list(range(10))
+
+
+@after(9, "late")
+def the_dead_letters_are_the_records_below_the_watermark(kafka, records, bought_at):
+    times = [bought_at(record).timestamp() for record in records]
+    newest = itertools.accumulate(times, max)
+    late = [record.value_bytes for record, time, top in zip(records, times, newest) if time < top - 30]
+    assert late and sorted(record.value for record in kafka.topic("minutes_dead_letters").read()) == sorted(late)
+    diamonds = [record for record, time in zip(records, times) if record.timestamp.timestamp() // 60 > time // 60]
+    assert any(record.value_bytes not in late for record in diamonds)
+
+
+@after(9, "check")
+def the_continuous_counts_equal_the_batch_answer(compared):
+    assert compared["continuous"] == compared["batch"]
+    assert sum(compared["batch"]) + sum(compared["late"]) == 240

@@ -168,9 +168,9 @@ def test_the_next_nodes_listen_at_the_next_ports():
     raise AssertionError("there are no three free ports in a row")
 
 
-@pytest.mark.parametrize("nodes", [-1, 0, 100])
+@pytest.mark.parametrize("nodes", [-1, 0, 101])
 def test_an_invalid_number_of_nodes_is_rejected(nodes):
-    assert f"cannot be {nodes}; expects 1 to 9" in str(open_error(ottla.SettingError, nodes=nodes))
+    assert f"cannot be {nodes}; expects 1 to 100" in str(open_error(ottla.SettingError, nodes=nodes))
 
 
 def test_the_number_of_nodes_is_a_number():

@@ -18,7 +18,7 @@ PAGE = ROOT / "docs" / "guides" / "from-confluent-kafka.md"
 
 MAIN_METHODS = {
     ottla.Cluster: "leader cut wait",
-    ottla.Connection: "topic create_topic delete_topic topics groups group consumer transactional request flush",
+    ottla.Connection: "topic create_topic delete_topic topics groups group consumer transactional request flush sql",
     ottla.Consumer: "subscribe assign poll seek commit",
     ottla.Consumption: "ack batches",
     ottla.Simulation: "at cut writer reader worker history",
@@ -32,7 +32,7 @@ def docstrings_with_examples():
     names = [
         module.name for module in pkgutil.iter_modules(ottla.__path__, "ottla.") if module.name != "ottla.__main__"
     ]
-    for name in ["ottla", *names]:
+    for name in ["ottla", *names, "ottla.sql.rows", "ottla.sql.query", "ottla.sql.aio"]:
         for test in doctest.DocTestFinder().find(importlib.import_module(name), globs={}):
             if test.examples:
                 yield pytest.param(test, id=test.name)
@@ -71,7 +71,7 @@ def test_the_examples_of_a_docstring_run(test, request):
     if test.name.startswith("ottla.plot"):
         request.getfixturevalue("pyplot")
     with ottla.Cluster() as cluster:
-        if test.name.startswith("ottla.aio"):
+        if test.name.startswith(("ottla.aio", "ottla.sql.aio")):
             report = run_async_examples(test, cluster.bootstrap_servers)
         else:
             with ottla.connect(cluster.bootstrap_servers) as kafka:

@@ -199,18 +199,20 @@ def test_a_cell_that_json_cannot_express_ends_the_table(orders, good, bad):
 
 
 def test_the_timestamps_of_a_table(servers, orders):
-    async def from_loop(frame):
+    async def from_loop(frame, key=None):
         async with ottla.aio.connect(servers) as connection:
-            await connection.topic(orders.name, value="json").send_many(frame, timestamp="at")
+            await connection.topic(orders.name, value="json").send_many(frame, key=key, timestamp="at")
 
     frame = library("polars").DataFrame(
         {"at": [datetime.datetime(1970, 1, 2, 0, 0, 0, 1_999), datetime.datetime(1969, 12, 31, 23, 59, 59, 999_999)]}
     )
     with pytest.raises(ottla.Error, match="row 1: its timestamp is before 1970"):
         orders.send_many(frame, timestamp="at")
-    with pytest.raises(ValueError, match="expects a time from 1970 on"):
+    with pytest.raises(ottla.Error, match="row 1: its timestamp is before 1970"):
         asyncio.run(from_loop(frame))
-    assert [(record.timestamp_ms, record.value) for record in orders.read()] == 2 * [
+    with pytest.raises(ValueError, match="expects a time from 1970 on"):
+        asyncio.run(from_loop(frame, key=lambda row: None))
+    assert [(record.timestamp_ms, record.value) for record in orders.read()] == 3 * [
         (86_400_001, {"at": "1970-01-02T00:00:00.001999"})
     ]
 

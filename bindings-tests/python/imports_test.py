@@ -59,4 +59,5 @@ def test_only_these_modules_are_public():
 
 def test_importing_the_package_loads_no_slow_module(script):
     slow = {"asyncio", "concurrent.futures", "matplotlib", "multiprocessing", "pytest"}
+    slow |= {"google.protobuf", "ottla._typed", "pydantic"}
     assert script(f"import sys, ottla.plot; print(sorted({slow} & set(sys.modules)))").line() == "[]"

@@ -13,7 +13,7 @@ import pytest
 from conftest import ROOT, responds
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
-INSTALLED_MIB_MAX = 20
+INSTALLED_MIB_MAX = 32
 
 
 def run(*command, code=0, **options):
@@ -50,9 +50,12 @@ def test_the_package_has_the_licences_of_its_libraries():
         "lz4",
         "zstd",
         "snappy",
+        "re2",
         "spdlog",
         "fmt",
         "cli11",
+        "protobuf",
+        "llhttp",
         "nlohmann-json",
     }
     licences = {file.stem: file.read_text() for file in files if file.parts[-3:-1] == ("licenses", "others")}
@@ -62,7 +65,7 @@ def test_the_package_has_the_licences_of_its_libraries():
 
 def test_the_package_has_no_superfluous_files():
     names = {file.name for file in PACKAGE.rglob("*") if file.is_file() and "__pycache__" not in file.parts}
-    sources = {file.name for file in (ROOT / "python" / "ottla").iterdir() if file.is_file()}
+    sources = {file.name for file in (ROOT / "python" / "ottla").rglob("*") if file.is_file()}
     assert names - sources == {"ottla", next(PACKAGE.glob("_native*.so")).name, "libottla.so.0"}
     files = [pathlib.Path(file.locate()) for file in importlib.metadata.files("ottla")]
     assert sum(file.stat().st_size for file in files if file.exists()) < INSTALLED_MIB_MAX << 20
@@ -166,6 +169,7 @@ def test_mypy_accepts_correct_use(mypy):
 
 def test_a_topic_knows_the_types_of_its_records(mypy):
     mypy("""
+        import dataclasses
         import uuid
         from typing import Any, Optional
         from typing_extensions import assert_type
@@ -177,11 +181,19 @@ def test_a_topic_knows_the_types_of_its_records(mypy):
         def decode(data: bytes) -> uuid.UUID:
             return uuid.UUID(bytes=data)
 
+        @dataclasses.dataclass
+        class Order:
+            id: int
+
         async def use(kafka: ottla.Connection, other: ottla.aio.Connection) -> None:
             assert_type(kafka.topic("x"), ottla.Topic[str, bytes])
             assert_type(kafka.topic("x", value="json"), ottla.Topic[str, Any])
             assert_type(kafka.topic("x", key="int", value="float"), ottla.Topic[Any, float])
             assert_type(kafka.topic("x", value=(encode, decode)), ottla.Topic[str, uuid.UUID])
+            assert_type(kafka.topic("x", value=Order), ottla.Topic[str, Order])
+            assert_type(other.topic("x", key=Order, value=Order), ottla.aio.Topic[Order, Order])
+            assert_type(kafka.topic("x", value=kafka.subject("x-value").schema()), ottla.Topic[str, Any])
+            assert_type(await other.subject("x-value").versions(), list[int])
             for record in kafka.topic("x", value="str").read():
                 assert_type(record.value, Optional[str])
             async for number in other.topic("x", value="int").consume("g"):

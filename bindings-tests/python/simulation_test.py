@@ -90,7 +90,7 @@ def test_a_seed_gives_the_same_history_on_every_machine():
     sim.leader("orders").kill()
     sim.run(ms=80)
     rows = [tuple(row) for row in sim.history("orders")]
-    assert hashlib.sha256(repr(rows).encode()).hexdigest()[:16] == "3095a1306b6cb86b"
+    assert hashlib.sha256(repr(rows).encode()).hexdigest()[:16] == "74a7f115d8dbe6a7"
 
 
 def test_a_cut_heals_at_the_end_of_its_block():
@@ -216,7 +216,7 @@ def test_a_run_of_the_simulators_tests_is_repeated():
     assert run.explain().startswith("Every invariant held: ")
     assert run.events().columns == ["ms", "who", "what"]
     with pytest.raises(
-        ottla.Error, match="there is no workload tea; there is records, groups, transactions and cluster"
+        ottla.Error, match="there is no workload tea; there is records, groups, transactions, cluster and schemas"
     ):
         ottla.Simulation(workload="tea")
 

@@ -2,124 +2,131 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "capi/src/arrow_parts.h"
-#include "capi/src/client.h"
 #include "capi/src/reader.h"
+#include "capi/src/record_arrays.h"
 #include "core/base/utf8.h"
 
 using ottla::BytesColumn;
 using ottla::ErrorCode;
 using ottla::RecordColumns;
 using ottla::RecordReader;
-using ottla::capi::ArrayParts;
 using ottla::capi::check;
 using ottla::capi::fail;
 using ottla::capi::kArrowBytes;
 using ottla::capi::kArrowText;
-using ottla::capi::make_array;
 using ottla::capi::make_schema;
-using ottla::capi::mark_nulls;
 using ottla::capi::null_argument_error;
+using ottla::capi::SharedRecords;
 
 namespace {
 
-ArrowSchema schema_of_records(bool text_keys, bool text_values) {
-  std::vector<ArrowSchema> header = {make_schema("name", kArrowText), make_schema("value", kArrowBytes, {}, true)};
-  std::vector<ArrowSchema> headers = {make_schema("header", "+s", std::move(header))};
-  return make_schema("", "+s",
-                     {make_schema("partition", "i"), make_schema("offset", "l"), make_schema("timestamp", "tsm:UTC"),
-                      make_schema("key", text_keys ? kArrowText : kArrowBytes, {}, true),
-                      make_schema("value", text_values ? kArrowText : kArrowBytes, {}, true),
-                      make_schema("headers", "+L", std::move(headers))});
-}
+// Makes the column of the keys, or of the values: bytes, text, or what a decoder's reader schema describes.
+class PayloadColumn {
+ public:
+  PayloadColumn(bool of_keys, bool is_text) : of_keys_(of_keys), is_text_(is_text) {}
 
-// --- Arrays
+  ottla::Result<void, ottla::ClientError> decode_with(const ottla_decoder& decoder, bool bad_as_null, int64_t wait_ms) {
+    OTTLA_TRY(typed_, ottla::capi::DecodedColumn::make(decoder, of_keys_, false));
+    bad_as_null_ = bad_as_null;
+    wait_ms_ = wait_ms;
+    return {};
+  }
 
-using Records = std::shared_ptr<const RecordColumns>;
+  [[nodiscard]] ArrowSchema schema() const {
+    return typed_ ? typed_->cells().schema(name()) : make_schema(name(), is_text_ ? kArrowText : kArrowBytes, {}, true);
+  }
 
-std::unique_ptr<ArrayParts> parts_of(const Records& records, std::vector<const void*> buffers = {nullptr}) {
-  auto parts = std::make_unique<ArrayParts>();
-  parts->owner = records;
-  parts->buffers = std::move(buffers);
-  return parts;
-}
+  void begin_batch() { deadline_ = ottla::capi::deadline_after(wait_ms_); }
+  [[nodiscard]] bool is_full() const { return typed_ && typed_->cells().size() > ottla::limits::kArrowBatchSizeMax; }
 
-ArrowArray array_of(const Records& records, const BytesColumn& column) {
-  // Arrow wants an address even for no bytes.
-  const void* bytes = column.bytes.empty() ? static_cast<const void*>("") : column.bytes.data();
-  auto parts = parts_of(records, {nullptr, column.bounds.data(), bytes});
-  const int64_t null_count = mark_nulls(column.is_set, *parts);
-  return make_array(column.size(), null_count, std::move(parts));
-}
+  // False: `error` says what is wrong.
+  bool add(const RecordColumns& records, size_t index, std::string& error) {
+    if (typed_) return decode(records, index, error);
+    // Readers of text columns rely on valid UTF-8.
+    if (!is_text_ || ottla::is_utf8(cells_of(records).cell(index).value_or(""))) return true;
+    error = position(records, index) + " is not UTF-8; read this column as bytes";
+    return false;
+  }
 
-ArrowArray array_of(const Records& records) {
-  const size_t count = records->size();
-  auto partitions = parts_of(records);
-  partitions->partitions.assign(count, records->partition.partition.value());
-  partitions->buffers.push_back(partitions->partitions.data());
-  auto header = parts_of(records);
-  header->children = {array_of(records, records->header_names), array_of(records, records->header_values)};
-  auto headers = parts_of(records, {nullptr, records->header_bounds.data()});
-  headers->children = {make_array(records->header_names.size(), 0, std::move(header))};
-  auto all = parts_of(records);
-  all->children = {make_array(count, 0, std::move(partitions)),
-                   make_array(count, 0, parts_of(records, {nullptr, records->offsets.data()})),
-                   make_array(count, 0, parts_of(records, {nullptr, records->timestamps.data()})),
-                   array_of(records, records->keys),
-                   array_of(records, records->values),
-                   make_array(count, 0, std::move(headers))};
-  return make_array(count, 0, std::move(all));
-}
+  // `records` are those that were added.
+  ArrowArray take(const SharedRecords& records) {
+    return typed_ ? typed_->cells().take() : ottla::capi::array_of_bytes(records, cells_of(*records));
+  }
 
-// --- The stream
+ private:
+  [[nodiscard]] const char* name() const { return of_keys_ ? "key" : "value"; }
+  [[nodiscard]] const BytesColumn& cells_of(const RecordColumns& records) const {
+    return of_keys_ ? records.keys : records.values;
+  }
+  [[nodiscard]] std::string position(const RecordColumns& records, size_t index) const {
+    return std::string("the ") + name() + " at offset " + std::to_string(records.offsets[index]) + " of " +
+           records.partition.text();
+  }
 
-struct RecordStream {
-  std::unique_ptr<ottla_reader> reader;
-  bool text_keys;
-  bool text_values;
-  std::string error;
+  bool decode(const RecordColumns& records, size_t index, std::string& error) {
+    const auto added = typed_->add(records, index, deadline_);
+    // A registry that does not answer makes no record bad.
+    if (added.ok() || (bad_as_null_ && added.error().code == ErrorCode::invalid_record)) return true;
+    error = position(records, index) + " cannot be decoded: " + added.error().text;
+    return false;
+  }
+
+  bool of_keys_;
+  bool is_text_;
+  bool bad_as_null_ = false;
+  int64_t wait_ms_ = 0;
+  ottla::Instant deadline_;
+  std::unique_ptr<ottla::capi::DecodedColumn> typed_;
 };
 
-// Readers of text columns rely on valid UTF-8. Returns what is wrong; empty if all is well.
-std::string find_invalid_utf8(const RecordColumns& records, const BytesColumn& column, const char* what) {
-  for (size_t i = 0; i < column.size(); ++i) {
-    if (ottla::is_utf8(column.cell(i).value_or(""))) continue;
-    return std::string("the ") + what + " at offset " + std::to_string(records.offsets[i]) + " of " +
-           records.partition.text() + " is not UTF-8; read this column as bytes";
-  }
-  return {};
-}
+struct RecordStream {
+  PayloadColumn keys;
+  PayloadColumn values;
+  std::unique_ptr<ottla_reader> reader{};
+  SharedRecords fetched{};  // null once all of them are exported
+  size_t next_index = 0;    // into them
+  std::string error{};
+};
 
 int get_record_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
   const auto& state = *static_cast<RecordStream*>(stream->private_data);
-  *schema = schema_of_records(state.text_keys, state.text_values);
+  *schema = ottla::capi::schema_of_records(state.keys.schema(), state.values.schema());
   return 0;
 }
 
 int get_next_records(ArrowArrayStream* stream, ArrowArray* array) {
   auto& state = *static_cast<RecordStream*>(stream->private_data);
   *array = ArrowArray{};
-  const auto records = std::make_shared<RecordColumns>();
   const std::lock_guard lock(state.reader->mutex);
-  RecordReader::Outcome outcome = RecordReader::Outcome::none_yet;
-  while (outcome == RecordReader::Outcome::none_yet) {
-    auto taken = state.reader->reader.poll(*records, ottla::capi::deadline_after(-1));
-    if (!taken.ok()) {
-      state.error = taken.error().text;
+  if (!state.error.empty()) return EINVAL;
+  while (!state.fetched) {
+    const auto records = std::make_shared<RecordColumns>();
+    auto outcome = state.reader->reader.poll(*records, ottla::capi::deadline_after(-1));
+    if (!outcome.ok()) {
+      state.error = outcome.error().text;
       return EIO;
     }
-    outcome = *taken;
+    if (*outcome == RecordReader::Outcome::end) return 0;
+    if (*outcome == RecordReader::Outcome::records) state.fetched = records;
+    state.next_index = 0;
   }
-  if (outcome == RecordReader::Outcome::end) return 0;
-  if (state.text_keys) state.error = find_invalid_utf8(*records, records->keys, "key");
-  if (state.text_values && state.error.empty()) state.error = find_invalid_utf8(*records, records->values, "value");
-  if (!state.error.empty()) return EINVAL;
-  *array = array_of(records);
+  SharedRecords records = state.fetched;
+  const size_t first = state.next_index;
+  size_t& end = state.next_index;
+  state.keys.begin_batch();
+  state.values.begin_batch();
+  for (; end < records->size() && !state.keys.is_full() && !state.values.is_full(); ++end) {
+    if (!state.keys.add(*records, end, state.error) || !state.values.add(*records, end, state.error)) return EINVAL;
+  }
+  if (end == records->size()) state.fetched = nullptr;
+  if (end - first < records->size()) records = std::make_shared<RecordColumns>(records->slice(first, end));
+  *array = ottla::capi::array_of_records(records, state.keys.take(records), state.values.take(records));
   return 0;
 }
 
@@ -133,22 +140,41 @@ void release_record_stream(ArrowArrayStream* stream) {
   stream->release = nullptr;
 }
 
+ottla_error* export_records(const char* function, ottla_reader* reader, RecordStream state, ArrowArrayStream* stream) {
+  if (ottla_error* error = check(reader, function)) return error;
+  if (reader->follow) {
+    return fail(ErrorCode::invalid_argument,
+                std::string(function) + ": a reader with follow=true has no end, so it is no table");
+  }
+  state.reader.reset(reader);
+  stream->get_schema = get_record_schema;
+  stream->get_next = get_next_records;
+  stream->get_last_error = get_record_stream_error;
+  stream->release = release_record_stream;
+  stream->private_data = new RecordStream(std::move(state));
+  return nullptr;
+}
+
 }  // namespace
 
 ottla_error* ottla_reader_export(ottla_reader* reader, bool text_keys, bool text_values,
                                  struct ArrowArrayStream* stream) noexcept {
   if (stream == nullptr) return null_argument_error(__func__, "the output pointer for the stream");
   *stream = ArrowArrayStream{};
-  if (ottla_error* error = check(reader, __func__)) return error;
-  if (reader->follow) {
-    return fail(ErrorCode::invalid_argument,
-                std::string(__func__) + ": a reader with follow=true has no end, so it is no table");
+  return export_records(__func__, reader, {.keys = {true, text_keys}, .values = {false, text_values}}, stream);
+}
+
+ottla_error* ottla_reader_export_typed(ottla_reader* reader, bool text_keys, bool text_values,
+                                       const ottla_decoder* keys, const ottla_decoder* values, bool bad_as_null,
+                                       int64_t wait_ms, struct ArrowArrayStream* stream) noexcept {
+  if (stream == nullptr) return null_argument_error(__func__, "the output pointer for the stream");
+  *stream = ArrowArrayStream{};
+  RecordStream state{.keys = {true, text_keys}, .values = {false, text_values}};
+  for (const auto& [column, decoder] : {std::pair(&state.keys, keys), std::pair(&state.values, values)}) {
+    if (decoder == nullptr) continue;
+    if (ottla_error* error = check(decoder, __func__)) return error;
+    const auto done = column->decode_with(*decoder, bad_as_null, wait_ms);
+    if (!done.ok()) return fail(done.error().code, std::string(__func__) + ": " + done.error().text);
   }
-  stream->get_schema = get_record_schema;
-  stream->get_next = get_next_records;
-  stream->get_last_error = get_record_stream_error;
-  stream->release = release_record_stream;
-  stream->private_data = new RecordStream{
-      .reader = std::unique_ptr<ottla_reader>(reader), .text_keys = text_keys, .text_values = text_values, .error = {}};
-  return nullptr;
+  return export_records(__func__, reader, std::move(state), stream);
 }

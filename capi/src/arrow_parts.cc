@@ -1,12 +1,15 @@
 #include "capi/src/arrow_parts.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 namespace ottla::capi {
 namespace {
 
 struct SchemaParts {
+  std::string name;
+  std::string format;
   std::vector<ArrowSchema> children;
   std::vector<ArrowSchema*> pointers;
 };
@@ -29,13 +32,16 @@ void release_array(ArrowArray* array) {
 
 }  // namespace
 
-ArrowSchema make_schema(const char* name, const char* format, std::vector<ArrowSchema> children, bool nullable) {
+ArrowSchema make_schema(std::string_view name, std::string_view format, std::vector<ArrowSchema> children,
+                        bool nullable) {
   auto parts = std::make_unique<SchemaParts>();
+  parts->name = name;
+  parts->format = format;
   parts->children = std::move(children);
   for (ArrowSchema& child : parts->children) parts->pointers.push_back(&child);
   ArrowSchema result{};
-  result.format = format;
-  result.name = name;
+  result.format = parts->format.c_str();
+  result.name = parts->name.c_str();
   result.flags = nullable ? ARROW_FLAG_NULLABLE : 0;
   result.n_children = static_cast<int64_t>(parts->children.size());
   result.children = parts->pointers.data();

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "capi/ottla.h"
@@ -13,8 +14,8 @@ namespace ottla::capi {
 inline constexpr char kArrowText[] = "U";  // with 64-bit positions
 inline constexpr char kArrowBytes[] = "Z";
 
-// The texts must outlive the schema. It owns its children.
-ArrowSchema make_schema(const char* name, const char* format, std::vector<ArrowSchema> children = {},
+// The schema copies the texts, and owns its children.
+ArrowSchema make_schema(std::string_view name, std::string_view format, std::vector<ArrowSchema> children = {},
                         bool nullable = false);
 
 // An array keeps the memory of its buffers alive. A consumer may take a child out of its parent, so each has parts of

@@ -85,6 +85,16 @@ ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster, const ch
   return get_text(cluster, __func__, directory, &EmbeddedCluster::data_directory);
 }
 
+ottla_error* ottla_cluster_schema_registry_url(ottla_cluster* cluster, const char** url) noexcept {
+  if (url == nullptr) return null_argument_error(__func__, "the output pointer for the URL");
+  *url = nullptr;
+  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
+    auto opened = nodes.schema_registry_url();
+    if (opened.ok()) *url = *opened;
+    return opened;
+  });
+}
+
 ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) noexcept {
   return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) { return nodes.kill_node(number); });
 }

@@ -16,7 +16,6 @@ namespace {
 __extension__ using Int128 = __int128;
 __extension__ using UInt128 = unsigned __int128;
 
-constexpr int64_t kRowsMax = 1024;  // that are turned into text at once
 // Stands in the text for a value that JSON cannot express. No JSON has this byte, and the text is never sent.
 constexpr char kUnprintable = '\0';
 
@@ -110,10 +109,6 @@ int64_t power_of_ten(int digits) {
   int64_t power = 1;
   while (digits-- > 0) power *= 10;
   return power;
-}
-
-ClientError column_error(const std::string& path, const std::string& what) {
-  return {ErrorCode::invalid_argument, "column " + path + " " + what};
 }
 
 }  // namespace
@@ -367,103 +362,72 @@ std::optional<Timestamp> JsonCell::timestamp(int64_t row) const {
 
 // --- Rows
 
-JsonRows::JsonRows(ArrowArrayStream& stream) : stream_(std::exchange(stream, ArrowArrayStream{})) {}
+JsonRows::JsonRows(ArrowArrayStream& stream, std::string key, std::string timestamp)
+    : TableRows(stream), key_name_(std::move(key)), timestamp_name_(std::move(timestamp)) {}
 
-JsonRows::~JsonRows() {
-  if (batch_.release != nullptr) batch_.release(&batch_);
-  if (stream_.release != nullptr) stream_.release(&stream_);
-}
-
-ClientError JsonRows::stream_error() {
-  const char* why = stream_.get_last_error(&stream_);
-  return {ErrorCode::invalid_argument, std::string("the table ends with an error: ") + (why == nullptr ? "" : why)};
-}
-
-Result<std::unique_ptr<JsonRows>, ClientError> JsonRows::open(ArrowArrayStream& stream, const std::string& key,
-                                                              const std::string& timestamp) {
-  std::unique_ptr<JsonRows> rows(new JsonRows(stream));
-  ArrowSchema schema{};
-  if (rows->stream_.get_schema(&rows->stream_, &schema) != 0) return Failure(rows->stream_error());
-  auto table = JsonCell::make(schema, "");
-  const bool is_table = std::string_view(schema.format) == "+s";
-  schema.release(&schema);
-  if (!table.ok()) return Failure(std::move(table).error());
-  if (!is_table)
-    return Failure(ClientError{ErrorCode::invalid_argument,
-                               "this is no table: it has no columns; send a single column as a list of its values"});
-  rows->table_ = std::move(*table);
-  if (!key.empty()) {
-    rows->key_ = rows->table_->find(key);
-    if (rows->key_ == nullptr) return Failure(column_error(key, "is not there"));
-    if (!rows->key_->is_text())
-      return Failure(column_error(key, "is no text, so it cannot be the key; cast it to text, or name one that is"));
-  }
-  if (!timestamp.empty()) {
-    rows->timestamp_ = rows->table_->find(timestamp);
-    if (rows->timestamp_ == nullptr) return Failure(column_error(timestamp, "is not there"));
-    if (!rows->timestamp_->is_timestamp()) {
+Result<void, ClientError> JsonRows::read_schema(const ArrowSchema& schema) {
+  OTTLA_TRY(table_, JsonCell::make(schema, ""));
+  if (!key_name_.empty()) {
+    key_ = table_->find(key_name_);
+    if (key_ == nullptr) return Failure(column_error(key_name_, "is not there"));
+    if (!key_->is_text()) {
       return Failure(
-          column_error(timestamp, "has no timestamps, so it cannot be the timestamp; name one with dates and times"));
+          column_error(key_name_, "is no text, so it cannot be the key; cast it to text, or name one that is"));
     }
   }
-  return rows;
+  if (!timestamp_name_.empty()) {
+    timestamp_ = table_->find(timestamp_name_);
+    if (timestamp_ == nullptr) return Failure(column_error(timestamp_name_, "is not there"));
+    if (!timestamp_->is_timestamp()) {
+      return Failure(column_error(timestamp_name_,
+                                  "has no timestamps, so it cannot be the timestamp; name one with dates and times"));
+    }
+  }
+  return {};
 }
 
-Result<std::span<const RecordToAppend>, ClientError> JsonRows::next() {
-  if (taken_ < rows_.size()) return std::span<const RecordToAppend>(rows_).subspan(taken_);
-  rows_.clear();
-  taken_ = 0;
-  while (row_ == batch_.length) {
-    if (batch_.release != nullptr) batch_.release(&batch_);
-    batch_ = ArrowArray{};
-    row_ = 0;
-    if (stream_.get_next(&stream_, &batch_) != 0) return Failure(stream_error());
-    if (batch_.release == nullptr) return std::span<const RecordToAppend>();
-    table_->bind(batch_);
-  }
-  OTTLA_TRY_DONE(serialize_next_rows());
-  return std::span<const RecordToAppend>(rows_);
+Result<void, ClientError> JsonRows::bind(const ArrowArray& batch) {
+  table_->bind(batch);
+  return {};
 }
 
 // Why a row with this text cannot become a record; empty if it can.
-std::string JsonRows::error_of(int64_t row, std::string_view text) const {
+std::string JsonRows::error_of(const ArrowArray& batch, int64_t row, std::string_view text) const {
   if (text.find(kUnprintable) != text.npos) {
     return "column " + table_->unprintable_field(row) +
            " has NaN, an infinity or a date outside the years 0 to 9999, which JSON cannot express; make it null";
   }
-  const auto time = timestamp_ == nullptr ? std::nullopt : timestamp_->timestamp(row + batch_.offset);
+  const auto time = timestamp_ == nullptr ? std::nullopt : timestamp_->timestamp(row + batch.offset);
   return time && time->ms() < 0 ? "its timestamp is before 1970, which a record cannot have" : "";
 }
 
-Result<void, ClientError> JsonRows::serialize_next_rows() {
-  const int64_t end = std::min(batch_.length, row_ + kRowsMax);
+Result<void, ClientError> JsonRows::convert(const ArrowArray& batch, int64_t first, int64_t end) {
   text_.clear();
   ends_.clear();
-  for (int64_t row = row_; row < end; ++row) {
+  std::string error;
+  for (int64_t row = first; row < end; ++row) {
     const size_t start = text_.size();
     table_->print(row, text_);
-    if (const std::string error = error_of(row, std::string_view(text_).substr(start)); !error.empty()) {
-      if (row > row_) break;
-      return Failure(ClientError{ErrorCode::invalid_argument, "row " + std::to_string(printed_count_) + ": " + error +
-                                                                  ". Only the rows before it were sent"});
-    }
-    ++printed_count_;
+    error = error_of(batch, row, std::string_view(text_).substr(start));
+    if (!error.empty()) break;
     ends_.push_back(text_.size());
   }
   const Timestamp now = wall_now();
   size_t start = 0;
+  int64_t at = first + batch.offset;
   for (const size_t text_end : ends_) {
     RecordToAppend& record = rows_.emplace_back();
     record.timestamp = now;
     record.value = BytesView::of(std::string_view(text_).substr(start, text_end - start));
     start = text_end;
     if (key_ != nullptr) {
-      if (const auto key = key_->text(row_ + batch_.offset)) record.key = BytesView::of(*key);
+      if (const auto key = key_->text(at)) record.key = BytesView::of(*key);
     }
-    if (timestamp_ != nullptr) record.timestamp = timestamp_->timestamp(row_ + batch_.offset).value_or(now);
-    ++row_;
+    if (timestamp_ != nullptr) record.timestamp = timestamp_->timestamp(at).value_or(now);
+    ++at;
   }
-  return {};
+  if (error.empty()) return {};
+  return Failure(ClientError{ErrorCode::invalid_argument, std::move(error)});
 }
 
 }  // namespace ottla::capi

@@ -1,20 +1,15 @@
-// The rows of a table as records: each is a JSON object with the columns as its fields. The table comes through Arrow's
-// C interface, which every data frame supports, so nothing of Arrow's libraries is needed.
+// The rows of a table as records: each is a JSON object with the columns as its fields.
 //
 // Timestamps become ISO 8601, and those with a time zone are written in UTC. A row with NaN, an infinity or a date
 // outside the years 0 to 9999 is an error.
 #pragma once
 
-#include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "capi/ottla.h"
-#include "cluster/client/shared_client.h"
-#include "core/record/batch_builder.h"
+#include "capi/src/table_rows.h"
 
 namespace ottla::capi {
 
@@ -64,38 +59,24 @@ class JsonCell {
   const ArrowArray* array_ = nullptr;
 };
 
-class JsonRows {
+class JsonRows final : public TableRows {
  public:
-  // Takes over the stream. `key` and `timestamp` name the columns that have the records' keys and times; empty if there
-  // are none.
-  static Result<std::unique_ptr<JsonRows>, ClientError> open(ArrowArrayStream& stream, const std::string& key,
-                                                             const std::string& timestamp);
-  ~JsonRows();
-  JsonRows(const JsonRows&) = delete;
-  JsonRows& operator=(const JsonRows&) = delete;
-
-  // The next rows; none at the end. The same ones come again until they are taken. A row that cannot become a record is
-  // an error when all rows before it are taken.
-  Result<std::span<const RecordToAppend>, ClientError> next();
-  void take(size_t count) { taken_ += count; }
+  // `key` and `timestamp` name the columns that have the records' keys and times; empty if there are none.
+  JsonRows(ArrowArrayStream& stream, std::string key, std::string timestamp);
 
  private:
-  explicit JsonRows(ArrowArrayStream& stream);
-  Result<void, ClientError> serialize_next_rows();
-  [[nodiscard]] std::string error_of(int64_t row, std::string_view text) const;
-  ClientError stream_error();
+  Result<void, ClientError> read_schema(const ArrowSchema& schema) override;
+  Result<void, ClientError> bind(const ArrowArray& batch) override;
+  Result<void, ClientError> convert(const ArrowArray& batch, int64_t first, int64_t end) override;
+  [[nodiscard]] std::string error_of(const ArrowArray& batch, int64_t row, std::string_view text) const;
 
-  ArrowArrayStream stream_;
+  const std::string key_name_;
+  const std::string timestamp_name_;
   std::optional<JsonCell> table_;
   const JsonCell* key_ = nullptr;  // their columns, if there are any
   const JsonCell* timestamp_ = nullptr;
-  ArrowArray batch_{};
-  int64_t row_ = 0;            // of the batch, the next one
-  int64_t printed_count_ = 0;  // rows of all batches
   std::string text_;
   std::vector<size_t> ends_;
-  std::vector<RecordToAppend> rows_;
-  size_t taken_ = 0;
 };
 
 }  // namespace ottla::capi

@@ -7,6 +7,8 @@
 #include "capi/src/client.h"
 #include "capi/src/consumer.h"
 #include "capi/src/json_rows.h"
+#include "capi/src/record_rows.h"
+#include "capi/src/registry.h"
 #include "cluster/client/record_writer.h"
 
 using ottla::BytesView;
@@ -87,6 +89,18 @@ ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer,
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
   const auto added =
       producer->writer.add_offset(consumer->reader, {topic, PartitionIndex(partition)}, ottla::Offset(next_offset));
+  return added.ok() ? nullptr : fail(added.error());
+}
+
+ottla_error* ottla_producer_send_group_offset_to_transaction(ottla_producer* producer, const char* group,
+                                                             const char* topic, int32_t partition,
+                                                             int64_t next_offset) noexcept {
+  if (ottla_error* error = check(producer, __func__)) return error;
+  if (group == nullptr || *group == 0) return null_argument_error(__func__, "the group");
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
+  if (partition < 0 || next_offset < 0)
+    return fail(ErrorCode::invalid_argument, std::string(__func__) + ": partition and offset must not be negative");
+  const auto added = producer->writer.add_offset(group, {topic, PartitionIndex(partition)}, ottla::Offset(next_offset));
   return added.ok() ? nullptr : fail(added.error());
 }
 
@@ -171,20 +185,51 @@ ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topi
 struct ottla_table : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_table";
 
-  explicit ottla_table(std::unique_ptr<ottla::capi::JsonRows> opened) : rows(std::move(opened)) {}
+  explicit ottla_table(std::unique_ptr<ottla::capi::TableRows> opened) : rows(std::move(opened)) {}
 
-  const std::unique_ptr<ottla::capi::JsonRows> rows;
+  const std::unique_ptr<ottla::capi::TableRows> rows;
 };
+
+namespace {
+
+ottla_error* open_table(std::unique_ptr<ottla::capi::TableRows> rows, ottla_table** table) {
+  const auto opened = rows->open();
+  if (!opened.ok()) return fail(opened.error());
+  *table = new ottla_table(std::move(rows));
+  return nullptr;
+}
+
+}  // namespace
 
 ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key, const char* timestamp,
                               ottla_table** table) noexcept {
   if (table == nullptr) return null_argument_error(__func__, "the output pointer for the table");
   *table = nullptr;
   if (stream == nullptr || stream->release == nullptr) return null_argument_error(__func__, "the stream");
-  auto opened = ottla::capi::JsonRows::open(*stream, key == nullptr ? "" : key, timestamp == nullptr ? "" : timestamp);
-  if (!opened.ok()) return fail(opened.error());
-  *table = new ottla_table(std::move(*opened));
-  return nullptr;
+  return open_table(std::make_unique<ottla::capi::JsonRows>(*stream, key == nullptr ? "" : key,
+                                                            timestamp == nullptr ? "" : timestamp),
+                    table);
+}
+
+ottla_error* ottla_table_open_records(struct ArrowArrayStream* stream, const ottla_schema* key_schema,
+                                      const char* key_message, const ottla_schema* value_schema,
+                                      const char* value_message, ottla_table** table) noexcept {
+  using ottla::capi::RecordRows;
+  if (table == nullptr) return null_argument_error(__func__, "the output pointer for the table");
+  *table = nullptr;
+  if (stream == nullptr || stream->release == nullptr) return null_argument_error(__func__, "the stream");
+  for (const ottla_schema* schema : {key_schema, value_schema}) {
+    if (ottla_error* error = schema == nullptr ? nullptr : check(schema, __func__)) {
+      stream->release(stream);
+      return error;
+    }
+  }
+  const auto encoding = [](const ottla_schema* schema, const char* message) {
+    return RecordRows::Encoding{schema == nullptr ? nullptr : schema->schema, message == nullptr ? "" : message};
+  };
+  return open_table(
+      std::make_unique<RecordRows>(*stream, encoding(key_schema, key_message), encoding(value_schema, value_message)),
+      table);
 }
 
 ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic, ottla_table* table, int64_t wait_ms,
@@ -197,10 +242,13 @@ ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* top
   const auto rows = table->rows->next();
   if (!rows.ok()) return fail(rows.error());
   if (rows->empty()) return nullptr;
-  const auto sent =
-      producer->writer.send(topic, std::nullopt, *rows, first_tag, ottla::capi::wait_duration(wait_ms), *sent_count);
+  const auto sent = producer->writer.send(topic, std::nullopt, *rows, first_tag, ottla::capi::wait_duration(wait_ms),
+                                          *sent_count, table->rows->partitions());
   table->rows->take(*sent_count);
-  return sent.ok() ? nullptr : fail(sent.error());
+  if (sent.ok()) return nullptr;
+  // The caller of a transaction may not look at events, so it gets the cause here, as it would from the commit.
+  const bool has_cause = sent.error().code == ErrorCode::transaction_abortable;
+  return fail(has_cause ? producer->writer.record_failure().value_or(sent.error()) : sent.error());
 }
 
 void ottla_table_destroy(ottla_table* table) noexcept { ottla::capi::destroy(table, __func__); }

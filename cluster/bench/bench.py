@@ -41,18 +41,35 @@ class Peer:
 
 
 class Bench:
-    """What a suite's `run()` gets: the peers, and `measure()`."""
+    """What a suite's `run()` gets: the peers, the sizes, and `measure()` or `add()`."""
 
-    def __init__(self, options, folder):
+    def __init__(self, options, suite, folder):
+        self.options, self.suite, self.sizes = options, suite, read_sizes(options.sizes, suite.SIZES)
         self.folder, self.only, self.against = folder, options.only, options.against
         self.effort = BRIEF if options.brief else measure.Effort()
         self.scenarios, self.warm_ups, self.notes = [], [], []
-        self.jars = None if options.against else self.fetch_kafka()
+        self.jars = self.fetch_kafka() if suite.HAS_PEERS and not options.against else None
         self.brokers = [Peer("Ottla", functools.partial(peers.Ottla, peers.PROGRAM), folder)]
         if options.against:
             self.brokers.append(Peer("other build", functools.partial(peers.Ottla, options.against), folder))
         elif self.jars:
             self.brokers.append(Peer("Apache Kafka", functools.partial(peers.Kafka, self.jars), folder))
+        self.machine, self.commit = (
+            describe_machine(folder),
+            output_of("git", "describe", "--always", "--dirty") or "unknown",
+        )
+        self.earlier = self.read_earlier() if options.only.pattern and not suite.HAS_PEERS else []
+        self.began = time.monotonic()
+
+    def read_earlier(self):
+        """The scenarios of the last run, among which this one replaces some."""
+        path = self.options.out / "results.json"
+        if not path.exists():
+            return []
+        results = json.loads(path.read_text())
+        if (results["suite"], results["machine"]) != (self.options.suite, self.machine):
+            raise peers.BenchError(f"{path} is of another suite or machine; remove it, or write to another directory")
+        return results["scenarios"]
 
     def fetch_kafka(self):
         try:
@@ -100,6 +117,44 @@ class Bench:
         self.scenarios.append(scenario)
         print(f"{report.progress(scenario)} ({time.monotonic() - began:.0f} s)", flush=True)
 
+    def add(self, scenario):
+        """Takes a scenario that the suite has measured itself, and saves it at once."""
+        self.scenarios.append(
+            scenario | {"commit": self.commit, "date": datetime.date.today().isoformat(), "notes": self.notes}
+        )
+        self.save()
+
+    def save(self):
+        """Writes results.json, and returns what it has."""
+        results = {
+            "suite": self.options.suite,
+            "date": datetime.date.today().isoformat(),
+            "minutes": (time.monotonic() - self.began) / 60,
+            "machine": self.machine,
+            "versions": describe_versions(self),
+            "notes": self.notes,
+            "summary": self.suite.SUMMARY,
+            "warm_ups": self.warm_ups,
+            "scenarios": list({one["name"]: one for one in self.earlier + self.scenarios}.values()),
+        }
+        text = json.dumps(
+            json.loads(json.dumps(results), parse_float=lambda word: float(f"{float(word):.5g}")), indent=1
+        )
+        text = re.sub(r"\{[^{}\[\]]*\}", lambda sample: " ".join(sample[0].split()), text)  # a line for each sample
+        (self.options.out / "results.json").write_text(text + "\n")
+        return json.loads(text)
+
+
+def read_sizes(text, defaults):
+    sizes = dict(defaults)
+    for word in text.split():
+        name, _, values = word.partition("=")
+        if name not in defaults or not re.fullmatch(r"[1-9]\d*(,[1-9]\d*)*", values):
+            names = ", ".join(defaults) or "none"
+            raise peers.BenchError(f"'{word}' is no size; write NAME=NUMBER,... The suite's names are: {names}")
+        sizes[name] = [int(value) for value in values.split(",")]
+    return sizes
+
 
 def output_of(*command):
     return subprocess.run(command, cwd=peers.ROOT, capture_output=True, text=True).stdout.strip()
@@ -124,10 +179,11 @@ def describe_machine(folder):
 
 
 def describe_versions(bench):
-    commit = output_of("git", "describe", "--always", "--dirty")
-    versions = {"Ottla": f"{output_of(peers.PROGRAM, '--version').split()[-1]}, commit {commit or 'unknown'}"}
+    versions = {"Ottla": f"{output_of(peers.PROGRAM, '--version').split()[-1]}, commit {bench.commit}"}
     if bench.against:
-        versions["other build"] = f"{output_of(bench.against, '--version').split()[-1]}, {bench.against}"
+        versions["other build"] = (
+            f"{output_of(bench.against, '--version').split()[-1]}, {os.path.relpath(bench.against)}"
+        )
     if bench.jars:
         version = next(bench.jars.glob("kafka_*.jar")).stem.rpartition("-")[2]
         versions["Apache Kafka"] = f"{version} on {' '.join(output_of(peers.JAVA, '--version').split()[:2])}"
@@ -151,36 +207,27 @@ def main():
     parser.add_argument("--against", type=program, help="the program of another build, in place of Apache Kafka")
     parser.add_argument("--only", type=re.compile, default="", help="a regular expression for the scenarios' names")
     parser.add_argument("--brief", action="store_true", help="one tiny window of each scenario, to test the benchmark")
+    parser.add_argument("--sizes", default="", help="other sizes for the suite, as in 'partitions=30,300 nodes=9'")
     options = parser.parse_args()
     suite = importlib.import_module(f"{options.suite}_suite")
+    if options.against and not suite.COMPARES_BUILDS:
+        parser.error(f"the suite {options.suite} compares no builds; run it in each checkout")
     options.out.mkdir(parents=True, exist_ok=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the brokers are stopped
 
     # The logs lie beside the build, because /tmp may be in memory.
     with tempfile.TemporaryDirectory(prefix="bench-", dir=peers.PROGRAM.parents[1]) as folder:
-        bench = Bench(options, pathlib.Path(folder))
+        bench = Bench(options, suite, pathlib.Path(folder))
         if (busy := busy_cores()) > 0.2:
             bench.note(f"Other programs used {busy:.1f} cores at the start, so these figures are not reliable.")
-        began = time.monotonic()
         suite.run(bench)
         if not bench.scenarios:
             raise peers.BenchError(f"no scenario's name matches '{options.only.pattern}'; a report lists the names")
-        results = {
-            "suite": options.suite,
-            "date": datetime.date.today().isoformat(),
-            "minutes": (time.monotonic() - began) / 60,
-            "machine": describe_machine(folder),
-            "versions": describe_versions(bench),
-            "notes": bench.notes,
-            "summary": suite.SUMMARY,
-            "warm_ups": bench.warm_ups,
-            "scenarios": bench.scenarios,
-        }
-    text = json.dumps(json.loads(json.dumps(results), parse_float=lambda word: float(f"{float(word):.5g}")), indent=1)
-    text = re.sub(r"\{[^{}\[\]]*\}", lambda sample: " ".join(sample[0].split()), text)  # a line for each sample
-    (options.out / "results.json").write_text(text + "\n")
-    report.write(json.loads(text), options.out)
+        results = bench.save()
+    suite.REPORT.write(results, options.out)
     print(f"wrote {options.out / 'report.md'} after {results['minutes']:.1f} minutes")
+    if failed := [scenario["name"] for scenario in bench.scenarios if "failure" in scenario]:
+        raise peers.BenchError(f"these scenarios have failed: {', '.join(failed)}")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@
 //
 // The modes produce, fetch and latency check offsets and checksums, too. They send batches that are encoded beforehand,
 // on one thread. That leaves most of the machine to the broker. The mode rdkafka measures what an application on
-// librdkafka sees.
+// librdkafka sees. The mode http repeats one GET on each connection.
 #include <librdkafka/rdkafka.h>
 #include <poll.h>
 #include <sys/prctl.h>
@@ -36,6 +36,7 @@ struct Options {
   int64_t requests_max = INT64_MAX;
   size_t record_size = 1000;
   size_t batch_size = 0;
+  std::vector<int> prefix;
   bool gzip = false;
   int in_flight = 5;
   int rate = 1000;
@@ -77,7 +78,9 @@ class Connection {
     BatchBuilder builder;
     builder.start({.compression = options.gzip ? CompressionType::gzip : CompressionType::none}, batch);
     do {
-      builder.append({.timestamp = timestamp, .value = BytesView::of(make_value(options.record_size, random))});
+      std::string value(options.prefix.begin(), options.prefix.end());
+      value += make_value(options.record_size - value.size(), random);
+      builder.append({.timestamp = timestamp, .value = BytesView::of(value)});
     } while (builder.uncompressed_size() + options.record_size + 16 <= options.batch_size);
     batch_record_count_ = builder.record_count();
 
@@ -364,18 +367,59 @@ void rdkafka(const Options& options) {
   rd_kafka_destroy(client);
 }
 
+// Whether `received` is a whole response.
+bool is_http_response(std::string_view received) {
+  constexpr std::string_view kLength = "Content-Length: ";
+  const size_t head_size = received.find("\r\n\r\n");
+  if (head_size == std::string_view::npos) return false;
+  const size_t length_at = received.find(kLength);
+  if (!received.starts_with("HTTP/1.1 200 ") || length_at > head_size) fail("the response is " + std::string(received));
+  return received.size() >= head_size + 4 + std::strtoul(&received[length_at + kLength.size()], nullptr, 10);
+}
+
+void http(const Options& options) {
+  const std::string request = "GET " + options.topic + " HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n";
+  std::vector<pollfd> events;
+  for (const int port : options.ports) events.push_back({connect_to(port), POLLIN, 0});
+  std::vector<std::string> received(events.size());
+  int64_t sent = 0;
+  const auto ask = [&](const pollfd& event) {
+    check(send(event.fd, request.data(), request.size(), MSG_NOSIGNAL), "send");
+    ++sent;
+  };
+  const double start = await_start();
+  std::ranges::for_each(events, ask);
+  for (int64_t answered = 0; answered < sent;) {
+    if (check(poll(events.data(), events.size(), kPatienceSeconds * 1000), "poll") == 0) fail("nothing responds");
+    for (size_t i = 0; i < events.size(); ++i) {
+      if (events[i].revents == 0) continue;
+      char buffer[4096];
+      const ssize_t size = check(recv(events[i].fd, buffer, sizeof buffer, 0), "recv");
+      if (size == 0) fail("the server has closed the connection");
+      if (!is_http_response(received[i].append(buffer, static_cast<size_t>(size)))) continue;
+      received[i].clear();
+      ++answered;
+      if (!is_over(options, start, sent)) ask(events[i]);
+    }
+  }
+  print_window(options, start, 0, sent);
+}
+
 }  // namespace
 }  // namespace ottla::bench
 
 int main(int count, char** words) {
   namespace bench = ottla::bench;
-  const std::map<std::string, void (*)(const bench::Options&)> modes = {
-      {"produce", bench::produce}, {"fetch", bench::fetch}, {"latency", bench::latency}, {"rdkafka", bench::rdkafka}};
+  const std::map<std::string, void (*)(const bench::Options&)> modes = {{"produce", bench::produce},
+                                                                        {"fetch", bench::fetch},
+                                                                        {"latency", bench::latency},
+                                                                        {"rdkafka", bench::rdkafka},
+                                                                        {"http", bench::http}};
   bench::Options options;
   CLI::App app("Puts one window of load on a broker.");
   app.set_version_flag("--version", std::string("librdkafka ") + rd_kafka_version_str());
   app.add_option("mode", options.mode)->required()->check(CLI::IsMember(modes));
-  app.add_option("--topic", options.topic, "An empty topic")->required();
+  app.add_option("--topic", options.topic, "An empty topic; for http, the path")->required();
   app.add_option("--ports", options.ports, "The port of each partition's leader on 127.0.0.1")
       ->required()
       ->delimiter(',');
@@ -384,6 +428,7 @@ int main(int count, char** words) {
   app.add_option("--requests-max", options.requests_max, "The window ends after this many requests");
   app.add_option("--record-size", options.record_size, "Bytes of each value");
   app.add_option("--batch-size", options.batch_size, "Bytes of each batch before compression; at least one record");
+  app.add_option("--prefix", options.prefix, "The first bytes of each value, as numbers");
   app.add_flag("--gzip", options.gzip, "Compress the batches");
   app.add_option("--in-flight", options.in_flight, "Produce requests under way on each connection");
   app.add_option("--rate", options.rate, "Records a second, for latency");

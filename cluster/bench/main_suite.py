@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import copy
 import functools
 import re
 import subprocess
@@ -11,10 +12,15 @@ import types
 
 import confluent_kafka.admin
 import ottla
+import report
 from measure import Usage, finish_load, recycle_memory, resident_mb, start_load, threads
 from peers import CERTIFICATE, PATIENCE_SECONDS, BenchError, java
 from writers import Ticker, Topic
 
+REPORT = report
+HAS_PEERS = True  # Apache Kafka, or another build
+COMPARES_BUILDS = True
+SIZES = {}
 PARTITIONS = 3
 # Kafka handles one request of a connection at a time, and Ottla several. So the raw load has one in flight on each of
 # many connections, each to a partition of its own: then both brokers have the same number under way.
@@ -37,13 +43,7 @@ def run(bench):
             for broker in brokers:
                 if broker.is_jvm:
                     bench.warm_up(broker, functools.partial(mixed_window, bench.effort))
-            throughput(bench, size, peers, brokers)
-            latency(bench, size, peers)
-            if size == 1:
-                kafkas_tools(bench, brokers)
-            memory_after_load(bench, size, brokers)
-            if size == 3:
-                failover(bench, brokers)
+            on_clusters(bench, size, peers, brokers)
     for size in NODES:
         start(bench, size)
     if not bench.against:  # the package is that of this build
@@ -51,11 +51,22 @@ def run(bench):
         pytest_session(bench)
 
 
+def on_clusters(bench, size, peers, brokers):
+    throughput(bench, size, peers, brokers)
+    latency(bench, size, peers)
+    if size == 1:
+        kafkas_tools(bench, brokers)
+    memory_after_load(bench, size, brokers)
+    if size == 3:
+        failover(bench, brokers)
+
+
 def is_wanted(bench, size):
     """Whether a scenario needs the clusters of this size, whose start and warm-up take minutes."""
-    names = ["produce-256k", "produce-16k", "persisted", "fetch", "rdkafka-100", "rdkafka-1k", "latency", "memory"]
-    more = {1: ["tls-1", "gzip-1", "java-producer", "java-latency"], 3: ["failover"]}[size]
-    return any(bench.only.search(name) for name in [*(f"{name}-{size}" for name in names), *more])
+    names, dry_run = [], copy.copy(bench)
+    dry_run.measure = lambda name, *_: names.append(name)
+    on_clusters(dry_run, size, [], [])
+    return any(map(bench.only.search, names))
 
 
 def mixed_window(effort, peer):
@@ -79,23 +90,31 @@ def with_rates(sample):
     }
 
 
+def load_window(bench, size, mode, partitions, persisted=False, tls=False, in_flight=1, **options):
+    """A window of bench_load on a new topic with `size` replicas, as a function of the peer."""
+    written = {}  # by each peer in its last window
+
+    def window(peer):
+        size_max = bench.effort.size_max // (4 if mode == "fetch" else size)
+        with peer.topic(partitions, persisted) as topic:
+            if tls:
+                topic.ports = [peer.tls_ports[1]] * partitions
+            load = start_load(
+                topic, mode, seconds=bench.effort.seconds, size_max=size_max, in_flight=in_flight, **options
+            )
+            if mode != "fetch":
+                recycle_memory(bench.folder, int(min(size_max, written.get(peer.name, size_max) * 1.3) * size))
+            usage = Usage(topic.pids)
+            sample = finish_load(load) | usage.figures()
+        written[peer.name] = sample["bytes"]
+        return with_rates(sample)
+
+    return window
+
+
 def throughput(bench, size, peers, brokers):
-    def scenario(name, title, description, mode, among=peers, persisted=False, tls=False, **options):
-        written = {}  # by each peer in its last window
-
-        def window(peer):
-            size_max = bench.effort.size_max // (4 if mode == "fetch" else size)
-            with peer.topic(PARTITIONS if mode == "rdkafka" else CONNECTIONS, persisted) as topic:
-                if tls:
-                    topic.ports = [peer.tls_ports[1]] * PARTITIONS
-                load = start_load(topic, mode, seconds=bench.effort.seconds, size_max=size_max, in_flight=1, **options)
-                if mode != "fetch":
-                    recycle_memory(bench.folder, int(min(size_max, written.get(peer.name, size_max) * 1.3) * size))
-                usage = Usage(topic.pids)
-                sample = finish_load(load) | usage.figures()
-            written[peer.name] = sample["bytes"]
-            return with_rates(sample)
-
+    def scenario(name, title, description, mode, among=peers, **options):
+        window = load_window(bench, size, mode, PARTITIONS if mode == "rdkafka" else CONNECTIONS, **options)
         metrics = ["mb_per_second", "cpu_seconds_per_gb"]
         section = f"Throughput, {NODES[size]}"
         bench.measure(f"{name}-{size}", section, f"{title}, {NODES[size]}", description, metrics, among, window)

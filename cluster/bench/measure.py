@@ -1,5 +1,6 @@
 """How a scenario is measured: windows that alternate between the peers, a warm-up, and what the processes used."""
 
+import contextlib
 import dataclasses
 import json
 import os
@@ -51,9 +52,24 @@ def threads(pids):
     return found
 
 
-def resident_mb(pids):
+def resident_mb(pids, field="VmRSS"):
+    """The field VmHWM is the peak."""
     statuses = [pathlib.Path(f"/proc/{pid}/status").read_text() for pid in pids]
-    return sum(int(re.search(r"VmRSS:\s+(\d+)", status)[1]) for status in statuses) * 1024 / 1e6
+    return sum(int(re.search(rf"{field}:\s+(\d+)", status)[1]) for status in statuses) * 1024 / 1e6
+
+
+def await_exit(process, seconds):
+    """Returns the peak memory in MB, as last seen. That of getrusage() would include the parent's."""
+    peak_mb, end = 0, time.monotonic() + seconds
+    while process.poll() is None:
+        with contextlib.suppress(TypeError, ProcessLookupError):  # a process that is ending has no memory
+            peak_mb = resident_mb([process.pid], "VmHWM")
+        if time.monotonic() > end:
+            process.kill()
+            process.wait()
+            raise BenchError(f"a process has not ended after {seconds} s")
+        time.sleep(0.02)
+    return peak_mb
 
 
 def machine_seconds():

@@ -1,5 +1,6 @@
 """What the benchmark compares: clusters of Ottla, of Apache Kafka, and of the floor. All listen on loopback."""
 
+import concurrent.futures
 import contextlib
 import dataclasses
 import functools
@@ -97,7 +98,6 @@ class Cluster:
             "controller.listener.names": "CONTROLLER",
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
             "controller.quorum.voters": voters,
-            "log.dirs": self.folder / str(id),
             "min.insync.replicas": min(2, self.size),
             "offsets.topic.replication.factor": self.size,
             "group.initial.rebalance.delay.ms": 0,
@@ -105,8 +105,11 @@ class Cluster:
             "socket.send.buffer.bytes": -1,  # the kernel sizes the buffers
             "socket.receive.buffer.bytes": -1,
             **({"ssl.keystore.type": "PEM", "ssl.keystore.location": CERTIFICATE} if self.tls_ports else {}),
-            **self.settings,
         }
+        self.write_properties(id, settings)
+
+    def write_properties(self, id, settings):
+        settings = {"log.dirs": self.folder / str(id), **settings, **self.settings}
         (self.folder / f"{id}.properties").write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
 
     def __enter__(self):
@@ -116,21 +119,35 @@ class Cluster:
                 self.configure(id)
             self.start_seconds = self.start(*self.ports)
         except BaseException:
-            self.__exit__()
+            self.__exit__(*sys.exc_info())
             raise
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, _, error, __):
+        if error and not hasattr(error, "last_lines"):
+            error.last_lines = self.last_lines()
         self.kill(*self.processes)
+        # A file system that discards freed blocks waits for the disk at each file, so partitions go side by side.
+        with concurrent.futures.ThreadPoolExecutor(64) as pool:
+            list(pool.map(shutil.rmtree, [path for path in self.folder.glob("*/*") if path.is_dir()]))
         shutil.rmtree(self.folder)
 
-    def start(self, *ids):
-        """Returns the seconds until each of these nodes lists all brokers."""
-        began = time.perf_counter()
+    def last_lines(self):
+        """The ends of three nodes' logs, for the report of a failure. Nodes that have ended come first."""
+        ids = sorted(self.ports, key=lambda id: id not in self.processes or self.processes[id].poll() is None)
+        paths = [path for id in ids[:3] if (path := self.folder / f"{id}.log").exists()]
+        return [f"{path.name}: {line[:300]}" for path in paths for line in path.read_text().splitlines()[-8:]]
+
+    def spawn(self, *ids):
         for id in ids:
             with (self.folder / f"{id}.log").open("a") as log:
                 command = [*ENDS_WITH_US, *self.command(self.folder / f"{id}.properties")]
                 self.processes[id] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def start(self, *ids):
+        """Returns the seconds until each of these nodes lists all brokers."""
+        began = time.perf_counter()
+        self.spawn(*ids)
         for id in ids:
             pause = 0.02 if self.is_jvm else 0.0005  # polling must not take the processor from what starts
             wait_for(
@@ -157,11 +174,11 @@ class Cluster:
         return [process.pid for process in self.processes.values()]
 
     @contextlib.contextmanager
-    def topic(self, partitions, persisted=False):
+    def topic(self, partitions, persisted=False, config=None):
         """A new topic with a replica on each node, whose leaders take turns. Its files are gone after the block."""
         name = f"bench{next(self.numbers)}"
         replicas = [[(index + i) % self.size + 1 for i in range(self.size)] for index in range(partitions)]
-        config = self.persisted if persisted else {}
+        config = self.persisted if persisted else config or {}
         new = confluent_kafka.admin.NewTopic(name, partitions, replica_assignment=replicas, config=config)
         self.admin.create_topics([new])[name].result(PATIENCE_SECONDS)
         wait_for("a topic's creation", lambda: name in self.admin.list_topics(timeout=PATIENCE_SECONDS).topics)

@@ -1,6 +1,8 @@
 """Turns the results of a benchmark into report.md and charts: `python report.py DIRECTORY` does it again."""
 
+import contextlib
 import dataclasses
+import importlib
 import json
 import os
 import pathlib
@@ -146,24 +148,33 @@ def render(results, folder):
                 for row, samples in zip(rows, scenario["samples"].values()):
                     row.append(f"{median_of(samples, 'waiting_threads'):.2f}")
             parts += [f"### {scenario['title']}", scenario["description"], table(head, rows)]
+    return join(parts)
+
+
+def join(parts):
     wrapped = (part if "\n" in part else textwrap.fill(part, 120, break_on_hyphens=False) for part in parts)
     return "\n\n".join(wrapped) + "\n"
 
 
-def draw(panels, path, caption=""):
-    """A bar chart for each (scenario, metric), two in a row. Lines show the spread, and marked figures are pale."""
+@contextlib.contextmanager
+def chart(path, width, height):
+    """A figure to draw on, which is saved after the block."""
     import matplotlib.figure
 
+    with matplotlib.rc_context({"svg.fonttype": "path", "svg.hashsalt": "", "font.size": 10, "text.color": "#1f2328"}):
+        figure = matplotlib.figure.Figure(figsize=(width, height), layout="constrained")
+        figure.get_layout_engine().set(w_pad=0.12, h_pad=0.09)
+        yield figure
+        figure.savefig(path, metadata={"Date": None, "Creator": None})
+
+
+def draw(panels, path, caption=""):
+    """A bar chart for each (scenario, metric), two in a row. Lines show the spread, and marked figures are pale."""
     columns = min(2, len(panels))
     rows = -(-len(panels) // columns)
-    style = {"svg.fonttype": "path", "svg.hashsalt": "", "font.size": 10, "text.color": "#1f2328"}
-    with matplotlib.rc_context(style):
-        chart = matplotlib.figure.Figure(
-            figsize=(4.2 * columns, 1.55 * rows + 0.25 * bool(caption)), layout="constrained"
-        )
-        chart.get_layout_engine().set(w_pad=0.12, h_pad=0.09)
+    with chart(path, 4.2 * columns, 1.55 * rows + 0.25 * bool(caption)) as figure:
         for index, (scenario, key) in enumerate(panels):
-            axes, bars, metric = chart.add_subplot(rows, columns, index + 1), figures(scenario, key), METRICS[key]
+            axes, bars, metric = figure.add_subplot(rows, columns, index + 1), figures(scenario, key), METRICS[key]
             for place, bar in enumerate(bars):
                 colour = COLOURS.get(bar.peer, OTHER_COLOUR)
                 axes.barh(place, bar.median, 0.7, color=colour, alpha=0.45 if bar.marks else 1)
@@ -178,8 +189,7 @@ def draw(panels, path, caption=""):
             axes.tick_params(length=0)
             axes.spines[["top", "right", "bottom"]].set_visible(False)
         if caption:
-            chart.supxlabel(caption, fontsize=8.5)
-        chart.savefig(path, metadata={"Date": None, "Creator": None})
+            figure.supxlabel(caption, fontsize=8.5)
 
 
 def summary(results):
@@ -199,4 +209,5 @@ def write(results, folder):
 
 
 if __name__ == "__main__":
-    write(json.loads(pathlib.Path(sys.argv[1], "results.json").read_text()), pathlib.Path(sys.argv[1]))
+    stored = json.loads(pathlib.Path(sys.argv[1], "results.json").read_text())
+    importlib.import_module(f"{stored['suite']}_suite").REPORT.write(stored, pathlib.Path(sys.argv[1]))

@@ -33,8 +33,11 @@ void check_commands(const CLI::App& program, int argc, char** argv) {
     }
     if (there.empty() || (i == argc && at->get_require_subcommand_min() == 0)) return;
     if (i == argc) throw UsageError(path.append(" needs a command: ").append(there).append("; --help says more"));
-    if (i == 1 && std::string(argv[i]) == "sim") {
-      throw UsageError("sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim");
+    if (const std::string name = argv[i]; i == 1 && (name == "sim" || name == "sql")) {
+      throw UsageError(
+          std::string(name)
+              .append(" comes with the Python package; after `make test` it is build/python-env/bin/ottla ")
+              .append(name));
     }
     if (next == nullptr) {
       throw UsageError(path.append(" has no command \"").append(argv[i]).append("\", only ").append(there));
@@ -70,6 +73,7 @@ int run(int argc, char** argv) {
   ottla::cli::add_cluster_command(program);
   ottla::cli::add_quorum_command(program);
   ottla::cli::add_topic_command(program);
+  ottla::cli::add_schema_command(program);
   ottla::cli::add_group_command(program);
   ottla::cli::add_config_command(program);
   ottla::cli::add_transaction_command(program);
@@ -81,6 +85,8 @@ int run(int argc, char** argv) {
   ottla::cli::add_wire_command(program);
   ottla::cli::add_completion_command(program);
   name_outer_options(program);
+  // A command that is added later would inherit the footer.
+  program.footer("The Python package adds `ottla sql` (SQL over topics) and `ottla sim` (a simulated cluster).");
   try {
     check_commands(program, argc, argv);
     program.parse(argc, argv);

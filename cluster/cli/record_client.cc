@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "cluster/cli/admin/cluster_client.h"
+#include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/commands/commands.h"
 #include "core/os/posix_clock.h"
 
@@ -27,6 +28,7 @@ void add_client_options(CLI::App& command, RecordClientOptions& options) {
   command.add_option(kBootstrapOption, options.bootstrap, "addresses of some nodes, as host:port,...")
       ->capture_default_str();
   add_config_option(command, options.config);
+  add_registry_option(command, options.registry);
   command.add_option("--set", options.settings, "a setting of Kafka's producers or consumers, as name=value")
       ->allow_extra_args(false);
 }
@@ -42,6 +44,7 @@ ClientSettings read_client_settings(const RecordClientOptions& options) {
     if (equals == one.npos) throw CommandError("--set: expects name=value, not \"" + one + "\"");
     check(settings.set(one.substr(0, equals), one.substr(equals + 1)));
   }
+  if (!options.registry.empty()) check(settings.set("schema.registry.url", options.registry));
   check(settings.check());
   for (const std::string& warning : settings.warnings()) (void)std::fprintf(stderr, "ottla: %s\n", warning.c_str());
   return settings;

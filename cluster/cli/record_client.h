@@ -13,10 +13,11 @@ namespace ottla::cli {
 
 struct RecordClientOptions {
   std::string bootstrap;
-  std::string config;                 // a file of settings
-  std::vector<std::string> settings;  // name=value
+  std::string config;                   // a file of settings
+  std::vector<std::string> settings{};  // name=value
+  std::string registry{};               // its URL
 };
-// The options --bootstrap-server, --command-config and --set.
+// The options --bootstrap-server, --command-config, --schema-registry and --set.
 void add_client_options(CLI::App& command, RecordClientOptions& options);
 
 // Both throw a CommandError that says what is wrong.

@@ -1,12 +1,16 @@
 #include "cluster/cli/text_table.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cctype>
+#include <cstdio>
 
 namespace ottla::cli {
 namespace {
 
 constexpr size_t kLineSize = 80;
+constexpr size_t kIdsMax = 5;
 
 }  // namespace
 
@@ -34,10 +38,40 @@ std::string TextTable::text() const {
   return text;
 }
 
-std::string ids_text(const std::vector<int32_t>& ids) {
+ShownRows::ShownRows(size_t count, bool all, const std::function<int64_t(size_t)>& urgency) : count_(count) {
+  std::vector<std::pair<int64_t, size_t>> ranked;
+  const bool cuts = !all && count > kWholeMax;
+  ranked.reserve(count);
+  for (size_t index = 0; index < count; ++index) ranked.emplace_back(cuts && urgency ? -urgency(index) : 0, index);
+  if (cuts) {
+    std::ranges::nth_element(ranked, ranked.begin() + kShownMax);
+    ranked.resize(kShownMax);
+  }
+  for (const auto& [rank, index] : ranked) indexes_.push_back(index);
+  std::ranges::sort(indexes_);
+}
+
+bool is_read_by_program() { return ::isatty(STDOUT_FILENO) == 0; }
+
+void ShownRows::print(const TextTable& table, std::string_view rows) const {
+  std::fputs(table.text().c_str(), stdout);
+  if (!is_cut()) return;
+  const std::string note = wrapped("... ", std::to_string(indexes_.size()) + " of " + std::to_string(count_) + " " +
+                                               std::string(rows) + ". --all shows all.");
+  std::fputs(note.c_str(), stdout);
+  // A filter such as grep would drop the note, and its user would take a row that is not shown for missing.
+  if (is_read_by_program() && ::isatty(STDERR_FILENO) != 0) std::fputs(note.c_str(), stderr);
+}
+
+std::string ids_text(std::span<const int32_t> ids, bool all) {
+  const size_t count = all || ids.size() <= kIdsMax ? ids.size() : kIdsMax - 1;
   std::string text;
-  for (const int32_t id : ids) text += (text.empty() ? "" : ", ") + std::to_string(id);
-  return text;
+  for (const int32_t id : ids.first(count)) text += (text.empty() ? "" : ", ") + std::to_string(id);
+  return count == ids.size() ? text : text + " +" + std::to_string(ids.size() - count);
+}
+
+std::string count_text(size_t count, std::string_view thing) {
+  return std::to_string(count) + " " + std::string(thing) + (count == 1 ? "" : "s");
 }
 
 std::string lower_case(std::string_view text) {

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,13 +24,41 @@ class TextTable {
   std::vector<std::vector<std::string>> rows_;
 };
 
+// The output goes to a pipe or a file. A list of names is not cut then, because scripts search it.
+bool is_read_by_program();
+
+// The rows of a table that are shown: all of a short one, and the most urgent ones of a long one.
+class ShownRows {
+ public:
+  static constexpr size_t kWholeMax = 64;  // a table with the 50 partitions of an internal topic is short
+  static constexpr size_t kShownMax = 20;  // of a longer one
+
+  // `urgency` ranks a row by its index. Of equal rows, the first ones are shown.
+  ShownRows(size_t count, bool all, const std::function<int64_t(size_t)>& urgency = nullptr);
+
+  // The indexes, in their order.
+  [[nodiscard]] auto begin() const { return indexes_.begin(); }
+  [[nodiscard]] auto end() const { return indexes_.end(); }
+  [[nodiscard]] bool is_cut() const { return indexes_.size() < count_; }
+
+  // Prints the table. If it is cut, a last line says so: "20 of 1000 topics, those with problems first. --all shows
+  // all." `rows` is "topics, those with problems first".
+  void print(const TextTable& table, std::string_view rows) const;
+
+ private:
+  size_t count_;
+  std::vector<size_t> indexes_;
+};
+
 // Whether a cell is right-aligned: digits, or their placeholders - and ?.
 bool is_number(std::string_view cell);
 // The line, with dots at its end in place of what would not fit.
 std::string cut(std::string_view line, size_t width);
 
-// "1, 2, 3".
-std::string ids_text(const std::vector<int32_t>& ids);
+// "1, 2, 3". Unless `all` is set, a long list is "1, 2, 3, 4 +96".
+std::string ids_text(std::span<const int32_t> ids, bool all);
+// "1 node", "3 nodes".
+std::string count_text(size_t count, std::string_view thing);
 
 // Kafka's words for states begin with capitals; ours do not.
 std::string lower_case(std::string_view text);

@@ -40,6 +40,7 @@ void EventQueue::add(const std::vector<Delivery>& deliveries) {
     events_.codes[at] = static_cast<int32_t>(one.error);
     events_.partitions[at] = one.partition.value();
     events_.offsets[at] = one.offset.value();
+    if (one.reason != nullptr && !one.reason->empty()) events_.texts.emplace_back(at, *one.reason);
     ++at;
   }
   notify(was_empty);

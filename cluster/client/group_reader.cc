@@ -25,6 +25,7 @@ GroupConsumerOptions consumer_options(const GroupReader::Options& options, const
   made.wall_clock = wall_now;
   made.member.manual_assignment = made.reports_rebalances = options.is_manual;
   made.auto_commit &= options.auto_commit && !options.group.empty();
+  made.fetcher.first_fetch_at_once = options.is_manual;
   return made;
 }
 
@@ -63,10 +64,8 @@ Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& recor
     {
       SharedClient::Locked client = client_->lock();
       client->update_time(monotonic_now());
-      while (!is_readable()) {
-        if (monotonic_now() >= deadline) return Outcome::none_yet;
-        client.await_turn(std::min(deadline, monotonic_now() + kAssignmentCheckInterval));
-      }
+      consumer_->hold_from({});
+      if (!await_readable(client, deadline)) return Outcome::none_yet;
       if (!prefetched_) {
         if (consumer_->has_changes()) return Outcome::none_yet;
         if (error_.code == ErrorCode::none) return Outcome::end;
@@ -89,6 +88,99 @@ Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& recor
     records.member_incarnation = consumer_->member_incarnation();
     if (is_own && records.size() > 0) return Outcome::records;
   }
+}
+
+bool GroupReader::await_readable(SharedClient::Locked& client, Instant deadline) {
+  while (!is_readable()) {
+    if (monotonic_now() >= deadline) return false;
+    // is_readable() may have left work for the client. After that turn, only the network can bring records.
+    const Instant until = std::min(deadline, monotonic_now() + kAssignmentCheckInterval);
+    client.await_turn(until);
+    while (!consumer_->is_readable() && client.await_activity(until)) {
+    }
+  }
+  return true;
+}
+
+Result<GroupReader::Polled, ClientError> GroupReader::poll_many(size_t count_max, const Ends& ends, Instant deadline) {
+  Polled polled;
+  std::map<TopicPartition, PolledPartition> partitions;  // that have moved
+  size_t count = 0;
+  size_t size = 0;
+  while (count < count_max && size < limits::kArrowBatchSizeMax) {
+    GroupConsumer::PollResult taken;
+    {
+      SharedClient::Locked client = client_->lock();
+      client->update_time(monotonic_now());
+      consumer_->hold_from(ends);
+      const bool waits = partitions.empty() && !is_at_end(ends);
+      const bool has_result = await_readable(client, waits ? deadline : Instant());
+      if (has_result && error_.code != ErrorCode::none && !prefetched_ && partitions.empty()) {
+        ConsumerError last_error = std::exchange(error_, {});
+        return Failure(ClientError{last_error.code, std::move(last_error.text)});
+      }
+      if (!prefetched_) break;
+      taken = *std::exchange(prefetched_, std::nullopt);
+    }
+    const TopicPartition partition = taken.fetched.partition;
+    const Offset start = taken.fetched.position;
+    RecordColumns records;
+    const std::optional<Offset> next = deliver_part(std::move(taken), count_max - count, ends, records);
+    if (!next) continue;
+    PolledPartition& moved = partitions.try_emplace(partition, PolledPartition{partition, 0, start}).first->second;
+    moved.next = *next;
+    moved.record_count += records.size();
+    count += records.size();
+    size += records.payload_size();
+    if (records.size() > 0) polled.records.push_back(std::move(records));
+  }
+  const SharedClient::Locked client = client_->lock();
+  client.wake();  // the fetch buffer has space again, or other partitions are held
+  for (const auto& [partition, position, end] : consumer_->progress()) {
+    const Offset at = position.value_or(Offset(-1));
+    partitions.try_emplace(partition, PolledPartition{partition, 0, at, at}).first->second.end =
+        end.value_or(Offset(-1));
+  }
+  for (auto& [partition, one] : partitions) polled.partitions.push_back(std::move(one));
+  polled.is_at_end = is_at_end(ends);
+  return polled;
+}
+
+std::optional<Offset> GroupReader::deliver_part(GroupConsumer::PollResult taken, size_t count_max, const Ends& ends,
+                                                RecordColumns& records) {
+  const CompletedFetch& fetched = taken.fetched;
+  const Offset start = fetched.position;
+  const Offset last = taken.end.value_or(Offset(INT64_MAX));
+  const auto given = ends.find(fetched.partition);
+  auto next = read_first_columns(fetched, given == ends.end() ? last : std::min(last, given->second), count_max,
+                                 scratch_, records);
+  const bool is_whole = next.ok() && *next >= std::min(last, fetched.next());
+  const SharedClient::Locked client = client_->lock();
+  client->update_time(monotonic_now());
+  if (!next.ok()) {
+    if (!consumer_->holds(fetched.partition, taken.assignment_id)) return std::nullopt;  // the caller has moved on
+    client.wake();
+    if (records.size() > 0) {  // the damage is fetched again
+      return consumer_->deliver(records.offsets, false) ? std::optional(Offset(records.offsets.back()) + 1)
+                                                        : std::nullopt;
+    }
+    consumer_->rewind();
+    error_ = {next.error().code, next.error().text};
+    return std::nullopt;
+  }
+  const bool is_own = is_whole ? consumer_->deliver(records.offsets)
+                               : consumer_->deliver_below(*next, records.offsets, std::move(taken.fetched));
+  return is_own && *next > start ? std::optional(*next) : std::nullopt;
+}
+
+bool GroupReader::is_at_end(const Ends& ends) const {
+  if (!is_unbounded_ && consumer_->reached_all_end_offsets()) return true;
+  if (ends.empty()) return false;
+  const auto all = consumer_->progress();
+  return !all.empty() && std::ranges::all_of(all, [&](const GroupConsumer::Progress& one) {
+    const auto end = ends.find(one.partition);
+    return end != ends.end() && one.position.value_or(Offset(0)) >= end->second;
+  });
 }
 
 Result<bool, ClientError> GroupReader::decode_records(const GroupConsumer::PollResult& taken, RecordColumns& records) {

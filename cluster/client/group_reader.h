@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,6 +43,24 @@ class GroupReader final : SharedClient::Observer {
   // The next records of one partition. Waits for them until the deadline. One thread at a time may call it; any thread
   // may call the others, and close() ends the wait.
   Result<Outcome, ClientError> poll(RecordColumns& records, Instant deadline);
+
+  struct PolledPartition {
+    TopicPartition partition;
+    size_t record_count = 0;
+    Offset start{-1};  // the positions before and after the poll; -1 while they are looked up
+    Offset next{-1};
+    Offset end{-1};  // see Fetcher::end_offset(); -1 if no fetch has told it
+  };
+  struct Polled {
+    std::vector<RecordColumns> records;       // those of each partition are in order
+    std::vector<PolledPartition> partitions;  // all that are assigned or have moved
+    bool is_at_end = false;                   // no partition can move any more
+  };
+  using Ends = std::map<TopicPartition, Offset>;
+  // Like poll(), for all partitions. It waits until a position moves, and then takes what has been fetched: up to
+  // `count_max` records, below the `ends`. An error that follows some records is returned by the next call.
+  Result<Polled, ClientError> poll_many(size_t count_max, const Ends& ends, Instant deadline);
+
   // Acknowledges all records of the partition below `next`.
   void store_offset(const TopicPartition& partition, Offset next);
   // Acknowledges this record only.
@@ -86,6 +105,12 @@ class GroupReader final : SharedClient::Observer {
   Result<bool, ClientError> decode_records(const GroupConsumer::PollResult& taken, RecordColumns& records);
   void on_turn() override;
   bool is_readable();
+  // False if the deadline has passed.
+  bool await_readable(SharedClient::Locked& client, Instant deadline);
+  // Adds records of a fetch to `records`, and delivers them. Returns the new position, if that has moved.
+  std::optional<Offset> deliver_part(GroupConsumer::PollResult taken, size_t count_max, const Ends& ends,
+                                     RecordColumns& records);
+  [[nodiscard]] bool is_at_end(const Ends& ends) const;
   static std::string commit_error_text(const std::string& group, ErrorCode error);
 
   const std::shared_ptr<SharedClient> client_;

@@ -64,7 +64,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
   }
   const auto json = std::make_shared<nlohmann::json>();
   try {
-    *json = parse_json(body);
+    *json = parse_json_or_throw(body);
     // Reports fields that no version has before anything is sent.
     wire::Arena arena;
     const wire::Message& message = row->request();

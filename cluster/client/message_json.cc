@@ -15,7 +15,6 @@ using nlohmann::json;
 using wire::Arena;
 using wire::Field;
 using wire::Kind;
-using wire::Schema;
 using wire::Version;
 using wire::View;
 
@@ -92,7 +91,8 @@ void read_uuid(const json& value, const JsonPath& at, void* to) {
   wire::set_value(to, *id);
 }
 
-void read_struct(const json& object, const Schema& schema, Version version, const JsonPath& at, Arena& arena, void* to);
+void read_struct(const json& object, const wire::Schema& schema, Version version, const JsonPath& at, Arena& arena,
+                 void* to);
 
 void read_one(const json& value, const Field& field, Version version, const JsonPath& at, Arena& arena, void* to) {
   switch (field.kind) {
@@ -159,7 +159,7 @@ std::string versions_text(wire::Versions versions) {
   return versions.first == versions.last ? first : first + " to " + std::to_string(versions.last);
 }
 
-std::string names_of(const Schema& schema, Version version) {
+std::string names_of(const wire::Schema& schema, Version version) {
   std::string names;
   for (const Field& field : schema.all()) {
     if (!field.versions.contains(version)) continue;
@@ -168,7 +168,7 @@ std::string names_of(const Schema& schema, Version version) {
   return names.empty() ? "no fields" : names;
 }
 
-void read_struct(const json& object, const Schema& schema, Version version, const JsonPath& at, Arena& arena,
+void read_struct(const json& object, const wire::Schema& schema, Version version, const JsonPath& at, Arena& arena,
                  void* to) {
   if (!object.is_object()) refuse_type(at, "an object", object);
   schema.set_defaults(to);
@@ -192,7 +192,7 @@ void read_json(const json& json, const wire::Message& message, Version version, 
   read_struct(json, *message.schema, version, JsonPath{}, arena, out);
 }
 
-json parse_json(const std::string& text) {
+json parse_json_or_throw(const std::string& text) {
   try {
     return json::parse(text);
   } catch (const json::parse_error& error) {

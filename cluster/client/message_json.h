@@ -22,6 +22,6 @@ void read_json(const nlohmann::json& json, const wire::Message& message, wire::V
                void* out);
 
 // Parses JSON. The error names the line and column where the text is wrong.
-nlohmann::json parse_json(const std::string& text);
+nlohmann::json parse_json_or_throw(const std::string& text);
 
 }  // namespace ottla

@@ -24,6 +24,11 @@ ClientError error_of(const CompletedFetch& fetched) {
   return {fetched.error, std::move(text)};
 }
 
+ClientError damage_of(const CompletedFetch& fetched) {
+  return {ErrorCode::corrupt_message, text_of(fetched.partition) + ": damaged records came after offset " +
+                                          std::to_string(fetched.position.value())};
+}
+
 }  // namespace
 
 void BytesColumn::add(std::optional<BytesView> cell) {
@@ -42,6 +47,14 @@ void BytesColumn::add(std::optional<BytesView> cell) {
     header_values.add(header.value);
   }
   header_bounds.push_back(static_cast<int64_t>(header_names.size()));
+}
+
+void RecordColumns::reserve(size_t count, size_t values_size) {
+  for (auto* numbers : {&offsets, &timestamps, &keys.bounds, &values.bounds, &header_bounds})
+    numbers->reserve(count + 1);
+  keys.is_set.reserve(count);
+  values.is_set.reserve(count);
+  values.bytes.reserve(values_size);
 }
 
 RecordColumns RecordColumns::slice(size_t first, size_t end) const {
@@ -73,12 +86,40 @@ Result<bool, ClientError> read_columns(const CompletedFetch& fetched, std::optio
   const auto read = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {
     if (record.offset() < last) records.add(record);
   });
-  if (!read.ok()) {
-    return Failure(ClientError{ErrorCode::corrupt_message, text_of(fetched.partition) +
-                                                               ": damaged records came after offset " +
-                                                               std::to_string(fetched.position.value())});
-  }
+  if (!read.ok()) return Failure(damage_of(fetched));
   return end.has_value() && (fetched.next() >= last || fetched.is_drained);
+}
+
+Result<Offset, ClientError> read_first_columns(const CompletedFetch& fetched, Offset end, size_t count_max,
+                                               DecompressionScratch& scratch, RecordColumns& records) {
+  if (fetched.error != ErrorCode::none) return Failure(error_of(fetched));
+  records.partition = fetched.partition;
+  const BytesView all = fetched.records.view();
+  size_t size = 0;   // of the batches that may be needed
+  size_t count = 0;  // their records, at most
+  size_t skipped_size = 0;
+  Offset next = fetched.position;
+  while (size < all.size() && next < end && count < count_max) {
+    const auto batch = BatchView::first_of(all.from(size));
+    size = batch.ok() ? size + batch->size() : all.size();  // for_each_record() reports the damage
+    if (!batch.ok()) break;
+    if (batch->next_offset() <= next) {
+      skipped_size = size;
+      continue;
+    }
+    count += static_cast<size_t>(std::clamp<int64_t>(batch->record_count(), 0, batch->next_offset() - next));
+    next = batch->next_offset();
+  }
+  next = std::max(fetched.position, std::min(next, end));
+  CompletedFetch needed = fetched;
+  needed.records = fetched.records.slice_of(all.first(size));
+  records.reserve(std::min({count, count_max, size}), size - skipped_size);
+  const auto read = for_each_record(needed, scratch, [&](const BatchView&, const RecordView& record) {
+    if (records.size() == count_max) next = std::min(next, record.offset());
+    if (record.offset() < next) records.add(record);
+  });
+  if (!read.ok()) return Failure(damage_of(fetched));
+  return next;
 }
 
 }  // namespace ottla

@@ -43,13 +43,22 @@ struct RecordColumns {
   BytesColumn header_values;
 
   void add(const RecordView& record);
+  void reserve(size_t count, size_t values_size);
   [[nodiscard]] RecordColumns slice(size_t first, size_t end) const;
   [[nodiscard]] size_t size() const { return offsets.size(); }
+  [[nodiscard]] size_t payload_size() const {
+    return keys.bytes.size() + values.bytes.size() + header_names.bytes.size() + header_values.bytes.size();
+  }
 };
 
 // Adds the fetched records that lie below `end`, if there is one. Returns whether there are no more before the end.
 // With an error, `records` has what came before the damage.
 Result<bool, ClientError> read_columns(const CompletedFetch& fetched, std::optional<Offset> end,
                                        DecompressionScratch& scratch, RecordColumns& records);
+
+// Adds up to `count_max` fetched records that lie below `end`, and decodes only the batches that it needs for them.
+// Returns the position after them, which also passes markers and aborted records. Errors are as above.
+Result<Offset, ClientError> read_first_columns(const CompletedFetch& fetched, Offset end, size_t count_max,
+                                               DecompressionScratch& scratch, RecordColumns& records);
 
 }  // namespace ottla

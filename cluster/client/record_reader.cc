@@ -37,7 +37,7 @@ Result<RecordReader::Outcome, ClientError> RecordReader::poll(RecordColumns& rec
     {
       SharedClient::Locked client = client_->lock();
       while (!next(fetched)) {
-        if (!client.await_turn(deadline)) return Outcome::none_yet;
+        if (!client.await_activity(deadline)) return Outcome::none_yet;
       }
       client.wake();  // the fetch buffer has space again
     }

@@ -1,5 +1,6 @@
 #include "cluster/client/record_writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/os/posix_clock.h"
@@ -52,6 +53,12 @@ RecordWriter::~RecordWriter() {
 void RecordWriter::on_turn() {
   producer_->take_deliveries(deliveries_);
   queue_->add(deliveries_);
+  if (options_.transactions && !failed_) {
+    const auto failed = std::ranges::find_if(deliveries_, [](const Delivery& one) {
+      return one.error != ErrorCode::none && one.error != ErrorCode::transaction_abortable;
+    });
+    if (failed != deliveries_.end()) failed_ = *failed;
+  }
   if (init_tag_ && (producer_->is_ready() || producer_->fatal_error() != ErrorCode::none)) {
     queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(), {});
   }
@@ -73,10 +80,23 @@ Result<void, ClientError> RecordWriter::notify_initialized(uint64_t tag) {
 Result<void, ClientError> RecordWriter::begin_transaction() {
   const SharedClient::Locked client = client_->lock();
   const ErrorCode error = producer_->begin_transaction();
-  if (error == ErrorCode::none) return {};
+  if (error == ErrorCode::none) {
+    failed_.reset();
+    return {};
+  }
   return Failure(ClientError{error, error == ErrorCode::invalid_state
                                         ? "the last transaction is still open; commit or abort it first"
                                         : std::string(error_info(error).description)});
+}
+
+std::optional<ClientError> RecordWriter::record_failure() {
+  const SharedClient::Locked client = client_->lock();
+  on_turn();
+  if (!failed_ || is_retriable(failed_->error)) return std::nullopt;
+  const bool has_reason = failed_->reason != nullptr && !failed_->reason->empty();
+  return ClientError{failed_->error,
+                     "an earlier record of this transaction is not stored, so abort it: " +
+                         (has_reason ? *failed_->reason : std::string(error_info(failed_->error).description))};
 }
 
 Result<void, ClientError> RecordWriter::add_offset(const GroupReader& reader, const TopicPartition& partition,
@@ -88,12 +108,26 @@ Result<void, ClientError> RecordWriter::add_offset(const GroupReader& reader, co
   }
   auto group_metadata = reader.group_metadata();
   const SharedClient::Locked client = client_->lock();
-  if (!offsets_.offsets.empty() && offsets_.group != reader.group()) {
+  OTTLA_TRY_DONE(stage_offset(reader.group(), partition, next));
+  offsets_.group_metadata = std::move(group_metadata);
+  return {};
+}
+
+Result<void, ClientError> RecordWriter::add_offset(const std::string& group, const TopicPartition& partition,
+                                                   Offset next) {
+  const SharedClient::Locked client = client_->lock();
+  if (!producer_->is_in_transaction())
+    return Failure(ClientError{ErrorCode::invalid_state, "offsets can be sent only in a transaction; begin one"});
+  return stage_offset(group, partition, next);
+}
+
+Result<void, ClientError> RecordWriter::stage_offset(const std::string& group, const TopicPartition& partition,
+                                                     Offset next) {
+  if (!offsets_.offsets.empty() && offsets_.group != group) {
     return Failure(ClientError{ErrorCode::invalid_state, "this transaction has offsets of group " + offsets_.group +
                                                              " already; expects one group in a transaction"});
   }
-  offsets_.group = reader.group();
-  offsets_.group_metadata = std::move(group_metadata);
+  offsets_.group = group;
   offsets_.offsets[partition] = next;
   return {};
 }
@@ -116,7 +150,7 @@ Instant RecordWriter::LazyDeadline::deadline() {
 
 Result<void, ClientError> RecordWriter::send(std::string_view topic, std::optional<PartitionIndex> partition,
                                              std::span<const RecordToAppend> records, uint64_t first_tag, Duration wait,
-                                             size_t& taken) {
+                                             size_t& taken, std::span<const int32_t> partitions) {
   taken = 0;
   const size_t granted = queue_->reserve(records.size());
   LazyDeadline deadline(wait);
@@ -129,9 +163,11 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   }
   const ClientTopic* known = nullptr;  // must be looked up after the lock was released
   while (taken < granted) {
-    Producer::Run run = first_run(records.subspan(taken, granted - taken), partition.has_value());
+    const std::span<const int32_t> own = partitions.empty() ? partitions : partitions.subspan(taken);
+    const auto wanted = own.empty() || own.front() < 0 ? partition : std::optional(PartitionIndex(own.front()));
+    Producer::Run run = first_run(records.subspan(taken, granted - taken), wanted.has_value(), own);
     run.has_more = records.size() > 1;
-    sent = send(client, *at, known, partition, run, first_tag + taken, deadline);
+    sent = send(client, *at, known, wanted, run, first_tag + taken, deadline);
     if (!sent.ok()) break;
     taken += run.records.size();
   }
@@ -146,7 +182,8 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
 
 // Small records without a key go to one partition together. A run is a small part of a batch, so that batches still get
 // full.
-Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, bool has_partition) const {
+Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, bool has_partition,
+                                      std::span<const int32_t> partitions) const {
   const auto is_unkeyed = [&](const RecordToAppend& record) {
     return has_partition || options_.partitioning == Partitioning::ignore_keys ||
            (options_.partitioning == Partitioning::by_key && !record.key);
@@ -156,6 +193,7 @@ Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, b
   size_t size = BatchBuilder::record_size_max(records.front());
   size_t count = 1;
   for (; size < run_size_max && count < records.size() && is_unkeyed(records[count]); ++count) {
+    if (!partitions.empty() && partitions[count] != partitions.front()) break;
     const size_t next = BatchBuilder::record_size_max(records[count]);
     if (size + next > run_size_max) break;
     size += next;
@@ -185,7 +223,8 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Topic
                                             : std::string(error_info(error).description)});
     }
     known = nullptr;
-    if (!client.await_turn(deadline.deadline())) {
+    if (producer_->wants_tick()) client.wake();
+    if (!client.await_activity(deadline.deadline())) {
       return Failure(queue_full_error("buffer.memory is full of records that are not stored yet"));
     }
   }

@@ -28,10 +28,10 @@ class RecordWriter final : SharedClient::Observer {
   // Copies the records, and sets `taken` to how many it accepted: all, or those before the one that failed. Their
   // delivery reports come as events with the tags `first_tag`, `first_tag` + 1 and so on. Without a partition the key
   // chooses one. If the buffer is full, or the topic's metadata is missing, this blocks for up to `wait` and then
-  // returns queue_full.
+  // returns queue_full. `partitions` is empty, or has one for each record, where -1 stands for `partition`.
   Result<void, ClientError> send(std::string_view topic, std::optional<PartitionIndex> partition,
                                  std::span<const RecordToAppend> records, uint64_t first_tag, Duration wait,
-                                 size_t& taken);
+                                 size_t& taken, std::span<const int32_t> partitions = {});
   Result<void, ClientError> send(std::string_view topic, std::optional<PartitionIndex> partition,
                                  const RecordToAppend& record, uint64_t tag, Duration wait) {
     size_t taken = 0;
@@ -45,8 +45,12 @@ class RecordWriter final : SharedClient::Observer {
   // Adds an event with the tag when InitProducerId has fenced older producers of the same transactional id.
   Result<void, ClientError> notify_initialized(uint64_t tag);
   Result<void, ClientError> begin_transaction();
+  // Why the open transaction must be aborted, if one of its records has failed and a retry would fail too.
+  std::optional<ClientError> record_failure();
   // Adds the group's offset `next` to the open transaction.
   Result<void, ClientError> add_offset(const GroupReader& reader, const TopicPartition& partition, Offset next);
+  // The same for a group without members.
+  Result<void, ClientError> add_offset(const std::string& group, const TopicPartition& partition, Offset next);
   // Commits or aborts the open transaction. An event with the tag reports the result. After a failed commit, the
   // transaction must be aborted.
   Result<void, ClientError> end_transaction(bool commit, uint64_t tag);
@@ -75,7 +79,9 @@ class RecordWriter final : SharedClient::Observer {
 
   void on_turn() override;
   [[nodiscard]] bool can_retry_send() const;
-  [[nodiscard]] Producer::Run first_run(std::span<const RecordToAppend> records, bool has_partition) const;
+  [[nodiscard]] Producer::Run first_run(std::span<const RecordToAppend> records, bool has_partition,
+                                        std::span<const int32_t> partitions) const;
+  Result<void, ClientError> stage_offset(const std::string& group, const TopicPartition& partition, Offset next);
   Result<void, ClientError> send(SharedClient::Locked& client, TopicStates::value_type& topic_state,
                                  const ClientTopic*& known, std::optional<PartitionIndex> partition,
                                  const Producer::Run& run, uint64_t tag, LazyDeadline& deadline);
@@ -102,6 +108,7 @@ class RecordWriter final : SharedClient::Observer {
   std::vector<Waiter> waiters_;       // for notify_writable()
   TransactionOffsets offsets_;        // that the open transaction commits
   std::optional<uint64_t> init_tag_;  // of the pending notify_initialized()
+  std::optional<Delivery> failed_;    // the first record of the open transaction that has failed by itself
   Prng prng_;
 };
 

@@ -96,6 +96,10 @@ void SharedClient::wake() {
 
 bool SharedClient::Locked::await_turn(Instant deadline) {
   shared_.wake();
+  return await_activity(deadline);
+}
+
+bool SharedClient::Locked::await_activity(Instant deadline) {
   const std::chrono::steady_clock::time_point until{std::chrono::nanoseconds(deadline.ns())};
   const uint64_t seen = shared_.turns_;
   ++shared_.waiting_;

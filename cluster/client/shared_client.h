@@ -56,8 +56,10 @@ class SharedClient final : ClientHost::LockHooks {
     Client* operator->() const { return &*shared_.client_; }
     // Has the client's thread take a turn soon. Needed after every change that it would not notice by itself.
     void wake() const { shared_.wake(); }
-    // Releases the lock until the client has taken a turn. False if the deadline has passed.
+    // Wakes the client, and releases the lock until it has taken a turn. False if the deadline has passed.
     bool await_turn(Instant deadline);
+    // The same for a long wait. It does not wake the client, so a loop of these calls costs nothing while that is idle.
+    bool await_activity(Instant deadline);
     void add_observer(Observer& observer) const { shared_.observers_.push_back(&observer); }
     void remove_observer(Observer& observer) const { std::erase(shared_.observers_, &observer); }
 

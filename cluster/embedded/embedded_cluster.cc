@@ -24,7 +24,7 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kJobThreads = 2;  // one for syncs and one for reads
+constexpr size_t kJobThreads = 4;  // the fewest with which each priority has a thread (job_scheduler.h)
 // Longest time that close() waits for clients that do not read their responses. It is short, because these clients
 // belong to the same program. Acknowledged records are synced in any case.
 constexpr Duration kDrainMax = Duration::from_ms(50);
@@ -34,10 +34,10 @@ bool is_configured(const SettingValues& settings, std::string_view name) {
 }
 
 Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options, std::vector<std::string>& warnings) {
-  if (options.node_count < 1 || options.node_count > int32_t{limits::kQuorumVotersMax}) {
+  if (options.node_count < 1 || options.node_count > int32_t{limits::kProcessNodesMax}) {
     return Failure(ClusterError{ErrorCode::bad_setting, "the number of nodes cannot be " +
                                                             std::to_string(options.node_count) + "; expects 1 to " +
-                                                            std::to_string(limits::kQuorumVotersMax)});
+                                                            std::to_string(limits::kProcessNodesMax)});
   }
   SettingValues settings(SettingScope::node, SettingProfile::embedded);
   std::vector<SettingError> errors;
@@ -131,6 +131,7 @@ Result<void, ClusterError> EmbeddedCluster::Components::start_nodes() {
       options.sink = &sink;
       options.entropy = &entropy;
       options.threads = &*jobs;
+      options.is_embedded = true;
       if (directory) {
         options.ephemeral = true;
         options.open_disk = open_without_syncs;
@@ -164,9 +165,7 @@ Result<void, ClusterError> EmbeddedCluster::Components::start_node(size_t number
     }
     started = true;
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
-    const std::vector<Node*> running = nodes->nodes();
-    const auto active = std::count_if(running.begin(), running.end(), [](const Node* node) { return !node->paused(); });
-    const bool may_wait = static_cast<size_t>(active) * 2 > nodes->count() && !nodes->network().has_cuts();
+    const bool may_wait = nodes->has_majority() && !nodes->network().has_cuts();
     return failure.has_value() || !may_wait || nodes->ready();
   });
   if (failure) return Failure(std::move(*failure));
@@ -353,6 +352,18 @@ Result<void, ClusterError> EmbeddedCluster::heal_link(int32_t one, int32_t other
     nodes.network().heal(BrokerId(one), BrokerId(other));
     return {};
   });
+}
+
+Result<const char*, ClusterError> EmbeddedCluster::schema_registry_url() {
+  if (!schema_registry_url_.empty()) return schema_registry_url_.c_str();
+  OTTLA_TRY_DONE(change([&](LocalNodes& nodes) -> Result<void, ClusterError> {
+    auto url = nodes.open_registry();
+    if (!url.ok()) return Failure(ClusterError{url.error().code, url.error().text});
+    if (url->empty()) return wrong_state("the cluster has no schema registry: ottla.schema.registry.listener is off");
+    schema_registry_url_ = std::move(*url);
+    return {};
+  }));
+  return schema_registry_url_.c_str();
 }
 
 std::string EmbeddedCluster::under_replicated_partition() {

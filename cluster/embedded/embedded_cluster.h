@@ -41,6 +41,10 @@ class EmbeddedCluster {
   [[nodiscard]] const std::string& bootstrap_servers() const { return bootstrap_servers_; }
   [[nodiscard]] const std::string& data_directory() const { return data_directory_; }
 
+  // Opens the port of the schema registry at the first call. The text is valid also after the cluster is closed. Only
+  // one thread at a time may call this.
+  Result<const char*, ClusterError> schema_registry_url();
+
   // Whether the caller is inside this cluster's log callback. The cluster cannot be closed from there, because close()
   // waits for the callback.
   [[nodiscard]] bool is_logging_here() const { return sink_.is_in_callback(); }
@@ -50,8 +54,8 @@ class EmbeddedCluster {
   Result<NodeState, ClusterError> node_state(int32_t number);
   // Kills the node, like kill -9.
   Result<void, ClusterError> kill_node(int32_t number);
-  // Restarts the node with its data and its port. Returns when it serves clients, or at once if a majority of the nodes
-  // is not running or a link is cut.
+  // Restarts the node with its data and its port. Returns when it serves clients, or at once if a majority of the
+  // voters is not running or a link is cut.
   Result<void, ClusterError> start_node(int32_t number);
   // A paused node does nothing, like a process after SIGSTOP.
   Result<void, ClusterError> pause_node(int32_t number);
@@ -79,6 +83,7 @@ class EmbeddedCluster {
   std::unique_ptr<Components> components_;
   std::string bootstrap_servers_;
   std::string data_directory_;
+  std::string schema_registry_url_;
 };
 
 }  // namespace ottla

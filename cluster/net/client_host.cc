@@ -28,7 +28,9 @@ Result<std::string, std::string> read_store(const ClientNetwork::Encryption::Sto
   return pem;
 }
 
-Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::Encryption& wanted) {
+}  // namespace
+
+Result<std::shared_ptr<TlsClient>, std::string> make_client_tls(const ClientNetwork::Encryption& wanted) {
   TlsClient::Options options{.verify_hostname = wanted.checks_name,
                              .key_password = wanted.key_password,
                              .enable_tls_1_2 = wanted.enable_tls_1_2,
@@ -38,8 +40,6 @@ Result<std::shared_ptr<TlsClient>, std::string> make_tls(const ClientNetwork::En
   OTTLA_TRY(options.own, read_store(wanted.keystore, "ssl.keystore.location"));
   return TlsClient::make(options);
 }
-
-}  // namespace
 
 // The client needs the time before its first turn: the deadlines of early requests count from here.
 ClientHost::ClientHost(Client& client, LockHooks* lock_hooks)
@@ -100,7 +100,7 @@ void ClientHost::connect(ClientConnectionId id, const ClientEndpoint& endpoint) 
   if (!socket.ok()) return fail_to_connect(id, endpoint, std::strerror(socket.error()));
   const auto& wanted = client_.network().encryption();
   if (wanted && tls_ == nullptr) {
-    auto made = make_tls(*wanted);
+    auto made = make_client_tls(*wanted);
     if (!made.ok()) return fail_to_connect(id, endpoint, made.error());
     tls_ = std::move(*made);
   }

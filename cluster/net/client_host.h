@@ -19,6 +19,9 @@
 
 namespace ottla {
 
+// Reads the stores that the settings name. The error names the setting.
+Result<std::shared_ptr<TlsClient>, std::string> make_client_tls(const ClientNetwork::Encryption& wanted);
+
 class ClientHost {
  public:
   // For programs whose threads share the client: releases their lock while this thread is in a system call.

@@ -22,7 +22,14 @@ Instant ConnectionQuotas::Counter::available_at(int64_t open_max, int64_t rate_m
   return counts && in_window >= std::max<int64_t>(rate_max, 1) ? window_start + kWindow : now;
 }
 
+bool ConnectionQuotas::is_at_total_limit(std::string_view listener) const {
+  constexpr int64_t kReserve = 16;
+  if (all_.open < total_max_) return false;
+  return all_.open - total_max_ >= kReserve || std::ranges::find(reserved_, listener) == reserved_.end();
+}
+
 Instant ConnectionQuotas::next_accept_time(std::string_view listener, Instant now) const {
+  if (is_at_total_limit(listener)) return Instant::never();
   if (settings_ == nullptr) return now;
   const Instant available = all_.available_at(settings_->get(settings::kMaxConnections),
                                               settings_->get(settings::kMaxConnectionCreationRate), now);

@@ -13,6 +13,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/time.h"
 #include "core/model/settings_values.h"
@@ -31,6 +32,11 @@ class ConnectionQuotas {
   [[nodiscard]] bool count_opened(std::string_view listener, const std::string& address, Instant now);
   void count_closed(std::string_view listener, const std::string& address);
 
+  // The node takes no more connections than this, whatever max.connections says.
+  void limit_total(int64_t count) { total_max_ = count; }
+  // Other nodes connect to this listener, so it takes a few more. Their connections stop counting at once.
+  void reserve_for(std::string listener) { reserved_.push_back(std::move(listener)); }
+  [[nodiscard]] bool is_at_total_limit(std::string_view listener) const;
   [[nodiscard]] int64_t count() const { return all_.open; }
 
  private:
@@ -46,6 +52,8 @@ class ConnectionQuotas {
   [[nodiscard]] int64_t max_connections_for(std::string_view address) const;
 
   const SettingValues* settings_;
+  int64_t total_max_ = INT64_MAX;
+  std::vector<std::string> reserved_;
   Counter all_;
   std::map<std::string, Counter, std::less<>> listeners_;
   std::map<std::string, int64_t, std::less<>> addresses_;  // only addresses that have connections

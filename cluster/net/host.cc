@@ -61,12 +61,15 @@ void Host::turn(Instant now) {
   close_expired(now);
   for (const auto& listener : listeners_) accept_clients(*listener, now);
   serving_.swap(scheduled_);
-  for (const ConnectionId id : serving_) {
-    ClientSocket* connection = find(id);
+  served_size_ = 0;
+  size_t served = 0;
+  for (; served < std::min(serving_.size(), kServedMax) && served_size_ < kServedSizeMax; ++served) {
+    ClientSocket* connection = find(serving_[served]);
     if (connection == nullptr) continue;
     connection->scheduled = false;
     serve(*connection);
   }
+  scheduled_.insert(scheduled_.begin(), serving_.begin() + static_cast<std::ptrdiff_t>(served), serving_.end());
   serving_.clear();
   run_handshakes();
   handler_.take_effects(effects_);
@@ -132,7 +135,13 @@ void Host::accept_clients(Listener& listener, Instant now) {
     // The nodes of a secure cluster connect to the client port, and must not wait until a client leaves.
     const bool accepts_peers = listener.security.tls != nullptr && peers_ != nullptr && peers_->authenticates_peers();
     const bool is_over_quota = accepts_peers && available_at == Instant::never();
+    const bool was_blocked = listener.not_before == Instant::never();
     listener.not_before = is_over_quota ? now : available_at;
+    if (!was_blocked && quotas_.is_at_total_limit(listener.name())) ++counts_.accept_failed;
+    if (quotas_.is_at_total_limit(listener.name()) && rejection_log_.try_acquire(now)) {
+      sink_.warn("takes no more clients, because they have their share of the file descriptors. Raise `ulimit -n`",
+                 {{"connections", quotas_.count()}, {"suppressed", rejection_log_.take_suppressed_count()}});
+    }
     if (listener.not_before > now) return;
     auto accepted = listener.accept();
     if (accepted.ok()) {
@@ -243,6 +252,7 @@ bool Host::read_from(ClientSocket& connection) {
     if (read.ended) return false;
     if (read.size != 0) handler_.client_received(connection.id(), read.size);
     total += read.size;
+    served_size_ += read.size;
   }
   return true;
 }
@@ -250,6 +260,7 @@ bool Host::read_from(ClientSocket& connection) {
 // Returns false when the connection is gone.
 bool Host::send_to(ClientSocket& connection) {
   const OutputQueue::Sent sent = connection.send(kSendMax);
+  served_size_ += sent.size;
   if (sent.size != 0 && !connection.closing) {
     handler_.client_sent(connection.id(), sent.size);
     // The handler may want to read from this client again, or may have waited for this.

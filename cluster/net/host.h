@@ -51,6 +51,10 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   // Accepts clients from a listening socket (socket.h).
   void listen(ListenerId id, std::string name, FileDescriptor socket, const SocketOptions& options,
               ListenerSecurity security = {});
+  // Bounds max.connections by the descriptors that clients may have.
+  void limit_clients(size_t count) { quotas_.limit_total(static_cast<int64_t>(count)); }
+  // Nodes can still connect to this listener when clients have all their descriptors.
+  void reserve_for_nodes(std::string listener) { quotas_.reserve_for(std::move(listener)); }
   void stop_listening() { listeners_.clear(); }
   // The same, but the ports stay open: another host can take over the sockets.
   std::vector<FileDescriptor> release_listeners();
@@ -80,6 +84,10 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   static constexpr size_t kReadMax = size_t{256} * 1024;
   static constexpr size_t kSendMax = size_t{4} * 1024 * 1024;
   static constexpr int kAcceptMax = 64;
+  // Connections that are served in one turn, and the bytes that they may move together. The others come first in the
+  // next turn.
+  static constexpr size_t kServedMax = 512;
+  static constexpr size_t kServedSizeMax = size_t{16} * 1024 * 1024;
   static constexpr Duration kAcceptRetry = Duration::from_ms(100);
   // A handshake costs as much as a hundred small requests. So handshakes get only a part of each turn, after the
   // established connections.
@@ -123,6 +131,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   Effects effects_;
   HostStats counts_;
   uint64_t next_id_ = 1;
+  size_t served_size_ = 0;  // bytes read and sent in this turn
   bool turn_requested_ = true;
   bool draining_ = false;
   bool paused_ = false;

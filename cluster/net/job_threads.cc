@@ -6,14 +6,14 @@
 namespace ottla {
 // The delegated constructor completes the object first. So when a thread cannot be created, the destructor ends the
 // others.
-JobThreads::JobThreads(size_t count) : JobThreads() {
+JobThreads::JobThreads(size_t count) : JobThreads(WithoutThreads(), count) {
   for (size_t i = 0; i < count; ++i) threads_.push_back(start_thread_without_signals([this] { work(); }));
 }
 
 JobThreads::~JobThreads() {
   {
     const std::lock_guard lock(mutex_);
-    OTTLA_ASSERT(queue_.empty());
+    OTTLA_ASSERT(scheduler_.empty());
     stopping_ = true;
   }
   added_.notify_all();
@@ -23,22 +23,22 @@ JobThreads::~JobThreads() {
 void JobThreads::work() {
   std::unique_lock lock(mutex_);
   while (true) {
-    added_.wait(lock, [&] { return stopping_ || !queue_.empty(); });
-    if (queue_.empty()) return;
-    Entry entry = std::move(queue_.front());
-    queue_.pop_front();
+    added_.wait(lock, [&] { return stopping_ || scheduler_.can_take(); });
+    auto taken = scheduler_.take();
+    if (!taken.has_value()) return;
+    // The end of one step may have made room for two.
+    if (scheduler_.can_take()) added_.notify_one();
+    Entry& entry = taken->entry;
     Submitter& submitter = *entry.submitter;
     ++submitter.stepping_;
-    Job::Step step = Job::Step::more;
-    do {
-      lock.unlock();
-      step = entry.job->step();
-      lock.lock();
-    } while (step == Job::Step::more && queue_.empty() && !submitter.closed_);
+    lock.unlock();
+    const Job::Step step = entry.job->step();
+    lock.lock();
+    scheduler_.step_ended(taken->priority);
     if (submitter.closed_) {
       entry.job.reset();
     } else if (step == Job::Step::more) {
-      queue_.push_back(std::move(entry));
+      scheduler_.push(taken->priority, std::move(entry));
     } else {
       submitter.finished_.emplace_back(entry.id, std::move(entry.job));
       if (!submitter.any_finished_.exchange(true, std::memory_order_release)) submitter.notify_();
@@ -51,14 +51,16 @@ void JobThreads::work() {
 JobThreads::Submitter::~Submitter() {
   std::unique_lock lock(threads_.mutex_);
   closed_ = true;
-  std::erase_if(threads_.queue_, [this](const Entry& entry) { return entry.submitter == this; });
+  threads_.scheduler_.erase_if([this](const Entry& entry) { return entry.submitter == this; });
   threads_.stepped_.wait(lock, [this] { return stepping_ == 0; });
 }
 
 void JobThreads::Submitter::start(JobId id, std::unique_ptr<Job> job) {
   {
     const std::lock_guard lock(threads_.mutex_);
-    threads_.queue_.push_back({this, id, std::move(job)});
+    const JobPriority priority = job->priority();
+    threads_.scheduler_.push(priority, {this, id, std::move(job)});
+    if (!threads_.scheduler_.can_take()) return;
   }
   threads_.added_.notify_one();
 }

@@ -1,14 +1,14 @@
 // The threads beside the loop, where jobs run. Each owner of jobs has a Submitter, which starts them and collects the
 // finished ones.
 //
-// A job with many steps, such as a compaction, goes to the end of the queue after each step. So a sync round waits for
-// one step at most, never for a whole job.
+// JobScheduler decides which job takes a free thread. A job with many steps, such as a compaction, is scheduled again
+// after each step.
 #pragma once
 
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
-#include <deque>
+
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "core/io/job.h"
+#include "core/io/job_scheduler.h"
 
 namespace ottla {
 
@@ -37,13 +38,14 @@ class JobThreads {
     std::unique_ptr<Job> job;
   };
 
-  JobThreads() = default;
+  struct WithoutThreads {};
+  JobThreads(WithoutThreads, size_t count) : scheduler_(count) {}
   void work();
 
   std::mutex mutex_;
   std::condition_variable added_;
   std::condition_variable stepped_;
-  std::deque<Entry> queue_;
+  JobScheduler<Entry> scheduler_;
   bool stopping_ = false;
   std::vector<std::thread> threads_;
 };

@@ -1,6 +1,6 @@
 // A ProtocolHandler implements the protocol behind a Host. It has no sockets, threads or clocks, and the host calls it
-// in turns. The broker is one (cluster/node/broker_handler.h), the metrics endpoint is another (metrics_handler.h), and
-// tests have their own.
+// in turns. The broker is one (cluster/node/broker_handler.h), the HTTP server is another (cluster/http/server.h),
+// and tests have their own.
 //
 //   turn:  tick(now, wall_time)   what became ready   one take_effects()   turn_ended(now)
 //

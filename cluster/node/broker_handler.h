@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster/net/protocol_handler.h"
 #include "cluster/net/socket.h"
@@ -18,6 +19,15 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   // `on_foreign` is called when a node of another cluster treats this one as a member of its cluster.
   BrokerHandler(Broker& broker, const SettingValues& settings, ForeignNodeCallback on_foreign)
       : broker_(broker), settings_(settings), on_foreign_node_(std::move(on_foreign)) {}
+
+  // The broker gets the request in its host's next turn.
+  void queue_registry_request(HttpCallId id, HttpRequest request, const ClientAddress& address) {
+    registry_requests_.push_back({id, std::move(request), address});
+  }
+  void on_http_response(std::function<void(HttpCallId, HttpResponse)> callback) {
+    on_http_response_ = std::move(callback);
+  }
+  [[nodiscard]] bool ready() const { return broker_.ready(); }
 
   void tick(Instant now, Timestamp wall_time) override { broker_.tick(now, wall_time); }
   [[nodiscard]] Instant next_deadline() const override { return broker_.next_deadline(); }
@@ -52,13 +62,28 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   [[nodiscard]] BrokerId quorum_leader() const override { return broker_.quorum().leader; }
   void on_foreign_node(const PeerNode& foreign_node) override { on_foreign_node_(foreign_node); }
   void completed(JobId id, JobResult result) override { broker_.completed(id, std::move(result)); }
-  void take_effects(Effects& effects) override { broker_.take_effects(effects); }
+  void take_effects(Effects& effects) override {
+    for (QueuedRequest& each : registry_requests_)
+      broker_.registry_request(each.id, std::move(each.request), kFirstClientListener, each.address);
+    registry_requests_.clear();
+    broker_.take_effects(effects);
+    for (auto& [id, response] : effects.http_responses) on_http_response_(id, std::move(response));
+  }
   void turn_ended(Instant now) override { broker_.turn_ended(now); }
 
  private:
+  static constexpr ListenerId kFirstClientListener{0};
+  struct QueuedRequest {
+    HttpCallId id;
+    HttpRequest request;
+    ClientAddress address;
+  };
+
   Broker& broker_;
   const SettingValues& settings_;
   ForeignNodeCallback on_foreign_node_;
+  std::vector<QueuedRequest> registry_requests_;
+  std::function<void(HttpCallId, HttpResponse)> on_http_response_;
 };
 
 }  // namespace ottla

@@ -4,15 +4,18 @@
 #include <filesystem>
 #include <utility>
 
+#include "cluster/http/port.h"
 #include "cluster/net/host.h"
-#include "cluster/net/metrics_handler.h"
 #include "cluster/net/socket.h"
 #include "cluster/node/broker_handler.h"
 #include "cluster/node/config/data_directory.h"
+#include "cluster/node/descriptor_budget.h"
 #include "cluster/node/membership/address_book.h"
 #include "cluster/node/membership/membership.h"
 #include "cluster/node/process_metrics.h"
+#include "cluster/node/registry_port.h"
 #include "cluster/node/security/certificate_reloader.h"
+#include "cluster/schema/codec.h"
 #include "core/io/io_error.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
@@ -33,6 +36,19 @@ StartError cannot_open(const std::string& directory, const IoError& error) {
   // Missing permissions mean a wrong setting, not a failed disk.
   const bool forbidden = error == IoError::denied || error == IoError::read_only;
   return {"log.dirs: " + describe(error, directory), forbidden ? ErrorCode::bad_setting : code_of(error)};
+}
+
+// A client on another machine is not sent to loopback. It might find another registry there, with other ids.
+std::string find_registry_url(const NodeOptions& options, const std::string& advertised_host,
+                              const std::string& client_address) {
+  RegistryAddress address = options.registry_elsewhere.value_or(RegistryAddress());
+  if (options.registry != nullptr) {
+    auto opened = options.registry->open();
+    if (!opened.ok()) options.sink->warn("cannot open the schema registry's port", {{"why", opened.error().text}});
+    if (opened.ok()) address = std::move(*opened);
+  }
+  const bool is_local = is_loopback(client_address) || client_address == advertised_host;
+  return address.is_loopback && !is_local ? std::string() : address.url(advertised_host);
 }
 
 }  // namespace
@@ -61,11 +77,12 @@ struct Node::Components {
   std::unique_ptr<Host> host;
   std::unique_ptr<CertificateReloader> certificates;
   std::unique_ptr<AddressBook> addresses;  // of the other nodes
-  std::unique_ptr<MetricsHandler> page;
-  std::unique_ptr<Host> metrics_host;
+  std::unique_ptr<HttpPort> metrics;
+  RegistryPort* registry = nullptr;  // null: this node does not serve it
   std::vector<std::string> listeners;
   std::string bootstrap;
   std::string local_address;
+  std::string peer_address;
   std::string metrics_address;
   NodeOrigin origin = NodeOrigin::rejoined;
 
@@ -76,7 +93,8 @@ struct Node::Components {
   [[nodiscard]] std::vector<Disk*> all_disks() const;
   void listen(const SettingValues& settings, std::vector<BoundListener> clients,
               std::vector<BoundListener> controllers);
-  void serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address, FileDescriptor socket);
+  void serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address, FileDescriptor socket,
+                     std::vector<std::string> host_names);
 };
 
 void Node::Components::use(SettingValues& settings, LockedDirectory own) {
@@ -141,6 +159,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     if (!socket.ok()) return Failure(cannot_listen("ottla.metrics.listener", socket.error()));
     metrics = std::move(*socket);
   }
+  if (options.registry != nullptr) OTTLA_TRY_DONE(options.registry->configure(clients));
   // Nodes that join may share a working directory, so each looks for a directory of its own.
   const bool chooses = joins && settings.source(settings::kLogDirs.name) == ConfigSource::default_config;
   const std::string directory(settings.get(settings::kLogDirs).next().value_or(""));
@@ -156,7 +175,10 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   broker.sink = options.sink;
   broker.entropy = options.entropy;
   broker.ephemeral = options.ephemeral;
+  const DescriptorBudget descriptors = DescriptorBudget::of_this_process(options.nodes_in_process);
+  broker.files_open_max = descriptors.files_max;
   broker.boot_id = boot_id();
+  broker.replication_window_size = static_cast<size_t>(settings.get(settings::kReplicationWindowBytes));
   broker.admin = options.admin;
   broker.sasl_secret = options.sasl_secret;
   broker.has_secure_links = !is_reachable || options.links->authenticates_peers();
@@ -169,7 +191,19 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     const Endpoint& endpoint = controller.endpoint;
     broker.listeners.push_back({endpoint.name, endpoint.advertised_host, endpoint.advertised_port, true});
   }
+  broker.schema_parser = &schema_parser();
+  broker.registry_url = [options, listeners = broker.listeners](ListenerId id, const std::string& client_address) {
+    return find_registry_url(options, listeners.at(id.value()).advertised_host, client_address);
+  };
   if (options.cluster != nullptr) {
+    // Such nodes count as one machine. Here each would count by itself, and topics would get replicas on all of them.
+    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(components->all_disks()));
+    if (owner.has_value() && owner->joined) {
+      return Failure(StartError{
+          std::string(components->disks.front()->name()) +
+              ": has the data of a node that was run with --nodes or --join; expects to be started that way again",
+          ErrorCode::bad_setting});
+    }
     broker.cluster_id = options.cluster->id;
     broker.voters = options.cluster->voters;
   }
@@ -198,12 +232,15 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   };
   components->handler.emplace(*components->broker, settings, claimed);
   components->host = std::make_unique<Host>(loop, *components->handler, *options.threads, &settings, *options.sink);
+  // Nodes that share a loop serve tests and demos, whose clients seldom spread evenly.
+  if (is_reachable) components->host->limit_clients(descriptors.clients_max);
   if (options.links != nullptr) {
     const PeerNode self{.cluster = components->broker->cluster_id(),
                         .id = BrokerId(static_cast<int32_t>(settings.get(settings::kNodeId))),
                         .incarnation = components->broker->incarnation(),
                         .features = {},
                         .address = inter_node_address(settings, controllers, clients)};
+    components->peer_address = self.address;
     options.links->start(self, *components->handler);
     components->host->connect_peers(*options.links);
   }
@@ -212,8 +249,13 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     components->addresses =
         std::make_unique<AddressBook>(loop, *options.threads, *components->disks.front(), *components->broker, find);
   }
+  if (metrics.has_value())
+    components->serve_metrics(loop, options, *metrics_at, std::move(*metrics), http_host_names(options, clients));
+  if (options.registry != nullptr && !clients.empty()) {
+    components->registry = options.registry;
+    options.registry->add(*components->handler, *components->host);
+  }
   components->listen(settings, std::move(clients), std::move(controllers));
-  if (metrics.has_value()) components->serve_metrics(loop, options, *metrics_at, std::move(*metrics));
   return std::unique_ptr<Node>(new Node(std::move(components)));
 }
 
@@ -233,27 +275,39 @@ void Node::Components::listen(const SettingValues& settings, std::vector<BoundLi
   for (BoundListener& controller : controllers) {
     const Endpoint& endpoint = controller.endpoint;
     if (clients.empty()) listeners.push_back(endpoint_text(endpoint.name, endpoint.host, endpoint.port));
+    host->reserve_for_nodes(endpoint.name);
     host->listen(ListenerId(id++), endpoint.name, std::move(controller.socket), socket_options(settings));
   }
 }
 
 void Node::Components::serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address,
-                                     FileDescriptor socket) {
+                                     FileDescriptor socket, std::vector<std::string> host_names) {
   metrics_address = endpoint_text("http", std::string(read_endpoint(address)->host), local_port(socket)) + "/metrics";
-  page = std::make_unique<MetricsHandler>("/metrics", [this, links = options.links] {
+  const auto handle = [this, links = options.links](HttpCallId id, const HttpRequest& request, const ClientAddress&) {
+    if (request.method != "GET") {
+      HttpResponse refusal = plain_error(405, "only GET and HEAD");
+      refusal.headers.push_back({"Allow", "GET, HEAD"});
+      return metrics->server.respond(id, std::move(refusal));
+    }
     std::string text;
     broker->write_metrics(text);
+    if (request.target.ends_with("?reset=turn")) broker->reset_longest_turn();
     write_host_metrics(text, host->counts());
     if (links != nullptr) write_link_metrics(text, links->counts());
+    if (registry != nullptr && registry->server() != nullptr) write_http_metrics(text, registry->server()->counts());
     write_process_metrics(text);
-    return text;
-  });
-  metrics_host = std::make_unique<Host>(loop, *page, *options.threads, nullptr, *options.sink);
-  metrics_host->listen(ListenerId(0), "METRICS", std::move(socket), {});
+    metrics->server.respond(id, {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = std::move(text)});
+  };
+  HttpServer::Options server{.routes = {{.path = "/metrics", .handle = handle, .error = plain_error}},
+                             .host_names = std::move(host_names),
+                             .connections_max = DescriptorBudget::kMetricsClientsMax};
+  metrics = std::make_unique<HttpPort>(loop, *options.threads, *options.sink, std::move(server), std::move(socket));
 }
 
 Node::Node(std::unique_ptr<Components> components) : components_(std::move(components)) {}
-Node::~Node() = default;
+Node::~Node() {
+  if (components_->registry != nullptr) components_->registry->remove(*components_->handler);
+}
 
 bool Node::ready() const { return components_->broker->ready(); }
 const std::optional<StartError>& Node::failed() const {
@@ -270,12 +324,15 @@ bool Node::stopped() const { return components_->broker->stopped(); }
 
 void Node::pause() {
   components_->host->pause();
-  if (components_->metrics_host != nullptr) components_->metrics_host->pause();
+  if (components_->metrics != nullptr) components_->metrics->host.pause();
+  if (components_->registry != nullptr) components_->registry->remove(*components_->handler);
 }
 
 void Node::resume() {
+  if (paused() && components_->registry != nullptr)
+    components_->registry->add(*components_->handler, *components_->host);
   components_->host->resume();
-  if (components_->metrics_host != nullptr) components_->metrics_host->resume();
+  if (components_->metrics != nullptr) components_->metrics->host.resume();
 }
 
 bool Node::paused() const { return components_->host->paused(); }
@@ -283,8 +340,13 @@ const std::vector<std::string>& Node::listeners() const { return components_->li
 NodeOrigin Node::origin() const { return components_->origin; }
 const std::string& Node::bootstrap() const { return components_->bootstrap; }
 const std::string& Node::local_address() const { return components_->local_address; }
+const std::string& Node::peer_address() const { return components_->peer_address; }
 std::string Node::address_of(BrokerId node) const { return components_->handler->registered_address(node); }
 const std::string& Node::metrics_address() const { return components_->metrics_address; }
+RegistryAddress Node::registry_address() const {
+  return components_->registry == nullptr ? RegistryAddress() : components_->registry->address();
+}
+std::string Node::registry_url() const { return components_->registry == nullptr ? "" : components_->registry->url(); }
 const Broker& Node::broker() const { return *components_->broker; }
 
 }  // namespace ottla

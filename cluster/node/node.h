@@ -36,13 +36,26 @@ struct SharedCluster {
 // How a node came to be part of its cluster. `rejoined`: it belonged to the cluster before it started.
 enum class NodeOrigin : uint8_t { bootstrapped, joined, rejoined };
 
+// Where the schema registry of a process listens.
+struct RegistryAddress {
+  bool is_tls = false;
+  bool is_loopback = false;
+  std::string host{};  // empty: at all addresses of the machine
+  uint16_t port = 0;   // 0: nowhere
+
+  // For the clients of a listener. Empty without a port.
+  [[nodiscard]] std::string url(const std::string& advertised_host) const;
+};
+class RegistryPort;
+
 struct NodeOptions {
   SettingValues* settings = nullptr;  // must have passed check_node_settings
   LogSink* sink = nullptr;
   Entropy* entropy = nullptr;
   JobThreads* threads = nullptr;  // at least two; nodes may share them
   OpenDisk open_disk = open_posix_disk;
-  bool ephemeral = false;  // the data directories are deleted with the process, so nothing is synced
+  size_t nodes_in_process = 1;  // they share its file descriptors
+  bool ephemeral = false;       // the data directories are deleted with the process, so nothing is synced
   // To other nodes. Without links no node can join this one, and it joins none.
   Links* links = nullptr;
   const SharedCluster* cluster = nullptr;    // null: the settings name the other nodes
@@ -53,6 +66,11 @@ struct NodeOptions {
   std::function<std::string()> renew_certificate = nullptr;
   // Cancels the start of a node that still looks for its cluster.
   std::function<bool()> is_cancelled = nullptr;
+  std::vector<std::string> certificate_names{};  // of a secure node
+  bool is_embedded = false;                      // it opens no port for the schema registry until somebody asks
+  RegistryPort* registry = nullptr;              // LocalNodes makes it
+  // In place of `registry`: a node on another thread has the port of the process.
+  std::optional<RegistryAddress> registry_elsewhere{};
 };
 
 class Node {
@@ -85,10 +103,16 @@ class Node {
   [[nodiscard]] const std::string& bootstrap() const;
   // Where programs of this machine reach that listener, also if its advertised name means nothing here.
   [[nodiscard]] const std::string& local_address() const;
+  // The address at which other nodes connect to this one; empty if it has no links.
+  [[nodiscard]] const std::string& peer_address() const;
   // The registered address at which a node accepts connections from other nodes; empty if it is not registered.
   [[nodiscard]] std::string address_of(BrokerId node) const;
   // "http://127.0.0.1:9100/metrics"; empty when metrics are not served.
   [[nodiscard]] const std::string& metrics_address() const;
+  // Where this node serves the schema registry. It has no port if it does not, or not yet.
+  [[nodiscard]] RegistryAddress registry_address() const;
+  // The same for the clients of the first listener: "http://127.0.0.1:8081", or empty.
+  [[nodiscard]] std::string registry_url() const;
   [[nodiscard]] const Broker& broker() const;
 
  private:

@@ -54,6 +54,22 @@ void write_host_metrics(std::string& page, const HostStats& counts) {
   add(page, "ottla_turns_total", "counter", "Turns of the event loop.", static_cast<double>(counts.turns));
 }
 
+void write_http_metrics(std::string& page, const HttpServer::Counts& counts) {
+  add(page, "ottla_http_connections", "gauge", "Open connections at the schema registry's port.",
+      static_cast<double>(counts.connections));
+  add(page, "ottla_http_requests_in_progress", "gauge", "Requests at that port that wait for their responses.",
+      static_cast<double>(counts.calls));
+  add(page, "ottla_http_buffered_bytes", "gauge", "Bodies of requests and unsent responses at that port.",
+      static_cast<double>(counts.buffered_size));
+  add(page, "ottla_http_requests_total", "counter", "Requests that were passed to the schema registry.",
+      static_cast<double>(counts.requests));
+  add(page, "ottla_http_refused_total", "counter",
+      "Requests that the port refused: malformed, too large, too slow, or with a foreign Host or Origin.",
+      static_cast<double>(counts.refused));
+  add(page, "ottla_http_evicted_total", "counter", "Connections that were closed to make room for new ones.",
+      static_cast<double>(counts.evicted));
+}
+
 void write_link_metrics(std::string& page, const LinkStats& counts) {
   add(page, "ottla_links", "gauge", "Open links to other nodes.", static_cast<double>(counts.open));
   add(page, "ottla_links_opened_total", "counter", "Links opened by either node.", static_cast<double>(counts.opened));

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "cluster/http/server.h"
 #include "cluster/net/host.h"
 #include "cluster/rpc/links.h"
 
@@ -11,6 +12,7 @@ namespace ottla {
 
 void write_host_metrics(std::string& page, const HostStats& counts);
 void write_link_metrics(std::string& page, const LinkStats& counts);
+void write_http_metrics(std::string& page, const HttpServer::Counts& counts);
 void write_process_metrics(std::string& page);
 
 }  // namespace ottla

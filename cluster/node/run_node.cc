@@ -12,7 +12,9 @@
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
 #include "cluster/node/local/local_nodes.h"
+#include "cluster/node/log_line.h"
 #include "cluster/node/membership/startup_logger.h"
+#include "cluster/node/node_program.h"
 #include "cluster/node/security/node_authenticator.h"
 #include "cluster/node/security/startup_security.h"
 #include "cluster/node/spdlog_sink.h"
@@ -24,16 +26,16 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kJobThreads = 4;  // syncs, cold reads and compaction wait for the disk most of the time
+constexpr size_t kJobThreads = 6;  // syncs, cold reads and compaction wait for the disk most of the time
 constexpr Duration kDrainMax = Duration::from_s(5);
 
 // By default the heap returns large free blocks to the system. The page faults at the next use of such a block take
 // longer than the work on it, so here the heap keeps them. There are few arenas, because each keeps free memory of its
-// own.
-void set_up_heap() {
+// own. But loops that share an arena would wait for each other.
+void set_up_heap(size_t loop_count) {
   (void)::mallopt(M_MMAP_THRESHOLD, 64 * 1024 * 1024);
   (void)::mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
-  (void)::mallopt(M_ARENA_MAX, 2);
+  if (loop_count == 1) (void)::mallopt(M_ARENA_MAX, 2);
 }
 
 // The soft limit protects programs that use select(). We do not, so we take the hard limit.
@@ -44,76 +46,99 @@ void raise_descriptor_limit() {
   (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-LogLevel level_of(std::string_view name) {
-  if (name == "debug") return LogLevel::debug;
-  if (name == "warn") return LogLevel::warn;
-  return name == "error" ? LogLevel::error : LogLevel::info;
-}
-
-int print_error(const std::string& text, int code) {
-  (void)std::fprintf(stderr, "ottla: %s\n", text.c_str());
-  return code;
-}
-
 std::string joined(const std::vector<std::string>& parts) {
   std::string text;
   for (const std::string& part : parts) text += (text.empty() ? "" : ", ") + part;
   return text;
 }
 
+int report_error(NodeSupervisor* supervisor, const std::string& text, int code) {
+  if (supervisor == nullptr) return print_error(text, code);
+  supervisor->on_error(text);
+  return code;
+}
+
+// Completes and checks the settings, and makes the files of a secure node. The error is an exit code.
+Result<StartupSecurity, int> prepare(LoadedSettings& loaded, const SettingsSource& source, size_t node_count,
+                                     NodeSupervisor* supervisor) {
+  StartupSecurity secure;
+  if (loaded.errors.empty()) {
+    PosixEntropy entropy;
+    auto prepared = prepare_startup(loaded.values, source, node_count, entropy);
+    if (!prepared.ok()) {
+      const int code = prepared.error().code == ErrorCode::bad_setting ? kNodeConfigError : kNodeFailed;
+      return Failure(report_error(supervisor, prepared.error().text, code));
+    }
+    secure = std::move(*prepared);
+  }
+  validate_combined_settings(loaded);
+  for (const std::string& error : loaded.errors) report_error(supervisor, error, kNodeConfigError);
+  if (!loaded.errors.empty()) return Failure(int{kNodeConfigError});
+  return secure;
+}
+
+// Runs the nodes of one loop: a single node with links to others, or several that are a cluster of their own.
 class NodeRunner {
  public:
-  NodeRunner(LoadedSettings& loaded, const OpenDisk& open_disk, size_t node_count, StartupSecurity secure,
-             Instant begun)
-      : loaded_(loaded),
-        secure_(std::move(secure)),
-        open_disk_(open_disk),
-        node_count_(node_count),
-        begun_(begun),
-        sink_(loaded.values.get(settings::kLogFormat) == "json" ? LogFormat::json : LogFormat::logfmt,
-              level_of(loaded.values.get(settings::kLogLevel))),
-        threads_(kJobThreads) {
-    if (node_count == 1) links_ = Links::make(loop_, threads_, sink_);
+  struct Options {
+    OpenDisk open_disk = open_posix_disk;
+    size_t node_count = 1;
+    size_t nodes_in_process = 1;
+    NodeSupervisor* supervisor = nullptr;  // null: the loop has the process to itself
+    Instant begun{};
+  };
+
+  NodeRunner(LoadedSettings& loaded, StartupSecurity secure, LogSink& sink, Options options)
+      : loaded_(loaded), secure_(std::move(secure)), options_(std::move(options)), sink_(sink), threads_(kJobThreads) {
+    if (options_.node_count == 1) links_ = Links::make(loop_, threads_, sink_);
+    if (supervisor_ == nullptr) signals_.emplace(loop_);
+    if (supervisor_ != nullptr) supervisor_->set_loop(&loop_);
+  }
+  ~NodeRunner() noexcept(false) {
+    if (supervisor_ != nullptr) supervisor_->set_loop(nullptr);
   }
 
   int run() {
     for (const std::string& warning : loaded_.warnings) sink_.warn("a setting has no effect", {{"text", warning}});
-    auto terminated = on_signal(SIGTERM);
-    auto interrupted = on_signal(SIGINT);
     if (const auto started = start_nodes(); !started.ok()) {
       if (secure_.files) secure_.files->undo();
-      return stopping_ ? kNodeStopped : print_error(started.error(), kNodeFailed);
+      return is_stopping() ? kNodeStopped : report_error(supervisor_, started.error(), kNodeFailed);
     }
+    Node& first = *nodes_->node(1);
+    SecuritySetup* const secure = secure_.files ? &*secure_.files : nullptr;
+    if (supervisor_ != nullptr) supervisor_->on_started(first, id(), secure);
     std::optional<StartupLogger> report;
-    if (links_ != nullptr) report.emplace(loop_, *nodes_->nodes().front(), loaded_.values, sink_);
-    loop_.run_until([this] { return stopping_ || nodes_->ready() || failure(); });
-    if (!stopping_ && !failure()) {
+    if (links_ != nullptr) report.emplace(loop_, first, loaded_.values, sink_);
+    loop_.run_until([this] { return is_stopping() || nodes_->ready() || failure(); });
+    if (!is_stopping() && !failure()) {
       if (report.has_value()) report->end();
-      const auto finished = SecuritySetup::finish(secure_.files ? &*secure_.files : nullptr, *nodes_->node(1));
-      if (!finished.ok()) return print_error(finished.error(), kNodeFailed);
-      print_ready();
+      const auto finished = SecuritySetup::finish(secure, first);
+      if (!finished.ok()) return report_error(supervisor_, finished.error(), kNodeFailed);
+      supervisor_ != nullptr ? supervisor_->on_ready(first, secure) : print_ready(secure);
     }
-    loop_.run_until([this] { return stopping_ || failure(); });
+    loop_.run_until([this] { return is_stopping() || failure(); });
     // A node that has failed has already synced what it could, so only the message is left.
-    if (failure()) return print_error(failure()->text, kNodeFailed);
+    if (failure()) return report_error(supervisor_, failure()->text, kNodeFailed);
     sink_.info("stopping");
-    nodes_->stop(kDrainMax);
+    supervisor_ != nullptr ? stop_beside_others(first) : nodes_->stop(kDrainMax);
     loop_.run_until([this] { return nodes_->stopped(); });
     sink_.info("stopped");
     return kNodeStopped;
   }
 
  private:
-  kj::Promise<void> on_signal(int number) {
-    return loop_.port()
-        .onSignal(number)
-        .then([this, number](siginfo_t) {
-          if (stopping_) ::_exit(kNodeFailed);
-          stopping_ = true;
-          return on_signal(number);
-        })
-        .eagerlyEvaluate(nullptr);
+  // The only voter stays until the other nodes of its process have ended. Without a controller they could not leave the
+  // ISRs, and the other machines could not take writes.
+  void stop_beside_others(Node& node) {
+    if (supervisor_->has_all_nodes(*node.broker().image())) return node.stop(kDrainMax, Broker::Stop::whole_cluster);
+    if (node.broker().voters() == std::vector{id()}) loop_.run_until([this] { return supervisor_->is_last(); });
+    node.stop(kDrainMax);
   }
+
+  [[nodiscard]] bool is_stopping() const {
+    return supervisor_ != nullptr ? supervisor_->is_stopping() : signals_->has_come();
+  }
+  [[nodiscard]] BrokerId id() const { return BrokerId(static_cast<int32_t>(loaded_.values.get(settings::kNodeId))); }
 
   [[nodiscard]] std::optional<StartError> failure() const {
     if (authenticator_ && !authenticator_->removal_reason().empty())
@@ -129,19 +154,20 @@ class NodeRunner {
     options.threads = &threads_;
     options.open_disk = [this](const std::string& name) -> IoResult<std::unique_ptr<Disk>> {
       if (secure_.directory.disk != nullptr && name == secure_.directory.name) return std::move(secure_.directory.disk);
-      return open_disk_(name);
+      return options_.open_disk(name);
     };
     options.links = links_.get();
     options.incarnation = secure_.incarnation;
-    options.is_cancelled = [this] { return stopping_; };
+    options.nodes_in_process = options_.nodes_in_process;
+    options.is_cancelled = [this] { return is_stopping(); };
+    if (supervisor_ != nullptr) options.registry_elsewhere = supervisor_->registry_elsewhere();
     if (secure_.files) secure_.files->apply_to(options);
     if (secure_.files && links_ != nullptr) OTTLA_TRY_DONE(secure_links());
-    auto nodes = LocalNodes::start(loop_, options, node_count_);
+    auto nodes = LocalNodes::start(loop_, options, options_.node_count);
     if (!nodes.ok()) return Failure(nodes.error().text);
     nodes_ = std::move(*nodes);
     if (!authenticator_) return {};
-    return authenticator_->attach(*nodes_->node(1),
-                                  BrokerId(static_cast<int32_t>(loaded_.values.get(settings::kNodeId))));
+    return authenticator_->attach(*nodes_->node(1), id());
   }
 
   // An invited node has the id that its certificate names.
@@ -156,65 +182,105 @@ class NodeRunner {
     return {};
   }
 
-  void print_ready() {
-    std::vector<std::string> listeners;
-    std::vector<std::string> metrics;
-    for (const Node* node : nodes_->nodes()) {
-      listeners.insert(listeners.end(), node->listeners().begin(), node->listeners().end());
-      if (!node->metrics_address().empty()) metrics.push_back(node->metrics_address());
-    }
-    const std::string who = node_count_ == 1
-                                ? "node " + std::to_string(loaded_.values.get(settings::kNodeId)) + " listens"
-                                : std::to_string(node_count_) + " nodes listen";
-    std::string text = "ottla " OTTLA_VERSION ": " + who + " at " + joined(listeners);
-    if (!metrics.empty()) text += ", metrics at " + joined(metrics);
-    if (secure_.files && secure_.files->secrets().has(secure_file::kAdminConfig)) {
-      text += ", the admin's credentials in " + secure_.files->secrets().path(secure_file::kAdminConfig);
-    }
-    text += ", data in " + directories_text(loaded_.values) + ", ready after " +
-            std::to_string((monotonic_now() - begun_).ms()) + " ms";
-    (void)std::printf("%s\n", text.c_str());
-    (void)std::fflush(stdout);
+  void print_ready(const SecuritySetup* secure) const {
+    ReadyLine line;
+    for (const Node* node : nodes_->nodes()) line.add(*node, secure);
+    const std::string who = options_.node_count == 1 ? "node " + std::to_string(id().value()) + " listens"
+                                                     : std::to_string(options_.node_count) + " nodes listen";
+    line.print(who, loaded_.values, options_.begun);
   }
 
   LoadedSettings& loaded_;
   StartupSecurity secure_;
-  const OpenDisk& open_disk_;
-  size_t node_count_;
-  Instant begun_;
-  SpdlogSink sink_;
+  const Options options_;
+  NodeSupervisor* const supervisor_ = options_.supervisor;
+  LogSink& sink_;
   PosixEntropy entropy_;
   JobThreads threads_;
   Loop loop_;
-  std::unique_ptr<Links> links_;  // several nodes of one process have none
+  std::optional<StopSignals> signals_;  // unless there is a supervisor
+  std::unique_ptr<Links> links_;        // several nodes of one loop have none
   std::optional<NodeAuthenticator> authenticator_;
   std::unique_ptr<LocalNodes> nodes_;
-  bool stopping_ = false;
 };
 
 }  // namespace
 
+void set_up_process(size_t loop_count) {
+  set_up_heap(loop_count);
+  raise_descriptor_limit();
+  kj::UnixEventPort::captureSignal(SIGTERM);
+  kj::UnixEventPort::captureSignal(SIGINT);
+}
+
+std::unique_ptr<LogSink> make_program_sink(const SettingValues& settings) {
+  const LogFormat format = settings.get(settings::kLogFormat) == "json" ? LogFormat::json : LogFormat::logfmt;
+  return std::make_unique<SpdlogSink>(format, log_level(settings.get(settings::kLogLevel)));
+}
+
+int print_error(const std::string& text, int code) {
+  (void)std::fprintf(stderr, "ottla: %s\n", text.c_str());
+  return code;
+}
+
+StopSignals::StopSignals(Loop& loop) : loop_(loop), terminated_(watch(SIGTERM)), interrupted_(watch(SIGINT)) {}
+
+kj::Promise<void> StopSignals::watch(int number) {
+  return loop_.port()
+      .onSignal(number)
+      .then([this, number](siginfo_t) {
+        if (has_come_) ::_exit(kNodeFailed);
+        has_come_ = true;
+        return watch(number);
+      })
+      .eagerlyEvaluate(nullptr);
+}
+
+void ReadyLine::add(const Node& node, const SecuritySetup* secure) {
+  listeners_.insert(listeners_.end(), node.listeners().begin(), node.listeners().end());
+  if (!node.metrics_address().empty()) metrics_.push_back(node.metrics_address());
+  if (registry_url_.empty()) registry_url_ = node.registry_url();
+  if (secure != nullptr && secure->secrets().has(secure_file::kAdminConfig)) {
+    admin_config_ = secure->secrets().path(secure_file::kAdminConfig);
+  }
+}
+
+void ReadyLine::add(const ReadyLine& other) {
+  listeners_.insert(listeners_.end(), other.listeners_.begin(), other.listeners_.end());
+  metrics_.insert(metrics_.end(), other.metrics_.begin(), other.metrics_.end());
+  if (admin_config_.empty()) admin_config_ = other.admin_config_;
+  if (registry_url_.empty()) registry_url_ = other.registry_url_;
+}
+
+void ReadyLine::print(const std::string& who, const SettingValues& settings, Instant begun) const {
+  std::string text = "ottla " OTTLA_VERSION ": " + who + " at " + joined(listeners_);
+  if (!metrics_.empty()) text += ", metrics at " + joined(metrics_);
+  if (!admin_config_.empty()) text += ", the admin's credentials in " + admin_config_;
+  text += ", data in " + directories_text(settings) + ", ready after " +
+          std::to_string((monotonic_now() - begun).ms()) + " ms";
+  if (!registry_url_.empty()) text += "\nschema registry at " + registry_url_;
+  (void)std::printf("%s\n", text.c_str());
+  (void)std::fflush(stdout);
+}
+
+int run_supervised_node(LoadedSettings& loaded, const SettingsSource& source, size_t nodes_in_process, LogSink& sink,
+                        NodeSupervisor& supervisor) {
+  auto secure = prepare(loaded, source, 1, &supervisor);
+  if (!secure.ok()) return secure.error();
+  return NodeRunner(loaded, std::move(*secure), sink, {.nodes_in_process = nodes_in_process, .supervisor = &supervisor})
+      .run();
+}
+
 int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t node_count) {
   const Instant begun = monotonic_now();
   LoadedSettings loaded = read_node_settings(source);
-  StartupSecurity secure;
-  if (loaded.errors.empty()) {
-    PosixEntropy entropy;
-    auto prepared = prepare_startup(loaded.values, source, node_count, entropy);
-    if (!prepared.ok())
-      return print_error(prepared.error().text,
-                         prepared.error().code == ErrorCode::bad_setting ? kNodeConfigError : kNodeFailed);
-    secure = std::move(*prepared);
-  }
-  validate_combined_settings(loaded);
-  for (const std::string& error : loaded.errors) print_error(error, kNodeConfigError);
-  if (!loaded.errors.empty()) return kNodeConfigError;
-  set_up_heap();
-  raise_descriptor_limit();
-  // This comes before any thread starts, because threads inherit the signal mask.
-  kj::UnixEventPort::captureSignal(SIGTERM);
-  kj::UnixEventPort::captureSignal(SIGINT);
-  return NodeRunner(loaded, open_disk, node_count, std::move(secure), begun).run();
+  auto secure = prepare(loaded, source, node_count, nullptr);
+  if (!secure.ok()) return secure.error();
+  set_up_process(1);
+  const std::unique_ptr<LogSink> sink = make_program_sink(loaded.values);
+  return NodeRunner(loaded, std::move(*secure), *sink,
+                    {.open_disk = open_disk, .node_count = node_count, .begun = begun})
+      .run();
 }
 
 }  // namespace ottla

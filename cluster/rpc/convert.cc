@@ -2,7 +2,6 @@
 
 #include <kj/debug.h>
 
-#include <type_traits>
 #include <utility>
 
 #include "cluster/rpc/convert_parts.h"
@@ -19,6 +18,10 @@ void write(const TransactionCheckResult& value, peer::Message::Builder to) {
   write(value, to.initTransactionCheckResult());
 }
 
+void write(const ReplicationMessage& value, peer::Message::Builder to) { write(value, to.initReplication()); }
+void write(const RegistryRequest& value, peer::Message::Builder to) { write(value, to.initRegistryRequest()); }
+void write(const RegistryResponse& value, peer::Message::Builder to) { write(value, to.initRegistryResponse()); }
+
 template <class T>
 bool take(std::optional<T> read, PeerMessage& message) {
   if (!read.has_value()) return false;
@@ -26,7 +29,7 @@ bool take(std::optional<T> read, PeerMessage& message) {
   return true;
 }
 
-bool read_kind(peer::Message::Reader from, const MessageBuffers& memory, PeerMessage& message) {
+bool read_kind(peer::Message::Reader from, PeerMessage& message) {
   switch (from.which()) {
     case peer::Message::QUORUM: return take(read_quorum(from.getQuorum()), message);
     case peer::Message::CONTROLLER_REQUEST: return take(read_request(from.getControllerRequest()), message);
@@ -35,25 +38,21 @@ bool read_kind(peer::Message::Reader from, const MessageBuffers& memory, PeerMes
     case peer::Message::WRITE_MARKERS_REQUEST: return take(read_markers(from.getWriteMarkersRequest()), message);
     case peer::Message::TRANSACTION_CHECK_RESULT:
       return take(read_check_result(from.getTransactionCheckResult()), message);
-    case peer::Message::REPLICATION: return take(read_replication(from.getReplication(), memory), message);
+    case peer::Message::REPLICATION: return take(read_replication(from.getReplication()), message);
+    case peer::Message::REGISTRY_REQUEST: return take(read_registry_request(from.getRegistryRequest()), message);
+    case peer::Message::REGISTRY_RESPONSE: return take(read_registry_response(from.getRegistryResponse()), message);
   }
   return false;
 }
 
 }  // namespace
 
-void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* zero_copy_buffers) {
+void write(const PeerMessage& message, peer::Message::Builder to) {
   const auto& [correlation_id, timeout, quorum_epoch, what] = message;
   to.setCorrelationId(correlation_id);
   to.setTimeoutNs(timeout.ns());
   to.setQuorumEpoch(quorum_epoch.value());
-  if (const auto* replication = std::get_if<ReplicationMessage>(&what))
-    return write(*replication, to.initReplication(), zero_copy_buffers);
-  std::visit(
-      [&](const auto& kind) {
-        if constexpr (!std::is_same_v<decltype(kind), const ReplicationMessage&>) write(kind, to);
-      },
-      what);
+  std::visit([&](const auto& kind) { write(kind, to); }, what);
 }
 
 void write(const PeerNode& node, peer::Node::Builder to) {
@@ -69,14 +68,14 @@ void write(const PeerNode& node, peer::Node::Builder to) {
 }
 
 // Cap'n Proto checks a pointer when it is followed, and throws if it is wrong.
-std::optional<PeerMessage> read(peer::Message::Reader from, const MessageBuffers& memory) {
+std::optional<PeerMessage> read(peer::Message::Reader from) {
   std::optional<PeerMessage> result;
   const auto failure = kj::runCatchingExceptions([&] {
     PeerMessage message;
     message.correlation_id = from.getCorrelationId();
     message.timeout = Duration::from_ns(from.getTimeoutNs());
     message.quorum_epoch = LeaderEpoch(from.getQuorumEpoch());
-    if (read_kind(from, memory, message)) result = std::move(message);
+    if (read_kind(from, message)) result = std::move(message);
   });
   return failure == nullptr ? std::move(result) : std::nullopt;
 }

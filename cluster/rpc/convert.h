@@ -12,21 +12,23 @@
 #include <vector>
 
 #include "cluster/rpc/links.h"
-#include "cluster/rpc/message_buffers.h"
 #include "core/broker/peers/peer_message.h"
 
 namespace ottla {
 
-// If `zero_copy_buffers` is given, large batches are not copied: the message refers to them, and they are added there.
-// They must live until the message is sent.
-void write(const PeerMessage& message, peer::Message::Builder to, std::vector<Bytes>* zero_copy_buffers = nullptr);
+// Leaves out the batches of partitions, which only a one-way message carries.
+void write(const PeerMessage& message, peer::Message::Builder to);
+// For a ReplicationMessage. Adds the bytes that have to follow it to `batches`.
+void write(const PeerMessage& message, peer::OneWayMessage::Builder to, std::vector<Bytes>& batches);
 void write(const PeerNode& node, peer::Node::Builder to);
 void write(const CertificateRequest& value, peer::CertificateRequest::Builder to);
 void write(const CertificateResponse& value, peer::CertificateResponse::Builder to);
 
 // Nothing if the bytes are malformed, a list is longer than core allows, or the kind of message is unknown. The result
-// keeps nothing of the reader's memory but the batches that `memory` keeps.
-std::optional<PeerMessage> read(peer::Message::Reader from, const MessageBuffers& memory = {});
+// keeps nothing of the reader's memory.
+std::optional<PeerMessage> read(peer::Message::Reader from);
+// A OneWayMessage and what follows it, aligned like a word. The batches of the result are slices of `bytes`.
+std::optional<PeerMessage> read_one_way(const Bytes& bytes);
 std::optional<PeerNode> read(peer::Node::Reader from);
 // These throw, as Cap'n Proto's own readers do.
 CertificateRequest read(peer::CertificateRequest::Reader from);

@@ -19,12 +19,13 @@ void write(const ForwardedRequest& value, peer::ControllerRequest::Builder reque
   to.setTimeoutMs(timeout_ms);
 }
 void write(const RegisterBroker& value, peer::ControllerRequest::Builder request) {
-  const auto& [id, incarnation, rack, listeners, directories, features, last_shutdown, is_invited] =
-      value;  // no link carries the last
+  const auto& [id, incarnation, rack, listeners, directories, features, last_shutdown, is_invited, machine] =
+      value;  // no link carries is_invited
   auto to = request.initRegisterBroker();
   to.setId(id.value());
   write(incarnation, to.initIncarnation());
   if (rack.has_value()) to.setRack(text_of(*rack));
+  to.setMachine(text_of(machine));
   write_list(listeners, to.initListeners(count_of(listeners)));
   write_list(directories, to.initDirectories(count_of(directories)));
   write_list(features, to.initFeatures(count_of(features)));
@@ -124,7 +125,8 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
                          .listeners = read_list(from.getListeners(), limits::kSettingListMax, read_listener),
                          .directories = read_list(from.getDirectories(), limits::kSettingListMax, read_uuid),
                          .features = read_list(from.getFeatures(), limits::kSettingListMax, read_feature),
-                         .last_shutdown = read_shutdown_kind(from.getLastShutdown())}};
+                         .last_shutdown = read_shutdown_kind(from.getLastShutdown()),
+                         .machine = read_text(from.getMachine())}};
     }
     case peer::ControllerRequest::HEARTBEAT: {
       const auto from = request.getHeartbeat();
@@ -134,7 +136,7 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
                           .metadata_end = Offset(from.getMetadataEnd()),
                           .wants_fence = from.getWantsFence(),
                           .wants_shutdown = from.getWantsShutdown(),
-                          .log_infos = read_list(from.getLogInfos(), limits::kPartitionsMax, read_log_info)}};
+                          .log_infos = read_list(from.getLogInfos(), limits::kReplicasPerBrokerMax, read_log_info)}};
     }
     case peer::ControllerRequest::ALLOCATE_PRODUCER_IDS: {
       const auto from = request.getAllocateProducerIds();
@@ -142,10 +144,10 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
     }
     case peer::ControllerRequest::ALTER_PARTITION: {
       const auto from = request.getAlterPartition();
-      return ControllerRequest{
-          AlterPartition{.id = BrokerId(from.getId()),
-                         .epoch = from.getEpoch(),
-                         .partitions = read_list(from.getPartitions(), limits::kPartitionsMax, read_isr_change)}};
+      return ControllerRequest{AlterPartition{
+          .id = BrokerId(from.getId()),
+          .epoch = from.getEpoch(),
+          .partitions = read_list(from.getPartitions(), limits::kReplicasPerBrokerMax, read_isr_change)}};
     }
   }
   return std::nullopt;
@@ -178,7 +180,7 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
     case peer::ControllerResponse::ALTER_PARTITION: {
       const auto read_error = [](peer::AlterIsrResult::Reader one) { return error_from_wire(one.getError()); };
       response.what = AlterPartitionResult{
-          .errors = read_list(from.getAlterPartition().getPartitions(), limits::kPartitionsMax, read_error)};
+          .errors = read_list(from.getAlterPartition().getPartitions(), limits::kReplicasPerBrokerMax, read_error)};
       return response;
     }
   }

@@ -21,8 +21,9 @@ void write(const ControllerResponse& value, peer::ControllerResponse::Builder to
 void write(const TransactionCheck& value, peer::TransactionCheck::Builder to);
 void write(const WriteMarkersRequest& value, peer::WriteMarkersRequest::Builder to);
 void write(const TransactionCheckResult& value, peer::TransactionCheckResult::Builder to);
-void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to,
-           std::vector<Bytes>* zero_copy_buffers);
+void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to);
+void write(const RegistryRequest& value, peer::RegistryRequest::Builder request);
+void write(const RegistryResponse& value, peer::RegistryResponse::Builder response);
 
 // Nothing if the kind of message is unknown. They throw what Cap'n Proto throws.
 std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message);
@@ -31,8 +32,9 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
 std::optional<TransactionCheck> read_check(peer::TransactionCheck::Reader from);
 std::optional<WriteMarkersRequest> read_markers(peer::WriteMarkersRequest::Reader from);
 std::optional<TransactionCheckResult> read_check_result(peer::TransactionCheckResult::Reader from);
-std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message,
-                                                   const MessageBuffers& memory);
+std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message);
+std::optional<RegistryRequest> read_registry_request(peer::RegistryRequest::Reader request);
+std::optional<RegistryResponse> read_registry_response(peer::RegistryResponse::Reader response);
 
 // --- Values
 

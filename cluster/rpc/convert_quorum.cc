@@ -55,11 +55,12 @@ void write(const EpochFenced& value, peer::QuorumMessage::Builder message) {
   message.initEpochFenced().setLatestEpoch(latest_epoch.value());
 }
 void write(const StreamRequest& value, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, node, may_vote, log] = value;
+  const auto& [epoch, node, may_vote, log, machine] = value;
   auto to = message.initStreamRequest();
   to.setEpoch(epoch.value());
   write(node, to.initNode());
   to.setMayVote(may_vote);
+  to.setMachine(text_of(machine));
   write(log, to.initLog());
 }
 void write(const StreamResponse& value, peer::QuorumMessage::Builder message) {
@@ -156,7 +157,8 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
       return StreamRequest{.epoch = LeaderEpoch(from.getEpoch()),
                            .node = read_voter(from.getNode()),
                            .may_vote = from.getMayVote(),
-                           .log = read_position(from.getLog())};
+                           .log = read_position(from.getLog()),
+                           .machine = read_text(from.getMachine())};
     }
     case peer::QuorumMessage::STREAM_RESPONSE: {
       const auto from = message.getStreamResponse();

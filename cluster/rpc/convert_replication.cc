@@ -1,4 +1,6 @@
 // The messages between the replicas of a partition (core/replica/replication_messages.h).
+#include <capnp/serialize.h>
+
 #include "cluster/rpc/convert_parts.h"
 
 namespace ottla {
@@ -65,14 +67,7 @@ ReplicationResponse::Partition read_response_partition(peer::ReplicationResponse
           .log_start = Offset(from.getLogStart())};
 }
 
-// A message may refer to bytes that begin at a word.
-bool is_zero_copy_eligible(const Bytes& batches) {
-  return batches.size() >= MessageBuffers::kZeroCopySizeMin &&
-         reinterpret_cast<uintptr_t>(batches.data()) % alignof(capnp::word) == 0;
-}
-
-void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message,
-           std::vector<Bytes>* zero_copy_buffers) {
+void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message) {
   const auto& [window, partitions] = value;
   auto to = message.initBatches();
   to.setCatchingUp(window == ReplicationWindow::catching_up);
@@ -81,22 +76,15 @@ void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder me
     const auto& [stream, start, batches, high_watermark, log_start, leadership_check] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setStart(start.value());
-    if (zero_copy_buffers != nullptr && is_zero_copy_eligible(batches)) {
-      list[i].adoptBatches(capnp::Orphanage::getForMessageContaining(message).referenceExternalData(data_of(batches)));
-      zero_copy_buffers->push_back(batches);
-    } else {
-      list[i].setBatches(data_of(batches));
-    }
     list[i].setHighWatermark(high_watermark.value());
     list[i].setLogStart(log_start.value());
     list[i].setLeadershipCheck(leadership_check);
   }
 }
-ReplicationBatches::Partition read_batches_partition(peer::ReplicationBatchesPartition::Reader from,
-                                                     const MessageBuffers& memory) {
+ReplicationBatches::Partition read_batches_partition(peer::ReplicationBatchesPartition::Reader from) {
   return {.stream = read_stream(from.getStream()),
           .start = Offset(from.getStart()),
-          .batches = memory.keep({from.getBatches().begin(), from.getBatches().size()}),
+          .batches = {},
           .high_watermark = Offset(from.getHighWatermark()),
           .log_start = Offset(from.getLogStart()),
           .leadership_check = from.getLeadershipCheck()};
@@ -124,19 +112,53 @@ ReplicationProgress::Partition read_progress_partition(peer::ReplicationProgress
 
 }  // namespace
 
-void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to,
-           std::vector<Bytes>* zero_copy_buffers) {
-  if (const auto* batches = std::get_if<ReplicationBatches>(&value)) return write(*batches, to, zero_copy_buffers);
-  std::visit(
-      [&](const auto& what) {
-        if constexpr (!std::is_same_v<decltype(what), const ReplicationBatches&>) write(what, to);
-      },
-      value);
+void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to) {
+  std::visit([&](const auto& what) { write(what, to); }, value);
 }
 
-std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message,
-                                                   const MessageBuffers& memory) {
-  const auto read_all = [](auto list, auto read_one) { return read_list(list, limits::kPartitionsMax, read_one); };
+void write(const PeerMessage& message, peer::OneWayMessage::Builder to, std::vector<Bytes>& batches) {
+  write(message, to.initMessage());
+  const auto* data = std::get_if<ReplicationBatches>(&std::get<ReplicationMessage>(message.what));
+  if (data == nullptr) return;
+  auto sizes = to.initBatchesSizes(count_of(data->partitions));
+  for (uint32_t i = 0; i < sizes.size(); ++i) {
+    sizes.set(i, count_of(data->partitions[i].batches));
+    batches.push_back(data->partitions[i].batches);
+  }
+}
+
+std::optional<PeerMessage> read_one_way(const Bytes& bytes) {
+  const kj::ArrayPtr<const capnp::word> words(reinterpret_cast<const capnp::word*>(bytes.data()),
+                                              bytes.size() / sizeof(capnp::word));
+  std::optional<PeerMessage> result;
+  const auto failure = kj::runCatchingExceptions([&] {
+    capnp::ReaderOptions options;
+    options.traversalLimitInWords = 4 * words.size();
+    capnp::FlatArrayMessageReader reader(words, options);
+    const auto from = reader.getRoot<peer::OneWayMessage>();
+    result = read(from.getMessage());
+    KJ_REQUIRE(result.has_value() && channel_of(*result) == PeerChannel::replication);
+    size_t position = static_cast<size_t>(reader.getEnd() - words.begin()) * sizeof(capnp::word);
+    if (auto* data = std::get_if<ReplicationBatches>(&std::get<ReplicationMessage>(result->what))) {
+      const auto sizes = from.getBatchesSizes();
+      KJ_REQUIRE(sizes.size() == data->partitions.size());
+      for (uint32_t i = 0; i < sizes.size(); ++i) {
+        const size_t size = sizes[i];
+        KJ_REQUIRE(size <= bytes.size() - position);
+        data->partitions[i].batches = bytes.slice(position, size);
+        position += size;
+      }
+    }
+    KJ_REQUIRE(bytes.size() - position < sizeof(capnp::word));
+  });
+  if (failure != nullptr) result.reset();
+  return result;
+}
+
+std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message) {
+  const auto read_all = [](auto list, auto read_one) {
+    return read_list(list, limits::kReplicationPartitionsMax, read_one);
+  };
   switch (message.which()) {
     case peer::ReplicationMessage::REQUEST: {
       const auto from = message.getRequest();
@@ -150,9 +172,7 @@ std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Rea
       const auto from = message.getBatches();
       return ReplicationBatches{
           .window = from.getCatchingUp() ? ReplicationWindow::catching_up : ReplicationWindow::in_sync,
-          .partitions = read_all(from.getPartitions(), [&](peer::ReplicationBatchesPartition::Reader one) {
-            return read_batches_partition(one, memory);
-          })};
+          .partitions = read_all(from.getPartitions(), read_batches_partition)};
     }
     case peer::ReplicationMessage::PROGRESS: {
       const auto from = message.getProgress();

@@ -1,5 +1,5 @@
 // This node's links to the others of its cluster. peer.capnp says how they work. core/broker/peers/peer_message.h says
-// what the broker may expect of them: messages arrive in order, or not at all.
+// what the broker may expect of them: the messages of a channel arrive in order, or not at all.
 //
 // A link is opened when there is something to send. While it opens, messages wait. If a link ends, a new one is opened
 // at once, to learn whether the other process is running: if its machine refuses the connection, the process has
@@ -90,18 +90,18 @@ struct PeerEvent {
 
 // This stands in the header because links within a process use it, too, and the library of the C interface must not
 // need Cap'n Proto's RPC.
+inline void dispatch_event(PeerEvent& event, PeerListener& listener) {
+  if (const auto* opened = std::get_if<Incarnation>(&event.what)) {
+    listener.peer_opened(event.peer, *opened);
+  } else if (const auto* closed = std::get_if<PeerCloseReason>(&event.what)) {
+    listener.peer_closed(event.peer, *closed);
+  } else {
+    listener.peer_message(event.peer, std::move(std::get<PeerMessage>(event.what)));
+  }
+}
 inline void dispatch_events(std::deque<PeerEvent>& waiting, PeerListener* listener) {
   if (waiting.empty()) return;  // a new deque takes memory, even an empty one
-  std::deque<PeerEvent> events = std::exchange(waiting, {});
-  for (PeerEvent& one : events) {
-    if (const auto* opened = std::get_if<Incarnation>(&one.what)) {
-      listener->peer_opened(one.peer, *opened);
-    } else if (const auto* closed = std::get_if<PeerCloseReason>(&one.what)) {
-      listener->peer_closed(one.peer, *closed);
-    } else {
-      listener->peer_message(one.peer, std::move(std::get<PeerMessage>(one.what)));
-    }
-  }
+  for (PeerEvent& event : std::exchange(waiting, {})) dispatch_event(event, *listener);
 }
 
 class Links : public PeerTransport {

@@ -6,8 +6,8 @@
 # -----------
 # Two nodes have one link at a time. A link is a pair of TCP connections, both opened by the same node:
 #
-#   control   messages of up to 64 KiB: votes, heartbeats, small requests
-#   data      larger messages: batches of the metadata log, chunks of snapshots, large requests
+#   control   the metadata quorum, heartbeats of brokers, and requests and responses of up to about 64 KiB
+#   data      the replication of partitions, and larger requests and responses
 #
 # Every port on which a node serves Kafka's clients or its controller also takes these connections. The node that opens
 # one first sends eight bytes:
@@ -59,9 +59,27 @@
 #
 # Order
 # -----
-# The messages of one direction of a link are numbered 1, 2, 3, ... over both connections, and the receiver delivers
-# them in that order. A message is lost only if the link ends, and then all later ones are lost, too. Nothing is sent
-# again.
+# Each direction of a link has three channels. The messages of a channel arrive in order, and may overtake those of the
+# others:
+#
+#   quorum        QuorumMessage, heartbeats and their results. MessageReceiver.deliver() on the control connection, with
+#                 the number 0.
+#   requests      all other requests and responses. MessageReceiver.deliver() on either connection. They are numbered
+#                 1, 2, 3, ..., and the receiver delivers them in that order.
+#   replication   ReplicationMessage. One-way messages on the data connection.
+#
+# A message is lost only if the link ends, and then all later ones of its channel are lost, too. Nothing is sent again.
+#
+# One-way messages
+# ----------------
+# These are no calls, and nothing acknowledges them: replication has its own flow control. They stand between the
+# messages of the RPC. The callee may send them before its response to PeerService.openData(). Each consists of:
+#
+#   FF FF FF FF      no message of the RPC has that many segments
+#   size             of the rest in words, as a little-endian UInt32
+#   OneWayMessage    in the standard stream framing
+#   batches          of each partition in turn, as they are in the log
+#   zeros            up to the next word
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("ottla::peer");
@@ -154,6 +172,11 @@ interface MessageReceiver @0xe24b02f3d99fcfef {
   # Returns when the message has arrived, not when it was served. The sender uses that to limit what is in flight.
 }
 
+struct OneWayMessage {
+  message @0 :Message;           # a ReplicationMessage
+  batchesSizes @1 :List(UInt32);  # if it is `batches`: the bytes that follow for each of its partitions
+}
+
 struct Message {
   correlationId @0 :UInt64;  # chosen by the sender of a request; the response repeats it. 0: neither of them
   timeoutNs @1 :Int64;       # of a request: how long the sender waits, in nanoseconds
@@ -168,6 +191,8 @@ struct Message {
     writeMarkersRequest @6 :WriteMarkersRequest;        # a request
     transactionCheckResult @7 :TransactionCheckResult;  # the response to either of the two
     replication @8 :ReplicationMessage;                 # one-way, as above
+    registryRequest @10 :RegistryRequest;               # a request
+    registryResponse @11 :RegistryResponse;             # its response
   }
 }
 
@@ -235,6 +260,7 @@ struct QuorumMessage {
       node @22 :Voter;
       mayVote @23 :Bool;
       log @24 :LogPosition;
+      machine @50 :Text;  # which it shares with other nodes; empty: it has one to itself
     }
     streamResponse :group {
       epoch @25 :Int32;
@@ -345,6 +371,7 @@ struct ControllerRequest {
       directories @11 :List(Uuid);
       features @12 :List(FeatureRange);
       lastShutdown @23 :ShutdownKind;
+      machine @27 :Text;  # as in streamRequest
     }
     heartbeat :group {
       id @13 :Int32;
@@ -428,10 +455,9 @@ struct ReplicationResponsePartition @0xa3f1aac8526d6595 {
 struct ReplicationBatchesPartition @0x9ad730a363d580ac {
   stream @0 :ReplicationStream;
   start @1 :Int64;  # the follower's log end when this arrives
-  batches @2 :Data;
-  highWatermark @3 :Int64;
-  logStart @4 :Int64;
-  leadershipCheck @5 :UInt64;  # the follower echoes it while it follows in this epoch; 0: none
+  highWatermark @2 :Int64;
+  logStart @3 :Int64;
+  leadershipCheck @4 :UInt64;  # the follower echoes it while it follows in this epoch; 0: none
 }
 
 struct ReplicationProgressPartition @0xd92aaf6dc01d6400 {
@@ -501,4 +527,42 @@ struct TransactionCheckResult @0x93288c9530559b9b {
 
 struct PartitionResult @0x81e41e5a9d7bc4c6 {
   error @0 :Int16;  # Kafka's number
+}
+
+# --- The schema registry. core/broker/registry/registry_messages.h explains the members and the errors.
+
+struct RegistryRequest {
+  # For the leader of the topic __schemas.
+  leaderEpoch @0 :Int32;  # a leader in a later epoch refuses
+  union {
+    fetch :group {
+      position @1 :Int64;
+      removedTombstonesEnd @2 :Int64;
+    }
+    write :group {
+      # An HTTP request, and the client that the sender has authenticated.
+      method @3 :Text;
+      target @4 :Text;
+      body @5 :Text;
+      principalType @6 :Text;
+      principalName @7 :Text;
+      clientHost @8 :Text;
+    }
+  }
+}
+
+struct RegistryResponse {
+  error @0 :Int16;  # Kafka's number
+  union {
+    records :group {
+      batches @1 :Data;
+      committedEnd @2 :Int64;
+      removedTombstonesEnd @3 :Int64;
+    }
+    writeResult :group {
+      status @4 :Int32;
+      contentType @5 :Text;
+      body @6 :Text;
+    }
+  }
 }

@@ -83,10 +83,10 @@ kj::Maybe<capnp::Capability::Client> service_for(PeerStream::Side side, const Co
 }  // namespace
 
 PeerConnection::PeerConnection(uint64_t number, Owner& owner, FileDescriptor socket, kj::UnixEventPort& port,
-                               PeerStream::Side side, std::unique_ptr<TlsSession> tls)
+                               PeerStream::Side side, std::unique_ptr<TlsSession> tls, BlockPool& blocks)
     : number_(number),
       owner_(owner),
-      stream_(std::move(socket), port, side, std::move(tls)),
+      stream_(std::move(socket), port, side, std::move(tls), blocks, *this),
       network_(stream_, side_of(side), large_messages()),
       rpc_(network_, service_for(side, connection_ref_, owner)),
       tasks_(*this) {
@@ -117,8 +117,7 @@ PeerConnection::Delivery PeerConnection::begin_delivery(uint64_t number) {
   return delivery;
 }
 
-void PeerConnection::send(Delivery&& delivery, size_t size, std::vector<Bytes> zero_copy_buffers) {
-  stream_.add_zero_copy_buffers(std::move(zero_copy_buffers));
+void PeerConnection::send(Delivery&& delivery, size_t size) {
   in_flight_size_ += size;
   add(delivery.send().then([this, size, sent_at = monotonic_now()](auto&&) {
     in_flight_size_ -= size;

@@ -5,9 +5,9 @@
 #include <cluster/rpc/peer.capnp.h>
 #include <kj/async.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <vector>
 
 #include "cluster/rpc/peer_authenticator.h"
 #include "cluster/rpc/peer_stream.h"
@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-class PeerConnection final : private kj::TaskSet::ErrorHandler {
+class PeerConnection final : private kj::TaskSet::ErrorHandler, private PeerStream::Observer {
  public:
   // What happens on a connection. None of these may destroy one.
   class Owner {
@@ -36,6 +36,9 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
     virtual kj::Promise<void> on_certificate_request(PeerConnection& connection, RequestCertificateContext context) = 0;
     // Fails if the connection belongs to no link.
     virtual void on_message(PeerConnection& connection, uint64_t number, peer::Message::Reader received) = 0;
+    // As in PeerStream::Observer.
+    virtual void on_one_way_message(PeerConnection& connection, const Bytes& received) = 0;
+    virtual void on_work(PeerConnection& connection) = 0;
     // The other node has acknowledged a message, after `took`.
     virtual void on_ack(Duration took) = 0;
     virtual void on_closed(PeerConnection& connection) = 0;
@@ -45,7 +48,7 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   };
 
   PeerConnection(uint64_t number, Owner& owner, FileDescriptor socket, kj::UnixEventPort& port, PeerStream::Side side,
-                 std::unique_ptr<TlsSession> tls);
+                 std::unique_ptr<TlsSession> tls, BlockPool& blocks);
   ~PeerConnection() { *connection_ref_ = nullptr; }
 
   [[nodiscard]] uint64_t number() const { return number_; }
@@ -60,19 +63,22 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler {
   using Delivery = capnp::Request<peer::MessageReceiver::DeliverParams, peer::MessageReceiver::DeliverResults>;
   // A message to be filled in, for a node that is known. It may be dropped instead of sent.
   Delivery begin_delivery(uint64_t number);
-  // `size` is that of the message, for in_flight_size(). The message refers to the bytes in `zero_copy_buffers`.
-  void send(Delivery&& delivery, size_t size, std::vector<Bytes> zero_copy_buffers);
-  // Of the messages that were sent and not acknowledged yet.
-  [[nodiscard]] size_t in_flight_size() const { return in_flight_size_; }
+  // `size` is that of the message, for in_flight_size().
+  void send(Delivery&& delivery, size_t size);
+  // Of the messages that were not acknowledged yet, or that the system has not even taken.
+  [[nodiscard]] size_t in_flight_size() const { return std::max(in_flight_size_, stream_.unsent_size()); }
   void add(kj::Promise<void> task) { tasks_.add(kj::mv(task)); }
 
   // State that the owner keeps here.
   BrokerId peer = kNoBroker;             // at the other end, once it is known
   std::optional<NodeIdentity> identity;  // in a secure cluster: the member that the other end has proved to be
   bool is_closed = false;                // nothing that comes from it counts any more
+  bool is_listed = false;                // among the connections with work
 
  private:
   void taskFailed(kj::Exception&&) override {}  // the end of the connection is reported by on_closed()
+  void on_work() override { owner_.on_work(*this); }
+  void on_one_way_message(const Bytes& message) override { owner_.on_one_way_message(*this, message); }
 
   const uint64_t number_;
   Owner& owner_;

@@ -34,6 +34,26 @@ class DnsLookupJob final : public Job {
   std::optional<Result<SocketAddress, NetError>> found_;
 };
 
+// Whether a request or a response would hold up the control connection. It need not be exact.
+bool is_large(const PeerMessage& message) {
+  constexpr size_t kIsrChangeSize = 128;
+  size_t size = 0;
+  if (const auto* response = std::get_if<ControllerResponse>(&message.what)) size = response->body.size();
+  if (const auto* request = std::get_if<ControllerRequest>(&message.what)) {
+    if (const auto* forwarded = std::get_if<ForwardedRequest>(&request->what)) size = forwarded->body.size();
+    if (const auto* alter = std::get_if<AlterPartition>(&request->what))
+      size = alter->partitions.size() * kIsrChangeSize;
+  }
+  if (const auto* request = std::get_if<RegistryRequest>(&message.what)) {
+    if (const auto* change = std::get_if<RegistryWrite>(&request->what)) size = change->body.size();
+  }
+  if (const auto* response = std::get_if<RegistryResponse>(&message.what)) {
+    const auto* records = std::get_if<RegistryRecords>(&response->what);
+    size = records != nullptr ? records->batches.size() : std::get<RegistryWriteResult>(response->what).body.size();
+  }
+  return size > limits::kPeerControlSizeMax;
+}
+
 std::string versions_text(const PeerNode& node) {
   return std::to_string(node.first_version) + " to " + std::to_string(node.last_version);
 }
@@ -85,6 +105,7 @@ void PeerLinks::start(PeerNode self, PeerListener& listener) {
 // --- The loop
 
 void PeerLinks::turn(Instant now) {
+  std::erase_if(busy_, [](const PeerConnection* connection) { return connection->is_closed; });
   for (const uint64_t number : closed_) connections_.erase(number);
   closed_.clear();
   submitter_.take_finished(finished_);
@@ -99,26 +120,45 @@ void PeerLinks::turn(Instant now) {
     const auto& [number, unlinked] = *at++;
     if (unlinked.deadline <= now) close_unlinked(*connections_.at(number), "does not answer");
   }
-  for (auto& [id, peer] : peers_) {
+  for (auto at = connecting_.begin(); at != connecting_.end();) {
+    Peer& peer = peers_.at(*at);
     if (peer.next != nullptr && has_timed_out(peer.next->open_deadline, now)) on_pending_link_failed(peer, false, true);
     if (peer.wants_link && peer.next == nullptr && peer.connect_at <= now) start_connect(peer, now);
+    at = peer.wants_link || peer.next != nullptr ? std::next(at) : connecting_.erase(at);
   }
   if (authenticator_ != nullptr) continue_handshakes();
-  for (const auto& [number, connection] : connections_) connection->stream().flush(now);
+  for (size_t at = 0; at < busy_.size(); ++at) {  // NOLINT(modernize-loop-convert): the list may grow meanwhile
+    if (!busy_[at]->is_closed) busy_[at]->stream().read_input();
+  }
+  flush_connections(now);
+  if (now < next_trim_) return;
+  next_trim_ = now + kTrimInterval;
+  blocks_.trim();
+}
+
+void PeerLinks::on_work(PeerConnection& connection) {
+  if (!connection.is_closed && !std::exchange(connection.is_listed, true)) busy_.push_back(&connection);
+}
+
+void PeerLinks::flush_connections(Instant now) {
+  for (PeerConnection* connection : busy_) {
+    if (!connection->is_closed) connection->stream().flush(now);
+    connection->is_listed = connection->stream().has_work();
+  }
+  std::erase_if(busy_, [](const PeerConnection* connection) { return !connection->is_listed; });
 }
 
 bool PeerLinks::wants_turn() const {
   return !closed_.empty() || submitter_.any_finished() ||
-         std::any_of(connections_.begin(), connections_.end(), [](const auto& each) {
-           return each.second->stream().wants_flush() || each.second->stream().wants_handshake();
-         });
+         std::ranges::any_of(busy_, [](PeerConnection* connection) { return connection->stream().wants_turn(); });
 }
 
 Instant PeerLinks::next_deadline() const {
   Instant next = Instant::never();
-  for (const auto& [number, connection] : connections_) next = std::min(next, connection->stream().next_deadline());
+  for (PeerConnection* connection : busy_) next = std::min(next, connection->stream().next_deadline());
   for (const auto& [number, unlinked] : unlinked_) next = std::min(next, unlinked.deadline);
-  for (const auto& [id, peer] : peers_) {
+  for (const BrokerId id : connecting_) {
+    const Peer& peer = peers_.at(id);
     if (peer.next != nullptr) {
       next = std::min(next, peer.next->open_deadline);
     } else if (peer.wants_link) {
@@ -154,6 +194,7 @@ void PeerLinks::want_link(Peer& peer, Instant now) {
     return;
   }
   peer.wants_link = true;
+  connecting_.insert(peer.id);
   peer.tried_count = 0;
   peer.is_refused = false;
   peer.connect_at = std::max(peer.connect_at, now);
@@ -230,7 +271,7 @@ void PeerLinks::on_open_response(PeerConnection& control, peer::OpenResponse::Re
     return on_connect_failed(peer, false, retriable);
   }
   const auto accepted = response.getAccepted();
-  control.set_authenticated(accepted.getReceiver(), limits::kPeerControlSizeMax);
+  control.set_authenticated(accepted.getReceiver(), limits::kPeerMessageSizeMax);
   peer.next->incarnation = node->incarnation;
   auto socket = connect_to(peer.next->address, kKeepaliveTimeout);
   if (!socket.ok()) return on_connect_failed(peer, false, true);
@@ -375,9 +416,10 @@ void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
   peer.next->incarnation = caller->incarnation;
   peer.next->control = &control;
   peer.next->open_deadline = now + timeout_;
+  connecting_.insert(peer.id);
   control.peer = peer.id;
   unlinked_.erase(control.number());
-  control.set_authenticated(kj::mv(receiver), limits::kPeerControlSizeMax);
+  control.set_authenticated(kj::mv(receiver), limits::kPeerMessageSizeMax);
   auto accepted = response.initAccepted();
   accepted.setLink(peer.next->number);
   accepted.setReceiver(control.own_receiver());
@@ -409,7 +451,8 @@ PeerConnection& PeerLinks::open_connection(FileDescriptor socket, PeerStream::Si
   const auto role = side == PeerStream::Side::caller ? TlsSession::Side::client : TlsSession::Side::server;
   auto tls = authenticator_ == nullptr ? nullptr : authenticator_->begin_tls(socket.number(), role);
   auto connection =
-      std::make_unique<PeerConnection>(number, owner, std::move(socket), loop_.port(), side, std::move(tls));
+      std::make_unique<PeerConnection>(number, owner, std::move(socket), loop_.port(), side, std::move(tls), blocks_);
+  on_work(*connection);
   return *connections_.emplace(number, std::move(connection)).first->second;
 }
 
@@ -457,6 +500,10 @@ void PeerLinks::link_opened(Peer& peer) {
   peer.connect_at = Instant();
   peer.last_warning.clear();
   events_.push_back({peer.id, peer.link->incarnation});
+  for (OutOfOrder& early : std::exchange(peer.link->early, {})) {
+    peer.link->out_of_order_size -= early.size;
+    events_.push_back({peer.id, std::move(early.message)});
+  }
   deliver_in_order(peer);
   for (const PeerMessage& message : std::exchange(peer.waiting, {})) send_over_link(peer, message);
 }
@@ -479,7 +526,7 @@ void PeerLinks::close_superseded_link(Peer& peer) {
   events_.push_back({peer.id, PeerCloseReason::link});
 }
 
-// --- Messages. Each has a number, so that the receiver keeps the order over both connections.
+// --- Messages. peer.capnp says which connection each channel takes, and how it keeps its order.
 
 void PeerLinks::send(std::vector<PeerEnvelope>& messages) {
   const Instant now = monotonic_now();
@@ -498,6 +545,7 @@ void PeerLinks::send(std::vector<PeerEnvelope>& messages) {
     }
   }
   messages.clear();
+  flush_connections(now);  // producers wait for the one-way messages
 }
 
 // Whether the broker has yet to be notified that a link has ended. Then it will take all that it sent before for lost,
@@ -515,21 +563,32 @@ void PeerLinks::send_over_link(Peer& peer, const PeerMessage& message) {
     sink_.warn("a node takes no messages, so its link is closed", {{"node", peer.id.value()}});
     return link_ended(peer);
   }
-  const auto try_send = [&](PeerConnection& connection, size_t size_max, LinkStats::Traffic& count) {
-    PeerConnection::Delivery delivery = connection.begin_delivery(link.last_sent + 1);
-    std::vector<Bytes> zero_copy_buffers;
-    write(message, delivery.initMessage(), &zero_copy_buffers);
-    const size_t size = delivery.asReader().getMessage().totalSize().wordCount * sizeof(capnp::word);
-    if (size > size_max) return size;
-    ++link.last_sent;
-    count.add(size);
-    connection.send(kj::mv(delivery), size, std::move(zero_copy_buffers));
-    return size_t{0};
-  };
-  if (try_send(*link.control, limits::kPeerControlSizeMax, counts_.control_sent) == 0) return;
-  if (const size_t size = try_send(*link.data, limits::kPeerMessageSizeMax, counts_.data_sent); size != 0) {
-    sink_.warn("a message to another node is too large, and is not sent", {{"node", peer.id.value()}, {"size", size}});
+  const PeerChannel channel = channel_of(message);
+  if (channel == PeerChannel::replication) return send_one_way(link, message);
+  const bool has_number = channel == PeerChannel::requests;
+  const bool takes_data = has_number && is_large(message);
+  PeerConnection& connection = takes_data ? *link.data : *link.control;
+  PeerConnection::Delivery delivery = connection.begin_delivery(has_number ? link.last_sent + 1 : 0);
+  write(message, delivery.initMessage());
+  const size_t size = delivery.asReader().getMessage().totalSize().wordCount * sizeof(capnp::word);
+  if (size > limits::kPeerMessageSizeMax) {
+    return sink_.warn("a message to another node is too large, and is not sent",
+                      {{"node", peer.id.value()}, {"size", size}});
   }
+  if (has_number) ++link.last_sent;
+  (takes_data ? counts_.data_sent : counts_.control_sent).add(size);
+  connection.send(kj::mv(delivery), size);
+}
+
+void PeerLinks::send_one_way(Link& link, const PeerMessage& message) {
+  capnp::word first_segment[128]{};  // a message with a few partitions needs no more
+  capnp::MallocMessageBuilder builder(kj::arrayPtr(first_segment, std::size(first_segment)));
+  write(message, builder.initRoot<peer::OneWayMessage>(), batches_);
+  PeerStream& stream = link.data->stream();
+  const size_t before = stream.unsent_size();
+  stream.write_one_way(builder.getSegmentsForOutput(), batches_);
+  counts_.data_sent.add(stream.unsent_size() - before);
+  batches_.clear();
 }
 
 void PeerLinks::on_ack(Duration took) {
@@ -546,23 +605,37 @@ LinkStats PeerLinks::counts() const {
 
 void PeerLinks::on_message(PeerConnection& connection, uint64_t number, peer::Message::Reader received) {
   KJ_REQUIRE(connection.peer != kNoBroker && !connection.is_closed);
+  auto message = read(received);
+  const PeerChannel channel = number == 0 ? PeerChannel::quorum : PeerChannel::requests;
+  if (message.has_value() && channel_of(*message) != channel) message.reset();
+  accept_message(connection, number, std::move(message), received.totalSize().wordCount * sizeof(capnp::word));
+}
+
+void PeerLinks::on_one_way_message(PeerConnection& connection, const Bytes& received) {
+  KJ_REQUIRE(connection.peer != kNoBroker && !connection.is_closed);
+  accept_message(connection, 0, read_one_way(received), received.size());
+}
+
+void PeerLinks::accept_message(PeerConnection& connection, uint64_t number, std::optional<PeerMessage> message,
+                               size_t size) {
   Peer& peer = peers_.at(connection.peer);
   // This node may have connected, and not know yet that the link is open.
   const bool is_open = peer.link != nullptr && peer.link->has(connection);
   Link& link = is_open ? *peer.link : *peer.next;
-  auto message = read(received, connection.stream().memory());
-  const size_t size = received.totalSize().wordCount * sizeof(capnp::word);
   // The message that the others wait for is always accepted.
-  const bool exceeds_window =
-      number != link.last_delivered + 1 &&
-      (link.out_of_order.size() >= limits::kPeerOutOfOrderMax || link.out_of_order_size > limits::kPeerInFlightSizeMax);
-  if (!message.has_value() || number <= link.last_delivered || exceeds_window ||
-      !link.out_of_order.emplace(number, OutOfOrder{std::move(*message), size}).second) {
+  const bool waits = number == 0 ? !is_open : number != link.last_delivered + 1;
+  const bool exceeds_window = waits && (link.out_of_order.size() + link.early.size() >= limits::kPeerOutOfOrderMax ||
+                                        link.out_of_order_size > limits::kPeerInFlightSizeMax);
+  const bool is_repeated = number != 0 && (number <= link.last_delivered || link.out_of_order.contains(number));
+  if (!message.has_value() || is_repeated || exceeds_window) {
     sink_.warn("a node breaks the protocol between nodes, so its link is closed", {{"node", peer.id.value()}});
     return on_closed(connection);
   }
-  link.out_of_order_size += size;
   (&connection == link.data ? counts_.data_received : counts_.control_received).add(size);
+  if (number == 0 && is_open) return events_.push_back({peer.id, std::move(*message)});
+  link.out_of_order_size += size;
+  if (number == 0) return link.early.push_back({std::move(*message), size});
+  link.out_of_order.emplace(number, OutOfOrder{std::move(*message), size});
   if (is_open) deliver_in_order(peer);
 }
 
@@ -577,7 +650,11 @@ void PeerLinks::deliver_in_order(Peer& peer) {
   }
 }
 
-void PeerLinks::deliver_events() { dispatch_events(events_, listener_); }
+void PeerLinks::deliver_events() {
+  delivering_.swap(events_);
+  for (PeerEvent& event : delivering_) dispatch_event(event, *listener_);
+  delivering_.clear();
+}
 
 // --- Requests without a link
 
@@ -666,12 +743,13 @@ void PeerLinks::on_describe(PeerConnection& connection, peer::PeerService::Descr
   KJ_REQUIRE(authenticator_ == nullptr || connection.identity.has_value(), "only for nodes of this cluster");
   write(self_, self.initNode());
   std::vector<const Peer*> linked;
+  const BrokerId leader = listener_ == nullptr ? kNoBroker : listener_->quorum_leader();
   for (const auto& [id, peer] : peers_) {
-    const bool is_listed =
-        peer.link != nullptr && !peer.current_address().empty() && linked.size() < kDescribedPeersMax;
+    const bool is_listed = peer.link != nullptr && !peer.current_address().empty() &&
+                           (linked.size() + 1 < kDescribedPeersMax || id == leader);
     if (is_listed) linked.push_back(&peer);
   }
-  self.setLeader((listener_ == nullptr ? kNoBroker : listener_->quorum_leader()).value());
+  self.setLeader(leader.value());
   auto others = self.initOthers(static_cast<unsigned>(linked.size()));
   for (unsigned i = 0; i < others.size(); ++i) {
     others[i].setId(linked[i]->id.value());
@@ -713,7 +791,9 @@ void PeerLinks::respond_to_new_node(PeerMessage response) {
 // Anybody can connect to this node, so inbound handshakes get only a part of a turn. Outbound ones always continue.
 void PeerLinks::continue_handshakes() {
   std::optional<Instant> until;
-  for (const auto& [number, connection] : connections_) {
+  for (size_t at = 0; at < busy_.size(); ++at) {  // NOLINT(modernize-loop-convert): the list may grow meanwhile
+    PeerConnection* const connection = busy_[at];
+    const uint64_t number = connection->number();
     PeerStream& stream = connection->stream();
     if (connection->is_closed || !stream.wants_handshake()) continue;
     if (!until) until = monotonic_now() + kHandshakeTimePerTurn;

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,6 +51,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   static constexpr Duration kTimeoutGrace = Duration::from_ms(200);
   static constexpr Duration kBackoffMin = Duration::from_ms(10);  // between attempts to connect
   static constexpr Duration kBackoffMax = Duration::from_ms(500);
+  static constexpr Duration kTrimInterval = Duration::from_s(1);
   static constexpr size_t kDescribedPeersMax = 100;  // in a NodeDescription
 
   struct OutOfOrder {
@@ -65,10 +67,11 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     PeerConnection* control = nullptr;
     PeerConnection* data = nullptr;
     Instant open_deadline = Instant::never();
-    uint64_t last_sent = 0;                       // the number of the last message
+    uint64_t last_sent = 0;                       // the number of the last request or response
     uint64_t last_delivered = 0;                  // and of the last one that was delivered
     std::map<uint64_t, OutOfOrder> out_of_order;  // those that have overtaken others, by number
-    size_t out_of_order_size = 0;                 // of them all
+    std::vector<OutOfOrder> early;                // messages without a number that came before the link was open
+    size_t out_of_order_size = 0;                 // of both
 
     [[nodiscard]] bool has(const PeerConnection& one) const { return &one == control || &one == data; }
   };
@@ -150,6 +153,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
 
   // --- Connections
   PeerConnection& open_connection(FileDescriptor socket, PeerStream::Side side);
+  void on_work(PeerConnection& connection) override;
+  void flush_connections(Instant now);
   void close(PeerConnection* connection);
   void close(std::unique_ptr<Link> link);
   void on_closed(PeerConnection& connection) override;
@@ -161,7 +166,11 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   // --- Messages
   [[nodiscard]] bool has_undelivered_loss(BrokerId peer) const;
   void send_over_link(Peer& peer, const PeerMessage& message);
+  void send_one_way(Link& link, const PeerMessage& message);
   void on_message(PeerConnection& connection, uint64_t number, peer::Message::Reader received) override;
+  void on_one_way_message(PeerConnection& connection, const Bytes& received) override;
+  // `message` is empty if it is malformed, or does not belong on this connection.
+  void accept_message(PeerConnection& connection, uint64_t number, std::optional<PeerMessage> message, size_t size);
   void on_ack(Duration took) override;
   void deliver_in_order(Peer& peer);
 
@@ -176,14 +185,21 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   PeerListener* listener_ = nullptr;
   PeerAuthenticator* authenticator_ = nullptr;  // null: the cluster is not secure
   Prng prng_;                                   // for the backoff
+  BlockPool blocks_;                            // for what the connections receive
+  Instant next_trim_;
   std::map<BrokerId, Peer> peers_;
+  // A turn looks only at these. Both may list some that have no work any more.
+  std::set<BrokerId> connecting_;  // peers that want a link, or whose link is being opened
+  std::vector<PeerConnection*> busy_;
   std::map<uint64_t, std::unique_ptr<PeerConnection>> connections_;
   std::vector<uint64_t> closed_;                     // to be destroyed in the next turn, when no call of theirs runs
   std::map<uint64_t, UnlinkedConnection> unlinked_;  // by the number of the connection
   std::map<uint64_t, kj::Own<kj::PromiseFulfiller<PeerMessage>>>
       id_requests_;  // new nodes that wait for an id, by correlation id
   uint64_t last_number_ = 0;
-  std::deque<PeerEvent> events_;
+  std::vector<PeerEvent> events_;
+  std::vector<PeerEvent> delivering_;
+  std::vector<Bytes> batches_;  // of the one-way message that is being written
   LinkStats counts_;
 };
 

@@ -27,6 +27,22 @@ void append_number(BytesBuffer& to, size_t number) {
 // The numbers before the segments: how many follow the first one, the size of each, and none to fill a word.
 constexpr size_t table_size(size_t segment_count) { return (segment_count / 2 + 1) * sizeof(capnp::word); }
 
+// Stands in the place of the number of segments.
+constexpr uint32_t kOneWayMarker = UINT32_MAX;
+
+// Reads a message in place, and keeps its bytes.
+class RetainedMessage final : public capnp::FlatArrayMessageReader {
+ public:
+  RetainedMessage(Bytes message, capnp::ReaderOptions options)
+      : FlatArrayMessageReader(
+            kj::arrayPtr(reinterpret_cast<const capnp::word*>(message.data()), message.size() / sizeof(capnp::word)),
+            options),
+        bytes_(std::move(message)) {}
+
+ private:
+  const Bytes bytes_;
+};
+
 // An empty Return, or a Finish.
 bool is_rpc_ack(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   constexpr size_t kWordsMax = 16;
@@ -49,8 +65,11 @@ bool is_allowed_unauthenticated(capnp::rpc::Message::Reader message) {
 
 }  // namespace
 
-PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls)
+PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side, std::unique_ptr<TlsSession> tls,
+                       BlockPool& blocks, Observer& observer)
     : StreamSocket(std::move(socket), port),
+      blocks_(blocks),
+      observer_(observer),
       next_tls_(std::move(tls)),
       awaits_handshake_(next_tls_ != nullptr),
       is_unauthenticated_(side == Side::callee),
@@ -58,7 +77,7 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
       message_size_max_(limits::kUnauthenticatedPeerSizeMax),
       received_max_(limits::kUnauthenticatedPeerSizeMax) {
   if (side == Side::caller) written_.append({kConnectionPreface.data(), kConnectionPreface.size()});
-  if (awaits_handshake_ && !written_.empty()) output().push({{}, written_.freeze(), {}});
+  if (awaits_handshake_) output().push({{}, written_.freeze(), {}});
 }
 
 // --- TLS
@@ -108,40 +127,57 @@ void PeerStream::flush(Instant now) {
     ack_flush_deadline_ = now + kAckDelay;
   }
   if (has_urgent_ || now >= ack_flush_deadline_) {
-    if (!written_.empty()) output().push({{}, written_.freeze(), {}});
+    push_output(written_.freeze());
     has_urgent_ = false;
     ack_flush_deadline_ = Instant::never();
   }
-  if (can_send()) is_broken_ = send(kSendMax).state == OutputQueue::State::broken;  // the reader will report it
+  if (!can_send()) return;
+  const OutputQueue::Sent sent = send(kSendMax);
+  output_size_ -= sent.size;
+  is_broken_ = sent.state == OutputQueue::State::broken;  // the reader will report it
+}
+
+void PeerStream::push_output(Bytes bytes) {
+  output_size_ += bytes.size();
+  output().push({{}, std::move(bytes), {}});
+}
+
+void PeerStream::write_segments(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
+  append_number(written_, segments.size() - 1);
+  for (const auto& segment : segments) append_number(written_, segment.size());
+  if (segments.size() % 2 == 0) append_number(written_, 0);
+  for (const auto& segment : segments) written_.append({segment.asBytes().begin(), segment.asBytes().size()});
+  observer_.on_work();
 }
 
 kj::Promise<void> PeerStream::writeMessage(kj::ArrayPtr<const int>,
                                            kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   has_urgent_ |= !is_rpc_ack(segments);
-  append_number(written_, segments.size() - 1);
-  for (const auto& segment : segments) append_number(written_, segment.size());
-  if (segments.size() % 2 == 0) append_number(written_, 0);
-  for (const auto& segment : segments) {
-    const auto bytes = segment.asBytes();
-    if (!send_zero_copy(bytes)) written_.append({bytes.begin(), bytes.size()});
-  }
+  written_.reserve(kWriteBufferMin);
+  write_segments(segments);
   return kj::READY_NOW;
 }
 
-void PeerStream::add_zero_copy_buffers(std::vector<Bytes> bytes) {
-  for (Bytes& one : bytes) zero_copy_buffers_.push_back(std::move(one));
-}
-
-// Whether the segment is one of the zero-copy buffers. Those before it belonged to messages that were never written.
-bool PeerStream::send_zero_copy(kj::ArrayPtr<const kj::byte> segment) {
-  const auto found = std::ranges::find(zero_copy_buffers_, segment.begin(), &Bytes::data);
-  if (found == zero_copy_buffers_.end()) return false;
-  const size_t size = found->size();
-  if (!written_.empty()) output().push({{}, written_.freeze(), {}});
-  output().push({{}, std::move(*found), {}});
-  zero_copy_buffers_.erase(zero_copy_buffers_.begin(), found + 1);
-  std::fill_n(written_.extend(segment.size() - size), segment.size() - size, uint8_t{0});  // up to the next word
-  return true;
+void PeerStream::write_one_way(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments,
+                               std::span<const Bytes> batches) {
+  static constexpr uint8_t kZeros[sizeof(capnp::word)] = {};
+  size_t size = capnp::computeSerializedSizeInWords(segments) * sizeof(capnp::word);
+  for (const Bytes& one : batches) size += one.size();
+  const BytesView padding(kZeros, (sizeof(kZeros) - size % sizeof(kZeros)) % sizeof(kZeros));
+  has_urgent_ = true;
+  written_.reserve(kWriteBufferMin);
+  append_number(written_, kOneWayMarker);
+  append_number(written_, (size + padding.size()) / sizeof(capnp::word));
+  write_segments(segments);
+  for (const Bytes& one : batches) {
+    if (one.size() <= kCopiedSizeMax) {
+      written_.append(one);
+      continue;
+    }
+    push_output(written_.freeze());
+    push_output(one);
+  }
+  written_.empty() ? push_output(Bytes::of_static(padding)) : written_.append(padding);
 }
 
 kj::Promise<void> PeerStream::writeMessages(
@@ -159,72 +195,83 @@ kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> PeerStream::tryReadMessage(kj
 }
 
 kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> PeerStream::read_next(capnp::ReaderOptions options) {
-  while (true) {
-    KJ_IF_MAYBE (message, take_message(options)) {
-      return kj::Maybe<capnp::MessageReaderAndFds>(capnp::MessageReaderAndFds{kj::mv(*message), nullptr});
-    }
-    if (awaits_handshake_ || !readable()) {
-      auto more = kj::newPromiseAndFulfiller<void>();
-      reader_ = kj::mv(more.fulfiller);
-      return more.promise.then([this, options] { return read_next(options); });
-    }
-    compact_input();
-    const size_t size = input_.size();
-    const size_t space = next_read_size();
-    const Read got = read({input_.extend(space), space});
-    input_.resize(size + got.size);
-    if (got.ended) {
-      if (unread().empty() && error() == 0) return kj::Maybe<capnp::MessageReaderAndFds>(nullptr);
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection broke", error()));
-    }
-    if (got.size > received_max_)
-      kj::throwFatalException(KJ_EXCEPTION(FAILED, "an unauthenticated client sends too much"));
-    if (received_max_ != SIZE_MAX) received_max_ -= got.size;
+  if (const size_t size = receive_messages(); size != 0) {
+    return kj::Maybe<capnp::MessageReaderAndFds>(capnp::MessageReaderAndFds{take_message(size, options), nullptr});
   }
+  if (has_ended_) {
+    if (input_.size() == 0 && error() == 0) return kj::Maybe<capnp::MessageReaderAndFds>(nullptr);
+    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection broke", error()));
+  }
+  auto more = kj::newPromiseAndFulfiller<void>();
+  reader_ = kj::mv(more.fulfiller);
+  return more.promise.then([this, options] { return read_next(options); });
 }
 
+size_t PeerStream::receive_messages() {
+  while (!awaits_handshake_) {
+    const size_t size = next_size();
+    if (size != 0 && size <= input_.size()) {
+      if (number_at(input_.view(), 0) != kOneWayMarker) return size;
+      expected_size_ = std::min(std::max(size, expected_size_ - expected_size_ / 8), kExpectedSizeMax);
+      observer_.on_one_way_message(input_.take(sizeof(capnp::word), size - sizeof(capnp::word), blocks_));
+      continue;
+    }
+    if (has_ended_ || !readable()) break;
+    make_room(size);
+    const Read got = read(input_.free_space());
+    has_ended_ = got.ended;
+    KJ_REQUIRE(got.size <= received_max_, "an unauthenticated client sends too much");
+    if (received_max_ != SIZE_MAX) received_max_ -= got.size;
+    if (got.size != 0) input_.received(got.size);
+  }
+  input_.release_if_empty();
+  return 0;
+}
+
+// This runs in a promise of the socket, which a read would replace. So the owner reads in its turn.
 void PeerStream::became_ready() {
   has_socket_event_ = true;
-  if (awaits_handshake_ || !readable()) return;
+  if (has_work()) observer_.on_work();
+}
+
+// The reader of the RPC is woken only for what concerns it.
+void PeerStream::read_input() {
+  if (!wants_input()) return;
   KJ_IF_MAYBE (reader, reader_) {
-    (*reader)->fulfill();
+    size_t size = 0;
+    auto failure = kj::runCatchingExceptions([&] { size = receive_messages(); });
+    KJ_IF_MAYBE (exception, failure) {
+      (*reader)->reject(kj::mv(*exception));
+    } else if (size != 0 || has_ended_) {
+      (*reader)->fulfill();
+    } else {
+      return;
+    }
     reader_ = nullptr;
   }
 }
 
-void PeerStream::take(size_t size) {
-  taken_ += size;
-  if (taken_ < input_.size()) return;
-  taken_ = 0;
-  input_.clear();
-  if (input_.capacity() > kRetainedBufferMax) input_ = BytesBuffer();
-}
-
-// A message of a known node gets a buffer that it fills exactly, if it is large. For unauthenticated clients the buffer
-// grows with what has come, never with the size that a header claims.
-size_t PeerStream::next_read_size() {
+// A message of a known node gets a block that it fits into. For unauthenticated clients the block grows with what has
+// come, never with the size that a header claims.
+void PeerStream::make_room(size_t next) {
   const size_t size = input_.size();
-  const size_t next = received_max_ == SIZE_MAX ? next_size() : 0;
-  if (next <= kReadMin) return std::max(kReadMin, size);
-  input_.reserve(next);
-  return next - size;
-}
-
-// What was used up goes before the buffer grows.
-void PeerStream::compact_input() {
-  if (taken_ == 0) return;
-  const BytesView rest = unread();
-  std::memmove(input_.data(), rest.data(), rest.size());
-  input_.resize(rest.size());
-  taken_ = 0;
+  const bool is_known = next != 0 && received_max_ == SIZE_MAX;
+  if (input_.free_size() >= (is_known ? next - size : kReadMin / 4)) return;
+  input_.move_to(std::max({kReadMin, expected_size_ + 1, is_known ? next : 2 * size}), blocks_);
 }
 
 // The size of the message that comes next. 0: too little of it is here to know.
-size_t PeerStream::next_size() const {
-  const BytesView bytes = unread();
+size_t PeerStream::next_size() {
+  if (preface_remaining_ != 0) {
+    if (input_.size() < preface_remaining_) return 0;
+    const Bytes preface = input_.take(0, std::exchange(preface_remaining_, 0), blocks_);
+    KJ_REQUIRE(preface.view() == BytesView(kConnectionPreface.data(), kConnectionPreface.size()));
+  }
+  const BytesView bytes = input_.view();
   if (bytes.size() < sizeof(capnp::word)) return 0;
-  KJ_REQUIRE(number_at(bytes, 0) < kSegmentsMax, "a message has too many segments");
-  const size_t segment_count = size_t{number_at(bytes, 0)} + 1;
+  const bool is_one_way = number_at(bytes, 0) == kOneWayMarker && !is_unauthenticated_;
+  KJ_REQUIRE(is_one_way || number_at(bytes, 0) < kSegmentsMax, "a message has too many segments");
+  const size_t segment_count = is_one_way ? 1 : size_t{number_at(bytes, 0)} + 1;
   const size_t table = table_size(segment_count);
   if (bytes.size() < table) return 0;
   size_t size = table;
@@ -233,21 +280,10 @@ size_t PeerStream::next_size() const {
   return size;
 }
 
-kj::Maybe<kj::Own<capnp::MessageReader>> PeerStream::take_message(capnp::ReaderOptions options) {
-  if (preface_remaining_ != 0) {
-    if (unread().size() < preface_remaining_) return nullptr;
-    KJ_REQUIRE(unread().first(preface_remaining_) == BytesView(kConnectionPreface.data(), kConnectionPreface.size()));
-    take(preface_remaining_);
-    preface_remaining_ = 0;
-  }
-  const size_t size = next_size();
-  if (size == 0 || unread().size() < size) return nullptr;
-  const bool is_alone = size > kReadMin && taken_ == 0 && input_.size() == size;
-  Bytes message = is_alone ? input_.freeze() : Bytes::copy_of(unread().first(size));
-  if (!is_alone) take(size);
+kj::Own<capnp::MessageReader> PeerStream::take_message(size_t size, capnp::ReaderOptions options) {
   // A reader counts what it follows, so that a small message cannot name the same bytes again and again.
   options.traversalLimitInWords = 4 * size / sizeof(capnp::word) + kSegmentsMax;
-  kj::Own<capnp::MessageReader> reader = kj::heap<RetainedMessage>(std::move(message), memory_, options);
+  kj::Own<capnp::MessageReader> reader = kj::heap<RetainedMessage>(input_.take(0, size, blocks_), options);
   KJ_REQUIRE(!is_unauthenticated_ || is_allowed_unauthenticated(reader->getRoot<capnp::rpc::Message>()),
              "not allowed before authentication");
   return reader;

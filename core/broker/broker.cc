@@ -11,10 +11,15 @@
 #include "core/broker/feature_check.h"
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/file_budget.h"
+#include "core/broker/limit_monitor.h"
+#include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
 #include "core/broker/metrics_page.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/peers/transaction_router.h"
+#include "core/broker/produce/append_queue.h"
+#include "core/broker/registry/schema_registry.h"
 #include "core/broker/topic_log_config.h"
 #include "core/io/whole_file.h"
 #include "core/metadata/features.h"
@@ -52,6 +57,14 @@ StartError start_error(const DirectoryError& error) {
   return {error.text, error.cause ? code_of(*error.cause) : ErrorCode::bad_setting};
 }
 
+// Only then can a partition that a fetch has not found appear.
+bool adds_partitions(const MetadataDelta& delta) {
+  return std::ranges::any_of(delta.topics(), [](const TopicChange& change) {
+    return change.after != nullptr &&
+           (change.before == nullptr || change.before->partitions.size() != change.after->partitions.size());
+  });
+}
+
 Connections::Options connection_options(const SettingValues& node) {
   Connections::Options options{.frame_size_max = static_cast<size_t>(node.get(settings::kSocketRequestMaxBytes)),
                                .idle_max = milliseconds(node, settings::kConnectionsMaxIdleMs)};
@@ -70,8 +83,12 @@ Connections::Options connection_options(const SettingValues& node) {
 Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timestamp date)
     : Services(id, *given.settings, *given.sink, *given.entropy),
       options(given),
-      connections(connection_options(*given.settings), *this, *given.sink, metrics.get()) {
+      connections(connection_options(*given.settings), *this, *sink, metrics.get(), &budget) {
+  options.sink = sink;
+  budget = TurnBudget(options.turn_work_max);
   listeners = &options.listeners;
+  registry_url = options.registry_url;
+  metadata_cache->budget = TurnBudget(options.turn_work_max);
   fetch_from_follower = has_rack_aware_selector(*given.settings);
   now = at;
   wall = date;
@@ -82,8 +99,10 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
 // reject what still waits after the purgatory is gone, so their callbacks must not park or wake a request then.
 Broker::Parts::~Parts() {
   connections.close_all("the broker is destroyed");
+  append_queue.reset();
   parking.reset();
   if (transaction_router != nullptr) transaction_router->drop_pending();
+  schema_registry.reset();
   transactions.reset();
   groups.reset();
 }
@@ -116,7 +135,13 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   directories.joined = options.joined;
   directories.logs.checkpoint_interval = milliseconds(node, settings::kLogFlushOffsetCheckpointIntervalMs);
   directories.logs.expiry_interval = milliseconds(node, settings::kProducerIdExpirationCheckIntervalMs);
-  auto opened = open_data_directories(directories, *parts->jobs, *options.sink, *parts->marks, *options.entropy, now);
+  const FileBudget files = FileBudget::of(options.files_open_max, options.disks.size());
+  parts->jobs->set_throttled_max(files.reads_max);
+  directories.logs.files_open_max = files.pool_max;
+  directories.logs.loads_max = files.loads_max;
+  directories.logs.many_logs_min = std::min(directories.logs.many_logs_min, options.files_open_max);
+  directories.logs.turn_work_max = options.turn_work_max;
+  auto opened = open_data_directories(directories, *parts->jobs, *parts->sink, *parts->marks, *options.entropy, now);
   if (!opened.ok()) return Failure(start_error(opened.error()));
   parts->open(std::move(opened).value());
   return std::unique_ptr<Broker>(new Broker(std::move(parts)));
@@ -139,7 +164,9 @@ void Broker::Parts::open(OpenDirectories opened) {
                     .snapshot_after = node.get(settings::kMetadataLogMaxRecordBytesBetweenSnapshots),
                     .snapshot_interval = milliseconds(node, settings::kMetadataLogMaxSnapshotIntervalMs),
                     .may_vote = has_role(node, "controller"),
-                    .append_size_max = options.metadata_append_size_max},
+                    .machine = std::string(node.find(settings::kMachine).value_or("")),
+                    .append_size_max = options.metadata_append_size_max,
+                    .turn_work_max = options.turn_work_max},
       *first.logs, *jobs, *options.sink, now, wall);
   incarnation = options.incarnation.has_value() ? *options.incarnation : Uuid::random(*options.entropy);
   controller = std::make_unique<ControllerRuntime>(ControllerRuntime::Options{.incarnation = incarnation,
@@ -148,7 +175,9 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                               .sink = options.sink,
                                                                               .log = quorum.get(),
                                                                               .check = quorum.get(),
-                                                                              .admin = options.admin},
+                                                                              .admin = options.admin,
+                                                                              .jobs = jobs.get(),
+                                                                              .turn_work_max = options.turn_work_max},
                                                    now, wall);
   quorum_requests =
       std::make_unique<QuorumRequestHandler>(QuorumRequestHandler::Options{.self = self,
@@ -159,32 +188,38 @@ void Broker::Parts::open(OpenDirectories opened) {
                                              now);
   route = std::make_unique<ControllerRouter>(
       ControllerRouter::Options{
-          .self = self, .single_node = !options.voters.has_value(), .controller = quorum_requests.get()},
+          .self = self, .single_node = !options.voters.has_value(), .controller = quorum_requests.get(), .sink = sink},
       now);
   if (options.voters.has_value()) transaction_router = std::make_unique<TransactionRouter>(*this);
   alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
-  parking = std::make_unique<Purgatory>(route.get());
-  fetch_sessions = std::make_unique<FetchSessions>(
-      static_cast<size_t>(node.get(settings::kMaxIncrementalFetchSessionCacheSlots)), *parking, *options.entropy);
+  parking = std::make_unique<Purgatory>(route.get(), &budget);
+  append_queue = AppendQueue::make(*this);
+  fetch_sessions =
+      std::make_unique<FetchSessions>(static_cast<size_t>(node.get(settings::kMaxIncrementalFetchSessionCacheSlots)),
+                                      *parking, *options.entropy, *sink);
 
   groups = std::make_unique<GroupCoordinators>(GroupCoordinators::Options{.self = self,
                                                                           .node = options.settings,
                                                                           .replicas = replicas.get(),
                                                                           .parking = parking.get(),
                                                                           .entropy = options.entropy,
-                                                                          .sink = options.sink},
+                                                                          .sink = options.sink,
+                                                                          .turn_work_max = options.turn_work_max},
                                                now, wall);
-
   MarkerChannel* marker_channel = markers.get();
   if (transaction_router != nullptr) marker_channel = transaction_router.get();
-  transactions = std::make_unique<TransactionCoordinators>(TransactionCoordinators::Options{.self = self,
-                                                                                            .node = options.settings,
-                                                                                            .services = this,
-                                                                                            .replicas = replicas.get(),
-                                                                                            .parking = parking.get(),
-                                                                                            .markers = marker_channel,
-                                                                                            .sink = options.sink},
-                                                           now, wall);
+  transactions = std::make_unique<TransactionCoordinators>(
+      TransactionCoordinators::Options{.self = self,
+                                       .node = options.settings,
+                                       .services = this,
+                                       .replicas = replicas.get(),
+                                       .parking = parking.get(),
+                                       .markers = marker_channel,
+                                       .sink = options.sink,
+                                       .turn_work_max = options.turn_work_max},
+      now, wall);
+  if (options.schema_parser != nullptr)
+    schema_registry = std::make_unique<SchemaRegistry>(*this, *options.schema_parser, options.turn_work_max);
   make_registration(incarnation);
   cluster_id = directories->cluster_id;
   sasl_secret = options.sasl_secret.empty() ? Uuid::random(*options.entropy).text() : options.sasl_secret;
@@ -199,6 +234,7 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
   if (const auto rack = node.find(settings::kBrokerRack); rack.has_value() && !rack->empty()) {
     broker.rack = std::string(*rack);
   }
+  broker.machine = node.find(settings::kMachine).value_or("");
   for (const BrokerListener& listener : options.listeners) {
     broker.listeners.push_back({.name = listener.name,
                                 .host = listener.advertised_host,
@@ -246,7 +282,8 @@ void Broker::Parts::make_replicas() {
                               .profile = options.settings->profile(),
                               .ephemeral = options.ephemeral,
                               .replication_window_size = options.replication_window_size,
-                              .fetch_from_follower = fetch_from_follower},
+                              .fetch_from_follower = fetch_from_follower,
+                              .turn_work_max = options.turn_work_max},
       std::move(log_dirs), *jobs, *options.entropy, *options.sink, now);
 }
 
@@ -257,11 +294,15 @@ Broker::~Broker() = default;
 
 void Broker::tick(Instant now, Timestamp wall) {
   Parts& p = *parts_;
+  p.append_queue->flush();
   p.now = now;
   p.wall = wall;
+  p.limit_monitor->tick(now);
+  p.budget.renew();
   p.connections.tick(now);
   p.quorum->tick(now, wall);
   p.controller->tick(now, wall);
+  p.metadata_cache->budget.renew();
   p.quorum_requests->tick(now);
   p.route->tick(now);
   if (p.transaction_router != nullptr) p.transaction_router->tick();
@@ -269,7 +310,16 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.replicas->tick(now, wall);
   p.groups->tick(now, wall);
   p.transactions->tick(now, wall);
+  if (p.schema_registry != nullptr) p.schema_registry->tick();
+  // Three kinds of requests get a budget each, so that none can starve another: those that earlier turns left undone,
+  // those whose deadline has come, and those that begin or are woken in the rest of this turn.
+  p.parking->wake_deferred();
+  p.request_work = p.budget.spent();
+  p.budget.renew();
   p.parking->tick(now);
+  p.request_work += p.budget.spent();
+  p.budget.renew();
+  p.connections.admit_waiting();
 }
 
 bool Broker::is_secure() const { return parts_->image->feature(kSecure) != 0; }
@@ -305,11 +355,20 @@ void Broker::client_closed(ConnectionId connection) { parts_->connections.closed
 void Broker::completed(JobId id, JobResult result) {
   Parts& p = *parts_;
   p.woken = true;
-  p.jobs->ended();
+  p.append_queue->flush();
+  p.jobs->ended(*result);
   if (p.password_checks->completed(id, *result)) return;
+  if (p.schema_registry != nullptr && p.schema_registry->jobs().completed(id)) return;
+  if (p.controller->completed(id, *result)) return;
   p.cold_reads->ended(id);
   p.parking->job_ended(id, *result);
   if (!p.quorum->completed(id, *result)) p.replicas->completed(id, std::move(result));
+}
+
+void Broker::registry_request(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address) {
+  OTTLA_ASSERT(parts_->schema_registry != nullptr);
+  parts_->woken = true;
+  parts_->schema_registry->requests().add(id, std::move(request), listener, address);
 }
 
 // --- Other nodes
@@ -331,6 +390,7 @@ void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
   p.route->peer_closed(peer);
   p.replicas->peer_closed(peer);
   if (p.transaction_router != nullptr) p.transaction_router->peer_closed(peer);
+  if (p.schema_registry != nullptr) p.schema_registry->peer_closed(peer);
   p.node_liveness->link_closed(peer, p.now);
   if (loss != PeerCloseReason::process) return;
   p.on_peer_process_exited(peer, p.last_known(peer));
@@ -359,6 +419,10 @@ void Broker::peer_message(BrokerId from, PeerMessage message) {
   const bool is_for_controller = std::holds_alternative<ControllerRequest>(message.what) ||
                                  std::holds_alternative<ControllerResponse>(message.what);
   if (is_for_controller) return p.route->receive(from, std::move(message));
+  if (std::holds_alternative<RegistryRequest>(message.what) || std::holds_alternative<RegistryResponse>(message.what)) {
+    if (p.schema_registry != nullptr) p.schema_registry->receive(from, std::move(message));
+    return;
+  }
   if (p.transaction_router != nullptr) p.transaction_router->receive(from, std::move(message));
 }
 
@@ -379,6 +443,7 @@ void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
 void Broker::take_effects(Effects& effects) {
   Parts& p = *parts_;
   effects.clear();
+  p.append_queue->flush();
   p.woken = false;
   for (int round = 0; round < kRoundsMax; ++round) {
     bool moved = p.quorum->turn();
@@ -400,13 +465,16 @@ void Broker::take_effects(Effects& effects) {
     p.alter_partition->turn(p.broker_epoch);
     if (p.stage == Parts::Stage::starting && p.registration->may_serve(*p.image)) {
       p.stage = Parts::Stage::ready;
+      p.has_served = true;
       p.connections.set_running(true);
     }
     // The last broker to stop begins no new requests: it could not create a topic any more, and nobody else will.
     if (p.stage == Parts::Stage::controlled_shutdown && p.is_last()) p.connections.set_running(false);
     moved |= p.connections.run();
+    moved |= p.append_queue->flush();
     moved |= p.transactions->turn();
     moved |= p.groups->turn();
+    if (p.schema_registry != nullptr) moved |= p.schema_registry->turn(p.has_served);
     moved |= p.route->turn();
     if (!moved) break;
     p.woken = round + 1 == kRoundsMax;
@@ -424,6 +492,7 @@ void Broker::take_effects(Effects& effects) {
   p.replicas->sync();
   p.connections.collect(effects);
   p.collect_messages(effects.messages);
+  if (p.schema_registry != nullptr) p.schema_registry->collect(effects);
   p.jobs->take(effects.jobs);
   // Once drained, the broker goes on to close, whatever comes in before the next turn: a client may send for ever, but
   // its requests are not begun any more.
@@ -447,6 +516,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     authorizer = std::make_unique<Authorizer>(*image, *options.settings);
   }
   node_liveness->apply(delta, now);
+  metadata_cache->apply(delta);
   if (first) {
     write_boot_id();
   } else {
@@ -459,11 +529,12 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   replicas->apply(image, delta);
   groups->apply(image, delta);
   transactions->apply(image, delta);
+  if (schema_registry != nullptr) schema_registry->apply(delta);
   topics->changed(delta);
   for (const TopicChange& change : delta.topics()) {
     if (change.after == nullptr) metrics->forget(change.before->name);
   }
-  fetch_sessions->image_changed();
+  if (adds_partitions(delta)) fetch_sessions->partitions_added();
   parking->image_reached(image->end());
   parking->on_log_advanced(kMetadataChangeKey);
 }
@@ -525,6 +596,7 @@ void Broker::Parts::continue_shutdown() {
     if (!drained() && now < drain_until) return;
     groups->stop();
     transactions->stop();
+    if (schema_registry != nullptr) schema_registry->stop();
     parking->stop();
     connections.close_all("the broker stops");
     replicas->stop();
@@ -573,6 +645,7 @@ Instant Broker::next_deadline() const {
                            p.quorum_requests->next_deadline(), p.route->next_deadline(),
                            p.registration->next_deadline(), p.replicas->next_deadline()});
   if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
+  if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   // The stop may have waited for the last response to be sent, which the host reports after the turn.
   if (p.stage == Parts::Stage::draining) next = p.drained() ? p.now : std::min(next, p.drain_until);
   if (p.stage == Parts::Stage::controlled_shutdown) {
@@ -585,6 +658,7 @@ bool Broker::ready() const { return parts_->stage == Parts::Stage::ready; }
 const std::optional<StartError>& Broker::failed() const { return parts_->failure; }
 std::string Broker::coordinator_error() const {
   std::string error = parts_->groups->error();
+  if (error.empty() && parts_->schema_registry != nullptr) error = parts_->schema_registry->error();
   return error.empty() ? parts_->transactions->error() : error;
 }
 const ImagePtr& Broker::image() const { return parts_->image; }
@@ -595,17 +669,39 @@ QuorumView Broker::quorum() const {
   const Quorum& quorum = *parts_->quorum;
   return {.epoch = quorum.epoch(), .leader = quorum.leader(), .is_voter = quorum.is_voter()};
 }
+const Replica* Broker::replica(const TopicImage& topic, PartitionIndex partition) const {
+  return parts_->replicas->peek(topic.id, partition);
+}
+
 std::vector<BrokerId> Broker::voters() const {
   std::vector<BrokerId> ids;
   for (const Voter& voter : parts_->quorum->voters()) ids.push_back(voter.id);
   return ids;
 }
+int64_t Broker::turn_work() const {
+  int64_t work = 0;
+  work += parts_->replicas->turn_work();
+  work +=
+      parts_->request_work + parts_->budget.spent() + parts_->groups->turn_work() + parts_->transactions->turn_work();
+  work += parts_->quorum->turn_work() + parts_->controller->turn_work() + parts_->metadata_cache->budget.spent();
+  if (parts_->schema_registry != nullptr) work += parts_->schema_registry->turn_work();
+  return work;
+}
+
 bool Broker::stopped() const { return parts_->stage == Parts::Stage::stopped; }
-void Broker::turn_ended(Instant now) { parts_->metrics->turn_ended(now); }
+void Broker::turn_ended(Instant now) {
+  parts_->metrics->turn_ended(now);
+  parts_->metrics->turn_took(now - parts_->now);
+}
+
+void Broker::reset_longest_turn() { parts_->metrics->reset_longest_turn(); }
 
 void Broker::write_metrics(std::string& page) const {
-  write_metrics_page(page, *parts_->metrics, parts_->image.get(), parts_->replicas.get());
+  write_metrics_page(page, *parts_->metrics, parts_->image.get(), parts_->replicas.get(),
+                     static_cast<size_t>(parts_->settings->get(settings::kMetricsPartitionsMax)));
+  write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);
+  if (parts_->schema_registry != nullptr) write_registry_metrics(page, *parts_->schema_registry);
 }
 
 }  // namespace ottla

@@ -10,6 +10,7 @@
 // stopped(). Connections are accepted from the beginning, and their requests wait until the broker is ready.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -21,6 +22,7 @@
 #include "core/base/log_sink.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
+#include "core/base/turn_budget.h"
 #include "core/broker/effects.h"
 #include "core/broker/start_error.h"
 #include "core/io/disk.h"
@@ -31,6 +33,7 @@
 
 namespace ottla {
 
+class SchemaParser;
 class TokenValidator;
 
 struct BrokerListener {
@@ -78,8 +81,16 @@ struct BrokerOptions {
   // Bytes of metadata that one message carries to another node. Tests make it small, so that a node may have only a
   // part.
   size_t metadata_append_size_max = 256 * limits::kKiB;
-  // Bytes of records in flight to a follower. Tests make it small, so that partitions have to wait for their turns.
+  // ottla.replication.window.bytes. Tests make it smaller than that allows, so that partitions wait for their turns.
   size_t replication_window_size = 4 * limits::kMiB;
+  // Work that each module does in one turn (turn_budget.h). Tests make it small, so that work continues in later turns.
+  int64_t turn_work_max = kTurnWorkDefault;
+  // Files that the broker keeps open at one time, in all data directories and jobs together. At least kFilesOpenMin.
+  size_t files_open_max = 768;
+  const SchemaParser* schema_parser = nullptr;  // outlives the broker; null: registry_request() must not be called
+  // Where a client of a listener finds the registry; empty if it is off, or out of that client's reach. The call may
+  // open the registry's port.
+  std::function<std::string(ListenerId, const std::string& client_address)> registry_url = nullptr;
 };
 
 // What a node knows of the metadata quorum.
@@ -90,6 +101,7 @@ struct QuorumView {
 };
 
 class Metrics;
+class Replica;
 
 class Broker {
  public:
@@ -122,6 +134,10 @@ class Broker {
   void client_sent(ConnectionId connection, size_t size);      // bytes of its outputs, in their order
   void client_closed(ConnectionId connection);                 // the client closed it, or it broke
 
+  // --- The schema registry. The host serves HTTP, and chooses the ids. The client must authenticate as those of the
+  // listener do. Each request gets one response in the effects within a bounded time, unless the broker is destroyed.
+  void registry_request(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
+
   // --- Other nodes (core/broker/peers/peer_message.h)
   // A link to this process of the node is open, whichever side has opened it. The host takes no link from a second
   // process while it still reaches the first.
@@ -134,22 +150,27 @@ class Broker {
 
   // Ends the turn. `effects` is cleared first.
   void take_effects(Effects& effects);
-  // The host has begun to do what the effects ask for. Only the metrics of request times need this call.
+  // The host has begun to do what the effects ask for. Only the metrics of times need this call.
   void turn_ended(Instant now);
 
   [[nodiscard]] bool ready() const;
   // Set when the broker cannot start or go on, for example because its metadata log is damaged. The host has to stop it
   // and report the error.
   [[nodiscard]] const std::optional<StartError>& failed() const;
-  // Why a coordinator of groups or transactions is out of service until the broker starts again; empty if none is.
+  // Why a coordinator of groups, transactions or schemas is out of service until the broker starts again; empty if none
+  // is.
   [[nodiscard]] std::string coordinator_error() const;
   [[nodiscard]] const ImagePtr& image() const;
   [[nodiscard]] const std::string& cluster_id() const;
   [[nodiscard]] const Incarnation& incarnation() const;  // names this process to other nodes
   [[nodiscard]] QuorumView quorum() const;
+  // Null unless the replica is on this broker and in use. Valid until the next turn.
+  [[nodiscard]] const Replica* replica(const TopicImage& topic, PartitionIndex partition) const;
   [[nodiscard]] std::vector<BrokerId> voters() const;  // of the metadata quorum, as far as this node knows
   [[nodiscard]] const Metrics& metrics() const;
+  [[nodiscard]] int64_t turn_work() const;      // units that all modules have spent since the last tick
   void write_metrics(std::string& page) const;  // appends Prometheus' text
+  void reset_longest_turn();                    // the metric begins again at 0
 
   // Serves clients until others lead its partitions. Then it begins no new requests, completes those that were begun,
   // and syncs and checkpoints everything. Each step takes `drain` at most. The host goes on with its turns until

@@ -73,12 +73,14 @@ struct Broker::Parts final : RequestSink, Services {
   std::unique_ptr<Registration> registration;
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
+  bool has_served = false;             // it has been ready
   bool cluster_keeps_running = false;  // the other nodes go on
   std::optional<Offset> resigned_end;  // of the metadata log, when this node gave up being the controller
   Duration drain;                      // how long a stop may wait: for the controller, and then for clients
   Instant drain_until = Instant::never();
   std::optional<StartError> failure;
-  bool woken = false;  // something came in since the last turn, so the next one must not wait
+  int64_t request_work = 0;  // in this turn, before the budget was last renewed
+  bool woken = false;        // something came in since the last turn, so the next one must not wait
 };
 
 }  // namespace ottla

@@ -71,9 +71,14 @@ void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> pro
   for (const LeadershipProbe& one : probes) logs.push_back(one.log);
   std::sort(logs.begin(), logs.end());
   logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
-  services.parking->park(
+  // A request that took several turns has missed the confirmations of those turns.
+  const Replica* last = services.replicas->find(probes.back().log);
+  const bool may_be_known =
+      last == nullptr || last->leader_epoch() != probes.back().epoch || last->has_confirmed(probes.back().number);
+  const ParkedId id = services.parking->park(
       std::make_unique<DelayedLeadershipCheck<Respond>>(services, std::move(probes), is_read_only, std::move(respond)),
       services.now + at_most, logs);
+  if (may_be_known) services.parking->wake_later(id);
 }
 
 }  // namespace ottla

@@ -10,12 +10,14 @@
 #include "core/base/bytes.h"
 #include "core/base/strong_id.h"
 #include "core/broker/peers/peer_message.h"
+#include "core/http/message.h"
 #include "core/io/file.h"
 #include "core/io/job.h"
 
 namespace ottla {
 
 using ConnectionId = StrongId<struct ConnectionIdTag, uint64_t>;
+using HttpCallId = StrongId<struct HttpCallIdTag, uint64_t>;
 using ListenerId = StrongId<struct ListenerIdTag, uint32_t>;
 
 // Bytes from memory or a slice of a file: in that case slice.file is set and `bytes` is empty. Either stays valid while
@@ -40,8 +42,11 @@ struct Effects {
   std::vector<PeerEnvelope> messages;
   // The host runs these, at the same time if it can, and passes the results to completed().
   std::vector<std::pair<JobId, std::unique_ptr<Job>>> jobs;
+  // One for each call of Broker::registry_request().
+  std::vector<std::pair<HttpCallId, HttpResponse>> http_responses;
 
   void clear() {
+    http_responses.clear();
     outputs.clear();
     reading.clear();
     close.clear();
@@ -49,7 +54,8 @@ struct Effects {
     jobs.clear();
   }
   [[nodiscard]] bool empty() const {
-    return outputs.empty() && reading.empty() && close.empty() && messages.empty() && jobs.empty();
+    return outputs.empty() && reading.empty() && close.empty() && messages.empty() && jobs.empty() &&
+           http_responses.empty();
   }
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/model/limits.h"
+
 namespace ottla {
 
 void Histogram::add(Duration took) {
@@ -39,7 +41,8 @@ void Metrics::turn_ended(Instant now) {
 }
 
 TopicMetrics& Metrics::topic(std::string_view name) {
-  const auto at = topics_.find(name);
+  auto at = topics_.find(name);
+  if (at == topics_.end() && topics_.size() >= limits::kTopicsWithMetricsMax) at = topics_.find(name = kOtherTopics);
   return at != topics_.end() ? at->second : topics_.try_emplace(std::string(name)).first->second;
 }
 

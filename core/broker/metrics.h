@@ -5,6 +5,7 @@
 // a request's time ends when its response was handed to the system.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -59,6 +60,11 @@ class Metrics {
   void responded(int16_t api_key, Instant received, size_t size);
   // The host has begun to send the turn's responses.
   void turn_ended(Instant now);
+  void turn_took(Duration took) {
+    turns_.add(took);
+    longest_turn_ = std::max(longest_turn_, took);
+  }
+  void reset_longest_turn() { longest_turn_ = Duration(); }
 
   void connection_opened() { ++connections_opened_, ++connections_; }
   void connection_closed() { --connections_; }
@@ -66,7 +72,8 @@ class Metrics {
   void frame_rejected() { ++frames_refused_; }
   void closed_idle() { ++closed_idle_; }
 
-  // The counters of a topic, made at their first use. The reference is valid until forget().
+  // The counters of a topic, made at their first use. The reference is valid until forget(). The topics beyond
+  // limits::kTopicsWithMetricsMax share those of kOtherTopics.
   TopicMetrics& topic(std::string_view name);
   void forget(std::string_view name);  // the topic was deleted
 
@@ -80,10 +87,13 @@ class Metrics {
   [[nodiscard]] uint64_t connections_opened() const { return connections_opened_; }
   [[nodiscard]] uint64_t frames_refused() const { return frames_refused_; }
   [[nodiscard]] uint64_t connections_closed_idle() const { return closed_idle_; }
+  [[nodiscard]] const Histogram& turns() const { return turns_; }
+  [[nodiscard]] Duration longest_turn() const { return longest_turn_; }
   [[nodiscard]] const Histogram& sync_rounds() const { return sync_rounds_; }
   [[nodiscard]] uint64_t fetch_reads() const { return fetch_reads_; }
 
-  static constexpr size_t kApiKeysMax = 128;  // higher keys are not counted
+  static constexpr size_t kApiKeysMax = 128;                   // higher keys are not counted
+  static constexpr std::string_view kOtherTopics = "(other)";  // no topic can have this name
 
  private:
   struct Completed {
@@ -100,6 +110,8 @@ class Metrics {
   uint64_t closed_idle_ = 0;
   uint64_t fetch_reads_ = 0;
   Histogram sync_rounds_;
+  Histogram turns_;
+  Duration longest_turn_;
 };
 
 }  // namespace ottla

@@ -2,8 +2,11 @@
 
 #include <charconv>
 #include <concepts>
-#include <functional>
+#include <utility>
+#include <vector>
 
+#include "core/broker/registry/schema_registry.h"
+#include "core/model/topic_name.h"
 #include "core/wire/registry.h"
 
 namespace ottla {
@@ -28,7 +31,7 @@ class PrometheusPage {
     value(name, "", number);
   }
   void seconds(std::string_view name, std::string_view labels, Duration time) {
-    add({name, "{", labels, "} "});
+    add({name, labels.empty() ? "" : "{", labels, labels.empty() ? " " : "} "});
     add_seconds(time.ns());
     text_ += '\n';
   }
@@ -119,32 +122,40 @@ void write_metadata(PrometheusPage& page, const MetadataImage& image) {
   page.one("ottla_partitions", "gauge", "Partitions of the cluster.", image.partition_count());
 }
 
-void write_logs(PrometheusPage& page, const MetadataImage& image, const ReplicaManager& replicas) {
-  const auto each = [&](const std::function<void(const std::string& labels, const Log& log)>& visit) {
-    image.for_each_topic([&](const TopicImage& topic) {
-      for (size_t at = 0; at < topic.partitions.size(); ++at) {
-        const Log* log = replicas.find_log(topic, PartitionIndex(static_cast<int32_t>(at)));
-        if (log == nullptr) continue;
-        visit(label("topic", topic.name) + "," + label("partition", std::to_string(at)), *log);
-      }
-      return true;
-    });
-  };
-  uint64_t logs = 0;
-  uint64_t offline = 0;
-  each([&](const std::string&, const Log& log) {
-    ++logs;
-    if (log.state() == LogState::quarantined || log.state() == LogState::offline) ++offline;
-  });
-  page.one("ottla_logs", "gauge", "Partitions that have a log here.", logs);
-  page.one("ottla_logs_offline", "gauge", "Logs that are damaged or whose disk failed.", offline);
+void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t partitions_max) {
+  size_t log_count = 0;
+  size_t failed_count = 0;
+  std::vector<std::pair<std::string, const Log*>> listed;  // each with its labels
+  for (const ReplicaManager::Directory& directory : replicas.directories()) {
+    LogDirectory& logs = *directory.logs;
+    log_count += logs.log_count;
+    failed_count += logs.failed_log_count;
+    for (const Log* log = logs.next_after({}); log != nullptr && listed.size() < partitions_max;
+         log = logs.next_after(log->partition())) {
+      const TopicPartition& partition = log->partition();
+      if (partition.topic == kMetadataTopic) continue;
+      listed.emplace_back(
+          label("topic", partition.topic) + "," + label("partition", std::to_string(partition.partition.value())), log);
+    }
+  }
+  page.one("ottla_logs", "gauge", "Partitions that have a log here.", log_count - 1);  // without the metadata log
+  page.one("ottla_logs_offline", "gauge", "Logs that are damaged or whose disk failed.", failed_count);
   page.one("ottla_replicas_in_use", "gauge", "Partitions in use; the others cost next to nothing.",
            replicas.in_use_count());
+  size_t waiting_count = 0;
+  size_t open_count = 0;
+  for (const ReplicaManager::Directory& directory : replicas.directories()) {
+    waiting_count += directory.logs->waiting_load_count();
+    open_count += directory.logs->files.open_count();
+  }
+  page.one("ottla_logs_waiting", "gauge", "Logs that wait for their turn to be loaded.", waiting_count);
+  page.one("ottla_segment_files_open", "gauge", "Segment files that are open.", open_count);
+  if (partitions_max == 0) return;
   const auto known = [&](std::string_view name, std::string_view help, auto number) {
     page.describe(name, "gauge", help);
-    each([&](const std::string& labels, const Log& log) {
-      if (log.ends_known()) page.value(name, labels, static_cast<uint64_t>(number(log)));
-    });
+    for (const auto& [labels, log] : listed) {
+      if (log->ends_known()) page.value(name, labels, static_cast<uint64_t>(number(*log)));
+    }
   };
   known("ottla_log_size_bytes", "Bytes of a log's segments.", [](const Log& log) { return log.size(); });
   known("ottla_log_start_offset", "First offset of a log.", [](const Log& log) { return log.log_start().value(); });
@@ -154,7 +165,7 @@ void write_logs(PrometheusPage& page, const MetadataImage& image, const ReplicaM
 }  // namespace
 
 void write_metrics_page(std::string& text, const Metrics& metrics, const MetadataImage* image,
-                        const ReplicaManager* replicas) {
+                        const ReplicaManager* replicas, size_t partitions_max) {
   PrometheusPage page(text);
   write_requests(page, metrics);
   write_connections(page, metrics);
@@ -165,7 +176,26 @@ void write_metrics_page(std::string& text, const Metrics& metrics, const Metadat
            metrics.fetch_reads());
   write_topics(page, metrics);
   if (image != nullptr) write_metadata(page, *image);
-  if (image != nullptr && replicas != nullptr) write_logs(page, *image, *replicas);
+  if (image != nullptr && replicas != nullptr) write_logs(page, *replicas, partitions_max);
+  page.describe("ottla_turn_duration_seconds", "histogram",
+                "Time of a turn of the event loop. All clients wait meanwhile.");
+  page.histogram("ottla_turn_duration_seconds", "", metrics.turns());
+  page.describe("ottla_turn_longest_seconds", "gauge",
+                "The longest turn since the start, or since a scrape of /metrics?reset=turn.");
+  page.seconds("ottla_turn_longest_seconds", "", metrics.longest_turn());
+}
+
+void write_load_metrics(std::string& text, const JobQueue& jobs, const LimitMonitor& monitor) {
+  constexpr std::string_view kPriorities[kJobPriorityCount] = {"metadata", "sync", "request", "background"};
+  PrometheusPage page(text);
+  page.describe("ottla_jobs", "gauge", "Jobs that run on a thread or wait for one.");
+  for (size_t at = 0; at < kJobPriorityCount; ++at) {
+    page.value("ottla_jobs", label("priority", kPriorities[at]), jobs.count(static_cast<JobPriority>(at)));
+  }
+  page.describe("ottla_limit_reached_total", "counter", "Times that one of the node's fixed limits was reached.");
+  for (size_t at = 0; at < kLimitCount; ++at) {
+    page.value("ottla_limit_reached_total", label("limit", kLimitNames[at]), monitor.count(static_cast<Limit>(at)));
+  }
 }
 
 void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now) {
@@ -198,6 +228,34 @@ void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now
        [&](auto name, const auto& labels, const QuorumNode& node) {
          page.seconds(name, labels, std::max(now - node.last_contact, Duration()));
        });
+}
+
+void write_registry_metrics(std::string& text, const SchemaRegistry& schemas) {
+  PrometheusPage page(text);
+  const RegistryRequests& requests = schemas.requests();
+  page.describe("ottla_registry_responses_total", "counter", "Responses of the schema registry on this node.");
+  for (const int32_t kind : {2, 4, 5}) {
+    page.value("ottla_registry_responses_total", label("status", std::to_string(kind) + "xx"),
+               requests.counts().responses[static_cast<size_t>(kind)]);
+  }
+  page.one("ottla_registry_stale_responses_total", "counter",
+           "Reads that this node answered without a leader, from what it had.", requests.counts().stale_responses);
+  page.one("ottla_registry_waiting_requests", "gauge", "Requests to the schema registry that have no response yet.",
+           requests.waiting_count());
+  page.one("ottla_registry_leads", "gauge", "Whether this node leads the topic __schemas, and decides all writes.",
+           schemas.leads() ? 1 : 0);
+  const RegistryView& view = schemas.view();
+  const auto counts = view.loaded_state() == nullptr ? registry::State::Counts() : view.loaded_state()->counts();
+  page.one("ottla_registry_view_loads_total", "counter", "Times that this node has loaded all schemas from the leader.",
+           view.load_count());
+  page.one("ottla_registry_view_offset", "gauge",
+           "Up to where this node has read the topic __schemas. It reads only when the registry is used.",
+           view.position().value());
+  page.one("ottla_registry_subjects", "gauge", "Subjects up to that offset, soft-deleted ones included.",
+           counts.subjects);
+  page.one("ottla_registry_versions", "gauge", "Versions of these subjects.", counts.versions);
+  page.one("ottla_registry_schemas", "gauge", "Distinct schema ids of these versions.", counts.schemas);
+  page.one("ottla_registry_size_bytes", "gauge", "Size of these versions.", counts.size);
 }
 
 }  // namespace ottla

@@ -5,6 +5,8 @@
 
 #include <string>
 
+#include "core/broker/job_queue.h"
+#include "core/broker/limit_monitor.h"
 #include "core/broker/metrics.h"
 #include "core/metadata/image.h"
 #include "core/raft/quorum.h"
@@ -12,10 +14,18 @@
 
 namespace ottla {
 
-// Appends to `page`. Without an image or replicas (null) their metrics are left out.
+class SchemaRegistry;
+
+// Appends to `page`. Without an image or replicas (null) their metrics are left out. At most `partitions_max` logs get
+// series of their own. Nothing else on the page grows with the partitions.
 void write_metrics_page(std::string& page, const Metrics& metrics, const MetadataImage* image,
-                        const ReplicaManager* replicas);
+                        const ReplicaManager* replicas, size_t partitions_max = 0);
+
+// The same for the jobs under way, and for the limits that were reached.
+void write_load_metrics(std::string& page, const JobQueue& jobs, const LimitMonitor& monitor);
 // The same for the metadata quorum. The leader also reports the lag of the others.
 void write_quorum_metrics(std::string& page, const Quorum& quorum, Timestamp now);
+// The same for the schema registry.
+void write_registry_metrics(std::string& page, const SchemaRegistry& schemas);
 
 }  // namespace ottla

@@ -6,7 +6,8 @@
 //
 // A parked request is woken when a log that it watches has advanced, when the response or the image that it waits for
 // is there, and when its deadline has come. It then responds, or keeps waiting. A handler checks and parks in the same
-// turn, so it cannot miss anything in between.
+// turn, so it cannot miss anything in between. When the budget for requests is used up, Wake::advanced and
+// Wake::deadline come in a later turn.
 #pragma once
 
 #include <array>
@@ -84,6 +85,8 @@ class Parking {
   virtual ParkedId await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) = 0;
   // Wakes one that is parked, if it still is.
   virtual void wake(ParkedId id, Parked::Wake why) = 0;
+  // The same with Wake::advanced, in a later turn. A request that has used up the budget continues this way.
+  virtual void wake_later(ParkedId id, LogNumber log = LogNumber(0)) = 0;
 
  private:
   ParkedMemoryPool memory_;

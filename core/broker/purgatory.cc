@@ -128,9 +128,24 @@ void Purgatory::wake_with(ParkedId id, Wake&& wake) {
   }
 }
 
+void Purgatory::wake_later(ParkedId id, LogNumber log) {
+  if (deferred_set_.emplace(id, log).second) deferred_.emplace_back(id, log);
+}
+
+void Purgatory::wake_deferred() {
+  while (!deferred_.empty() && budget_.has_left()) {
+    const auto [id, log] = deferred_.front();
+    deferred_set_.erase(deferred_.front());
+    deferred_.pop_front();
+    wake(id, Parked::Wake::advanced, log);
+  }
+}
+
 void Purgatory::wake(ParkedId id, Parked::Wake why, LogNumber log) {
+  if (why == Parked::Wake::advanced && !budget_.has_left()) return wake_later(id, log);
   wake_with(id, [&](Parked& parked) {
     const bool done = parked.wake(why, log);
+    budget_.spend(1);
     OTTLA_ASSERT(done || why == Parked::Wake::advanced || why == Parked::Wake::completed, why);
     return done;
   });
@@ -238,7 +253,8 @@ void Purgatory::image_reached(Offset image_end) {
 // --- Time
 
 void Purgatory::tick(Instant now) {
-  while (!deadlines_.empty() && deadlines_.front().at <= now) {
+  now_ = now;
+  while (!deadlines_.empty() && deadlines_.front().at <= now && budget_.has_left()) {
     const ParkedId id = deadlines_.front().id;
     std::pop_heap(deadlines_.begin(), deadlines_.end(), std::greater<>());
     deadlines_.pop_back();
@@ -252,6 +268,7 @@ void Purgatory::tick(Instant now) {
 
 Instant Purgatory::next_deadline() const {
   if (count_ == 0) return Instant::never();
+  if (!deferred_.empty()) return now_;
   return deadlines_.empty() ? next_sweep_ : std::min(next_sweep_, deadlines_.front().at);
 }
 

@@ -4,17 +4,22 @@
 // moves under it. Requests that wait for the same thing are woken in the order in which they were parked.
 #pragma once
 
+#include <deque>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "core/base/hash_map.h"
+#include "core/base/turn_budget.h"
 #include "core/broker/parking.h"
 
 namespace ottla {
 
 class Purgatory final : public Parking {
  public:
-  explicit Purgatory(ControllerChannel* controller = nullptr) : controller_(controller) {}
+  // Without a budget nothing is left to a later turn.
+  explicit Purgatory(ControllerChannel* controller = nullptr, TurnBudget* budget = nullptr)
+      : controller_(controller), budget_(budget != nullptr ? *budget : unlimited_) {}
   ~Purgatory() override;
   Purgatory(const Purgatory&) = delete;
   Purgatory& operator=(const Purgatory&) = delete;
@@ -24,6 +29,7 @@ class Purgatory final : public Parking {
   ParkedId await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) override;
 
   void wake(ParkedId id, Parked::Wake why) override { wake(id, why, LogNumber(0)); }
+  void wake_later(ParkedId id, LogNumber log = LogNumber(0)) override;
 
   void on_log_advanced(LogNumber log);
   // Wakes the request if it is still parked.
@@ -32,6 +38,8 @@ class Purgatory final : public Parking {
   // The controller has answered. The request is woken when the image has caught up with the response.
   void on_response(ControllerReply reply, Offset image_end);
   void image_reached(Offset image_end);
+  // Wakes the requests that were left to a later turn, in their order, as far as the budget goes.
+  void wake_deferred();
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
   // Makes all requests respond now, or only those that read.
@@ -96,6 +104,10 @@ class Purgatory final : public Parking {
   [[nodiscard]] bool is_parked(ParkedId id) { return find(id) != nullptr; }
 
   ControllerChannel* controller_;
+  TurnBudget unlimited_{INT64_MAX};
+  TurnBudget& budget_;
+  std::deque<std::pair<ParkedId, LogNumber>> deferred_;
+  std::set<std::pair<ParkedId, LogNumber>> deferred_set_;  // the same, so that none is listed twice
   std::vector<Entry> entries_;
   std::vector<uint32_t> free_entries_;
   std::vector<Watch> watches_;
@@ -109,6 +121,7 @@ class Purgatory final : public Parking {
   std::vector<ImageWaiter> wait_for_image_;  // in the order of responses
   std::vector<ParkedId> waking_;
   size_t count_ = 0;
+  Instant now_;
   Instant next_sweep_;
 };
 

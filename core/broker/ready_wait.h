@@ -56,8 +56,14 @@ void wait_until_ready(Services& services, RequestContextPtr context, const M& re
   const Instant deadline = context->received() + kReadyWaitMax;
   const std::span<LogNumber> kept = context->arena().template array<LogNumber>(logs.size());
   std::copy(logs.begin(), logs.end(), kept.begin());
-  services.parking->park(std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again, kept),
-                         deadline, kept);
+  const ParkedId id = services.parking->park(
+      std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again, kept), deadline, kept);
+  // A request that took several turns has missed the notices of those turns.
+  const auto is_done = [&](LogNumber log) {
+    const Replica* replica = services.replicas->find(log);
+    return replica == nullptr || replica->ready() || replica->state() == ReplicaState::failed;
+  };
+  if (std::any_of(kept.begin(), kept.end(), is_done)) services.parking->wake_later(id);
 }
 
 }  // namespace ottla

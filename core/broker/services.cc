@@ -10,11 +10,16 @@
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/fetch/fetch_read.h"
 #include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/limit_monitor.h"
+#include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/peers/transaction_router.h"
+#include "core/broker/produce/append_queue.h"
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/produce/rejected_batches.h"
+#include "core/broker/produce/schema_lookup.h"
+#include "core/broker/registry/schema_registry.h"
 #include "core/broker/topic_log_config.h"
 #include "core/log/marks.h"
 #include "core/replica/data_directories.h"
@@ -25,21 +30,24 @@ namespace ottla {
 Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy& random)
     : self(id),
       settings(&node),
-      sink(&log_sink),
+      limit_monitor(std::make_unique<LimitMonitor>(log_sink)),
+      sink(limit_monitor.get()),
       entropy(&random),
       marks(std::make_unique<Marks>()),
       metrics(std::make_unique<Metrics>()),
       jobs(std::make_unique<JobQueue>()),
       node_liveness(std::make_unique<NodeLiveness>()),
+      metadata_cache(std::make_unique<MetadataCache>()),
       validator(std::make_unique<BatchValidator>()),
       cold_reads(std::make_unique<ColdReads>()),
       fetch_scratch(std::make_unique<FetchScratch>()),
       producer_ids(std::make_unique<ProducerIdManager>()),
-      rejected_batches(std::make_unique<RejectedBatches>()),
+      rejected_batches(std::make_unique<RejectedBatches>(*sink)),
       topics(std::make_unique<TopicConfigCache>(node, node.profile(), log_sink)),
       password_checks(std::make_unique<PasswordVerifier>(*jobs)),
       denials(std::make_unique<DenialLog>()),
-      markers(std::make_unique<Markers>(*this)) {}
+      markers(std::make_unique<Markers>(*this)),
+      schema_lookup(std::make_unique<SchemaLookup>(*this)) {}
 
 Services::~Services() = default;
 

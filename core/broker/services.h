@@ -9,6 +9,7 @@
 #include "core/base/entropy.h"
 #include "core/base/log_sink.h"
 #include "core/base/time.h"
+#include "core/base/turn_budget.h"
 #include "core/broker/broker.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/job_queue.h"
@@ -18,6 +19,7 @@
 
 namespace ottla {
 
+class AppendQueue;
 class Authorizer;
 class BatchValidator;
 class ColdReads;
@@ -25,15 +27,19 @@ class DenialLog;
 struct FetchScratch;
 class FetchSessions;
 class GroupCoordinators;
+class LimitMonitor;
 class NodeLiveness;
 class Markers;
 class Marks;
+class MetadataCache;
 class Metrics;
 struct OpenDirectories;
 class PasswordVerifier;
 class ProducerIdManager;
 class RejectedBatches;
 class ReplicaManager;
+class SchemaRegistry;
+class SchemaLookup;
 struct TopicLogConfig;
 class TopicConfigCache;
 class TransactionCoordinators;
@@ -57,9 +63,11 @@ struct Services {
 
   const BrokerId self;
   SettingValues* const settings;  // the node's
-  LogSink* const sink;
+  const std::unique_ptr<LimitMonitor> limit_monitor;
+  LogSink* const sink;  // the monitor, which passes lines on to the host
   Entropy* const entropy;
   const std::vector<BrokerListener>* listeners = nullptr;
+  decltype(BrokerOptions::registry_url) registry_url = nullptr;
   std::string cluster_id;
   std::string sasl_secret;           // see BrokerOptions
   bool fetch_from_follower = false;  // replica.selector.class
@@ -67,6 +75,7 @@ struct Services {
   ImagePtr image;  // the newest; a request that waits keeps a copy if it needs this one
   Instant now;     // of the last tick
   Timestamp wall;
+  TurnBudget budget;                   // for requests; Broker::tick() explains when it is renewed
   int64_t broker_epoch = -1;           // -1: not registered yet
   BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
   int64_t internal_replicas_max = 1;   // caps the replication factor of internal topics: the number of quorum voters
@@ -77,6 +86,7 @@ struct Services {
   const std::unique_ptr<Metrics> metrics;
   const std::unique_ptr<JobQueue> jobs;
   const std::unique_ptr<NodeLiveness> node_liveness;
+  const std::unique_ptr<MetadataCache> metadata_cache;
   const std::unique_ptr<BatchValidator> validator;
   const std::unique_ptr<ColdReads> cold_reads;
   const std::unique_ptr<FetchScratch> fetch_scratch;
@@ -86,6 +96,7 @@ struct Services {
   const std::unique_ptr<PasswordVerifier> password_checks;
   const std::unique_ptr<DenialLog> denials;
   const std::unique_ptr<Markers> markers;
+  const std::unique_ptr<SchemaLookup> schema_lookup;
 
   // --- Created when the data directories are open. Tests of handlers create only those that they need.
   std::unique_ptr<OpenDirectories> directories;
@@ -93,9 +104,11 @@ struct Services {
   std::unique_ptr<TransactionRouter> transaction_router;  // to other nodes; null in a single-node cluster
   std::unique_ptr<FetchSessions> fetch_sessions;          // a parked fetch leaves its session when it is destroyed
   std::unique_ptr<Purgatory> parking;
+  std::unique_ptr<AppendQueue> append_queue;
   std::unique_ptr<GroupCoordinators> groups;
   std::unique_ptr<TransactionCoordinators> transactions;
-  std::unique_ptr<const Authorizer> authorizer;  // null: every operation is allowed
+  std::unique_ptr<SchemaRegistry> schema_registry;  // null: the host has given no parser
+  std::unique_ptr<const Authorizer> authorizer;     // null: every operation is allowed
 };
 
 }  // namespace ottla

@@ -22,6 +22,20 @@ std::optional<int32_t> compression_level(const SettingValues& topic, Compression
   }
 }
 
+SchemaRules read_schema_rules(const SettingValues& topic) {
+  const auto strategy = [&](const settings::TextSetting& setting) {
+    const std::string_view name = topic.get(setting);
+    if (name.ends_with(".RecordNameStrategy")) return SubjectStrategy::record;
+    return name.ends_with(".TopicNameStrategy") ? SubjectStrategy::topic : SubjectStrategy::topic_and_record;
+  };
+  SchemaRules rules{.decodes = topic.get(settings::kPayloadValidation)};
+  if (topic.get(settings::kKeySchemaValidation)) rules.key = strategy(settings::kKeySubjectNameStrategy);
+  if (topic.get(settings::kValueSchemaValidation) || rules.decodes) {
+    rules.value = strategy(settings::kValueSubjectNameStrategy);
+  }
+  return rules;
+}
+
 }  // namespace
 
 TopicLogConfig read_topic_log_config(const SettingValues& topic) {
@@ -41,15 +55,21 @@ TopicLogConfig read_topic_log_config(const SettingValues& topic) {
     rules.compression = find_compression(compression);
   }
   if (rules.compression.has_value()) rules.compression_level = compression_level(topic, *rules.compression);
+  rules.schemas = read_schema_rules(topic);
   return rules;
 }
 
 const TopicConfigCache::Topic& TopicConfigCache::of(const MetadataImage& image, const TopicImage& topic) {
   if (const auto* known = topics_.find(topic.id); known != nullptr) return **known;
-  if (topics_.size() >= kTopicsMax) topics_.clear();
-  SettingValues values = topic_values(image.configs(ConfigResource::Type::topic, topic.name), node_, profile_, sink_);
-  TopicLogConfig rules = read_topic_log_config(values);
-  auto made = std::make_unique<Topic>(Topic{.values = std::move(values), .rules = rules});
+  if (topics_.size() >= limits::kCachedTopicConfigsMax) topics_.clear();
+  const ConfigMap* configs = image.configs(ConfigResource::Type::topic, topic.name);
+  std::shared_ptr<const Topic> made = configs == nullptr ? defaults_ : nullptr;
+  if (made == nullptr) {
+    SettingValues values = topic_values(configs, node_, profile_, sink_);
+    const TopicLogConfig rules = read_topic_log_config(values);
+    made = std::make_shared<const Topic>(Topic{.values = std::move(values), .rules = rules});
+    if (configs == nullptr) defaults_ = made;
+  }
   return **topics_.try_emplace(topic.id, std::move(made)).first;
 }
 

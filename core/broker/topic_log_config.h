@@ -14,6 +14,20 @@
 
 namespace ottla {
 
+// How the subject of a key or a value is named: TOPIC-key or TOPIC-value, RECORD, or TOPIC-RECORD.
+enum class SubjectStrategy : uint8_t { unchecked, topic, record, topic_and_record };
+
+struct SchemaRules {
+  SubjectStrategy key = SubjectStrategy::unchecked;
+  SubjectStrategy value = SubjectStrategy::unchecked;
+  bool decodes = false;  // the payloads are checked, too
+
+  [[nodiscard]] bool is_on() const { return key != SubjectStrategy::unchecked || value != SubjectStrategy::unchecked; }
+  [[nodiscard]] bool needs_parsed_schemas() const {
+    return decodes || key > SubjectStrategy::topic || value > SubjectStrategy::topic;
+  }
+};
+
 struct TopicLogConfig {
   size_t batch_size_max = 0;  // max.message.bytes
   TimestampType timestamp_type = TimestampType::create_time;
@@ -24,6 +38,7 @@ struct TopicLogConfig {
   // compression.type and its level. Nothing: batches are stored as producers send them.
   std::optional<CompressionType> compression;
   std::optional<int32_t> compression_level;
+  SchemaRules schemas;
 };
 
 TopicLogConfig read_topic_log_config(const SettingValues& topic);
@@ -38,11 +53,12 @@ class TopicConfigCache {
   const TopicLogConfig& rules(const MetadataImage& image, const TopicImage& topic) { return of(image, topic).rules; }
 
   void changed(const MetadataDelta& delta);
-  void invalidate_all() { topics_.clear(); }
+  void invalidate_all() {
+    topics_.clear();
+    defaults_.reset();
+  }
 
  private:
-  static constexpr size_t kTopicsMax = 10'000;
-
   struct Topic {
     SettingValues values;
     TopicLogConfig rules;
@@ -52,7 +68,8 @@ class TopicConfigCache {
   const SettingValues& node_;
   SettingProfile profile_;
   LogSink& sink_;
-  HashMap<TopicId, std::unique_ptr<Topic>> topics_;
+  HashMap<TopicId, std::shared_ptr<const Topic>> topics_;
+  std::shared_ptr<const Topic> defaults_;  // shared by all topics that set nothing
 };
 
 }  // namespace ottla

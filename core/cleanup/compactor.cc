@@ -30,7 +30,7 @@ class SaveCompactedEnds final : public Job {
   static constexpr std::string_view kName = "save compacted ends";
 
   SaveCompactedEnds(Disk& disk, std::vector<std::string> directories, Bytes bytes)
-      : disk_(disk), directories_(std::move(directories)), bytes_(std::move(bytes)) {}
+      : Job(JobPriority::background), disk_(disk), directories_(std::move(directories)), bytes_(std::move(bytes)) {}
 
   Step step() override {
     if (next_ < directories_.size()) {
@@ -137,8 +137,9 @@ void Compactor::tick(std::span<const Candidate> candidates, Timestamp wall, Inst
   for (const Candidate& candidate : candidates) {
     Log* log = directory_.find(candidate.partition);
     if (log == nullptr || log->state() != LogState::ready || !log->settings().compacts) continue;
+    if (log->segment_count() < 2) continue;
     const State& state = state_of(*log);
-    if (log->segment_count() < 2 || at < state.not_before) continue;
+    if (at < state.not_before) continue;
     const CompactionRange range =
         compactable_range(segment_infos(*log), log->log_start(), compactable_below(*log, candidate.high_watermark),
                           state.compacted_end, log->settings(), wall);

@@ -186,7 +186,7 @@ void ClientSettings::configure_security(Client::Options& options) const {
     options.network.connection.credentials = {
         .mechanism = mechanism,
         .user = read_jaas(jaas, "username").value_or(""),
-        .password = *read_jaas(jaas, mechanism == kBearerMechanism ? "token" : "password")};
+        .password = read_jaas(jaas, mechanism == kBearerMechanism ? "token" : "password").value_or("")};
   }
   if (!has_word(protocol, "SSL")) return;
   const auto text = [&](const settings::TextSetting& handle) {
@@ -285,6 +285,32 @@ GroupConsumerOptions ClientSettings::group_consumer() const {
   options.auto_commit = consumer_.get(settings::kEnableAutoCommit);
   options.commit_interval = milliseconds(consumer_, settings::kAutoCommitIntervalMs);
   options.poll_interval_max = member.rebalance_timeout;
+  return options;
+}
+
+Result<ClientRegistryOptions, SettingError> ClientSettings::registry() const {
+  using Credentials = ClientRegistryOptions::Credentials;
+  ClientRegistryOptions options;
+  options.urls = producer_.find(settings::kClientRegistryUrl).value_or("");
+  options.truststore = producer_.find(settings::kClientRegistryTruststore).value_or("");
+  Client::Options cluster;
+  configure_security(cluster);
+  options.cluster_encryption = cluster.network.encryption;
+  if (const auto& sasl = cluster.network.connection.credentials) {
+    options.cluster_credentials = Credentials{.secret = sasl->password};
+    if (sasl->mechanism != kBearerMechanism) options.cluster_credentials->user = sasl->user;
+  }
+  if (producer_.get(settings::kBasicAuthCredentialsSource) == "SASL_INHERIT") {
+    options.credentials = options.cluster_credentials;
+  } else if (const auto token = producer_.find(settings::kBearerAuthToken)) {
+    options.credentials = Credentials{.secret = std::string(*token)};
+  } else if (const auto info = producer_.find(settings::kBasicAuthUserInfo)) {
+    const size_t colon = info->find(':');
+    if (colon == info->npos) {
+      return Failure(SettingError{ErrorCode::bad_setting, "basic.auth.user.info has no colon; expects USER:PASSWORD"});
+    }
+    options.credentials = Credentials{std::string(info->substr(0, colon)), std::string(info->substr(colon + 1))};
+  }
   return options;
 }
 

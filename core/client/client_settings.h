@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +13,26 @@
 #include "core/model/settings_values.h"
 
 namespace ottla {
+
+// How a client reaches a schema registry.
+struct ClientRegistryOptions {
+  struct Credentials {
+    std::optional<std::string> user{};  // without one, the secret is a bearer token
+    std::string secret{};
+  };
+
+  std::string urls{};  // separated by commas; empty: the cluster names its own
+  std::optional<Credentials> credentials{};
+  std::string truststore{};  // a file
+  // Those of the Kafka connection:
+  std::optional<Credentials> cluster_credentials{};
+  std::optional<ClientNetwork::Encryption> cluster_encryption{};
+
+  // Whether the cluster must name its registry. One of the URLs may be that one, and then gets its credentials.
+  [[nodiscard]] bool needs_cluster() const {
+    return urls.empty() || (!credentials && (cluster_credentials || cluster_encryption));
+  }
+};
 
 class ClientSettings {
  public:
@@ -33,6 +54,8 @@ class ClientSettings {
   [[nodiscard]] Duration transaction_timeout() const;
   // How many records a consumer returns at once.
   [[nodiscard]] size_t poll_records_max() const;
+  // It needs no bootstrap.servers.
+  [[nodiscard]] Result<ClientRegistryOptions, SettingError> registry() const;
 
  private:
   void configure_security(Client::Options& options) const;

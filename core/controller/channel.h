@@ -49,6 +49,7 @@ struct RegisterBroker {
   // How the broker's previous incarnation ended, which decides in which ELRs it stays.
   ShutdownKind last_shutdown = ShutdownKind::power_lost;
   bool is_invited = false;  // the controller's own node has checked its invitation; never sent to another node
+  std::string machine{};    // as in BrokerImage
 };
 struct BrokerHeartbeat {
   BrokerId id = kNoBroker;

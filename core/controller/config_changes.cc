@@ -204,6 +204,11 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
   // Kafka's error code for brokers' settings differs from that of all other resources.
   const ErrorCode code =
       resource.type == ConfigResource::Type::broker ? ErrorCode::invalid_request : ErrorCode::invalid_config;
+  if (resource.type == ConfigResource::Type::topic && resource.name == kSchemasTopic) {
+    const auto policy = changes.find("cleanup.policy");
+    if (policy != changes.end() && policy->second != "compact")
+      return {code, "cleanup.policy must stay compact: retention would delete the schemas of the schema registry."};
+  }
   const SettingScope scope = scope_of(resource.type);
   SettingValues values(scope, operation.node.profile(),
                        resource.type == ConfigResource::Type::broker ? nullptr : &operation.node);

@@ -6,6 +6,7 @@
 #include "core/metadata/snapshot.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
+#include "core/record/batch_view.h"
 
 namespace ottla {
 
@@ -13,7 +14,10 @@ namespace {
 
 constexpr Duration kReconcileInterval = Duration::from_s(1);
 constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a security change, or are fenced
-constexpr size_t kReadSize = limits::kMiB;                  // of one read of the log
+constexpr int64_t kReadSizeMax = 64 * limits::kKiB;         // of one read of the log
+constexpr int64_t kReadBytesPerWork = 16;                   // a record has at least twice as many
+// Publishing a changed partition frees a chunk of the image before, and the node's modules look at it.
+constexpr size_t kPublishingWork = 2;
 
 ControllerResponse error_response(ErrorCode code, std::string_view why) {
   ControllerResponse response;
@@ -37,6 +41,27 @@ bool changes_security(const ControllerRequest& request) {
   return forwarded != nullptr && (forwarded->api_key == 30 || forwarded->api_key == 31 || forwarded->api_key == 51);
 }
 
+// What it costs to publish the delta. Those who get all partitions of a new topic or of a first image must themselves
+// continue in later turns.
+int64_t publishing_work(const MetadataDelta& delta) {
+  size_t partition_count = 0;
+  for (const TopicChange& change : delta.topics()) {
+    if (change.before != nullptr) partition_count += change.partitions.size();
+  }
+  return static_cast<int64_t>(1 + delta.topics().size() + partition_count * kPublishingWork);
+}
+
+// What it costs to free the parts of the image before the delta that the next one does not share.
+int64_t freeing_work(const MetadataDelta& delta) {
+  constexpr size_t kFreedPerWork = 16;
+  size_t count = 0;
+  for (const TopicChange& change : delta.topics()) {
+    if (change.after == nullptr) count += kFreedPerWork + change.before->partitions.size();
+  }
+  if (!delta.shares_parts()) count = kFreedPerWork * delta.before()->topic_count() + delta.before()->partition_count();
+  return static_cast<int64_t>(count / kFreedPerWork);
+}
+
 }  // namespace
 
 ControllerRuntime::ControllerRuntime(const Options& options, Instant now, Timestamp wall)
@@ -46,6 +71,9 @@ ControllerRuntime::ControllerRuntime(const Options& options, Instant now, Timest
       log_(*options.log),
       committed_image_(MetadataImage::empty()),
       published_image_(committed_image_),
+      operation_budget_(options.turn_work_max),
+      read_budget_(options.turn_work_max),
+      publish_budget_(options.turn_work_max),
       sessions_(Duration::from_ms(options.node->get(settings::kBrokerSessionTimeoutMs)), now) {
   log_.observe(this);
 }
@@ -55,11 +83,11 @@ ControllerRuntime::~ControllerRuntime() { log_.observe(nullptr); }
 void ControllerRuntime::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  if ((leader_epoch_ && !is_active_) || is_behind_) advance();
-  if (is_active_ && !failed_) {
-    fence_expired_brokers();  // as of the last tick
-    if (now >= next_reconcile()) reconcile();
-  }
+  operation_budget_.renew();
+  read_budget_.renew();
+  publish_budget_.renew();
+  if ((leader_epoch_ && !is_active_) || is_behind_ || has_unread_) advance();
+  if (is_active_ && !failed_) continue_operations();  // sessions expire as of the last tick
   sessions_.tick(now);
   waiting_.expire(now_, [&](const PendingResponse& late) {
     respond(late, ErrorCode::request_timed_out, "The metadata log did not commit in time.");
@@ -69,30 +97,105 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
   });
 }
 
+Instant ControllerRuntime::next_deadline() const {
+  const bool has_unpublished = !to_publish_.empty() && !publish_budget_.has_left();
+  if (!queued_.empty() || fencing_ || reconciliation_ || has_unread_ || has_unpublished) return now_;
+  return std::min(
+      {waiting_.next_deadline(), propagating_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
+}
+
+// An operation that has begun comes first, then failovers, then requests, and last the periodic work.
+void ControllerRuntime::continue_operations() {
+  while (operation_budget_.has_left()) {
+    if (fencing_ || (!is_within_operation() && begin_fencing())) {
+      continue_fencing();
+    } else if (!queued_.empty()) {
+      if (step(queued_.front())) queued_.pop_front();
+    } else if (reconciliation_ || now_ >= next_reconcile()) {
+      reconcile();
+    } else {
+      return;
+    }
+  }
+}
+
 ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   const ControllerRequestId id(++last_request_);
-  if (waiting_.size() + propagating_.size() >= limits::kControllerRequestsMax) {
+  if (queued_.size() + waiting_.size() + propagating_.size() >= limits::kControllerRequestsMax) {
     replies_.push_back({id, error_response(ErrorCode::request_timed_out, "The controller has too much to do.")});
     return id;
   }
-  ExecutedRequest executed = execute(request);
+  const Instant deadline = now_ + timeout_of(request);
+  QueuedRequest queued{.id = id, .request = std::move(request), .deadline = deadline};
+  const bool is_busy = is_active_ && !failed_ && (!queued_.empty() || fencing_ || !operation_budget_.has_left());
+  const bool must_wait = is_busy && !accept_plain_heartbeat(queued.request);
+  if (must_wait || !step(queued)) queued_.push_back(std::move(queued));
+  return id;
+}
+
+std::vector<const RegisterBroker*> ControllerRuntime::queued_registrations() const {
+  std::vector<const RegisterBroker*> all;
+  for (const QueuedRequest& queued : queued_) {
+    if (const auto* registration = std::get_if<RegisterBroker>(&queued.request.what)) all.push_back(registration);
+  }
+  return all;
+}
+
+// Returns true if the request is a heartbeat that will write nothing. A broker's first one to this controller gets its
+// session here, so that a failover that is under way may elect it. The periodic work then looks for the partitions that
+// have waited for it.
+bool ControllerRuntime::accept_plain_heartbeat(const ControllerRequest& request) {
+  const auto* heartbeat = std::get_if<BrokerHeartbeat>(&request.what);
+  if (heartbeat == nullptr || heartbeat->wants_fence || heartbeat->wants_shutdown) return false;
+  const BrokerImage* broker = latest()->find_broker(heartbeat->id);
+  if (broker == nullptr || broker->epoch != heartbeat->epoch || broker->fenced) return false;
+  if (sessions_.has_session(broker->id, broker->epoch)) return true;
+  sessions_.on_request(broker->id, broker->epoch, heartbeat->metadata_end);
+  sessions_.on_response(broker->id);
+  reconcile_at_ = now_;
+  reconciled_end_ = Offset(0);
+  return true;
+}
+
+bool ControllerRuntime::step(QueuedRequest& queued) {
+  const ControllerRequest& request = queued.request;
+  if (!queued.progress.is_continued && now_ >= queued.deadline) {
+    replies_.push_back({queued.id, error_response(ErrorCode::request_timed_out, "The controller has too much to do.")});
+    return true;
+  }
+  std::optional<ExecutedRequest> done = execute(request, queued.progress);
+  if (!done) return false;
+  ExecutedRequest& executed = *done;
   if (executed.until == Offset(0) || (!is_publishing_ && executed.response.error == ErrorCode::unsupported_version)) {
     // Nothing was executed, or a broker lacks a feature. This node's broker would never learn that if it had to wait
     // for the first image, which has its registration.
-    replies_.push_back({id, std::move(executed.response)});
-  } else {
-    const BrokerId broker = renew_session(request, executed);
-    executed.response.applied_end = executed.until;
-    const bool needs_check = !executed.wrote && options_.check != nullptr;
-    const uint64_t leadership_check = needs_check ? options_.check->request_leadership_check() : 0;
-    waiting_.push(executed.until, now_ + timeout_of(request),
-                  {{id, std::move(executed.response)},
-                   executed.wrote,
-                   broker,
-                   leadership_check,
-                   changes_security(request) ? security_change_end_ : Offset(0)});
+    replies_.push_back({queued.id, std::move(executed.response)});
+    return true;
   }
-  return id;
+  const BrokerId broker = renew_session(request, executed);
+  // The broker may have exited while its request was queued.
+  const bool has_waited = !queued_.empty() && &queued == &queued_.front();
+  if (const auto exited = exited_.find(broker); has_waited && exited != exited_.end())
+    end_session(broker, exited->second);
+  executed.response.applied_end = executed.until;
+  const bool needs_check = !executed.wrote && options_.check != nullptr;
+  const uint64_t leadership_check = needs_check ? options_.check->request_leadership_check() : 0;
+  waiting_.push(executed.until, now_ + timeout_of(request),
+                {{queued.id, std::move(executed.response)},
+                 executed.wrote,
+                 broker,
+                 leadership_check,
+                 changes_security(request) ? security_change_end_ : Offset(0)});
+  return true;
+}
+
+void ControllerRuntime::abandon_operations() {
+  for (const QueuedRequest& queued : std::exchange(queued_, {})) {
+    refuse({.reply = {queued.id, {}}, .wrote = queued.progress.has_written});
+  }
+  fencing_.reset();
+  reconciliation_.reset();
+  reconciled_end_ = Offset(0);
 }
 
 // Renews the session of the broker that sent the request, and returns which one.
@@ -112,7 +215,9 @@ BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, cons
 }
 
 OperationContext ControllerRuntime::context() const {
-  return {*latest(), *options_.node, sessions_, *options_.entropy, log_.log_end(), options_.check};
+  OperationContext made{*latest(), *options_.node, sessions_, *options_.entropy, log_.log_end(), options_.check};
+  made.work_max = options_.turn_work_max - operation_budget_.spent();
+  return made;
 }
 
 const Authorizer* ControllerRuntime::authorizer() {
@@ -132,46 +237,64 @@ void ControllerRuntime::end_session(BrokerId broker, const Incarnation& incarnat
 }
 
 // One after another, so that a partition does not go to a broker that is fenced next.
-void ControllerRuntime::fence_expired_brokers() {
+bool ControllerRuntime::begin_fencing() {
   while (const auto expired = sessions_.expired()) {
     const BrokerImage* broker = latest()->find_broker(*expired);
     // This node's own broker lives as long as the controller does. While it shuts down it sends no heartbeats, but may
     // still have clients to serve.
-    if (broker != nullptr && broker->incarnation == options_.incarnation) {
-      sessions_.forget(*expired);
-      continue;
-    }
-    const ControllerResult result = fence(context(), *expired);
-    if (!result.records.empty()) {
-      if (!append(result.records).ok()) {
-        sessions_.postpone(*expired);
-        continue;
-      }
-      options_.sink->warn("fenced a broker that has exited or missed its heartbeats", {{"broker", expired->value()}});
+    if (broker != nullptr && !broker->fenced && broker->incarnation != options_.incarnation) {
+      fencing_ = Fencing{.broker = *expired};
+      return true;
     }
     sessions_.forget(*expired);
   }
+  return false;
+}
+
+void ControllerRuntime::continue_fencing() {
+  const BrokerId broker = fencing_->broker;
+  ControllerResult result = fence(context(), broker, std::move(fencing_->progress));
+  fencing_.reset();
+  operation_budget_.spend(result.work);
+  if (!result.records.empty() && !append(result.records).ok()) return sessions_.postpone(broker);
+  if (result.progress) {
+    fencing_ = Fencing{.broker = broker, .progress = std::move(*result.progress)};
+    return;
+  }
+  options_.sink->warn("fenced a broker that has exited or missed its heartbeats", {{"broker", broker.value()}});
+  sessions_.forget(broker);
 }
 
 Instant ControllerRuntime::next_reconcile() const {
   const bool has_work = latest()->end() != reconciled_end_ || sessions_.recovery().has_pending();
-  return is_active_ && latest()->brokers().size() > 1 && has_work ? reconcile_at_ : Instant::never();
+  const bool is_needed = latest()->brokers().size() > 1 || latest()->counts().partitions().leaderless > 0;
+  return is_active_ && !failed_ && is_needed && has_work ? reconcile_at_ : Instant::never();
 }
 
 void ControllerRuntime::reconcile() {
-  reconcile_at_ = now_ + kReconcileInterval;
-  const bool rebalance = now_ >= balance_at_;
-  if (rebalance) {
-    balance_at_ = now_ + Duration::from_s(options_.node->get(settings::kLeaderImbalanceCheckIntervalSeconds));
+  if (!reconciliation_) {
+    reconcile_at_ = now_ + kReconcileInterval;
+    const bool is_balance_due = now_ >= balance_at_;
+    if (is_balance_due) {
+      balance_at_ = now_ + Duration::from_s(options_.node->get(settings::kLeaderImbalanceCheckIntervalSeconds));
+      reconciled_end_ = latest()->end();  // any record from now on brings another round
+    }
+    reconciliation_ =
+        Reconciliation{.rebalances = is_balance_due && options_.node->get(settings::kAutoLeaderRebalanceEnable)};
   }
-  const ControllerResult result =
-      reconcile_partitions(context(), rebalance && options_.node->get(settings::kAutoLeaderRebalanceEnable));
-  if (!result.records.empty()) {
-    (void)append(result.records);  // if the log takes nothing now, the next round finds the same
+  const bool has_written = reconciliation_->progress.has_written;
+  ControllerResult result =
+      reconcile_partitions(context(), reconciliation_->rebalances, std::move(reconciliation_->progress));
+  operation_budget_.spend(result.work);
+  if (!result.records.empty() && !append(result.records).ok()) {
+    reconciled_end_ = Offset(0);  // the next round finds the same
+  } else if (result.progress) {
+    reconciliation_->progress = std::move(*result.progress);
     return;
+  } else if (result.records.empty() && !has_written) {
+    log_leaderless_partitions();
   }
-  if (rebalance) reconciled_end_ = latest()->end();
-  log_leaderless_partitions();
+  reconciliation_.reset();
 }
 
 // Called when there is nothing to do for partitions. So those without a leader whose wait is over need an operator.
@@ -182,6 +305,8 @@ void ControllerRuntime::log_leaderless_partitions() {
     const TopicImage& topic = *latest()->find_topic(key.first);
     const UncleanRecovery::Candidate* best = left.best(*latest());
     if (left.awaits_operator || best == nullptr) continue;
+    // Its wait may have ended after the round had passed it. Then the next round elects.
+    if (!topic.find(key.second)->on_disk) continue;
     if (!left.is_ready_to_elect(*latest(), *topic.find(key.second), sessions_.clock())) continue;
     left.awaits_operator = true;
     options_.sink->error(
@@ -193,20 +318,33 @@ void ControllerRuntime::log_leaderless_partitions() {
   }
 }
 
-ControllerRuntime::ExecutedRequest ControllerRuntime::execute(const ControllerRequest& request) {
+// Returns nothing if the operation needs another step, and updates `progress` for it.
+std::optional<ControllerRuntime::ExecutedRequest> ControllerRuntime::execute(const ControllerRequest& request,
+                                                                             OperationProgress& progress) {
   if (!is_active_ || failed_)
-    return {error_response(ErrorCode::not_controller, "This node is not the active controller.")};
+    return ExecutedRequest{error_response(ErrorCode::not_controller, "This node is not the active controller.")};
   OperationContext operation_context = context();
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   if (forwarded != nullptr) operation_context.authorizer = authorizer();
-  ControllerResult result = perform(operation_context, request);
+  const bool has_written = progress.has_written;
+  ControllerResult result = perform(operation_context, request, std::exchange(progress, {}));
+  operation_budget_.spend(result.work);
   if (forwarded != nullptr && result.denied_action) {
     denial_log_.log(*options_.sink, now_, {forwarded->principal, forwarded->client_host}, *result.denied_action);
   }
-  if (result.records.empty()) return {std::move(result.response), latest()->end()};
-  auto end = append(result.records);
-  if (!end.ok()) return {std::move(end).error()};
-  return {std::move(result.response), *end, true};
+  if (!result.records.empty()) {
+    auto end = append(result.records);
+    if (!end.ok() && has_written && end.error().error == ErrorCode::not_controller) {
+      return ExecutedRequest{
+          error_response(ErrorCode::request_timed_out, "The controller has changed. A part of this may be done.")};
+    }
+    if (!end.ok()) return ExecutedRequest{std::move(end).error()};
+  }
+  if (!result.progress) {
+    return ExecutedRequest{std::move(result.response), latest()->end(), !result.records.empty() || has_written};
+  }
+  progress = std::move(*result.progress);
+  return std::nullopt;
 }
 
 // Appends the records as one batch and applies them to the latest image. Returns the offset after the last.
@@ -221,6 +359,7 @@ Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& r
     OTTLA_ASSERT(applied.ok(), records.size(), index);
   }
   OTTLA_ASSERT(delta->finish().ok());
+  operation_budget_.spend(delta->work());
   const auto appended =
       log_.append(*leader_epoch_, records.batch(builder_, {.leader_epoch = *leader_epoch_, .timestamp = wall_}));
   if (!appended.ok()) {
@@ -269,20 +408,31 @@ void ControllerRuntime::log_unclean_elections(const MetadataDelta& delta) {
 }
 
 const MetadataDelta* ControllerRuntime::take_committed() {
-  if (!is_publishing_ || to_publish_.empty()) {
-    if (taken_ != nullptr) save_snapshot();
-    taken_ = nullptr;
-    return nullptr;
-  }
+  const bool has_next = is_publishing_ && !to_publish_.empty() && publish_budget_.has_left();
+  if (!has_next && taken_ != nullptr) save_snapshot();
+  release_taken();
+  if (!has_next) return nullptr;
   taken_ = std::move(to_publish_.front());
   to_publish_.pop_front();
   published_image_ = taken_->after();
+  publish_budget_.spend(publishing_work(*taken_));
   // Nodes of one process all know the admin's first password. The first that leads writes it, and no other.
   if (options_.admin) {
     const auto known = find_credential(*published_image_, ScramMechanism::sha512, kAdmin);
     if (known && known->salt == options_.admin->sha512.salt) options_.admin.reset();
   }
   return taken_.get();
+}
+
+void ControllerRuntime::release_taken() {
+  if (taken_ == nullptr) return;
+  const int64_t work = freeing_work(*taken_);
+  if (options_.jobs != nullptr && work > options_.turn_work_max) {
+    options_.jobs->start(std::make_unique<DeltaRelease>(std::move(taken_)));
+  } else {
+    publish_budget_.spend(work);
+  }
+  taken_ = nullptr;
 }
 
 std::span<const ControllerReply> ControllerRuntime::take_responses() {
@@ -313,7 +463,8 @@ void ControllerRuntime::committed(Offset end) {
 
 // Publishes committed records. Records that were appended here are known already; the others are read from the log.
 void ControllerRuntime::advance() {
-  if (failed_) return;
+  has_unread_ = false;
+  if (failed_ || image_load_) return;
   while (!appended_.empty() && appended_.front()->end() <= committed_end_) {
     Appended done = std::move(appended_.front());
     appended_.pop_front();
@@ -324,27 +475,41 @@ void ControllerRuntime::advance() {
   if (appended_.empty() && committed_image_->end() < committed_end_) read_log();
   if (failed_ || committed_end_ == Offset(0) || committed_image_->end() < committed_end_) return;
   if (!is_publishing_) begin_publishing();
-  if (leader_epoch_ && !is_active_ && committed_end_ >= epoch_start_) activate();
+  if (leader_epoch_ && !is_active_ && !failed_ && committed_end_ >= epoch_start_) activate();
 }
 
 void ControllerRuntime::read_log() {
   auto delta = std::make_unique<MetadataDelta>(committed_image_);
   is_behind_ = false;
   while (delta->end() < committed_end_) {
-    const auto batches = log_.read(delta->end(), kReadSize);
-    // After a failed sync the log writes its last batches again. tick() tries later.
-    is_behind_ = !batches.ok() && batches.error() == LogError::not_ready;
+    const int64_t work_left = options_.turn_work_max - read_budget_.spent() - delta->work();
+    has_unread_ = work_left <= 0;
+    if (has_unread_) break;
+    const int64_t size = std::min(work_left, kReadSizeMax / kReadBytesPerWork) * kReadBytesPerWork;
+    const auto batches = log_.read(delta->end(), static_cast<size_t>(size));
+    // After a failed sync the log writes its last batches again, and another part of the process may have taken
+    // all descriptors. tick() tries later.
+    is_behind_ =
+        !batches.ok() && (batches.error() == LogError::not_ready || batches.error().cause() == IoError::too_many_files);
     if (is_behind_) break;
     if (!batches.ok())
       return fail_with("the metadata log cannot be read: " + std::string(text(batches.error().code())));
     if (!*batches) break;  // readable() will be called
     if ((*batches)->batches.empty()) break;
-    const auto applied = delta->apply_batches((*batches)->batches, scratch_);
-    if (!applied.ok()) return fail_with(applied.error().text);
+    // A small batch may cost much, if it deletes topics. What the budget leaves over is read again.
+    for (BytesView left = (*batches)->batches;
+         !left.empty() && read_budget_.spent() + delta->work() < options_.turn_work_max;) {
+      const auto batch = BatchView::first_of(left);
+      const size_t batch_size = batch.ok() ? batch->size() : left.size();  // the delta says what is wrong
+      const auto applied = delta->apply_batches(left.first(batch_size), scratch_);
+      if (!applied.ok()) return fail_with(applied.error().text);
+      left = left.from(batch_size);
+    }
   }
   if (delta->end() == committed_image_->end()) return;
   auto made = delta->finish();
   if (!made.ok()) return fail_with(made.error().text);
+  read_budget_.spend(delta->work());
   committed_image_ = *made;
   publish(std::move(delta));
 }
@@ -362,7 +527,33 @@ void ControllerRuntime::begin_publishing() {
   const bool is_known = options_.incarnation.is_zero() || std::ranges::any_of(committed_image_->brokers(), is_self);
   if (!is_known) return;
   is_publishing_ = true;
-  to_publish_.push_back(MetadataDelta::between(MetadataImage::empty(), committed_image_));
+  load_image(std::make_unique<ImageLoad>(MetadataImage::empty(), committed_image_));
+}
+
+// A small image is not worth a job. If a job runs already, its result is not needed any more.
+void ControllerRuntime::load_image(std::unique_ptr<ImageLoad> load) {
+  if (options_.jobs != nullptr && load->work() > options_.turn_work_max) {
+    image_load_ = options_.jobs->start(std::move(load));
+    return;
+  }
+  read_budget_.spend(load->work());
+  run_to_completion(*load);
+  on_image_loaded(*load);
+}
+
+void ControllerRuntime::on_image_loaded(ImageLoad& load) {
+  image_load_.reset();
+  if (load.error()) return fail_with("the metadata log's snapshot: " + *load.error());
+  committed_image_ = load.image();
+  if (is_publishing_) to_publish_.push_back(load.take_changes());
+}
+
+bool ControllerRuntime::completed(JobId id, Job& result) {
+  if (image_load_ != id) return result.name() == ImageLoad::kName || result.name() == DeltaRelease::kName;
+  on_image_loaded(finished<ImageLoad>(result));
+  check_leadership();
+  advance();
+  return true;
 }
 
 void ControllerRuntime::leadership_gained(LeaderEpoch epoch, Offset start) {
@@ -415,6 +606,7 @@ void ControllerRuntime::deactivate() {
   authorizer_.reset();
   sessions_.end();
   appended_.clear();
+  abandon_operations();
   const auto fail = [&](const PendingResponse& lost) { refuse(lost); };
   propagating_.refuse_all(fail);
   waiting_.refuse_above(committed_image_->end(), fail);
@@ -426,22 +618,22 @@ void ControllerRuntime::snapshot_needed(Offset start) {
   if (failed_ || committed_image_->end() >= start) return;
   const auto snapshot = log_.take_snapshot();
   if (!snapshot) return fail_with("the metadata log's snapshot is missing");
-  MetadataDelta delta(MetadataImage::empty());
-  const auto applied = delta.apply_snapshot(snapshot->batches, scratch_);
-  if (!applied.ok()) return fail_with("the metadata log's snapshot: " + applied.error().text);
-  delta.advance_to(snapshot->end, snapshot->epoch);
-  const auto made = delta.finish();
-  if (!made.ok()) return fail_with("the metadata log's snapshot: " + made.error().text);
-  const ImagePtr before = std::exchange(committed_image_, *made);
-  publish(MetadataDelta::between(before, committed_image_));
+  // The changes are those against the last image that was queued for the owner.
+  const ImagePtr& before = to_publish_.empty() ? published_image_ : to_publish_.back()->after();
+  load_image(std::make_unique<ImageLoad>(is_publishing_ ? before : nullptr, *snapshot));
   advance();
 }
 
 // Writes a snapshot, so that the log that each start reads does not grow for ever.
 void ControllerRuntime::save_snapshot() {
   if (!log_.should_snapshot() || published_image_->in_transaction()) return;
-  const auto saved = log_.save_snapshot({published_image_->end(), published_image_->epoch(), wall_,
-                                         snapshot_batches(*published_image_, builder_, wall_)});
+  const auto encoder = std::make_shared<SnapshotEncoder>(*published_image_, wall_);
+  const auto saved =
+      log_.save_snapshot({.end = published_image_->end(),
+                          .epoch = published_image_->epoch(),
+                          .last_timestamp = wall_,
+                          .batches = {},
+                          .next_batch = [image = published_image_, encoder] { return encoder->next_batch(); }});
   if (saved.ok()) return;
   options_.sink->warn("could not write a snapshot of the metadata", {{"why", text(saved.error().code())}});
 }
@@ -467,6 +659,7 @@ void ControllerRuntime::fail_with(std::string why) {
   if (failed_) return;
   options_.sink->error("cannot follow the metadata log any more", {{"why", why}});
   failed_ = std::move(why);
+  abandon_operations();
   sessions_.end();
   waiting_.refuse_all([&](const PendingResponse& lost) { refuse(lost); });
 }

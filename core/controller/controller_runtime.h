@@ -18,6 +18,10 @@
 // The runtime loads a snapshot when the log needs that, and writes one when the log wants it. While it leads, it fences
 // brokers whose sessions have expired.
 //
+// A turn has a budget of work. Operations run one at a time, in the order of their arrival, and a large one takes
+// several turns (operation.h). Only the heartbeats that change nothing pass it, so that no session expires meanwhile.
+// Reading the log and publishing continue in later turns, too. Work on whole images runs in jobs (image_jobs.h).
+//
 // In each turn the owner calls tick(), runs the log's turn, which notifies the runtime, then calls take_committed()
 // until there is nothing left, and take_responses().
 #pragma once
@@ -33,8 +37,10 @@
 #include "core/base/entropy.h"
 #include "core/base/log_sink.h"
 #include "core/base/time.h"
+#include "core/base/turn_budget.h"
 #include "core/controller/broker_sessions.h"
 #include "core/controller/channel.h"
+#include "core/controller/image_jobs.h"
 #include "core/controller/operation.h"
 #include "core/log/leadership_check.h"
 #include "core/log/replicated_log.h"
@@ -57,6 +63,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     ReplicatedLog* log = nullptr;
     LeadershipCheck* check = nullptr;         // null: no other node can lead
     std::optional<AdminCredentials> admin{};  // makes the cluster secure when this node begins to lead
+    Jobs* jobs = nullptr;                     // outlives the runtime; null: their work is done at once
+    int64_t turn_work_max = kTurnWorkDefault;
   };
 
   // Becomes the log's observer.
@@ -66,13 +74,18 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   ControllerRuntime& operator=(const ControllerRuntime&) = delete;
 
   void tick(Instant now, Timestamp wall);
-  [[nodiscard]] Instant next_deadline() const {
-    return std::min(
-        {waiting_.next_deadline(), propagating_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
+  [[nodiscard]] Instant next_deadline() const;
+  [[nodiscard]] int64_t turn_work() const {
+    return operation_budget_.spent() + read_budget_.spent() + publish_budget_.spent();
   }
+  // Returns false if the job belongs to another owner.
+  bool completed(JobId id, Job& result);
 
-  // Executes the request at once and responds later. The error is not_controller unless this node is active.
+  // Executes the request, at once if nothing is before it, and responds later. The error is not_controller unless this
+  // node is active.
   ControllerRequestId send(ControllerRequest request) override;
+  // The registrations that were sent and are not in latest() yet.
+  [[nodiscard]] std::vector<const RegisterBroker*> queued_registrations() const;
   // This incarnation of the broker has exited. If it is the one that is registered, it is fenced in the next turn, or
   // when this node becomes the active controller.
   void broker_exited(BrokerId broker, const Incarnation& incarnation);
@@ -105,6 +118,21 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     Offset until{0};     // everything that the operation saw or wrote is below this; 0: it was not carried out
     bool wrote = false;  // its records are in the log
   };
+  // A request that waits for its next step.
+  struct QueuedRequest {
+    ControllerRequestId id;
+    ControllerRequest request;
+    Instant deadline;
+    OperationProgress progress{};
+  };
+  struct Fencing {
+    BrokerId broker = kNoBroker;
+    OperationProgress progress{};
+  };
+  struct Reconciliation {
+    bool rebalances = false;
+    OperationProgress progress{};
+  };
   struct PendingResponse {
     ControllerReply reply;
     bool wrote = false;
@@ -125,6 +153,9 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void read_log();
   void publish(std::unique_ptr<MetadataDelta> delta);
   void begin_publishing();
+  void load_image(std::unique_ptr<ImageLoad> load);
+  void on_image_loaded(ImageLoad& load);
+  void release_taken();
   void activate();
   void deactivate();
   void check_leadership();
@@ -139,13 +170,23 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   [[nodiscard]] bool is_leadership_confirmed(const PendingResponse& waiting) const {
     return waiting.leadership_check == 0 || waiting.leadership_check <= options_.check->confirmed_leadership_check();
   }
-  ExecutedRequest execute(const ControllerRequest& request);
+  void continue_operations();
+  // Whether an operation has written some of its batches, or may have.
+  [[nodiscard]] bool is_within_operation() const {
+    return fencing_.has_value() || (!queued_.empty() && queued_.front().progress.is_continued);
+  }
+  bool accept_plain_heartbeat(const ControllerRequest& request);
+  // Runs one step. Returns false if another one must follow.
+  bool step(QueuedRequest& queued);
+  std::optional<ExecutedRequest> execute(const ControllerRequest& request, OperationProgress& progress);
+  void abandon_operations();
   BrokerId renew_session(const ControllerRequest& request, const ExecutedRequest& executed);
   void respond(const PendingResponse& waiting, ErrorCode code, std::string_view why);
   void refuse(const PendingResponse& lost);
   void end_session(BrokerId broker, const Incarnation& incarnation);
-  void fence_expired_brokers();
-  // One round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
+  bool begin_fencing();
+  void continue_fencing();
+  // One step of a round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
   void reconcile();
   [[nodiscard]] Instant next_reconcile() const;
   void fail_with(std::string why);
@@ -165,11 +206,19 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   Offset committed_end_{0};               // 0: the log has not reported yet what is committed
   std::optional<LeaderEpoch> leader_epoch_;
   Offset epoch_start_{0};
-  Offset security_change_end_{0};  // no ACL and no credential has changed since
-  bool is_active_ = false;         // see is_active()
-  bool is_publishing_ = false;     // the first image was published, so changes are published too
-  bool is_behind_ = false;         // the log could not be read when there was more
+  Offset security_change_end_{0};    // no ACL and no credential has changed since
+  bool is_active_ = false;           // see is_active()
+  bool is_publishing_ = false;       // the first image was published, so changes are published too
+  bool is_behind_ = false;           // the log could not be read when there was more
+  bool has_unread_ = false;          // the budget has ended before the log
+  std::optional<JobId> image_load_;  // nothing is read or published while it runs
+  TurnBudget operation_budget_;
+  TurnBudget read_budget_;
+  TurnBudget publish_budget_;
 
+  std::deque<QueuedRequest> queued_;
+  std::optional<Fencing> fencing_;
+  std::optional<Reconciliation> reconciliation_;
   std::map<BrokerId, Incarnation> exited_;  // that have not reconnected
   BrokerSessions sessions_;
   Instant reconcile_at_;

@@ -49,6 +49,16 @@ void run(Operation& operation, Response (*perform)(Operation&, const Request&), 
   response.body = out.freeze();
 }
 
+void run_deletion(Operation& operation, const ForwardedRequest& forwarded, ControllerResponse& response) {
+  if (operation.progress.is_continued) {
+    response.body = operation.progress.response_body;
+  } else {
+    run(operation, delete_topics, forwarded, response);
+    operation.progress.response_body = response.body;
+  }
+  if (response.error == ErrorCode::none) operations::remove_topics(operation);
+}
+
 // These need ALTER on the cluster. The others name topics and groups, and are authorized for each.
 constexpr int16_t kClusterAlterApiKeys[] = {30, 31, 43, 45, 51, 57, 64};
 
@@ -60,7 +70,7 @@ void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, Cont
   }
   switch (forwarded.api_key) {
     case 19: return run(operation, create_topics, forwarded, response);
-    case 20: return run(operation, delete_topics, forwarded, response);
+    case 20: return run_deletion(operation, forwarded, response);
     case 30: return run(operation, create_acls, forwarded, response);
     case 31: return run(operation, delete_acls, forwarded, response);
     case 33: return run(operation, alter_configs, forwarded, response);
@@ -75,7 +85,7 @@ void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, Cont
   }
 }
 
-Operation begin(const OperationContext& context, wire::Arena& arena) {
+Operation begin(const OperationContext& context, wire::Arena& arena, OperationProgress progress = {}) {
   return {.image = context.image,
           .node = context.node,
           .sessions = context.sessions,
@@ -87,14 +97,29 @@ Operation begin(const OperationContext& context, wire::Arena& arena) {
           .authorizer = nullptr,
           .client = nullptr,
           .quorum = context.quorum,
-          .records = {}};
+          .records = {},
+          .progress = std::move(progress),
+          .work_max = context.work_max};
+}
+
+ControllerResult end_step(Operation& operation, ControllerResult result = {}) {
+  result.work = 1 + operation.work();
+  if (operation.is_unfinished) {
+    operation.progress.is_continued = true;
+    operation.progress.has_written |= !operation.records.empty();
+    result.progress = std::move(operation.progress);
+  }
+  result.records = std::move(operation.records);
+  result.denied_action = std::move(operation.denied_action);
+  return result;
 }
 
 }  // namespace
 
-ControllerResult perform(const OperationContext& context, const ControllerRequest& request) {
+ControllerResult perform(const OperationContext& context, const ControllerRequest& request,
+                         OperationProgress progress) {
   wire::Arena arena;
-  Operation operation = begin(context, arena);
+  Operation operation = begin(context, arena, std::move(progress));
   ControllerResult result;
   if (const auto* forwarded = std::get_if<ForwardedRequest>(&request.what)) {
     operation.version = forwarded->api_version;
@@ -112,27 +137,26 @@ ControllerResult perform(const OperationContext& context, const ControllerReques
   }
   if (operation.records.byte_size() > limits::kMetadataBatchSizeMax) {
     operation.records.truncate(0);
+    operation.is_unfinished = false;
     result.response = {};
     refuse(result.response, ErrorCode::policy_violation,
            "The request asks for more than fits one batch of the metadata log.");
   }
-  result.records = std::move(operation.records);
-  result.denied_action = std::move(operation.denied_action);
-  return result;
+  return end_step(operation, std::move(result));
 }
 
-ControllerResult fence(const OperationContext& context, BrokerId broker) {
+ControllerResult fence(const OperationContext& context, BrokerId broker, OperationProgress progress) {
   wire::Arena arena;
-  Operation operation = begin(context, arena);
+  Operation operation = begin(context, arena, std::move(progress));
   operations::fence_broker(operation, broker);
-  return {std::move(operation.records), {}};
+  return end_step(operation);
 }
 
-ControllerResult reconcile_partitions(const OperationContext& context, bool rebalance) {
+ControllerResult reconcile_partitions(const OperationContext& context, bool rebalance, OperationProgress progress) {
   wire::Arena arena;
-  Operation operation = begin(context, arena);
+  Operation operation = begin(context, arena, std::move(progress));
   operations::reconcile_partitions(operation, rebalance);
-  return {std::move(operation.records), {}};
+  return end_step(operation);
 }
 
 ControllerResult bootstrap(const OperationContext& context) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/controller/partition_walk.h"
 #include "core/controller/replica_placer.h"
 #include "core/wire/records/metadata_topics.h"
 
@@ -18,6 +19,11 @@ bool has_single_replica(const PartitionImage& partition) {
   const bool is_alone = isr.size() == 1 && !contains(partition.adding(), isr.front()) && partition.elr().empty() &&
                         partition.last_known_elr().empty();
   return is_alone && partition.replicas().size() - partition.adding().size() == 1;
+}
+
+bool is_member(const PartitionImage& partition, BrokerId broker) {
+  return contains(partition.isr(), broker) || contains(partition.elr(), broker) ||
+         contains(partition.last_known_elr(), broker);
 }
 
 // The only replica stays in the ISR. It waits for its broker.
@@ -140,8 +146,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   const BrokerId broker = event.broker.id;
   const bool is_election = event.what == What::election || event.what == What::preferred_election;
   if (has_single_replica(partition) && !is_election) return change_single(partition, event);
-  const bool is_involved = partition.leader == broker || contains(partition.isr(), broker) ||
-                           contains(partition.elr(), broker) || contains(partition.last_known_elr(), broker);
+  const bool is_involved = partition.leader == broker || is_member(partition, broker);
   if (!is_election && !is_involved) return std::nullopt;
 
   PartitionChangeBuilder builder(partition, live, policy.min_isr_size);
@@ -183,13 +188,13 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
 void apply_policy_to_new_partition(PartitionImage& partition, const DurabilityPolicy& policy) {
   partition.on_disk = policy.persisted && partition.replicas().size() > 1;
   if (partition.isr().size() >= effective_min_isr(policy.min_isr, partition.replicas().size(), 0)) return;
-  ReplicaSets sets = *partition.sets;
+  ReplicaSets sets = partition.sets.unpack();
   for (const BrokerId id : partition.replicas()) {
     if (!contains(partition.isr(), id)) sets.brokers.push_back(id);
   }
   std::fill(sets.list_ends.begin() + ReplicaSets::elr, sets.list_ends.end(),
             static_cast<uint16_t>(sets.brokers.size()));
-  partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+  partition.sets = SharedReplicaSets(sets);
 }
 
 void add_change(const TopicId& topic, PartitionIndex index, const PartitionChange& change, RecordList& records) {
@@ -217,20 +222,42 @@ void add_change(const TopicId& topic, PartitionIndex index, const PartitionChang
   records.add(record);
 }
 
-void change_partitions(Operation& operation, PartitionEvent event) {
+bool change_partitions(Operation& operation, PartitionEvent event) {
+  const BrokerId broker = event.broker.id;
   const LiveBrokers live = live_brokers(operation);
-  operation.image.for_each_topic([&](const TopicImage& topic) {
-    for (size_t index = 0; index < topic.partitions.size(); ++index) {
-      const PartitionImage& partition = topic.partitions[index];
-      const auto changed = change(partition, live, policy_of(operation, topic, partition), event);
-      if (changed) add_change(topic.id, PartitionIndex(static_cast<int32_t>(index)), *changed, operation.records);
-    }
-    return true;
-  });
+  const auto change_where = [&](const auto& wants_topic, const auto& wants_partition) {
+    return walk_partitions(
+        operation, wants_topic, [&](const TopicImage& topic, PartitionIndex index, const PartitionImage& partition) {
+          if (!wants_partition(partition)) return;
+          const auto changed = change(partition, live, policy_of(operation, topic, partition), event);
+          if (changed) {
+            add_change(topic.id, index, *changed, operation.records);
+          } else {
+            operation.look_count += Operation::kLooksPerWork;
+          }
+        });
+  };
+  const ClusterCounts& counts = operation.image.counts();
+  if (event.what == What::active) {
+    if (counts.partitions().leaderless == 0 || counts.of(broker).memberships == 0) return true;
+    return change_where([](const TopicImage& topic) { return topic.counts.leaderless > 0; },
+                        [&](const PartitionImage& one) { return one.leader == kNoBroker && is_member(one, broker); });
+  }
+  const auto any_topic = [](const TopicImage&) { return true; };
+  if (!operation.progress.has_changed_leaders) {
+    const auto leads = [&](const PartitionImage& one) { return one.leader == broker; };
+    if (counts.of(broker).leaders > 0 && !change_where(any_topic, leads)) return false;
+    operation.progress.has_changed_leaders = true;
+    operation.progress.cursor = {};
+  }
+  const auto follows = [&](const PartitionImage& one) { return one.leader != broker && is_member(one, broker); };
+  return counts.of(broker).memberships == 0 || change_where(any_topic, follows);
 }
 
 void change_policy(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before,
                    const DurabilityPolicy& now) {
+  if (now.persisted == before.persisted && topic.counts.unsettled == 0) return;  // no partition has an ELR
+  operation.look_count += static_cast<int64_t>(topic.partitions.size()) * Operation::kLooksPerWork;
   for (size_t index = 0; index < topic.partitions.size(); ++index) {
     const PartitionImage& partition = topic.partitions[index];
     if (partition.replicas().size() == 1) continue;

@@ -110,8 +110,15 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
 void apply_policy_to_new_partition(PartitionImage& partition, const DurabilityPolicy& policy);
 
 void add_change(const TopicId& topic, PartitionIndex index, const PartitionChange& change, RecordList& records);
-// Adds a record for each partition that the event changes.
-void change_partitions(Operation& operation, PartitionEvent event);
+// Adds a record for each partition that the event changes, first for those that the broker leads. Returns false if the
+// operation needs another step.
+//
+// The controller may stop between two steps. So the record that fences, removes or registers a broker comes after the
+// last step, and the one that unfences it comes before the first. Then an image that has a broker as fenced, or with a
+// new incarnation, has all that follows from it, and no fenced broker is elected. What is left of an event happens
+// again: the broker misses its heartbeats, or repeats its request, or sends its first heartbeat to the next controller.
+// To apply an event twice does no harm.
+[[nodiscard]] bool change_partitions(Operation& operation, PartitionEvent event);
 // The topic's durability policy changes, so the ELR is updated and on_disk is cleared.
 // These records belong into the same batch as the settings that change.
 void change_policy(Operation& operation, const TopicImage& topic, const DurabilityPolicy& before,

@@ -4,10 +4,6 @@
 
 namespace ottla {
 
-bool is_reassigning(const PartitionImage& partition) {
-  return !partition.adding().empty() || !partition.removing().empty();
-}
-
 void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
                         const std::vector<BrokerId>& wanted) {
   const PartitionImage& partition = *topic.find(index);
@@ -41,7 +37,7 @@ void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, 
                                  PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   const auto is_in_sync = [&](BrokerId id) { return contains(partition.isr(), id); };
-  if (!is_reassigning(partition) || !std::ranges::all_of(partition.adding(), is_in_sync)) return;
+  if (!partition.is_reassigning() || !std::ranges::all_of(partition.adding(), is_in_sync)) return;
   Assignment after;
   for (const BrokerId id : partition.replicas()) {
     if (contains(partition.removing(), id)) continue;

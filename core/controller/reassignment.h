@@ -16,7 +16,6 @@ namespace ottla {
 // this is all.
 void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
                         const std::vector<BrokerId>& wanted);
-[[nodiscard]] bool is_reassigning(const PartitionImage& partition);
 // Adds the record that completes the reassignment, if it is ready.
 void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic,
                                  PartitionIndex index);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "core/base/prng.h"
 #include "core/model/limits.h"
@@ -24,34 +25,73 @@ void shuffle(std::vector<T>& all, Prng& prng) {
   for (size_t left = all.size(); left > 1; --left) std::swap(all[left - 1], all[prng.below(left)]);
 }
 
+// Moves the brokers of each machine apart, so that partitions that go round the brokers also go round the machines.
+void interleave_machines(std::vector<const BrokerImage*>& brokers) {
+  struct Machine {
+    size_t number = 0;
+    size_t broker_count = 0;
+  };
+  std::map<std::string_view, Machine> machines;
+  std::map<std::pair<size_t, size_t>, const BrokerImage*> by_round;
+  for (size_t at = 0; at < brokers.size(); ++at) {
+    Machine own{at};
+    Machine& machine = brokers[at]->machine.empty() ? own : machines.emplace(brokers[at]->machine, own).first->second;
+    by_round.emplace(std::pair(machine.broker_count++, machine.number), brokers[at]);
+  }
+  brokers.clear();
+  for (const auto& [round, broker] : by_round) brokers.push_back(broker);
+}
+
 }  // namespace
 
 ReplicaPlacer::ReplicaPlacer(const Operation& operation) : image_(operation.image) {
   std::map<std::optional<std::string>, Rack> by_name;
+  std::set<std::string_view> machines;
   for (const auto& [id, broker] : operation.image.brokers()) {
     if (broker->shutting_down || broker->directories.empty()) continue;
     by_name[broker->rack].brokers.push_back(broker.get());
     ++broker_count_;
-    if (!broker->fenced) ++unfenced_count_;
+    if (!broker->fenced && (broker->machine.empty() || machines.insert(broker->machine).second)) ++unfenced_count_;
   }
   for (auto& [name, rack] : by_name) racks_.push_back(std::move(rack));
   if (broker_count_ < 2) return;
   Prng prng = seeded(operation.entropy);
   shuffle(racks_, prng);
-  for (Rack& rack : racks_) shuffle(rack.brokers, prng);
+  for (Rack& rack : racks_) {
+    shuffle(rack.brokers, prng);
+    if (!machines.empty()) interleave_machines(rack.brokers);
+  }
 }
 
-ApiError ReplicaPlacer::check_partition_limit(size_t partition_count) {
+ApiError ReplicaPlacer::check_partition_limit(size_t partition_count, size_t existing_count) {
   partition_count_ += std::min(partition_count, limits::kPartitionsPerRequestMax + 1);
   if (partition_count_ > limits::kPartitionsPerRequestMax) {
     return {ErrorCode::policy_violation,
             "One request may create at most " + std::to_string(limits::kPartitionsPerRequestMax) + " partitions."};
+  }
+  if (existing_count + partition_count > limits::kPartitionsPerTopicMax) {
+    return {ErrorCode::policy_violation, "The topic has " + std::to_string(existing_count) +
+                                             " partitions and may have at most " +
+                                             std::to_string(limits::kPartitionsPerTopicMax) + "."};
   }
   if (image_.partition_count() + partition_count_ > size_t{limits::kPartitionsMax}) {
     return {ErrorCode::policy_violation, "The cluster has " + std::to_string(image_.partition_count()) +
                                              " partitions and may have at most " +
                                              std::to_string(limits::kPartitionsMax) + "."};
   }
+  return {};
+}
+
+ApiError ReplicaPlacer::check_replica_limit(std::span<const BrokerId> brokers) {
+  for (const BrokerId broker : brokers) {
+    const auto count = static_cast<size_t>(image_.counts().of(broker).replicas);
+    if (count + added_to_broker_[broker] < limits::kReplicasPerBrokerMax) continue;
+    return {ErrorCode::policy_violation, "Broker " + std::to_string(broker.value()) + " has " + std::to_string(count) +
+                                             " replicas and may have at most " +
+                                             std::to_string(limits::kReplicasPerBrokerMax) +
+                                             ". Add brokers, and reassign partitions to them."};
+  }
+  for (const BrokerId broker : brokers) ++added_to_broker_[broker];
   return {};
 }
 
@@ -63,7 +103,8 @@ int ReplicaPlacer::effective_default_factor(const SettingValues& node) const {
 
 // Leaders and followers go round the rack's brokers, each for themselves. After each round the followers skip one, so
 // that the partitions of a broker that fails do not all go to the same other one.
-const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& taken, bool unfenced_only) {
+const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& taken, bool unfenced_only,
+                                       size_t beside_max) {
   const size_t size = rack.brokers.size();
   const size_t first = taken.empty() ? rack.next : rack.follower_count + rack.follower_count / size;
   for (size_t step = 0; step < size; ++step) {
@@ -71,6 +112,11 @@ const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& 
     const BrokerImage* broker = rack.brokers[at];
     if (unfenced_only && broker->fenced) continue;
     if (std::find(taken.begin(), taken.end(), broker->id) != taken.end()) continue;
+    const auto is_beside = [&](BrokerId id) {
+      const BrokerImage* other = image_.find_broker(id);
+      return other != nullptr && other->machine == broker->machine;
+    };
+    if (!broker->machine.empty() && static_cast<size_t>(std::ranges::count_if(taken, is_beside)) > beside_max) continue;
     taken.empty() ? rack.next = at + 1 : ++rack.follower_count;
     return broker;
   }
@@ -89,20 +135,26 @@ ApiError ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas
                                                        " broker(s) are registered."};
   }
   // The leader is from the first rack with an unfenced broker, the other replicas from the racks after it in turn. Each
-  // rack gives its next unfenced broker, and a fenced one only when it has no other.
+  // rack gives its next unfenced broker, and a fenced one only when it has no other. A fenced broker on another
+  // machine comes before one that shares its machine with a replica.
   size_t rack = first_rack_++ % racks_.size();
+  size_t beside_max = 0;
   while (replicas.size() < static_cast<size_t>(replica_count)) {
     const BrokerImage* found = nullptr;
     for (const bool unfenced_only : {true, false}) {
       for (size_t step = 0; step < racks_.size() && found == nullptr; ++step) {
         Rack& candidate = racks_[(rack + step) % racks_.size()];
-        found = take(candidate, replicas, unfenced_only);
+        found = take(candidate, replicas, unfenced_only, beside_max);
         if (found != nullptr) rack = (rack + step + 1) % racks_.size();
       }
       if (found != nullptr) break;
     }
-    OTTLA_ASSERT(found != nullptr);  // enough brokers were counted before
-    replicas.push_back(found->id);
+    OTTLA_ASSERT(found != nullptr || beside_max < replicas.size());  // enough brokers were counted before
+    if (found == nullptr) {
+      ++beside_max;
+    } else {
+      replicas.push_back(found->id);
+    }
   }
   return {};
 }
@@ -159,39 +211,29 @@ std::string address_of(const BrokerImage& broker) {
   return broker.listeners.front().host + ":" + std::to_string(broker.listeners.front().port);
 }
 
-void ReplicaPlacer::count_replicas() {
-  for (const auto& [id, broker] : image_.brokers()) {
-    for (const Uuid& directory : broker->directories) replica_counts_.emplace(directory, 0);
-  }
-  image_.for_each_topic([&](const TopicImage& topic) {
-    for (const PartitionImage& partition : topic.partitions) {
-      for (const Uuid& directory : partition.directories()) {
-        if (const auto found = replica_counts_.find(directory); found != replica_counts_.end()) ++found->second;
-      }
-    }
-    return true;
-  });
-}
-
 // Cordoned directories get no replicas as long as there are others.
 Uuid ReplicaPlacer::choose_directory(BrokerId id) {
   const BrokerImage* broker = image_.find_broker(id);
   if (broker == nullptr || broker->directories.empty()) return kMigratingDirectory;
   if (broker->directories.size() == 1) return broker->directories.front();
-  if (replica_counts_.empty()) count_replicas();
+  const auto count = [&](const Uuid& directory) {
+    return image_.counts().replicas_in(directory) + added_to_directory_[directory];
+  };
   const auto is_cordoned = [&](const Uuid& directory) {
     return std::binary_search(broker->cordoned.begin(), broker->cordoned.end(), directory);
   };
   const auto chosen =
       std::min_element(broker->directories.begin(), broker->directories.end(), [&](const Uuid& a, const Uuid& b) {
-        return std::pair(is_cordoned(a), replica_counts_[a]) < std::pair(is_cordoned(b), replica_counts_[b]);
+        return std::pair(is_cordoned(a), count(a)) < std::pair(is_cordoned(b), count(b));
       });
-  ++replica_counts_[*chosen];
+  ++added_to_directory_[*chosen];
   return *chosen;
 }
 
 std::optional<PartitionImage> ReplicaPlacer::new_partition(std::span<const BrokerId> replicas) {
   ReplicaSets sets;
+  sets.brokers.reserve(2 * replicas.size());
+  sets.directories.reserve(replicas.size());
   sets.brokers.assign(replicas.begin(), replicas.end());
   sets.list_ends.fill(static_cast<uint16_t>(replicas.size()));
   for (const BrokerId broker : replicas) {
@@ -204,7 +246,7 @@ std::optional<PartitionImage> ReplicaPlacer::new_partition(std::span<const Broke
   }
   PartitionImage partition;
   partition.leader = sets.brokers[replicas.size()];
-  partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+  partition.sets = SharedReplicaSets(sets);
   return partition;
 }
 

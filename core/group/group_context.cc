@@ -1,8 +1,24 @@
 #include "core/group/group_context.h"
 
+#include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
+
+void GroupContext::apply(const MetadataDelta& delta) {
+  image = delta.after();
+  for (const TopicChange& change : delta.topics()) {
+    if (change.before == nullptr) created_topics.emplace_back(image->end(), change.after->name);
+    if (created_topics.size() > limits::kCreatedTopicsListedMax) {
+      created_after = created_topics.front().first;
+      created_topics.pop_front();
+    }
+    if (change.before == nullptr || change.after == nullptr ||
+        change.before->partitions.size() != change.after->partitions.size()) {
+      topics_changed = image->end();
+    }
+  }
+}
 
 ConsumerTimeouts GroupContext::consumer_timeouts(std::string_view group) const {
   const ConfigMap* configs = node == nullptr ? nullptr : image->configs(ConfigResource::Type::group, group);

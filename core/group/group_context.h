@@ -1,9 +1,14 @@
 // What the coordinators of one broker share.
 #pragma once
 
+#include <deque>
+#include <string>
+#include <utility>
+
 #include "core/base/entropy.h"
 #include "core/base/log_sink.h"
 #include "core/group/group_settings.h"
+#include "core/metadata/delta.h"
 #include "core/metadata/image.h"
 
 namespace ottla {
@@ -22,6 +27,12 @@ struct GroupContext {
   Offset topics_changed{0};  // end of the image in which topics were last created, deleted or expanded
   Entropy* entropy = nullptr;
   LogSink* sink = nullptr;
+  // The topics that were created in images that end after `created_after`, each with that end, the oldest first.
+  std::deque<std::pair<Offset, std::string>> created_topics = {};
+  Offset created_after{0};
+
+  // Replaces `image` by the one after the delta.
+  void apply(const MetadataDelta& delta);
 
   // From the group's own settings; the node's where it has none.
   [[nodiscard]] ConsumerTimeouts consumer_timeouts(std::string_view group) const;

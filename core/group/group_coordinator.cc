@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "core/group/state/group_records.h"
 #include "core/model/limits.h"
@@ -133,28 +134,21 @@ ErrorCode GroupCoordinator::remove_consumer_group(std::string_view group) {
   return error;
 }
 
-// Offsets expire first. An empty group is deleted when it has none left. After an error the next check continues.
-void GroupCoordinator::expire() {
-  std::set<std::string> groups;
-  hard_state_.offsets.for_each([&](const OffsetKey& key, const auto&) {
-    groups.insert(groups.end(), key.group);
-    return true;
-  });
-  const auto add = [&](const std::string& id, const auto&) {
-    groups.insert(id);
-    return true;
-  };
-  hard_state_.classic.for_each(add);
-  hard_state_.consumer_groups.for_each(add);
-  for (const std::string& id : groups) {
-    if (!offsets_.expire(id, offset_usage(id), wall_)) return;
-    if (offsets_.has(id)) continue;
-    const ClassicGroup* group = classic_.find(id);
-    const bool is_unused = group != nullptr && group->state == ClassicGroupState::empty && group->pending.empty();
-    if (is_unused && classic_.remove(id) != ErrorCode::none) return;
-    const bool is_empty_consumer_group = consumers_.has(id) && consumers_.is_empty(id);
-    if (is_empty_consumer_group && remove_consumer_group(id) != ErrorCode::none) return;
-  }
+// Offsets expire first. An empty group is deleted when it has none left. False: this check has ended, perhaps with an
+// error. The next one begins at the first group again.
+bool GroupCoordinator::expire_some() {
+  const std::optional<std::string> next = hard_state_.first_group_from(expire_from_.group);
+  if (!next.has_value()) return false;
+  const std::string& id = *next;
+  if (id != expire_from_.group) expire_from_ = first_key_of(id);
+  writer_.budget().spend(3);
+  if (!offsets_.expire(expire_from_, offset_usage(id), wall_)) return false;
+  if (offsets_.has(id)) return true;
+  const ClassicGroup* group = classic_.find(id);
+  const bool is_unused = group != nullptr && group->state == ClassicGroupState::empty && group->pending.empty();
+  if (is_unused && classic_.remove(id) != ErrorCode::none) return false;
+  const bool is_empty_consumer_group = consumers_.has(id) && consumers_.is_empty(id);
+  return !is_empty_consumer_group || remove_consumer_group(id) == ErrorCode::none;
 }
 
 // --- Soft state and time
@@ -164,6 +158,7 @@ void GroupCoordinator::on_loaded(Instant now, Timestamp wall) {
   wall_ = wall;
   classic_.on_loaded(now, wall);
   consumers_.on_loaded(now, wall);
+  expire_from_ = first_key_of({});
   expire_at_ = now + context_.settings.offset_check_interval;
 }
 
@@ -177,9 +172,12 @@ void GroupCoordinator::tick(Instant now, Timestamp wall) {
   wall_ = wall;
   classic_.tick(now, wall);
   consumers_.tick(now, wall);
-  if (now_ < expire_at_) return;
-  expire_at_ = now_ + context_.settings.offset_check_interval;
-  expire();
+  while (now_ >= expire_at_ && writer_.budget().has_left()) {
+    if (expire_some()) continue;
+    expire_from_ = first_key_of({});
+    expire_at_ = now_ + context_.settings.offset_check_interval;
+    break;
+  }
 }
 
 Instant GroupCoordinator::next_deadline() const {
@@ -219,10 +217,14 @@ void GroupCoordinator::describe(std::string_view id, wire::Version version, wire
 
 std::vector<ListedGroup> GroupCoordinator::list() const {
   std::map<std::string, ListedGroup> groups;
-  hard_state_.offsets.for_each_committed([&](const OffsetKey& key, const auto&) {
-    if (!groups.contains(key.group)) groups[key.group] = {key.group, "", "Empty", "Classic"};
-    return true;
-  });
+  for (std::optional<OffsetKey> from = first_key_of({}); from.has_value();) {
+    hard_state_.offsets.for_each_committed_from(*std::exchange(from, std::nullopt),
+                                                [&](const OffsetKey& key, const auto&) {
+                                                  groups[key.group] = {key.group, "", "Empty", "Classic"};
+                                                  from = first_key_after(key.group);
+                                                  return false;
+                                                });
+  }
   for (const auto& [id, group] : classic_.all()) {
     groups[id] = {id, group.protocol_type.value_or(""), text(group.state), "Classic"};
   }

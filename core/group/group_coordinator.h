@@ -105,7 +105,7 @@ class GroupCoordinator final : public CoordinatorShard {
   void commit(const Request& request, const Committer& committer, GroupReplyPtr reply);
   [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const;
   ErrorCode remove_consumer_group(std::string_view group);
-  void expire();
+  bool expire_some();
 
   // migration.cc
   [[nodiscard]] bool convert_to_consumer_group(const std::string& group);
@@ -118,8 +118,9 @@ class GroupCoordinator final : public CoordinatorShard {
   CommittedOffsets offsets_;
   ClassicGroups classic_;
   ConsumerGroups consumers_;
-  Instant expire_at_;  // the next check for expired offsets and groups
-  wire::Arena arena_;  // for replay
+  Instant expire_at_;                         // the next check for expired offsets and groups
+  OffsetKey expire_from_ = first_key_of({});  // where that check continues
+  wire::Arena arena_;                         // for replay
   Instant now_;
   Timestamp wall_;
 };

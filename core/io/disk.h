@@ -107,7 +107,13 @@ class Disk {
   virtual IoResult<> sync_directory(std::string_view path) = 0;
   // Syncs every file's bytes and every directory's names, which is cheaper than single syncs above some number of dirty
   // files. A failure does not say whose: treat it as a failed sync() of every file with unsynced bytes.
+  //
+  // It also covers files that were closed with unsynced bytes. But a failed write-back is reported to one call only. So
+  // bytes are durable only if no call has failed since they were written: compare sync_all_failure_count().
   virtual IoResult<> sync_all() = 0;
+  // How many calls of sync_all() have failed, other than with `unsupported`. It includes every call that took its error
+  // before the caller's own sync_all() ended.
+  [[nodiscard]] virtual uint64_t sync_all_failure_count() const { return 0; }
 
   virtual IoResult<DiskSpace> space() = 0;
 

@@ -25,6 +25,7 @@
 // A crash drops jobs between steps or inside one, in the simulator and in reality. So the destructor only frees memory.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -37,11 +38,21 @@ namespace ottla {
 
 using JobId = StrongId<struct JobIdTag, uint64_t>;
 
+// Who waits for a job. The host runs the highest priority first, and keeps threads free for it (job_scheduler.h).
+enum class JobPriority : uint8_t {
+  metadata,    // the metadata log and the votes: heartbeats, elections and every change of the cluster wait for it
+  sync,        // a producer waits for its acknowledgement
+  request,     // another request waits: a read from the disk, a password check, a load that somebody asked for
+  background,  // nobody waits: checkpoints, seals, deletions, compaction
+};
+inline constexpr size_t kJobPriorityCount = 4;
+
 class Job {
  public:
   enum class Step : uint8_t { more, done };
 
   Job() = default;
+  explicit Job(JobPriority priority) : priority_(priority) {}
   Job(const Job&) = delete;
   Job& operator=(const Job&) = delete;
   virtual ~Job() = default;
@@ -52,6 +63,16 @@ class Job {
 
   // The kind of job (kName of its class), for metrics and traces, and so that finished() can check it.
   [[nodiscard]] virtual std::string_view name() const = 0;
+
+  // True if one request can start such a job for each of its partitions. The broker runs only a few of them at a time.
+  [[nodiscard]] virtual bool is_throttled() const { return false; }
+
+  // The host reads the priority once, when the job starts.
+  [[nodiscard]] JobPriority priority() const { return priority_; }
+  void set_priority(JobPriority priority) { priority_ = priority; }
+
+ private:
+  JobPriority priority_ = JobPriority::request;
 };
 
 // The job itself, with its results in it.

@@ -14,7 +14,13 @@ Job::Step SyncJob::step() {
       all_ = false;
       return Step::more;
     }
-    if (!synced.ok()) std::fill(succeeded_.begin(), succeeded_.end(), false);
+    // Another sync_all() may have taken the error of these bytes.
+    const uint64_t failures = disk_.sync_all_failure_count();
+    for (size_t index = 0; index < items_.size(); ++index) {
+      const SyncItem& item = items_[index];
+      const bool has_bytes = !item.files.empty() || !item.closed.paths.empty();
+      succeeded_[index] = synced.ok() && (!has_bytes || item.closed.sync_all_failures == failures);
+    }
     return Step::done;
   }
   // The names of new partitions' directories go first, with one sync for all of them.
@@ -35,43 +41,66 @@ Job::Step SyncJob::step() {
     if (!item.files[file_++]->sync().ok()) succeeded_[item_] = false;
     return Step::more;
   }
-  if (item.all) {
-    const auto metadata = disk_.open(item.directory + "/" + std::string(kPartitionMetadataFile), Access::read);
-    if (!metadata.ok() || !(*metadata)->sync().ok()) succeeded_[item_] = false;
-  }
+  if (!item.closed.sync_each(disk_).ok()) succeeded_[item_] = false;
   if (!item.directory.empty() && !disk_.sync_directory(item.directory).ok()) succeeded_[item_] = false;
   file_ = 0;
   ++item_;
   return item_ == items_.size() ? Step::done : Step::more;
 }
 
-Job::Step ReplaceFilesJob::step() {
-  if (done_ == files_.size()) return Step::done;
-  const auto& [path, bytes] = files_[done_++];
-  if (const auto replaced = replace_file(disk_, path, bytes); !replaced.ok()) {
-    error_ = replaced.error();
-    return Step::done;
+// Our file goes first. It knows topics by their ids; Kafka's files do not, and are read only if ours is missing.
+std::string_view CheckpointJob::encode_next(BytesBuffer& out) {
+  const auto encode_offsets = [&](Offset PartitionCheckpoint::*field) {
+    std::vector<OffsetCheckpointLine> lines;
+    lines.reserve(checkpoint_.partitions.size());
+    for (const PartitionCheckpoint& one : checkpoint_.partitions) lines.push_back({one.partition, one.*field});
+    encode_offset_checkpoint(lines, out);
+  };
+  switch (written_count_++) {
+    case 0: encode_directory_checkpoint(checkpoint_, out); return kDirectoryCheckpointFile;
+    case 1: encode_offsets(&PartitionCheckpoint::recovery_point); return kRecoveryPointFile;
+    case 2: encode_offsets(&PartitionCheckpoint::log_start); return kLogStartFile;
+    default: encode_clean_shutdown(-1, out); return kCleanShutdownFile;
   }
-  return done_ == files_.size() ? Step::done : Step::more;
 }
 
-Job::Step DeleteDirectoryJob::step() {
-  if (!entries_.has_value()) {
-    auto entries = disk_.list(directory_);
-    if (!entries.ok()) return fail(entries.error());
-    entries_ = std::move(*entries);
-    // The partition directory's new name must be durable first. Otherwise a crash could give the rest of the partition
-    // directory back to the partition.
-    if (const auto synced = disk_.sync_directory(""); !synced.ok()) return fail(synced.error());
-    return Step::more;
-  }
-  if (unlinked_ < entries_->size()) {
-    const auto gone = disk_.unlink(directory_ + "/" + (*entries_)[unlinked_++].name);
-    return gone.ok() ? Step::more : fail(gone.error());
-  }
-  if (const auto gone = disk_.remove_directory(directory_); !gone.ok()) return fail(gone.error());
-  if (const auto synced = disk_.sync_directory(""); !synced.ok()) return fail(synced.error());
+Job::Step CheckpointJob::step() {
+  constexpr size_t kUsualEntrySize = 128;
+  BytesBuffer bytes(checkpoint_.partitions.size() * kUsualEntrySize / (written_count_ == 0 ? 1 : 4));
+  const std::string_view file = encode_next(bytes);
+  if (const auto replaced = replace_file(disk_, file, bytes.view()); !replaced.ok()) error_ = replaced.error();
+  if (!error_.has_value() && file != (checkpoint_.clean ? kCleanShutdownFile : kLogStartFile)) return Step::more;
+  checkpoint_.partitions.clear();  // here, and not on the loop
   return Step::done;
+}
+
+Job::Step DeleteDirectoriesJob::step() {
+  // The new names must be durable first. Otherwise a crash could give the rest of a directory back to its partition.
+  if (!std::exchange(renames_synced_, true) || directories_.empty()) {
+    const auto synced = disk_.sync_directory("");
+    if (!synced.ok()) errors_.push_back(describe(synced.error(), ""));
+    return synced.ok() && !directories_.empty() ? Step::more : Step::done;
+  }
+  const auto more = delete_more(directories_.back());
+  if (!more.ok()) errors_.push_back(describe(more.error(), directories_.back()));
+  if (!more.ok() || !*more) {
+    directories_.pop_back();
+    entries_.reset();
+  }
+  return Step::more;
+}
+
+IoResult<bool> DeleteDirectoriesJob::delete_more(const std::string& directory) {
+  if (!entries_.has_value()) {
+    OTTLA_TRY(entries_, disk_.list(directory));
+  }
+  if (entries_->empty()) {
+    OTTLA_TRY_DONE(disk_.remove_directory(directory));
+    return false;
+  }
+  OTTLA_TRY_DONE(disk_.unlink(directory + "/" + entries_->back().name));
+  entries_->pop_back();
+  return true;
 }
 
 }  // namespace ottla

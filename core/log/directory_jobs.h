@@ -17,8 +17,9 @@ class SyncJob final : public Job {
  public:
   static constexpr std::string_view kName = "sync";
 
-  // `all`: there are so many files that one sync of the whole disk is cheaper.
-  SyncJob(Disk& disk, std::vector<SyncItem> items, bool all) : disk_(disk), items_(std::move(items)), all_(all) {
+  // `all`: the whole disk is synced, because that is cheaper for so many files, or because some of them are closed.
+  SyncJob(Disk& disk, std::vector<SyncItem> items, bool all, JobPriority priority)
+      : Job(priority), disk_(disk), items_(std::move(items)), all_(all) {
     succeeded_.assign(items_.size(), true);
   }
 
@@ -26,6 +27,10 @@ class SyncJob final : public Job {
   [[nodiscard]] std::string_view name() const override { return kName; }
 
   [[nodiscard]] const std::vector<SyncItem>& items() const { return items_; }
+  // Lets go of the items' files, so that the pool can close them.
+  void release_files() {
+    for (SyncItem& item : items_) item.files.clear();
+  }
   [[nodiscard]] bool succeeded(size_t item) const { return succeeded_[item]; }
 
  private:
@@ -38,49 +43,73 @@ class SyncJob final : public Job {
   std::vector<bool> succeeded_;
 };
 
-// Replaces small files one after another, up to the first failure.
-class ReplaceFilesJob final : public Job {
+// Syncs the whole disk after a start.
+class SyncDiskJob final : public Job {
  public:
-  static constexpr std::string_view kName = "replace files";
+  static constexpr std::string_view kName = "sync disk";
 
-  ReplaceFilesJob(Disk& disk, std::vector<std::pair<std::string, Bytes>> files)
-      : disk_(disk), files_(std::move(files)) {}
+  explicit SyncDiskJob(Disk& disk) : Job(JobPriority::background), disk_(disk) {}
+
+  Step step() override {
+    succeeded_ = disk_.sync_all().ok() && disk_.sync_all_failure_count() == sync_all_failures_;
+    return Step::done;
+  }
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] bool succeeded() const { return succeeded_; }
+
+ private:
+  Disk& disk_;
+  const uint64_t sync_all_failures_ = disk_.sync_all_failure_count();
+  bool succeeded_ = false;
+};
+
+// Encodes the checkpoint files and replaces them one after another, up to the first failure.
+class CheckpointJob final : public Job {
+ public:
+  static constexpr std::string_view kName = "checkpoint";
+
+  CheckpointJob(Disk& disk, DirectoryCheckpoint checkpoint, JobPriority priority)
+      : Job(priority), disk_(disk), checkpoint_(std::move(checkpoint)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
+  // Without its entries, and with their memory.
+  [[nodiscard]] DirectoryCheckpoint take_checkpoint() { return std::move(checkpoint_); }
 
  private:
+  // Returns the name of the next file.
+  std::string_view encode_next(BytesBuffer& out);
+
   Disk& disk_;
-  std::vector<std::pair<std::string, Bytes>> files_;
-  size_t done_ = 0;
+  DirectoryCheckpoint checkpoint_;
+  size_t written_count_ = 0;
   std::optional<IoError> error_;
 };
 
-// Deletes a partition directory that was renamed for it. If it fails, or a crash comes, the next startup finds the rest
-// and deletes it.
-class DeleteDirectoryJob final : public Job {
+// Deletes partition directories that were renamed for it. If it fails, or a crash comes, the next startup finds the
+// rest and deletes it.
+class DeleteDirectoriesJob final : public Job {
  public:
-  static constexpr std::string_view kName = "delete folder";
+  static constexpr std::string_view kName = "delete directories";
 
-  DeleteDirectoryJob(Disk& disk, std::string directory) : disk_(disk), directory_(std::move(directory)) {}
+  DeleteDirectoriesJob(Disk& disk, std::vector<std::string> directories)
+      : Job(JobPriority::background), disk_(disk), directories_(std::move(directories)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
-  [[nodiscard]] const std::string& directory() const { return directory_; }
-  [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
+  // A text for each failure.
+  [[nodiscard]] const std::vector<std::string>& errors() const { return errors_; }
 
  private:
-  Step fail(IoError error) {
-    error_ = error;
-    return Step::done;
-  }
+  // False when the directory is gone.
+  IoResult<bool> delete_more(const std::string& directory);
 
   Disk& disk_;
-  std::string directory_;
+  std::vector<std::string> directories_;  // the last one is being deleted
   std::optional<std::vector<DirectoryEntry>> entries_;
-  size_t unlinked_ = 0;
-  std::optional<IoError> error_;
+  bool renames_synced_ = false;
+  std::vector<std::string> errors_;
 };
 
 }  // namespace ottla

@@ -4,8 +4,15 @@
 #include <utility>
 
 #include "core/io/whole_file.h"
+#include "core/model/limit_report.h"
+#include "core/model/limits.h"
 
 namespace ottla {
+namespace {
+
+bool has_failed(LogState state) { return state == LogState::quarantined || state == LogState::offline; }
+
+}  // namespace
 
 std::string_view text(LogState state) {
   switch (state) {
@@ -32,9 +39,13 @@ Log::Log(LogHost& host, LogNumber number, CheckpointedLogState origin, LogSettin
       // After an unclean shutdown the checkpoints' content is uncertain until they are written again: some of the three
       // files may be older than others.
       pending_load_(origin.exact.has_value() ? origin.recovery_point : Offset(INT64_MAX)),
-      sync_(origin.exact.has_value() ? log_end_ : origin.recovery_point) {}
+      sync_(origin.exact.has_value() ? log_end_ : origin.recovery_point) {
+  ++host_.log_count;
+}
 
 Log::~Log() {
+  --host_.log_count;
+  if (has_failed(state_)) --host_.failed_log_count;
   if (compaction_cancelled_ != nullptr) compaction_cancelled_->store(true);
 }
 
@@ -57,7 +68,7 @@ LogResult<std::unique_ptr<Log>> Log::create(LogHost& host, LogNumber number, Top
     // The first round syncs it. If a crash before that leaves it empty, nothing that was acknowledged is lost.
     if (const auto written = (*file)->write(0, bytes.view()); !written.ok()) return Failure(LogError(written.error()));
     log->pending_load_.checkpointed(start);
-    log->sync_.on_directory_created(host.files, *file);
+    log->sync_.on_directory_created(host.files, *file, host.may_pin(*log), host.sync_all_failures);
     log->producers_.set_map_end(start);
     log->state_ = LogState::ready;
     return log->begin_segment(start);
@@ -110,6 +121,8 @@ LogResult<> Log::check_open() const {
 }
 
 void Log::set_state(LogState state) {
+  if (has_failed(state_)) --host_.failed_log_count;
+  if (has_failed(state)) ++host_.failed_log_count;
   state_ = state;
   host_.notify_changed(*this);
 }
@@ -145,6 +158,8 @@ void Log::enter_failed_state(LogState state, std::string why) {
 LogResult<> Log::begin_epoch(LeaderEpoch epoch) {
   OTTLA_TRY_DONE(check_open());
   if (epoch < epochs_.latest()) return Failure(LogError::epoch_too_old);
+  if (epochs_.lines().size() == limits::kLeaderEpochsMax)
+    report_limit(host_.sink, Limit::leader_epochs, partition_.text());
   if (epochs_.assign(epoch, log_end_)) pending_seal_.epochs_changed(log_end_);
   return {};
 }
@@ -166,7 +181,7 @@ void Log::expire_producers(Timestamp now) {
 
 namespace {
 
-// How many files that left a log unsynced may stay open until they are unlinked, in addition to the pool's bound.
+// How many files that left a log unsynced may stay open until they are unlinked.
 constexpr size_t kReleasedOpenMax = 16;
 constexpr Duration kReleasedOpenFor = Duration::from_s(10);
 
@@ -227,8 +242,9 @@ size_t Log::release_below_log_start(Instant now) {
 
 // A segment that was never synced can be deleted unsynced, if the log is not persisted: syncs are most of what such a
 // log costs under load. But if its deletion is delayed for longer, it is synced in that time like any other.
-bool Log::can_delete(const Segment& segment) const {
-  if (!segment.file.is_pinned()) return true;
+bool Log::can_delete(const Segment& segment) {
+  if (!segment.is_unsynced()) return true;
+  if (!segment.file.is_pinned() || !host_.files.can_lend(segment.file)) return false;
   return !settings_->persisted && !segment.syncing && settings_->file_delete_delay <= kReleasedOpenFor &&
          deletions_.count() < kReleasedOpenMax;
 }

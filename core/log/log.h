@@ -50,6 +50,7 @@
 #include "core/log/segment/segment_deletion_queue.h"
 #include "core/log/sync/pending_seal.h"
 #include "core/log/sync/sync_progress.h"
+#include "core/model/topic_name.h"
 #include "core/record/batch_format.h"
 #include "core/record/batch_view.h"
 
@@ -77,6 +78,7 @@ class Log {
   [[nodiscard]] LogNumber number() const { return number_; }
   [[nodiscard]] const TopicPartition& partition() const { return partition_; }
   [[nodiscard]] const TopicId& topic_id() const { return topic_id_; }
+  [[nodiscard]] bool is_metadata_log() const { return partition_.topic == kMetadataTopic; }
   [[nodiscard]] const LogSettings& settings() const { return *settings_; }
   void set_settings(LogSettingsPtr settings);
   [[nodiscard]] std::string directory() const { return partition_.text(); }
@@ -100,8 +102,11 @@ class Log {
 
   // --- Loading and truncation (log_load.cc)
 
-  // Begins to load a dormant log, and does nothing in any other state.
-  void load();
+  // Begins to load a dormant log. The host runs a few loads at a time, and those with `request` before those with
+  // `background`. A load that still waits takes the higher priority. In any other state nothing happens.
+  void load(JobPriority priority = JobPriority::request);
+  // The host has room for the load that it did not admit before.
+  void resume_load();
   // Truncates everything at and above `end`; nothing happens at or above log_end. A batch that holds `end` in its
   // middle is removed whole, and the log then ends at its base. The log is loading until the truncation is done, and
   // then durable up to its end.
@@ -118,6 +123,14 @@ class Log {
   // --- Append (log_append.cc). One write each, and no allocation in steady state.
 
   LogResult<AppendedBatch> append_as_leader(const LeaderAppend& append);
+  // Appends the first of these batches with one write, and returns how many. It stops before a batch that is refused,
+  // is a duplicate or needs a new segment, and appends none if the write fails. append_as_leader() deals with those.
+  size_t append_together(std::span<const LeaderAppend> appends, std::span<AppendedBatch> appended);
+  // Whether `size` more bytes need no new segment. `last` is among them.
+  [[nodiscard]] bool has_room(int64_t size, const LeaderAppend& last) const;
+  using BatchHeader = std::array<uint8_t, batch_format::kHeaderSize>;
+  // The header with which a leader stores a well-formed batch at `first`.
+  [[nodiscard]] static BatchHeader stored_header(const LeaderAppend& append, Offset first);
   // Appends whole batches from the leader, already checked (check_stored), at their own offsets and epochs. The first
   // starts at or above log_end. After a failure, the batches before it are in the log: log_end() tells.
   LogResult<> append_as_follower(const Bytes& batches, Timestamp now);
@@ -204,8 +217,7 @@ class Log {
   [[nodiscard]] const Segment& segment(size_t index) const { return *segments_[index]; }
   [[nodiscard]] const Segment& active() const { return *segments_.back(); }
   [[nodiscard]] uint64_t generation() const { return generation_; }
-  // A segment's file, open for a job to read: it stays readable after it was unlinked.
-  IoResult<FilePtr> open_segment(size_t index);
+
   // Drops the segments that lie whole below the log start, and returns how many. A seal unlinks their files,
   // file.delete.delay.ms from `now`, once the side file does not list them. So a listed segment without a file is
   // always damage.
@@ -240,8 +252,6 @@ class Log {
   void trim_memory();
 
  private:
-  using BatchHeader = std::array<uint8_t, batch_format::kHeaderSize>;
-
   [[nodiscard]] LogResult<> check_ready() const;
   [[nodiscard]] LogResult<> check_open() const;  // for changes: ready, and no shutdown has begun
   void set_state(LogState state);
@@ -263,6 +273,8 @@ class Log {
 
   // log_append.cc: rolling
   LogResult<> begin_segment(Offset base);
+  // Why the active segment, which is not empty, takes no `size` more bytes. Nothing if it does.
+  [[nodiscard]] std::optional<Mark> roll_reason(int64_t size, Timestamp largest, Timestamp now) const;
   LogResult<> maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now);
   LogResult<> roll_for_offset_gap(Offset first_offset, Offset last_offset);
   bool undo_offset_gap_roll();
@@ -277,8 +289,13 @@ class Log {
   void rewrite_unsynced(std::optional<Offset> end);
 
   // log_read.cc
+  IoResult<FilePtr> open_segment(size_t index);
+  // A segment's file for a job: it stays readable after it was unlinked. Null if no more files may stay open; the job
+  // then opens it by its path.
+  IoResult<FilePtr> lend_segment(size_t index);
   LogError lookup_failed(const Segment& segment, IoError error);
   JobId start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max, bool whole);
+  [[nodiscard]] Segment* find_unchanged(const SegmentSummary& summary);
   void cold_read_done(ColdRead& job);
   LogResult<JobId> start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp,
                                 Offset end);
@@ -289,7 +306,8 @@ class Log {
   void sync_failed();
   std::vector<Offset> notes_to_unlink(const std::vector<Offset>& sealing, const std::vector<Offset>& unlinking);
   void sealed(SealJob& job);
-  [[nodiscard]] bool can_delete(const Segment& segment) const;
+  [[nodiscard]] bool skips_seals() const;
+  [[nodiscard]] bool can_delete(const Segment& segment);
   void schedule_deletion(Segment& segment, Instant now);
   [[nodiscard]] bool can_unload() const;
 
@@ -316,7 +334,8 @@ class Log {
   PendingSeal pending_seal_;
   SegmentDeletionQueue deletions_;
 
-  bool append_failing_ = false;                              // the last write failed
+  bool has_auxiliary_files_ = false;  // perhaps; false: the directory has only segments and partition.metadata
+  bool append_failing_ = false;       // the last write failed
   std::shared_ptr<std::atomic<bool>> compaction_cancelled_;  // set while a compaction pass runs; true: it should end
   std::optional<JobId> seal_job_;
   std::vector<JobId> read_jobs_;  // cold reads and searches by time

@@ -5,6 +5,7 @@
 #include "core/base/endian.h"
 #include "core/log/log.h"
 #include "core/log/producer_replay.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/record/batch_patch.h"
 
@@ -20,7 +21,25 @@ bool is_valid(const BatchView& batch) {
          batch.base_offset().value() <= INT64_MAX - 1 - batch.last_offset_delta();
 }
 
+// Whether the checks of the producer accept `next` once `before` is appended.
+bool continues(const ProducerBatch& before, const ProducerBatch& next) {
+  return next.epoch == before.epoch && next.transactional == before.transactional &&
+         before.last_sequence != kNoSequence && next.first_sequence == sequence_after(before.last_sequence, 1);
+}
+
 }  // namespace
+
+Log::BatchHeader Log::stored_header(const LeaderAppend& append, Offset first) {
+  const BatchView batch = BatchView::only(append.batch).value();
+  BatchHeader header;
+  std::copy_n(append.batch.data(), batch_format::kHeaderSize, header.begin());
+  set_base_offset(header, first);
+  set_leader_epoch(header, append.epoch);
+  if (append.timestamp_type != batch.attributes().timestamp_type() || append.max_timestamp != batch.max_timestamp()) {
+    set_timestamp(header, batch.size(), append.timestamp_type, append.max_timestamp);
+  }
+  return header;
+}
 
 LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
   OTTLA_TRY_DONE(check_open());
@@ -43,6 +62,9 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
     if (!check_result.ok()) {
       if (check_result.error() == LogError::out_of_order_sequence) host_.marks.hit(Mark::sequence_gap_rejected);
       if (check_result.error() == LogError::invalid_producer_epoch) host_.marks.hit(Mark::old_producer_fenced);
+      if (check_result.error() == LogError::too_many_producers) {
+        report_limit(host_.sink, Limit::open_transactions, partition_.text());
+      }
       return Failure(check_result.error());
     }
     if (check_result->duplicate.has_value()) {
@@ -57,18 +79,65 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
 
   const auto size = static_cast<int64_t>(batch.size());
   OTTLA_TRY_DONE(maybe_roll(size, first, last, append.max_timestamp, append.now));
-  BatchHeader header;
-  std::copy_n(append.batch.data(), batch_format::kHeaderSize, header.begin());
-  set_base_offset(header, first);
-  set_leader_epoch(header, append.epoch);
-  if (append.timestamp_type != batch.attributes().timestamp_type() || append.max_timestamp != batch.max_timestamp()) {
-    set_timestamp(header, batch.size(), append.timestamp_type, append.max_timestamp);
-  }
+  const BatchHeader header = stored_header(append, first);
   const BytesView parts[] = {BytesView(header), batch.body()};
   OTTLA_TRY_DONE(write(parts, size));
   apply_appended(header, producer,
                  append.batch.slice(batch_format::kHeaderSize, batch.size() - batch_format::kHeaderSize));
   return AppendedBatch{.first_offset = first, .last_offset = last, .timestamp = append.max_timestamp};
+}
+
+bool Log::has_room(int64_t size, const LeaderAppend& last) const {
+  return check_open().ok() && !active().empty() && active().size() + size <= settings_->segment_size_max &&
+         !roll_reason(size, last.max_timestamp, last.now);
+}
+
+// Nothing changes before the write has succeeded. So a producer's second batch is checked against its first one here,
+// and not against the state of the log.
+size_t Log::append_together(std::span<const LeaderAppend> appends, std::span<AppendedBatch> appended) {
+  constexpr size_t kCountMax = limits::kBatchesInWriteMax;
+  OTTLA_ASSERT(appends.size() <= std::min(kCountMax, appended.size()), appends.size(), appended.size());
+  std::array<BatchHeader, kCountMax> headers;
+  std::array<std::optional<ProducerBatch>, kCountMax> producers;
+  std::array<BytesView, 2 * kCountMax> parts;
+  size_t count = 0;
+  const auto is_accepted = [&](const ProducerBatch& next, const LeaderAppend& append) {
+    for (size_t at = count; at-- > 0;) {
+      if (producers[at] && producers[at]->producer_id == next.producer_id) return continues(*producers[at], next);
+    }
+    if (count > 0 && !producers_.find(next.producer_id)) return false;  // it counts against the limit on producers
+    const auto checked = producers_.check(next, append.origin, append.guard, append.verification_required);
+    return checked.ok() && !checked->duplicate.has_value();
+  };
+
+  int64_t size = 0;
+  for (Offset first = log_end_; count < appends.size(); ++count) {
+    const LeaderAppend& append = appends[count];
+    const auto batch = BatchView::only(append.batch);
+    if (!batch.ok() || batch->last_offset_delta() < 0 || append.origin != BatchOrigin::client) break;
+    if (!has_room(size + static_cast<int64_t>(batch->size()), append) || append.epoch != epochs_.latest()) break;
+    const Offset last = first + batch->last_offset_delta();
+    if (last - active().base() > INT32_MAX) break;
+    if (batch->has_producer()) {
+      auto producer = ProducerBatch::of(*batch);
+      if (!producer.ok() || producer->control || !is_accepted(*producer, append)) break;
+      producer->first_offset = first;
+      producer->last_offset = last;
+      producer->timestamp = append.max_timestamp;
+      producers[count] = *producer;
+    }
+    headers[count] = stored_header(append, first);
+    parts[2 * count] = BytesView(headers[count]);
+    parts[2 * count + 1] = batch->body();
+    appended[count] = {.first_offset = first, .last_offset = last, .timestamp = append.max_timestamp};
+    size += static_cast<int64_t>(batch->size());
+    first = last + 1;
+  }
+  if (count == 0 || !write(std::span(parts).first(2 * count), size).ok()) return 0;
+  for (size_t at = 0; at < count; ++at) {
+    apply_appended(headers[at], producers[at], appends[at].batch.slice_of(parts[2 * at + 1]));
+  }
+  return count;
 }
 
 LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
@@ -131,9 +200,16 @@ void Log::apply_appended(const BatchHeader& header, const std::optional<Producer
     pending_seal_.epochs_changed(placed.base_offset);
   }
   log_end_ = placed.last_offset + 1;
+  if (producer.has_value() && producers_.displaces_another(producer->producer_id)) {
+    report_limit(host_.sink, Limit::producers, partition_.text());
+  }
   replay(producer, producers_, segment.content());
   producers_.set_map_end(log_end_);
-  if (settings_->persisted) sync_.batches().push(header, std::move(body), placed.base_offset);
+  if (settings_->persisted) {
+    sync_.batches().push(header, std::move(body), placed.base_offset);
+  } else if (log_end_ - synced_end() >= settings_->flush_records && sync_.take_flush()) {
+    host_.on_flush_due(*this);
+  }
 }
 
 LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
@@ -205,13 +281,13 @@ LogResult<> Log::roll_back_write(File& file, IoError cause) {
 void Log::mark_dirty(Segment& segment) {
   if (segment.dirty) return;
   segment.dirty = true;
-  host_.files.pin(segment.file);
+  if (host_.may_pin(*this)) host_.files.pin(segment.file);
   become_dirty();
 }
 
 void Log::become_dirty() {
   if (sync_.bytes_dirty()) return;
-  sync_.bytes_changed();
+  sync_.bytes_changed(host_.sync_all_failures);
   host_.on_dirty(*this);
 }
 
@@ -226,8 +302,16 @@ LogResult<> Log::roll() {
 LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now) {
   if (size > settings_->segment_size_max) return Failure(LogError::batch_too_large);
   OTTLA_TRY_DONE(roll_for_offset_gap(first_offset, last_offset));
+  if (active().empty()) return {};
+  const std::optional<Mark> reason = roll_reason(size, largest, now);
+  if (!reason.has_value()) return {};
+  host_.marks.hit(*reason);
+  OTTLA_TRY_DONE(begin_segment(log_end_));
+  return maybe_roll(size, first_offset, last_offset, largest, now);
+}
+
+std::optional<Mark> Log::roll_reason(int64_t size, Timestamp largest, Timestamp now) const {
   const SegmentContent& content = active().content();
-  if (content.empty()) return {};
   const auto jitter = settings_->segment_jitter_max.ms();
   // Spread by the log's number and the segment's base, so that partitions that fill alike do not all roll at once.
   const int64_t earlier = jitter > 0
@@ -239,21 +323,17 @@ LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offse
   // Until the first round has synced the partition directory, the log rolls only where it must: see sync_progress.h.
   const bool may_wait =
       !sync_.directory_is_durable() && segments_.size() == 1 && content.size() + size <= limits::kSegmentSizeMax;
-  if (!may_wait && content.size() + size > settings_->segment_size_max) {
-    host_.marks.hit(Mark::rolled_by_size);
-  } else if (static_cast<int64_t>(content.indexes()->offsets.encoded_size() + OffsetIndex::kEntrySize) >
-                 settings_->segment_index_size_max ||
-             static_cast<int64_t>(content.indexes()->times.encoded_size() + 2 * TimeIndex::kEntrySize) >
-                 settings_->segment_index_size_max) {
-    host_.marks.hit(Mark::rolled_by_index);
-  } else if (!may_wait && first.ms() >= 0 && at.ms() >= 0 &&
-             (at - first).ms() > settings_->segment_age_max.ms() - earlier) {
-    host_.marks.hit(Mark::rolled_by_time);
-  } else {
-    return {};
+  if (!may_wait && content.size() + size > settings_->segment_size_max) return Mark::rolled_by_size;
+  if (static_cast<int64_t>(content.indexes()->offsets.encoded_size() + OffsetIndex::kEntrySize) >
+          settings_->segment_index_size_max ||
+      static_cast<int64_t>(content.indexes()->times.encoded_size() + 2 * TimeIndex::kEntrySize) >
+          settings_->segment_index_size_max) {
+    return Mark::rolled_by_index;
   }
-  OTTLA_TRY_DONE(begin_segment(log_end_));
-  return maybe_roll(size, first_offset, last_offset, largest, now);
+  if (!may_wait && first.ms() >= 0 && at.ms() >= 0 && (at - first).ms() > settings_->segment_age_max.ms() - earlier) {
+    return Mark::rolled_by_time;
+  }
+  return std::nullopt;
 }
 
 // A follower's batch may lie so far above the segment's base that an index cannot express the distance. It gets a

@@ -7,6 +7,7 @@
 #include "core/log/directory_jobs.h"
 #include "core/log/files/checkpoints.h"
 #include "core/log/files/segment_files.h"
+#include "core/log/load/load_job.h"
 #include "core/log/sync/seal_job.h"
 #include "core/model/limits.h"
 
@@ -15,6 +16,15 @@ namespace ottla {
 namespace {
 
 constexpr Duration kUnlinkRetryDelay = Duration::from_s(10);
+constexpr size_t kRoundLogsMin = 64;  // a round may take so many logs, however short the turns are
+// A truncation waits for the seal of its log, and so for all seals of that job.
+constexpr size_t kSealsPerJobMax = 256;
+constexpr size_t kSealJobsAtShutdown = 3;
+constexpr size_t kDeletionsPerJobMax = 256;
+constexpr size_t kLazyPinsMax = 256;
+// Work, in the units of turn_budget.h.
+constexpr int64_t kSealWork = 8;
+constexpr size_t kIndexBytesPerWork = 1000;
 
 }  // namespace
 
@@ -24,7 +34,16 @@ LogDirectory::LogDirectory(Disk& data_disk, Jobs& jobs, LogSink& log_sink, Marks
       jobs_(jobs),
       entropy_(entropy),
       options_(std::move(options)),
-      next_number_(options_.first_number.value()) {}
+      next_number_(options_.first_number.value()),
+      logs_per_turn_(static_cast<size_t>(std::max<int64_t>(options_.turn_work_max / 2, 1))),
+      rounds_(*this, jobs,
+              {.logs_max = std::max(2 * logs_per_turn_, kRoundLogsMin),
+               .jobs_max = options_.sync_jobs_max,
+               .sync_all_above = options_.sync_all_above,
+               .closed_delay = options_.closed_sync_delay}),
+      loads_(*this, options_.loads_max) {
+  sync_all_failures = disk.sync_all_failure_count();
+}
 
 LogDirectory::~LogDirectory() = default;
 
@@ -53,16 +72,22 @@ std::vector<TopicPartition> LogDirectory::partitions() const {
 LogResult<Log*> LogDirectory::create(const TopicPartition& partition, const TopicId& topic_id, LogSettingsPtr settings,
                                      Offset start) {
   OTTLA_ASSERT(find(partition) == nullptr && !stopping());
-  if (orphaned_jobs_.contains(partition)) return Failure(LogError::not_ready);
+  if (names_in_use_.contains(partition)) return Failure(LogError::not_ready);
   if (is_in_checkpoint(partition, topic_id)) {
     write_checkpoints();
     return Failure(LogError::not_ready);
   }
   OTTLA_TRY(auto log, Log::create(*this, next_number(), partition, topic_id, std::move(settings), start));
   Log* created = log.get();
-  by_number_[created->number()] = created;
-  logs_.emplace(partition, std::move(log));
+  add(std::move(log));
   return created;
+}
+
+void LogDirectory::add(std::unique_ptr<Log> log) {
+  by_number_[log->number()] = log.get();
+  const TopicPartition& partition = log->partition();
+  logs_.emplace(partition, std::move(log));
+  has_many_logs |= logs_.size() >= options_.many_logs_min;
 }
 
 // The partition directory is renamed first. After a crash it is either the whole partition or one to be deleted, and
@@ -70,8 +95,16 @@ LogResult<Log*> LogDirectory::create(const TopicPartition& partition, const Topi
 LogResult<> LogDirectory::remove(const TopicPartition& partition) {
   const std::string renamed = deleted_directory_name(partition, Uuid::random(entropy_));
   OTTLA_TRY_DONE(detach(partition, renamed));
-  jobs_.start(std::make_unique<DeleteDirectoryJob>(disk, renamed));
+  to_delete_.push_back(renamed);
+  start_deletion();
   return {};
+}
+
+void LogDirectory::start_deletion() {
+  if (to_delete_.empty() || deletion_job_.has_value()) return;
+  const auto end = to_delete_.begin() + static_cast<ptrdiff_t>(std::min(to_delete_.size(), kDeletionsPerJobMax));
+  deletion_job_ = jobs_.start(std::make_unique<DeleteDirectoriesJob>(disk, std::vector(to_delete_.begin(), end)));
+  to_delete_.erase(to_delete_.begin(), end);
 }
 
 LogResult<std::string> LogDirectory::mark_stray(const TopicPartition& partition) {
@@ -86,8 +119,9 @@ LogResult<> LogDirectory::detach(const TopicPartition& partition, const std::str
   if (const auto renamed = disk.rename(partition.text(), directory); !renamed.ok()) {
     return Failure(LogError(renamed.error()));
   }
-  for (const JobId id : log_jobs_.sorted_keys()) {
-    if (*log_jobs_.find(id) == found->second->number()) orphaned_jobs_[partition].push_back(id);
+  if (Holders* holders = holders_.find(found->second->number())) {
+    holders->removed = partition;
+    names_in_use_.insert(partition);
   }
   if (found->second->checkpointed_recovery_point() > Offset(0)) {
     removed_logs_[partition] = {.topic_id = found->second->topic_id(), .checkpoint = last_checkpoint_};
@@ -97,33 +131,47 @@ LogResult<> LogDirectory::detach(const TopicPartition& partition, const std::str
   return {};
 }
 
+template <class Visit>
+void LogDirectory::continue_walk(Walk& walk, Visit&& visit) {
+  if (!walk.has_value()) return;
+  size_t count = 0;
+  if (visit_from(*walk, [&](Log& log) { return visit(log) && ++count < logs_per_turn_; })) walk.reset();
+  turn_work_ += static_cast<int64_t>(count / 2);
+}
+
 void LogDirectory::tick(Instant now, Timestamp wall) {
   now_ = now;
-  if (stopping()) return;
-  if (now >= next_expiry_) {
+  turn_work_ = 0;
+  sync_all_failures = disk.sync_all_failure_count();
+  files.tick();
+  continue_checkpoint();
+  if (stopping()) return advance_shutdown();
+
+  if (now >= next_expiry_ && !expiry_walk_.has_value()) {
     next_expiry_ = now + options_.expiry_interval;
-    for (const auto& [partition, log] : logs_) log->expire_producers(wall);
+    expiry_walk_.emplace();
   }
+  continue_walk(expiry_walk_, [&](Log& log) {
+    log.expire_producers(wall);
+    return true;
+  });
   if (now >= next_unlink_) delete_due_segments();
-  if (now < next_checkpoint_) return;
+  const bool is_checkpoint_due = now >= next_checkpoint_;
+  if (is_checkpoint_due && !seal_walk_.has_value()) seal_walk_.emplace();
+  start_seals();
+  if (!is_checkpoint_due) return;
+
   next_checkpoint_ = now + options_.checkpoint_interval;
-  for (const auto& [partition, log] : logs_) {
-    if (log->state() != LogState::ready) continue;
-    log->seal(now, false);
-    if (!log->dirty() && log->log_end() == log->synced_end()) log->trim_memory();
-  }
-  // Lazy logs never request a sync, so they are synced here.
-  lazy_due_ = true;
-  sync_due();
+  sync();  // lazy logs never request a sync
   write_checkpoints();
   low_on_disk_space = false;
 }
 
 Instant LogDirectory::next_deadline() const {
+  if (checkpoint_walk_.has_value() || can_start_seals()) return now_;
   if (stopping()) return Instant::never();
-  const Instant next = std::min({next_checkpoint_, next_unlink_, flushes_.next_deadline()});
-  // Closed segments that are due already wait for the round that runs. Its end has a turn of its own.
-  return closed_.empty() || closed_due_ <= now_ ? next : std::min(next, closed_due_);
+  if (expiry_walk_.has_value()) return now_;
+  return std::min({next_checkpoint_, next_unlink_, rounds_.next_deadline(now_)});
 }
 
 void LogDirectory::delete_due_segments() {
@@ -134,131 +182,139 @@ void LogDirectory::delete_due_segments() {
     Log* log = find(number);
     if (log == nullptr || log->pending_deletion_count() == 0) return true;
     if (log->state() == LogState::quarantined || log->state() == LogState::offline) return true;
-    if (log->unlink_due() <= now_) log->seal(now_, false);
+    if (log->unlink_due() <= now_) to_seal_.insert(number);
     // The next check shows whether the seal could begin and has succeeded.
     next_unlink_ = std::min(next_unlink_, std::max(log->unlink_due(), now_ + kUnlinkRetryDelay));
     return false;
   });
 }
 
+bool LogDirectory::can_start_seals() const {
+  if (to_seal_.empty() && !seal_walk_.has_value()) return false;
+  return seal_job_count_ < (stopping() ? kSealJobsAtShutdown : 1);
+}
+
+// Makes the next seals when the last ones are done. A few get a job each; many share one, and its syncs.
+void LogDirectory::start_seals() {
+  if (!can_start_seals()) return;
+  std::vector<SealAllJob::Seal> seals;
+  TurnBudget budget(options_.turn_work_max);
+  const auto add_seal = [&](Log& log) {
+    if (auto job = log.make_seal(now_, stopping())) {
+      budget.spend(kSealWork);
+      for (const auto& [base, indexes] : job->input().indexes) {
+        budget.spend(static_cast<int64_t>((indexes.index.size() + indexes.time_index.size()) / kIndexBytesPerWork));
+      }
+      log.on_seal_started(JobId(0));  // so that it is not sealed twice; the job's id follows
+      seals.push_back({log.number(), std::move(job)});
+    }
+    return budget.has_left() && seals.size() < kSealsPerJobMax;
+  };
+  bool has_room = true;
+  while (has_room && !to_seal_.empty()) {
+    Log* log = find(to_seal_.extract(to_seal_.begin()).value());
+    has_room = log == nullptr || add_seal(*log);
+  }
+  if (has_room) {
+    continue_walk(seal_walk_, [&](Log& log) {
+      if (log.state() != LogState::ready) return true;
+      const bool more = add_seal(log);
+      if (!log.dirty() && log.log_end() == log.synced_end()) log.trim_memory();
+      return more;
+    });
+  }
+  turn_work_ += budget.spent();
+
+  // A truncation of the metadata log must not wait for the seals of others.
+  const bool are_few = seals.size() * SealJob::kSyncCount < options_.sync_all_above;
+  const JobPriority priority = stopping() ? JobPriority::request : JobPriority::background;
+  std::vector<SealAllJob::Seal> shared;
+  for (SealAllJob::Seal& seal : seals) {
+    Log& log = *find(seal.log);
+    if (are_few || log.is_metadata_log()) {
+      seal.job->set_priority(priority);
+      log.on_seal_started(start(seal.log, std::move(seal.job)));
+    } else {
+      shared.push_back(std::move(seal));
+    }
+  }
+  if (shared.empty()) return;
+  auto job = std::make_unique<SealAllJob>(disk, std::move(shared));
+  job->set_priority(priority);
+  std::vector<LogNumber> logs;
+  for (const SealAllJob::Seal& seal : job->seals()) logs.push_back(seal.log);
+  const JobId id = jobs_.start(std::move(job));
+  seal_all_jobs_.insert(id);
+  ++seal_job_count_;
+  for (const LogNumber number : logs) {
+    hold(number);
+    find(number)->on_seal_started(id);
+  }
+}
+
 void LogDirectory::sync() {
-  lazy_due_ = true;
+  rounds_.make_all_due();
   sync_due();
 }
 
-void LogDirectory::sync_due() {
-  if (round_.empty()) start_persisted_round();
-  flushes_.take_due(flush_now_, now_, [this](LogNumber number) { return find(number); });
-  if (lazy_round_.has_value()) return;
-  lazy_due_ |= files.pinned_count() > options_.unsynced_files_max;
-  if (lazy_due_) {
-    lazy_due_ = false;
-    closed_.clear();
-    start_lazy_round(lazy_, Log::SyncScope::all);
-  } else if (!flush_now_.empty()) {
-    start_lazy_round(flush_now_, Log::SyncScope::all);
-  } else if (!closed_.empty() && now_ >= closed_due_) {
-    start_lazy_round(closed_, Log::SyncScope::closed);
-  }
-}
-
-// A log is in one round at a time. While another round has it, it stays in the queue.
-std::vector<SyncItem> LogDirectory::take_items(std::initializer_list<Syncing> queues) {
-  std::vector<SyncItem> items;
-  for (const auto& [queue, what] : queues) {
-    std::vector<LogNumber> later;
-    for (const LogNumber number : *queue) {
-      Log* log = find(number);
-      if (log == nullptr || log->state() != LogState::ready || !log->has_unsynced(what)) continue;
-      if (log->syncing()) {
-        if (later.empty() || later.back() != number) later.push_back(number);
-      } else {
-        items.push_back(log->sync_item(what));
-      }
-    }
-    *queue = std::move(later);
-  }
-  return items;
-}
-
-bool LogDirectory::should_sync_all(const std::vector<SyncItem>& items) const {
-  size_t file_count = 0;
-  for (const SyncItem& item : items) {
-    if (item.all) return true;
-    file_count += item.files.size();
-  }
-  return file_count >= options_.sync_all_above;
-}
-
-void LogDirectory::start_persisted_round() {
-  std::vector<SyncItem> items = take_items({{&dirty_, Log::SyncScope::all}, {&names_, Log::SyncScope::names}});
-  if (items.empty()) return;
-  round_started_at_ = now_;
-  if (should_sync_all(items)) {
-    round_.push_back(jobs_.start(std::make_unique<SyncJob>(disk, std::move(items), true)));
-    return;
-  }
-  const size_t job_count = std::min(options_.sync_jobs_max, items.size());
-  std::vector<std::vector<SyncItem>> parts(job_count);
-  for (size_t index = 0; index < items.size(); ++index) parts[index % job_count].push_back(std::move(items[index]));
-  for (auto& part : parts) round_.push_back(jobs_.start(std::make_unique<SyncJob>(disk, std::move(part), false)));
-}
-
-void LogDirectory::start_lazy_round(std::vector<LogNumber>& logs, Log::SyncScope what) {
-  std::vector<SyncItem> items = take_items({{&logs, what}});
-  if (items.empty()) return;
-  const bool all = should_sync_all(items);
-  lazy_round_ = jobs_.start(std::make_unique<SyncJob>(disk, std::move(items), all));
-}
-
-void LogDirectory::sync_done(SyncJob& job) {
-  for (size_t index = 0; index < job.items().size(); ++index) {
-    Log* log = find(job.items()[index].log);
-    if (log != nullptr) log->synced(job.items()[index], job.succeeded(index));
-  }
-}
+void LogDirectory::sync_due() { turn_work_ += static_cast<int64_t>(rounds_.start(now_)); }
 
 bool LogDirectory::completed(JobId id, JobResult&& result) {
-  bool ours = true;
-  if (const auto part = std::find(round_.begin(), round_.end(), id); part != round_.end()) {
-    round_.erase(part);
-    if (round_.empty()) round_time_ = now_ - round_started_at_;
-    sync_done(finished<SyncJob>(*result));
-  } else if (lazy_round_ == id) {
-    lazy_round_.reset();
-    sync_done(finished<SyncJob>(*result));
-  } else if (seal_all_job_ == id) {
-    seal_all_job_.reset();
+  sync_all_failures = disk.sync_all_failure_count();
+  if (const std::optional<size_t> log_count = rounds_.completed(id, *result, now_)) {
+    turn_work_ += static_cast<int64_t>(*log_count);
+  } else if (const LogJob* job = log_jobs_.find(id)) {
+    Log* log = find(job->log);
+    job_ended(id);
+    if (log != nullptr) log->completed(id, *result);
+    loads_.resume();
+  } else if (seal_all_jobs_.erase(id) != 0) {
+    --seal_job_count_;
     for (const SealAllJob::Seal& seal : finished<SealAllJob>(*result).seals()) {
+      release(seal.log);
       if (Log* log = find(seal.log); log != nullptr) log->completed(id, *seal.job);
     }
   } else if (checkpoint_job_ == id) {
     checkpoint_job_.reset();
-    const auto& job = finished<ReplaceFilesJob>(*result);
-    if (job.error().has_value()) sink.warn("cannot write the checkpoints", {{"error", describe(*job.error(), "")}});
-    if (job.error().has_value() && *job.error() == IoError::no_space) on_disk_full();
-    checkpoints_done(!job.error().has_value());
-  } else if (const LogNumber* owner = log_jobs_.find(id); owner != nullptr) {
-    Log* log = find(*owner);
-    job_ended(id);
-    if (log != nullptr) log->completed(id, *result);
-  } else if (result->name() == DeleteDirectoryJob::kName) {
-    const auto& job = finished<DeleteDirectoryJob>(*result);
-    if (job.error().has_value())
-      sink.warn("cannot delete a partition directory", {{"error", describe(*job.error(), job.directory())}});
+    auto& done = finished<CheckpointJob>(*result);
+    checkpoint_ = done.take_checkpoint();
+    const std::optional<IoError>& error = done.error();
+    if (error.has_value()) sink.warn("cannot write the checkpoints", {{"error", describe(*error, "")}});
+    if (error.has_value() && *error == IoError::no_space) on_disk_full();
+    checkpoints_done(!error.has_value());
+  } else if (deletion_job_ == id) {
+    deletion_job_.reset();
+    for (const std::string& error : finished<DeleteDirectoriesJob>(*result).errors()) {
+      sink.warn("cannot delete a partition directory", {{"error", error}});
+    }
+    start_deletion();
+  } else if (start_sync_job_ == id) {
+    start_sync_job_.reset();
+    is_start_synced = finished<SyncDiskJob>(*result).succeeded();
+    loads_.pause_background(stopping() && is_start_synced);
+    loads_.resume();
   } else {
-    ours = false;
+    return false;
   }
   if (stopping()) advance_shutdown();
-  return ours;
+  return true;
 }
 
 void LogDirectory::job_ended(JobId id) {
+  const LogJob job = *log_jobs_.find(id);
   log_jobs_.erase(id);
-  for (auto left = orphaned_jobs_.begin(); left != orphaned_jobs_.end();) {
-    std::erase(left->second, id);
-    left = left->second.empty() ? orphaned_jobs_.erase(left) : std::next(left);
-  }
+  release(job.log);
+  if (job.name == LoadJob::kName) loads_.ended(job.priority);
+  if (job.name == SealJob::kName) --seal_job_count_;
+}
+
+void LogDirectory::hold(LogNumber log) { ++holders_[log].job_count; }
+
+void LogDirectory::release(LogNumber log) {
+  Holders& holders = *holders_.find(log);
+  if (--holders.job_count > 0) return;
+  if (holders.removed.has_value()) names_in_use_.erase(*holders.removed);
+  holders_.erase(log);
 }
 
 std::vector<LogChangeEvent> LogDirectory::take_change_events() {
@@ -272,17 +328,25 @@ std::vector<LogChangeEvent> LogDirectory::take_change_events() {
 }
 
 JobId LogDirectory::start(LogNumber log, std::unique_ptr<Job> job) {
+  if (find(log)->is_metadata_log()) job->set_priority(JobPriority::metadata);
+  const LogJob started{.log = log, .name = job->name(), .priority = job->priority()};
+  if (started.name == LoadJob::kName) loads_.begun(started.priority);
+  if (started.name == SealJob::kName) ++seal_job_count_;
+  hold(log);
   const JobId id = jobs_.start(std::move(job));
-  log_jobs_[id] = log;
+  log_jobs_.try_emplace(id, started);
   return id;
 }
 
-void LogDirectory::on_new_segment(Log& log) {
-  if (log.settings().persisted) return dirty_.push_back(log.number());
-  names_.push_back(log.number());
-  if (log.segment_count() < 2) return;
-  if (closed_.empty()) closed_due_ = now_ + options_.closed_sync_delay;
-  if (closed_.empty() || closed_.back() != log.number()) closed_.push_back(log.number());
+// Lazy logs leave half of the pool to the others. Beyond kLazyPinsMax their round syncs the whole disk anyway.
+bool LogDirectory::may_pin(const Log& log) const {
+  if (log.is_metadata_log()) return true;
+  const size_t lazy_max = std::min(kLazyPinsMax, files.open_max() / 2);
+  return files.can_pin() && (log.settings().persisted || files.pinned_count() < lazy_max);
+}
+
+bool LogDirectory::admit_load(const Log& log, JobPriority priority) {
+  return log.is_metadata_log() || loads_.admit(log.number(), priority);
 }
 
 void LogDirectory::on_deletion_scheduled(Log& log, Instant due) {
@@ -295,12 +359,6 @@ void LogDirectory::on_disk_full() {
   for (const auto& [partition, log] : logs_) {
     if (log->state() == LogState::ready) log->release_preallocation();
   }
-}
-
-void LogDirectory::on_dirty(Log& log) {
-  if (log.settings().persisted) return dirty_.push_back(log.number());
-  lazy_.push_back(log.number());
-  flushes_.add(log, now_);
 }
 
 void LogDirectory::notify_changed(Log& log) {
@@ -337,6 +395,13 @@ IoResult<std::unique_ptr<LogDirectory>> LogDirectory::start(Disk& disk, Jobs& jo
   OTTLA_TRY_DONE(directory->read_checkpoints(origins));
   OTTLA_TRY_DONE(directory->add_dormant(origins));
   OTTLA_TRY_DONE(directory->remove_clean_shutdown_file());
+  directory->found_end_ = directory->next_number_;
+  directory->start_deletion();
+  // A killed process leaves bytes and names that no sync has covered. Each load would sync its own, four times.
+  if (directory->has_many_logs) {
+    directory->start_sync_job_ = jobs.start(std::make_unique<SyncDiskJob>(disk));
+    directory->loads_.pause_background(true);
+  }
   return directory;
 }
 
@@ -425,7 +490,7 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
   for (const DirectoryEntry& entry : entries) {
     if (!entry.is_directory) continue;
     if (is_deleted_directory(entry.name)) {
-      jobs_.start(std::make_unique<DeleteDirectoryJob>(disk, entry.name));
+      to_delete_.push_back(entry.name);
       continue;
     }
     auto partition = parse_partition_directory(entry.name);
@@ -439,9 +504,7 @@ IoResult<> LogDirectory::add_dormant(Origins& origins) {
       origin = std::move(known->second);
       origins.erase(known);
     }
-    auto log = std::make_unique<Log>(*this, next_number(), std::move(origin), options_.settings);
-    by_number_[log->number()] = log.get();
-    logs_.emplace(std::move(*partition), std::move(log));
+    add(std::make_unique<Log>(*this, next_number(), std::move(origin), options_.settings));
   }
   for (const auto& [partition, origin] : origins) {
     sink.warn("a partition directory is missing", {{"partition", partition.text()}});
@@ -467,42 +530,37 @@ void LogDirectory::lower_recovery_point(Log& log) {
 }
 
 void LogDirectory::write_checkpoints() {
-  if (checkpoint_job_.has_value()) {
+  if (is_checkpointing()) {
     checkpoint_again_ = true;
     return;
   }
-  start_checkpoint_job(false);
+  start_checkpoint(false);
 }
 
-void LogDirectory::start_checkpoint_job(bool clean) {
-  DirectoryCheckpoint checkpoint{.clean = clean, .partitions = {}};
-  std::vector<OffsetCheckpointLine> recovery_points;
-  std::vector<OffsetCheckpointLine> log_starts;
+void LogDirectory::start_checkpoint(bool clean) {
+  // The memory of the last checkpoint is used again. A new block of megabytes each minute would fragment the heap.
+  checkpoint_.clean = clean;
+  checkpoint_.partitions.reserve(logs_.size());
   checkpointing_.clear();
-  for (const auto& [partition, log] : logs_) {
-    PartitionCheckpoint one = log->checkpoint();
-    recovery_points.push_back({partition, one.recovery_point});
-    log_starts.push_back({partition, one.log_start});
-    checkpointing_.emplace_back(log->number(), one.recovery_point);
-    log->checkpointed(std::max(one.recovery_point, log->checkpointed_recovery_point()));
-    checkpoint.partitions.push_back(std::move(one));
-  }
-  std::vector<std::pair<std::string, Bytes>> written;
-  BytesBuffer bytes;
-  // Our file goes first. It knows topics by their ids; Kafka's files do not, and are read only if ours is missing.
-  encode_directory_checkpoint(checkpoint, bytes);
-  written.emplace_back(kDirectoryCheckpointFile, bytes.freeze());
-  encode_offset_checkpoint(recovery_points, bytes);
-  written.emplace_back(kRecoveryPointFile, bytes.freeze());
-  encode_offset_checkpoint(log_starts, bytes);
-  written.emplace_back(kLogStartFile, bytes.freeze());
-  if (clean) {
-    encode_clean_shutdown(-1, bytes);
-    written.emplace_back(kCleanShutdownFile, bytes.freeze());
-  }
   std::swap(awaiting_checkpoint_, awaiting_next_checkpoint_);
   ++last_checkpoint_;
-  checkpoint_job_ = jobs_.start(std::make_unique<ReplaceFilesJob>(disk, std::move(written)));
+  checkpoint_walk_.emplace();
+  continue_checkpoint();
+}
+
+// The entries may be from different turns, because each stands for itself.
+void LogDirectory::continue_checkpoint() {
+  if (!checkpoint_walk_.has_value()) return;
+  continue_walk(checkpoint_walk_, [&](Log& log) {
+    const Offset recovery_point = checkpoint_.partitions.emplace_back(log.checkpoint()).recovery_point;
+    if (recovery_point < log.checkpointed_recovery_point()) checkpointing_.emplace_back(log.number(), recovery_point);
+    log.checkpointed(std::max(recovery_point, log.checkpointed_recovery_point()));
+    return true;
+  });
+  if (checkpoint_walk_.has_value()) return;
+  const bool is_awaited = checkpoint_.clean || !awaiting_checkpoint_.empty();
+  checkpoint_job_ = jobs_.start(std::make_unique<CheckpointJob>(
+      disk, std::exchange(checkpoint_, {}), is_awaited ? JobPriority::request : JobPriority::background));
 }
 
 void LogDirectory::checkpoints_done(bool succeeded) {
@@ -527,7 +585,7 @@ void LogDirectory::checkpoints_done(bool succeeded) {
     shutdown_phase_ = ShutdownPhase::stopped;
     return;
   }
-  if (std::exchange(checkpoint_again_, false) || !awaiting_next_checkpoint_.empty()) start_checkpoint_job(false);
+  if (std::exchange(checkpoint_again_, false) || !awaiting_next_checkpoint_.empty()) start_checkpoint(false);
 }
 
 bool LogDirectory::is_in_checkpoint(const TopicPartition& partition, const TopicId& topic_id) const {
@@ -539,48 +597,36 @@ void LogDirectory::stop() {
   if (stopping()) return;
   shutdown_phase_ = ShutdownPhase::waiting;
   closing = true;
+  seal_walk_.reset();
+  to_seal_.clear();
+  // A log that was not loaded is on the disk if the start has synced everything. Otherwise its load syncs it.
+  if (is_start_synced) loads_.pause_background(true);
   advance_shutdown();
-}
-
-void LogDirectory::seal_all() {
-  std::vector<SealAllJob::Seal> seals;
-  for (const auto& [partition, log] : logs_) {
-    if (auto job = log->make_seal(now_, true)) seals.push_back({log->number(), std::move(job)});
-  }
-  if (seals.size() * SealJob::kSyncCount < options_.sync_all_above) {
-    for (SealAllJob::Seal& seal : seals) find(seal.log)->on_seal_started(start(seal.log, std::move(seal.job)));
-    return;
-  }
-  std::vector<LogNumber> logs;
-  for (const SealAllJob::Seal& seal : seals) logs.push_back(seal.log);
-  seal_all_job_ = jobs_.start(std::make_unique<SealAllJob>(disk, std::move(seals)));
-  for (const LogNumber number : logs) find(number)->on_seal_started(*seal_all_job_);
 }
 
 // Each step waits for the one before: a log is synced before it is sealed, and sealed before it is checkpointed.
 void LogDirectory::advance_shutdown() {
-  const auto any_waits = [&] {
-    return std::any_of(logs_.begin(), logs_.end(), [](const auto& one) { return one.second->has_running_jobs(); });
+  const auto any_job_writes = [&] {
+    return syncing() || loads_.running_count() > 0 || seal_job_count_ > 0 || start_sync_job_.has_value();
   };
   if (shutdown_phase_ == ShutdownPhase::waiting) {
-    if (syncing() || checkpoint_job_.has_value() || any_waits()) return;
+    if (any_job_writes() || is_checkpointing()) return;
     shutdown_phase_ = ShutdownPhase::syncing;
-    sync();
   }
   if (shutdown_phase_ == ShutdownPhase::syncing) {
-    if (syncing() || any_waits()) return;
-    if (!dirty_.empty() || !lazy_.empty() || !names_.empty()) {
-      // A sync failed, and its batches were written again to a new file.
-      sync();
-      if (syncing()) return;
-    }
+    if (any_job_writes()) return;
+    // This repeats while there are more logs than a round takes, and when batches were written again after a failed
+    // sync.
+    sync();
+    if (syncing()) return;
     shutdown_phase_ = ShutdownPhase::sealing;
-    seal_all();
+    seal_walk_.emplace();
   }
   if (shutdown_phase_ == ShutdownPhase::sealing) {
-    if (any_waits()) return;
+    start_seals();
+    if (seal_walk_.has_value() || any_job_writes() || is_checkpointing()) return;
     shutdown_phase_ = ShutdownPhase::checkpointing;
-    start_checkpoint_job(true);
+    start_checkpoint(true);
   }
 }
 

@@ -10,46 +10,46 @@
 // shutdown. Above a recovery point recovery trusts only batches. So a checkpoint may be old or missing, but never ahead
 // of the log.
 //
-// Sync. One round at a time covers every `persisted` log that was dirty when the round began. It is split into jobs
-// that may run at once, and the next round begins when all are done: that is group commit. Logs that are not persisted
-// are "lazy". They have rounds of their own, one job at a time, which delay no producer: over closed segments some time
-// after they closed, and over everything at each checkpoint. Only the names of their new files go with the `persisted`
-// logs.
-//
 // Jobs. Everything that waits for a device is a job of `jobs`, and its result comes to completed(). All else happens on
-// one loop.
+// one loop. Syncs go in rounds (sync_rounds.h). Loads (load_queue.h), seals and deletions run a few at a time, and the
+// rest wait as numbers or names. A walk over all logs takes some of them in each turn. So neither the jobs, nor the
+// open files, nor the length of a turn grow with the number of logs.
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "core/base/entropy.h"
 #include "core/base/hash_map.h"
+#include "core/base/turn_budget.h"
 #include "core/io/job.h"
+#include "core/log/load/load_queue.h"
 #include "core/log/log.h"
 #include "core/log/log_host.h"
-#include "core/log/sync/flush_schedule.h"
+#include "core/log/sync/sync_rounds.h"
 
 namespace ottla {
 
-class SyncJob;
-
 struct LogDirectoryOptions {
-  size_t files_open_max = 512;
+  size_t files_open_max = 512;  // in the pool
+  size_t loads_max = 16;        // of each priority, at one time
+  int64_t turn_work_max = kTurnWorkDefault;
+  // From so many logs on, small ones are not sealed, and a start syncs the whole disk once instead of each log.
+  size_t many_logs_min = 1024;
   Duration checkpoint_interval = Duration::from_s(60);
   Duration expiry_interval = Duration::from_s(600);  // of producers
   size_t sync_jobs_max = 4;                          // of one round
   // How long a closed segment of a lazy log waits for its sync. By then the system has written most of it, or retention
   // has released it.
   Duration closed_sync_delay = Duration::from_s(10);
-  // Files with unsynced bytes are kept open. When there are more of them than this, lazy logs are synced at once.
-  size_t unsynced_files_max = 256;
+
   size_t sync_all_above = 256;  // with so many files in a round, sync_all() is cheaper than one sync each
   LogNumber first_number{1};    // each directory of a broker has a range of its own
   LogSettingsPtr settings = std::make_shared<const LogSettings>();  // of a log until it gets its topic's
@@ -71,9 +71,20 @@ class LogDirectory final : public LogHost {
 
   // --- Partitions
   [[nodiscard]] Log* find(const TopicPartition& partition);
-  [[nodiscard]] Log* find(LogNumber number);
+  [[nodiscard]] Log* find(LogNumber number) override;
   [[nodiscard]] Log* next_after(const TopicPartition& partition);  // in order; TopicPartition{}: the first
-  [[nodiscard]] std::vector<TopicPartition> partitions() const;    // in order
+  // Calls `visit(log)` for the logs after `position` in order, until it returns false, and moves `position` along. It
+  // may not add or remove a log. Returns true when no log is left.
+  template <class Visit>
+  bool visit_from(TopicPartition& position, Visit&& visit) {
+    for (auto at = logs_.upper_bound(position); at != logs_.end(); ++at) {
+      if (visit(*at->second)) continue;
+      position = at->first;
+      return std::next(at) == logs_.end();
+    }
+    return true;
+  }
+  [[nodiscard]] std::vector<TopicPartition> partitions() const;  // in order
   [[nodiscard]] size_t partition_count() const { return logs_.size(); }
   // Fails with not_ready while jobs still run for an earlier log of this name, because they know its files by their
   // paths. The same holds while a checkpoint on the disk lists an earlier log of the same topic, whose replica was
@@ -88,18 +99,21 @@ class LogDirectory final : public LogHost {
   LogResult<std::string> mark_stray(const TopicPartition& partition);
   // The shutdown before this startup was clean, so the ends of dormant logs are exact.
   [[nodiscard]] bool started_clean() const { return started_clean_; }
+  // Whether the start found this log. Otherwise it was created since.
+  [[nodiscard]] bool was_found(const Log& log) const { return log.number().value() < found_end_; }
 
   // --- Turns of the loop
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   // Begins rounds over everything that is dirty, unless they run already.
   void sync();
-  // Begins the rounds that are due: over `persisted` logs, and over closed segments of lazy ones, or over all of those
-  // when a checkpoint is due or too many files are kept open. To be called after a turn's appends.
+  // Begins the rounds that are due. To be called after a turn's appends.
   void sync_due();
   // How long the last round over `persisted` logs took, once after it has ended.
-  std::optional<Duration> take_round_time() { return std::exchange(round_time_, std::nullopt); }
-  [[nodiscard]] bool syncing() const { return !round_.empty() || lazy_round_.has_value(); }
+  std::optional<Duration> take_round_time() { return rounds_.take_round_time(); }
+  [[nodiscard]] bool syncing() const { return rounds_.running(); }
+  [[nodiscard]] int64_t turn_work() const { return turn_work_; }  // since the last tick, as in turn_budget.h
+  [[nodiscard]] size_t waiting_load_count() const { return loads_.waiting_count(); }
   // Writes the checkpoints now, or again as soon as a write that runs is done.
   void write_checkpoints();
   // Returns false and leaves the result alone when the job is not this directory's.
@@ -117,8 +131,11 @@ class LogDirectory final : public LogHost {
 
   // --- LogHost
   JobId start(LogNumber log, std::unique_ptr<Job> job) override;
-  void on_dirty(Log& log) override;
-  void on_new_segment(Log& log) override;
+  [[nodiscard]] bool may_pin(const Log& log) const override;
+  [[nodiscard]] bool admit_load(const Log& log, JobPriority priority) override;
+  void on_dirty(Log& log) override { rounds_.on_dirty(log, now_); }
+  void on_flush_due(Log& log) override { rounds_.on_flush_due(log); }
+  void on_new_segment(Log& log) override { rounds_.on_new_segment(log, now_); }
   void on_deletion_scheduled(Log& log, Instant due) override;
   void on_disk_full() override;
   void lower_recovery_point(Log& log) override;
@@ -136,17 +153,24 @@ class LogDirectory final : public LogHost {
   IoResult<> read_offsets(std::string_view file, Offset CheckpointedLogState::*field, Origins& origins);
   IoResult<> add_dormant(Origins& origins);
   IoResult<> remove_clean_shutdown_file();
-  using Syncing = std::pair<std::vector<LogNumber>*, Log::SyncScope>;
-  std::vector<SyncItem> take_items(std::initializer_list<Syncing> queues);
-  void start_persisted_round();
-  void start_lazy_round(std::vector<LogNumber>& logs, Log::SyncScope what);
+  // Where a walk over all logs has come to. Empty: none is under way.
+  using Walk = std::optional<TopicPartition>;
+  // Visits this turn's share of the logs, or fewer if `visit(log)` returns false.
+  template <class Visit>
+  void continue_walk(Walk& walk, Visit&& visit);
+
+  void add(std::unique_ptr<Log> log);
+  void hold(LogNumber log);
+  void release(LogNumber log);
   void delete_due_segments();
-  [[nodiscard]] bool should_sync_all(const std::vector<SyncItem>& items) const;
-  void sync_done(SyncJob& job);
+  void start_deletion();
+  [[nodiscard]] bool can_start_seals() const;
+  void start_seals();
+  void start_checkpoint(bool clean);
+  void continue_checkpoint();
   void checkpoints_done(bool succeeded);
+  [[nodiscard]] bool is_checkpointing() const { return checkpoint_walk_.has_value() || checkpoint_job_.has_value(); }
   [[nodiscard]] bool is_in_checkpoint(const TopicPartition& partition, const TopicId& topic_id) const;
-  void start_checkpoint_job(bool clean);
-  void seal_all();
   void advance_shutdown();
   LogNumber next_number() { return LogNumber(next_number_++); }
   LogResult<> detach(const TopicPartition& partition, const std::string& directory);
@@ -158,27 +182,44 @@ class LogDirectory final : public LogHost {
   std::map<TopicPartition, std::unique_ptr<Log>> logs_;
   HashMap<LogNumber, Log*> by_number_;
   uint64_t next_number_;
-  HashMap<JobId, LogNumber> log_jobs_;
-  std::map<TopicPartition, std::vector<JobId>> orphaned_jobs_;  // jobs of logs that were removed
+  uint64_t found_end_ = 0;  // the first number of a log that the start did not find
+  const size_t logs_per_turn_;
+  int64_t turn_work_ = 0;
 
-  // Logs with something for the next round. A log may be listed several times.
-  std::vector<LogNumber> dirty_;      // `persisted` logs
-  std::vector<LogNumber> lazy_;       // logs that are not persisted
-  std::vector<LogNumber> names_;      // lazy logs with new files, whose names go with the `persisted` logs
-  std::vector<LogNumber> closed_;     // lazy logs that closed a segment
-  Instant closed_due_;                // when the first of closed_ is to be synced
-  FlushSchedule flushes_;             // lazy logs that flush.ms or flush.messages wants synced soon
-  std::vector<LogNumber> flush_now_;  // those of them that are due
-  std::vector<LogNumber> deletions_;  // with files to unlink
+  // Jobs know a log's files by their paths. So the name of a log that was removed is not used again while they run.
+  struct LogJob {
+    LogNumber log;
+    std::string_view name;
+    JobPriority priority;
+  };
+  struct Holders {
+    size_t job_count = 0;
+    std::optional<TopicPartition> removed;
+  };
+  HashMap<JobId, LogJob> log_jobs_;
+  HashMap<LogNumber, Holders> holders_;
+  std::set<TopicPartition> names_in_use_;
+
+  SyncRounds rounds_;
+  LoadQueue loads_;
+  std::optional<JobId> start_sync_job_;
+  Walk expiry_walk_;
+
+  Walk seal_walk_;
+  std::set<LogNumber> to_seal_;  // these come before the walk
+  std::set<JobId> seal_all_jobs_;
+  size_t seal_job_count_ = 0;         // that run
+  std::vector<LogNumber> deletions_;  // logs with files to unlink
   Instant next_unlink_ = Instant::never();
-  std::vector<JobId> round_;  // the jobs of the round over `persisted` logs
-  std::optional<JobId> lazy_round_;
-  bool lazy_due_ = false;  // the next lazy round takes all of lazy_
 
-  std::optional<JobId> seal_all_job_;
+  std::deque<std::string> to_delete_;  // partition directories
+  std::optional<JobId> deletion_job_;
+
+  Walk checkpoint_walk_;
+  DirectoryCheckpoint checkpoint_;  // what that walk has collected
   std::optional<JobId> checkpoint_job_;
   bool checkpoint_again_ = false;
-  std::vector<std::pair<LogNumber, Offset>> checkpointing_;  // the recovery points that are being written
+  std::vector<std::pair<LogNumber, Offset>> checkpointing_;  // the recovery points that are being lowered
   // Logs that are gone, and that the checkpoints on the disk may name. They do until one that began later is written.
   struct RemovedLog {
     TopicId topic_id;
@@ -196,8 +237,6 @@ class LogDirectory final : public LogHost {
   bool started_clean_ = false;
   enum class ShutdownPhase : uint8_t { none, waiting, syncing, sealing, checkpointing, stopped };
   ShutdownPhase shutdown_phase_ = ShutdownPhase::none;
-  Instant round_started_at_;  // the last one over `persisted` logs
-  std::optional<Duration> round_time_;
 };
 
 }  // namespace ottla

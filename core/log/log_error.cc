@@ -22,8 +22,7 @@ ErrorCode error_code(LogError error) {
     case LogError::producer_fenced: return ErrorCode::invalid_producer_epoch;
     case LogError::coordinator_fenced: return ErrorCode::transaction_coordinator_fenced;
     case LogError::invalid_transaction: return ErrorCode::invalid_txn_state;
-    // Clients may try again: there is room as soon as another producer is forgotten.
-    case LogError::too_many_producers: return ErrorCode::kafka_storage_error;
+    case LogError::too_many_producers: return ErrorCode::policy_violation;
     case LogError::not_enough_replicas: return ErrorCode::not_enough_replicas;
   }
   OTTLA_UNREACHABLE("a log error without a code");
@@ -47,7 +46,7 @@ std::string_view text(LogError::Code code) {
     case LogError::producer_fenced: return "marker of an old producer epoch";
     case LogError::coordinator_fenced: return "marker of an old coordinator";
     case LogError::invalid_transaction: return "batch does not fit the producer's transaction";
-    case LogError::too_many_producers: return "too many producers";
+    case LogError::too_many_producers: return "too many open transactions in the partition";
     case LogError::not_enough_replicas: return "not enough in-sync replicas";
   }
   OTTLA_UNREACHABLE("a log error without a text");

@@ -34,7 +34,7 @@ class LogError {
     producer_fenced,      // a transaction marker of an older epoch than the producer's
     coordinator_fenced,   // a transaction marker of an older coordinator than the last
     invalid_transaction,  // a batch that the producer's open transaction does not allow
-    too_many_producers,   // the limit is reached, and none has expired
+    too_many_producers,   // the limit is reached, and all of them have an open transaction
     // what the partition's replicas allow
     not_enough_replicas,  // fewer replicas than min.insync.replicas would have the batch
   };

@@ -1,6 +1,7 @@
 // The services that a log gets from its data directory (log_directory.h).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -36,11 +37,30 @@ class LogHost {
   bool closing = false;
   // The disk was full a short time ago, so logs reserve no space.
   bool low_on_disk_space = false;
+  // The logs keep these up to date, for the metrics.
+  size_t log_count = 0;
+  size_t failed_log_count = 0;  // quarantined or offline
 
+  // The directory has so many logs that small ones are not sealed: see Log::skips_seals().
+  bool has_many_logs = false;
+  // The whole disk was synced after the start. So the first load of a log need not sync what it finds.
+  bool is_start_synced = false;
+  // Disk::sync_all_failure_count(), as it was before any write that happens now.
+  uint64_t sync_all_failures = 0;
+  // Bytes in slices that are copies in memory (ReadRequest::is_kept).
+  const std::shared_ptr<std::atomic<int64_t>> copied_size = std::make_shared<std::atomic<int64_t>>(0);
+
+  [[nodiscard]] virtual Log* find(LogNumber number) = 0;
+  // Whether a file of this log may stay open until it is synced.
+  [[nodiscard]] virtual bool may_pin(const Log& log) const = 0;
+  // Whether the log may start its LoadJob now. If not, the host calls Log::resume_load() later.
+  [[nodiscard]] virtual bool admit_load(const Log& log, JobPriority priority) = 0;
   // Starts a job of this log; its result comes to Log::completed.
   virtual JobId start(LogNumber log, std::unique_ptr<Job> job) = 0;
   // The log has something to sync. The next round should call its sync_item().
   virtual void on_dirty(Log& log) = 0;
+  // The log has flush.messages unsynced records.
+  virtual void on_flush_due(Log& log) = 0;
   // The log has a new segment file, and may have closed the one before. The next round syncs its name, even if the log
   // is not persisted: if a power loss kept this name and lost the earlier ones, the log would seem to begin here.
   virtual void on_new_segment(Log& log) = 0;

@@ -10,9 +10,20 @@
 
 namespace ottla {
 
-void Log::load() {
-  // The plan is empty, unless an earlier load failed: then it is tried again.
-  if (state_ == LogState::dormant) schedule_load(pending_load_.plan());
+void Log::load(JobPriority priority) {
+  if (state_ == LogState::dormant) {
+    pending_load_.set_priority(priority);
+    // The plan is empty, unless an earlier load failed: then it is tried again.
+    schedule_load(pending_load_.plan());
+  } else if (pending_load_.is_queued() && priority < pending_load_.priority()) {
+    pending_load_.set_priority(priority);
+    resume_load();
+  }
+}
+
+void Log::resume_load() {
+  pending_load_.set_queued(false);
+  maybe_start_load();
 }
 
 LogResult<> Log::truncate_to(Offset end) {
@@ -78,6 +89,8 @@ void Log::maybe_start_load() {
       compaction_cancelled_ != nullptr)
     return;
   if (syncing()) return;
+  if (pending_load_.is_queued()) return;
+  if (!host_.admit_load(*this, pending_load_.priority())) return pending_load_.set_queued(true);
   const PlannedLoad& plan = pending_load_.plan();
   LoadJob::Input input{.disk = &host_.disk,
                        .marks = &host_.marks,
@@ -92,7 +105,8 @@ void Log::maybe_start_load() {
                        .known = std::nullopt,
                        .truncate_to = plan.truncate_to,
                        .restart_at = plan.restart_at,
-                       .rewrite = plan.rewrite};
+                       .rewrite = plan.rewrite,
+                       .is_synced = host_.is_start_synced && pending_load_.is_first() && segments_.empty()};
   if (dormant_.is_exact()) input.exact = checkpoint();
   if (!segments_.empty()) {
     LoadJob::Known known;
@@ -104,13 +118,18 @@ void Log::maybe_start_load() {
       if (!plan.rewrite && segment->file.is_pinned()) {
         auto file = host_.files.use(segment->file, Access::read_write, [&] { return path_of(*segment); });
         if (file.ok()) known.unsynced.push_back(std::move(*file));
+      } else if (!plan.rewrite && segment->dirty) {
+        known.closed.paths.push_back(path_of(*segment));
       }
     }
+    known.closed.sync_all_failures = sync_.sync_all_failures();
     if (!plan.rewrite) deletions_.take_unsynced(known.unsynced);
     input.trusted_end = plan.truncate_to.value_or(log_end_);
     input.known = std::move(known);
   }
-  pending_load_.begun(host_.start(number_, std::make_unique<LoadJob>(std::move(input))));
+  auto job = std::make_unique<LoadJob>(std::move(input));
+  job->set_priority(pending_load_.priority());
+  pending_load_.begun(host_.start(number_, std::move(job)));
 }
 
 void Log::loaded(LoadJob& job) {
@@ -153,10 +172,16 @@ void Log::loaded(LoadJob& job) {
     deletions_.remove_from(Offset(0));
     host_.sink.info("truncated a log fully", {{"partition", partition_.text()}, {"at", log_end_.value()}});
   }
+  has_auxiliary_files_ = job.has_auxiliary_files();
+  // After a clean shutdown the side file usually describes all that was found, and need not be written again.
+  const bool is_side_file_current =
+      dormant_.is_exact() && job.is_exact() && !plan.truncate_to.has_value() &&
+      std::ranges::all_of(segments_, [](const auto& segment) { return segment->sealed(); });
   pending_load_.done();
   dormant_ = {};
   sync_.set_end(log_end_);
   pending_seal_.loaded(output.epochs_unsaved_from, std::move(output.windows));
+  if (is_side_file_current) pending_seal_.clear_side_file_dirty();
 
   if (plan.rewrite) {
     rewrite_unsynced(plan.rewrite_end);

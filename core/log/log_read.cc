@@ -1,12 +1,55 @@
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "core/log/log.h"
 #include "core/log/read/cold_read.h"
 #include "core/log/read/offset_for_time.h"
 #include "core/log/read/slice_lookup.h"
+#include "core/model/limits.h"
 
 namespace ottla {
+
+namespace {
+
+// The bytes of a slice whose file may not stay open. They count in `total_size` while they exist.
+class CopiedSlice final : public File {
+ public:
+  CopiedSlice(BytesBuffer bytes, std::shared_ptr<std::atomic<int64_t>> total_size)
+      : bytes_(bytes.freeze()), total_size_(std::move(total_size)) {
+    *total_size_ += static_cast<int64_t>(bytes_.size());
+  }
+  ~CopiedSlice() override { *total_size_ -= static_cast<int64_t>(bytes_.size()); }
+
+  [[nodiscard]] IoResult<size_t> read(int64_t position, std::span<uint8_t> out) const override {
+    const BytesView rest = bytes_.view().from(std::min(static_cast<size_t>(position), bytes_.size()));
+    const size_t count = std::min(rest.size(), out.size());
+    std::copy_n(rest.begin(), count, out.begin());
+    return count;
+  }
+  [[nodiscard]] IoResult<size_t> read_cached(int64_t position, std::span<uint8_t> out) const override {
+    return read(position, out);
+  }
+  [[nodiscard]] IoResult<int64_t> size() const override { return static_cast<int64_t>(bytes_.size()); }
+  [[nodiscard]] std::string_view path() const override { return "(memory)"; }
+  IoResult<> write(int64_t, std::span<const BytesView>) override { OTTLA_UNREACHABLE("a slice is only read"); }
+  IoResult<> truncate(int64_t) override { OTTLA_UNREACHABLE("a slice is only read"); }
+  IoResult<> preallocate(int64_t) override { OTTLA_UNREACHABLE("a slice is only read"); }
+  IoResult<> sync() override { return {}; }
+
+ private:
+  const Bytes bytes_;
+  const std::shared_ptr<std::atomic<int64_t>> total_size_;
+};
+
+}  // namespace
+
+IoResult<FilePtr> Log::lend_segment(size_t index) {
+  if (!host_.files.can_lend(segments_[index]->file)) return FilePtr();
+  OTTLA_TRY(FilePtr file, open_segment(index));
+  host_.files.lend(segments_[index]->file);
+  return file;
+}
 
 LogResult<LogRead> Log::read(const ReadRequest& request) {
   OTTLA_TRY_DONE(check_ready());
@@ -21,14 +64,31 @@ LogResult<LogRead> Log::read(const ReadRequest& request) {
   if (segment.content().indexes() == nullptr) return cold;
   const auto opened = open_segment(index);
   if (!opened.ok()) return Failure(LogError(opened.error()));
+  const bool copies = request.is_kept && !host_.files.can_lend(segment.file);
+  ReadRequest bounded = request;
+  if (copies) {
+    const int64_t size_left = int64_t{limits::kCopiedSlicesSizeMax} - host_.copied_size->load();
+    bounded.size_max = std::min(request.size_max, std::max<int64_t>(size_left, 0));
+  }
   SegmentSlice slice;
-  const auto lookup = find_slice(segment, **opened, request, end, slice);
+  const auto lookup = find_slice(segment, **opened, bounded, end, slice);
   if (!lookup.ok()) return Failure(lookup_failed(segment, lookup.error()));
   if (*lookup != Lookup::found) return *lookup == Lookup::cold ? cold : nothing;
+  LogRead read{.records = {.file = *opened, .position = slice.position, .size = slice.size},
+               .first_base = slice.first_base,
+               .end_max = std::min(end, segment.end())};
+  if (copies) {
+    BytesBuffer bytes;
+    bytes.resize(static_cast<size_t>(slice.size));
+    const auto copied = read_exactly(**opened, slice.position, {bytes.data(), bytes.size()});
+    if (!copied.ok()) return Failure(LogError(copied.error()));
+    read.records = {
+        .file = std::make_shared<CopiedSlice>(std::move(bytes), host_.copied_size), .position = 0, .size = slice.size};
+    return read;
+  }
+  if (request.is_kept) host_.files.lend(segment.file);
   segment.served(slice.position + slice.size);
-  return LogRead{.records = {.file = *opened, .position = slice.position, .size = slice.size},
-                 .first_base = slice.first_base,
-                 .end_max = std::min(end, segment.end())};
+  return read;
 }
 
 // The bytes were good when they were written or checked, and are not now. If some of the file is unsynced, a sync may
@@ -36,7 +96,7 @@ LogResult<LogRead> Log::read(const ReadRequest& request) {
 // it.
 LogError Log::lookup_failed(const Segment& segment, IoError error) {
   if (error != IoError::short_read) return LogError(error);
-  if (segment.file.is_pinned()) return LogError::io;
+  if (segment.is_unsynced()) return LogError::io;
   quarantine("batch headers damaged in " + path_of(segment));
   return LogError::quarantined;
 }
@@ -45,14 +105,14 @@ LogResult<JobId> Log::start_cold_read(const ReadRequest& request) {
   OTTLA_TRY_DONE(check_ready());
   const size_t index = segment_at(request.offset);
   if (index == segments_.size()) return Failure(LogError::offset_out_of_range);
-  const auto file = open_segment(index);
+  const auto file = lend_segment(index);
   if (!file.ok()) return Failure(LogError(file.error()));
   return start_cold_read(*segments_[index], *file, request.offset, request.size_max, false);
 }
 
 LogResult<JobId> Log::start_scrub(size_t index) {
   OTTLA_TRY_DONE(check_ready());
-  const auto file = open_segment(index);
+  const auto file = lend_segment(index);
   if (!file.ok()) return Failure(LogError(file.error()));
   return start_cold_read(*segments_[index], *file, segments_[index]->base(), segments_[index]->size(), true);
 }
@@ -76,36 +136,42 @@ JobId Log::start_cold_read(const Segment& segment, FilePtr file, Offset offset, 
   return id;
 }
 
-// The result counts only for the segment that the job read: the same base, not truncated, and not replaced by
-// compaction, whose index files the job may have read.
+// A job's result counts only for the segment that it was started for: the same base, not truncated, and not replaced by
+// compaction, whose files the job may have read.
+Segment* Log::find_unchanged(const SegmentSummary& summary) {
+  const auto found = std::ranges::find(segments_, summary.base, &Segment::base);
+  if (found == segments_.end()) return nullptr;
+  Segment& segment = **found;
+  const bool is_same = *found == segments_.back()
+                           ? segment.size() >= summary.size
+                           : segment.size() == summary.size && segment.content().checksums().all() == summary.chunks;
+  return is_same ? &segment : nullptr;
+}
+
 void Log::cold_read_done(ColdRead& job) {
   if (job.generation() != generation_) return;
-  const auto found = std::find_if(segments_.begin(), segments_.end(), [&](const auto& segment) {
-    if (segment->base() != job.base()) return false;
-    if (segment == segments_.back()) return segment->size() >= job.size();
-    return segment->size() == job.size() && segment->content().checksums().all() == job.chunks();
-  });
-  if (found == segments_.end()) return;
+  Segment* const segment = find_unchanged(job.summary());
+  if (segment == nullptr) return;
   if (job.error().has_value()) {
-    host_.sink.warn("cannot read a segment", {{"error", describe(*job.error(), path_of(**found))}});
+    host_.sink.warn("cannot read a segment", {{"error", describe(*job.error(), path_of(*segment))}});
     return;
   }
   if (job.damage().has_value()) {
-    if (!(*found)->file.is_pinned()) quarantine(*job.damage());  // see lookup_failed()
+    if (!segment->is_unsynced()) quarantine(*job.damage());  // see lookup_failed()
     return;
   }
-  if ((*found)->content().indexes() == nullptr) {
-    (*found)->content().set_indexes(job.take_indexes());
-    if (job.rebuilt()) (*found)->set_sealed(false);  // to be written again
+  if (segment->content().indexes() == nullptr) {
+    segment->content().set_indexes(job.take_indexes());
+    if (job.rebuilt()) segment->set_sealed(false);  // to be written again
   }
-  for (const auto& [start, end] : job.verified()) (*found)->verify(start, end);
+  for (const auto& [start, end] : job.verified()) segment->verify(start, end);
 }
 
 void Log::search_done(const OffsetForTime& job) {
   if (job.generation() != generation_ || !job.damage().has_value()) return;
-  const size_t index = segment_at(job.damaged_base());
-  if (index == segments_.size()) return;
-  if (!segments_[index]->dirty && !segments_[index]->syncing) return quarantine(*job.damage());
+  const Segment* const segment = find_unchanged(job.damaged_segment());
+  if (segment == nullptr) return;
+  if (!segment->is_unsynced()) return quarantine(*job.damage());
   // The disk failed to take these bytes. The sync will report that, and they are written again from memory. If it
   // reports nothing, the next reader comes here again.
   host_.sink.warn("found damage in bytes that are not synced yet",
@@ -180,7 +246,7 @@ LogResult<JobId> Log::start_search(std::span<const size_t> segments, TimestampSe
   std::vector<OffsetForTime::Part> parts;
   for (const size_t index : segments) {
     const SegmentContent& content = segments_[index]->content();
-    const auto file = open_segment(index);
+    const auto file = lend_segment(index);
     if (!file.ok()) return Failure(LogError(file.error()));
     parts.push_back({.file = *file, .summary = content.summary(), .start = std::nullopt});
     if (content.indexes() != nullptr) {

@@ -5,6 +5,7 @@
 #include "core/base/crc32c.h"
 #include "core/log/log.h"
 #include "core/log/sync/seal_job.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 
@@ -24,12 +25,16 @@ SyncItem Log::sync_item(SyncScope what) {
   for (const auto& segment : segments_) {
     const bool wanted = what == SyncScope::all || (what == SyncScope::closed && segment != segments_.back());
     if (!wanted || !segment->dirty) continue;
-    // It has been open since it was written: the system reports a failed write-back only to files that were open then.
-    auto file = host_.files.use(segment->file, Access::read_write, [&] { return path_of(*segment); });
-    OTTLA_ASSERT(file.ok());
     segment->dirty = false;
     segment->syncing = true;
     item.bases.push_back(segment->base());
+    if (!segment->file.is_pinned()) {
+      item.closed.paths.push_back(path_of(*segment));
+      continue;
+    }
+    // It has been open since it was written: the system reports a failed write-back only to files that were open then.
+    auto file = host_.files.use(segment->file, Access::read_write, [&] { return path_of(*segment); });
+    OTTLA_ASSERT(file.ok());
     item.files.push_back(std::move(*file));
   }
   if (what != SyncScope::names) deletions_.take_unsynced(item.files);
@@ -87,8 +92,9 @@ void Log::sync_failed() {
 }
 
 PartitionCheckpoint Log::checkpoint() const {
-  const Offset recovery_point =
-      pending_load_.bounded(std::min(synced_end(), pending_seal_.epochs_from().value_or(synced_end())));
+  // Recovery trusts the epochs' file up to the recovery point. Without that file it reads the epochs from the batches.
+  const std::optional<Offset> epochs_from = skips_seals() ? std::nullopt : pending_seal_.epochs_from();
+  const Offset recovery_point = pending_load_.bounded(std::min(synced_end(), epochs_from.value_or(synced_end())));
   const bool open = !segments_.empty();
   // Only a ready log may record its end, or a dormant one that knows it exactly. Recovery trusts that end after a clean
   // shutdown: it would truncate what lies above, and make no names and bytes below durable. But a log that nobody
@@ -110,6 +116,14 @@ PartitionCheckpoint Log::checkpoint() const {
 
 // --- Sealing: the input of a SealJob, and what its result means
 
+// A seal writes five files, and only saves the next load from reading the batches. For a small log that is no gain.
+// With tens of thousands of them, their seals would be most of the work of a failover and of a shutdown.
+bool Log::skips_seals() const {
+  constexpr int64_t kUnsealedSizeMax = 256 * limits::kKiB;
+  return host_.has_many_logs && !has_auxiliary_files_ && segments_.size() == 1 && active().size() <= kUnsealedSizeMax &&
+         deletions_.count() == 0;
+}
+
 std::optional<JobId> Log::seal(Instant now, bool all) {
   auto job = make_seal(now, all);
   if (job == nullptr) return std::nullopt;
@@ -119,6 +133,10 @@ std::optional<JobId> Log::seal(Instant now, bool all) {
 
 std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
   if (state_ != LogState::ready || seal_job_.has_value()) return nullptr;
+  if (skips_seals()) {
+    if (all) release_preallocation();
+    return nullptr;
+  }
   SealJob::Input input;
   input.disk = &host_.disk;
   input.directory = directory();
@@ -174,6 +192,7 @@ std::unique_ptr<SealJob> Log::make_seal(Instant now, bool all) {
     input.side.windows = snapshot->windows;
   }
   pending_seal_.clear_side_file_dirty();
+  has_auxiliary_files_ = true;
   return std::make_unique<SealJob>(std::move(input));
 }
 

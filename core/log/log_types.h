@@ -13,6 +13,7 @@
 #include "core/log/files/checkpoints.h"
 #include "core/log/log_host.h"
 #include "core/log/producer_state.h"
+#include "core/log/sync/closed_files.h"
 #include "core/record/batch_view.h"
 
 namespace ottla {
@@ -49,6 +50,9 @@ struct ReadRequest {
   bool at_least_one = true;  // a batch larger than size_max is returned alone, rather than nothing
   // Set after a cold read of the same place: the read then waits for the device if the bytes have left memory again.
   bool may_block = false;
+  // The caller keeps the slice beyond this turn. If no more files may stay open, the slice refers to a copy in memory,
+  // and may be shorter or empty.
+  bool is_kept = false;
 };
 
 struct LogRead {
@@ -68,7 +72,7 @@ struct AbortedRead {
   Offset cold_offset;
 };
 
-// The part of a sync round for one log. `files` are all files with unsynced bytes below `end`.
+// The part of a sync round for one log. `files` and `closed` are all files with unsynced bytes below `end`.
 struct SyncItem {
   LogNumber log{0};
   uint64_t generation = 0;
@@ -77,7 +81,7 @@ struct SyncItem {
   std::vector<FilePtr> files;
   std::string directory;          // to be synced, because names in it are not durable yet; empty: they are
   bool directory_is_new = false;  // the partition directory's own name must be synced too
-  bool all = false;               // sync the whole disk: there were too many new partitions to keep a file of each open
+  ClosedFiles closed;
 };
 
 // What startup knows of a log from the checkpoints, before it opens any of its files.

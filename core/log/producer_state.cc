@@ -92,7 +92,7 @@ LogResult<ProducerCheckResult> ProducerState::check(const ProducerBatch& batch, 
   }
   const Producer* producer = producers_.find(batch.producer_id);
   if (producer == nullptr) {
-    if (origin == BatchOrigin::client && count() >= producers_max_) return Failure(LogError::too_many_producers);
+    if (origin == BatchOrigin::client && open_.size() >= producers_max_) return Failure(LogError::too_many_producers);
   } else {
     if (origin == BatchOrigin::client && batch.epoch == producer->epoch) {
       if (const Batch* sent = producer->window.with_sequences(batch.first_sequence, batch.last_sequence)) {
@@ -165,12 +165,38 @@ std::optional<CompletedTransaction> ProducerState::apply(const ProducerBatch& ba
   map_end_ = batch.last_offset + 1;
   if (batch.control && !batch.marker) return std::nullopt;
   if (batch.transactional || batch.marker) verifications_.erase(batch.producer_id);
-  Producer& producer = *producers_.try_emplace(batch.producer_id).first;
+  const auto [found, is_new] = producers_.try_emplace(batch.producer_id);
+  Producer& producer = *found;
+  if (!is_new && !producer.in_transaction()) unlink(producer);
   producer.update_epoch(batch.epoch);
   producer.last_timestamp = batch.timestamp;
-  if (batch.marker) return apply_marker(batch, producer);
-  apply_data(batch, producer);
-  return std::nullopt;
+  std::optional<CompletedTransaction> ended;
+  if (batch.marker) {
+    ended = apply_marker(batch, producer);
+  } else {
+    apply_data(batch, producer);
+  }
+  while (count() > producers_max_ && oldest_idle_ != kNoProducer) forget_oldest();
+  if (!producer.in_transaction()) link_newest(batch.producer_id, producer);
+  return ended;
+}
+
+void ProducerState::link_newest(ProducerId id, Producer& producer) {
+  producer.older = newest_idle_;
+  producer.newer = kNoProducer;
+  (newest_idle_ != kNoProducer ? producers_.find(newest_idle_)->newer : oldest_idle_) = id;
+  newest_idle_ = id;
+}
+
+void ProducerState::unlink(const Producer& producer) {
+  (producer.older != kNoProducer ? producers_.find(producer.older)->newer : oldest_idle_) = producer.newer;
+  (producer.newer != kNoProducer ? producers_.find(producer.newer)->older : newest_idle_) = producer.older;
+}
+
+void ProducerState::forget_oldest() {
+  const ProducerId id = oldest_idle_;
+  unlink(*producers_.find(id));
+  producers_.erase(id);
 }
 
 void ProducerState::apply_data(const ProducerBatch& batch, Producer& producer) {
@@ -256,10 +282,8 @@ Offset ProducerState::last_stable_after(const CompletedTransaction& ended) const
 
 size_t ProducerState::expire(Timestamp now, Duration expiration) {
   size_t expired = 0;
-  for (const ProducerId id : producers_.sorted_keys()) {
-    const Producer& producer = *producers_.find(id);
-    if (producer.in_transaction() || now - producer.last_timestamp < expiration) continue;
-    producers_.erase(id);
+  while (oldest_idle_ != kNoProducer && now - producers_.find(oldest_idle_)->last_timestamp >= expiration) {
+    forget_oldest();
     ++expired;
   }
   return expired;

@@ -8,8 +8,12 @@
 //   const auto ended = producers.apply(batch);           // a marker ended a transaction
 //
 // The state depends on the batches applied and on what was forgotten (expire, truncate_start), and on nothing else.
-// When the bound on the number of producers is reached, clients' batches of new producers are rejected. Replication and
-// recovery are never rejected, because the leader accepted those batches.
+//
+// Producers without an open transaction are idle. They are ordered by their last batch in the log, and are forgotten
+// only in that order: when a new producer exceeds the bound on their number, and when they expire. Replicas expire
+// producers at different moments, but each has only lost a beginning of the same order. So no replica forgets at the
+// bound what another one would keep, and the same holds after a reload or a truncation. A client's new producer is
+// rejected only if the open transactions alone fill the bound. Replication and recovery are never rejected.
 #pragma once
 
 #include <array>
@@ -132,7 +136,8 @@ class ProducerState {
   // The last stable offset once `ended` is done. An aborted index stores it beside the abort.
   [[nodiscard]] Offset last_stable_after(const CompletedTransaction& ended) const;
 
-  // Forgets producers without an open transaction whose last batch is `expiration` old. Returns how many.
+  // Forgets idle producers whose last batch is `expiration` old, up to the first one whose batch is younger. Returns
+  // how many.
   size_t expire(Timestamp now, Duration expiration);
   // Hanging transactions: they are open, and their last batch is older than `timeout_max`, the longest that a
   // coordinator allows.
@@ -148,12 +153,17 @@ class ProducerState {
   [[nodiscard]] Offset last_offset_below(ProducerId producer, Offset end) const;
   [[nodiscard]] size_t count() const;
   [[nodiscard]] bool empty() const { return count() == 0; }
+  // Whether a batch of this producer would make the state forget another one.
+  [[nodiscard]] bool displaces_another(ProducerId producer) const {
+    return count() >= producers_max_ && oldest_idle_ != kNoProducer && !producers_.contains(producer);
+  }
   // The offset after the last batch applied: recovery continues from here.
   [[nodiscard]] Offset map_end() const { return map_end_; }
   void set_map_end(Offset end) { map_end_ = end; }
 
   // Kafka's <offset>.snapshot has the last batch of each producer, and no room for the window of earlier ones. The
-  // windows go into our side file, and are restored on top of the snapshot that was made with them.
+  // windows go into our side file, and are restored on top of the snapshot that was made with them. Kafka gives the
+  // order of a snapshot's entries no meaning. Here it is the order of the idle producers.
   void encode_snapshot(BytesBuffer& out) const;
   static FormatResult<ProducerState> decode_snapshot(Offset snapshot_offset, BytesView bytes,
                                                      size_t producers_max = limits::kProducersMax);
@@ -190,6 +200,8 @@ class ProducerState {
     int32_t coordinator_epoch = -1;
     ProducerEpoch epoch = kNoProducerEpoch;
     Window window;
+    ProducerId older = kNoProducer;  // the neighbours of an idle producer
+    ProducerId newer = kNoProducer;
 
     [[nodiscard]] bool in_transaction() const { return transaction_first_offset >= Offset(0); }
     void update_epoch(ProducerEpoch now);
@@ -209,9 +221,14 @@ class ProducerState {
   void apply_data(const ProducerBatch& batch, Producer& producer);
   std::optional<CompletedTransaction> apply_marker(const ProducerBatch& batch, Producer& producer);
   static ProducerView view(ProducerId id, const Producer& producer);
+  void link_newest(ProducerId id, Producer& producer);
+  void unlink(const Producer& producer);
+  void forget_oldest();
 
   size_t producers_max_;
   HashMap<ProducerId, Producer> producers_;
+  ProducerId oldest_idle_ = kNoProducer;
+  ProducerId newest_idle_ = kNoProducer;
   HashMap<ProducerId, Verification> verifications_;
   std::vector<OpenTransaction> open_;               // by first offset
   std::vector<CompletedTransaction> unreplicated_;  // whose end is not below the high watermark yet; by last offset

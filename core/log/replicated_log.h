@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -38,6 +39,8 @@ class ReplicatedLog {
     LeaderEpoch epoch = kNoLeaderEpoch;            // of the last record below `end`
     Timestamp last_timestamp = Timestamp::none();  // of the last batch below `end`
     Bytes batches;
+    // For saving only: makes further batches, until it returns an empty one. A job calls it, on any thread.
+    std::function<Bytes()> next_batch{};
   };
 
   class Observer {

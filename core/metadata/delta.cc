@@ -16,9 +16,20 @@ Failure<MetadataError> metadata_error(Offset offset, const std::string& text) {
   return metadata_error("metadata log, offset " + std::to_string(offset.value()) + ": " + text);
 }
 
-// Number of recent sets that a new partition is compared with, to share an equal one. A cluster with few brokers has
-// hardly more different sets, so nearly all of its partitions share.
-constexpr size_t kRecentSetsMax = 64;
+// A new partition looks for equal sets in so many places of the table, to share them. A cluster with few brokers has
+// few different sets, so nearly all of its partitions share. With a hundred brokers hardly two are equal.
+constexpr size_t kSetsProbesMax = 4;
+constexpr size_t kRemovalsPerWork = 4;    // partitions of a deleted topic
+constexpr size_t kTopicsPerWork = 2'048;  // a delta copies the list of the maps' chunks
+
+size_t hash_of_sets(const ReplicaSets& sets) {
+  constexpr uint64_t kMultiplier = 0x9e3779b97f4a7c15;
+  uint64_t hash = 0;
+  for (const BrokerId broker : sets.brokers) hash = (hash + static_cast<uint32_t>(broker.value())) * kMultiplier;
+  for (const uint16_t end : sets.list_ends) hash = (hash + end) * kMultiplier;
+  for (const Uuid& directory : sets.directories) hash = (hash + directory.bytes.back()) * kMultiplier;
+  return static_cast<size_t>(hash >> 40);
+}
 
 void append_list(ReplicaSets& sets, ReplicaSets::List which, wire::Array<int32_t> brokers) {
   for (const int32_t id : brokers) sets.brokers.emplace_back(id);
@@ -41,7 +52,7 @@ std::vector<Uuid> sorted(wire::Array<Uuid> ids) {
 
 bool is_equal(const PartitionImage& a, const PartitionImage& b) {
   return a.leader == b.leader && a.leader_epoch == b.leader_epoch && a.partition_epoch == b.partition_epoch &&
-         a.recovering == b.recovering && a.on_disk == b.on_disk && (a.sets == b.sets || *a.sets == *b.sets);
+         a.recovering == b.recovering && a.on_disk == b.on_disk && a.sets.equals(b.sets);
 }
 
 std::vector<PartitionIndex> changed_partitions(const TopicImage* before, const TopicImage& after) {
@@ -68,6 +79,7 @@ MetadataDelta::~MetadataDelta() = default;
 MetadataResult<> MetadataDelta::apply(Offset offset, LeaderEpoch epoch, BytesView record) {
   OTTLA_ASSERT(after_ == nullptr);
   if (offset < next_->end_) return {};
+  work_ += kRecordWork;
   auto open = wire::parse_record_envelope(wire::RecordFamily::metadata, record);
   if (!open.ok()) return metadata_error(offset, "unreadable record: " + open.error().text());
   MetadataResult<> applied = transaction_ != nullptr ? in_transaction(*open, record) : apply_record(*open, record);
@@ -218,10 +230,27 @@ MetadataDelta::TopicDelta* MetadataDelta::mutable_topic(const TopicId& id) {
   return &topics_.back();
 }
 
-std::shared_ptr<const ReplicaSets> MetadataDelta::intern(ReplicaSets sets) {
-  if (next_->recent_sets_ != nullptr) {
-    for (const auto& recent : *next_->recent_sets_) {
-      if (*recent == sets) return recent;
+ClusterCounts& MetadataDelta::mutable_counts() {
+  if (counts_ == nullptr) next_->counts_ = counts_ = std::make_shared<ClusterCounts>(before_->counts());
+  return *counts_;
+}
+
+ReplicaSets& MetadataDelta::empty_sets() {
+  sets_.brokers.clear();
+  sets_.directories.clear();
+  return sets_;
+}
+
+SharedReplicaSets MetadataDelta::intern(const ReplicaSets& sets) {
+  constexpr size_t kSize = std::tuple_size_v<MetadataImage::SetsList>;
+  const size_t hash = hash_of_sets(sets);
+  size_t place = hash + static_cast<size_t>(next_->end_.value()) % kSetsProbesMax;  // if all are taken
+  for (size_t probe = 0; probe < kSetsProbesMax && next_->recent_sets_ != nullptr; ++probe) {
+    const SharedReplicaSets& recent = (*next_->recent_sets_)[(hash + probe) % kSize];
+    if (recent.is_null()) {
+      place = hash + probe;
+    } else if (recent.equals(sets)) {
+      return recent;
     }
   }
   if (recent_sets_ == nullptr) {
@@ -229,14 +258,26 @@ std::shared_ptr<const ReplicaSets> MetadataDelta::intern(ReplicaSets sets) {
                                                   : std::make_shared<MetadataImage::SetsList>(*next_->recent_sets_);
     next_->recent_sets_ = recent_sets_;
   }
-  sets.brokers.shrink_to_fit();
-  auto made = std::make_shared<const ReplicaSets>(std::move(sets));
-  if (recent_sets_->size() < kRecentSetsMax) {
-    recent_sets_->push_back(made);
-  } else {
-    (*recent_sets_)[static_cast<size_t>(next_->end_.value()) % kRecentSetsMax] = made;
+  return (*recent_sets_)[place % kSize] = SharedReplicaSets(sets);
+}
+
+void MetadataDelta::put_partition(TopicDelta& topic, size_t index, PartitionImage partition) {
+  ClusterCounts& counts = mutable_counts();
+  PartitionImage& stored = topic.now->partitions.edit(index);
+  const bool is_new = stored.sets.is_null();
+  if (is_new || !std::ranges::equal(stored.replicas(), partition.replicas()) ||
+      !std::ranges::equal(stored.directories(), partition.directories())) {
+    if (!is_new) counts.add_assignment(stored, -1);
+    counts.add_assignment(partition, 1);
   }
-  return made;
+  if (!is_new) {
+    counts.add_state(stored, -1);
+    topic.now->counts.add(stored, -1);
+  }
+  counts.add_state(partition, 1);
+  topic.now->counts.add(partition, 1);
+  stored = std::move(partition);
+  topic.partitions.emplace_back(static_cast<int32_t>(index));
 }
 
 MetadataResult<> MetadataDelta::replay(const wire::TopicRecord& record) {
@@ -259,6 +300,12 @@ MetadataResult<> MetadataDelta::replay(const wire::RemoveTopicRecord& record) {
   if (topic == nullptr) return metadata_error("no topic " + record.topic_id.text());
   // Its settings are deleted, too, so that a later topic with the same name does not get them.
   mutable_configs({ConfigResource::Type::topic, topic->now->name}).clear();
+  for (const PartitionImage& partition : topic->now->partitions) {
+    if (partition.sets.is_null()) continue;
+    mutable_counts().add_state(partition, -1);
+    mutable_counts().add_assignment(partition, -1);
+  }
+  work_ += static_cast<int64_t>(topic->now->partitions.size() / kRemovalsPerWork);
   topic->now = nullptr;
   topic->partitions.clear();
   return {};
@@ -276,7 +323,7 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionRecord& record) {
   if (!record.directories.empty() && record.directories.size() != record.replicas.size()) {
     return metadata_error("not a directory for each replica");
   }
-  ReplicaSets sets;
+  ReplicaSets& sets = empty_sets();
   append_list(sets, ReplicaSets::replicas, record.replicas);
   append_list(sets, ReplicaSets::isr, record.isr);
   append_list(sets, ReplicaSets::adding, record.adding_replicas);
@@ -287,16 +334,16 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionRecord& record) {
   if (!is_within_limit(sets)) return metadata_error("too many replicas");
 
   const auto index = static_cast<size_t>(record.partition_id);
-  std::vector<PartitionImage>& partitions = topic->now->partitions;
-  if (index >= partitions.size()) partitions.resize(index + 1);  // finish() refuses remaining gaps
-  PartitionImage& partition = partitions[index];
-  partition.sets = intern(std::move(sets));
+  PartitionList& partitions = topic->now->partitions;
+  while (partitions.size() <= index) partitions.push_back({});  // finish() refuses remaining gaps
+  PartitionImage partition;
+  partition.sets = intern(sets);
   partition.leader = BrokerId(record.leader);
   partition.leader_epoch = LeaderEpoch(record.leader_epoch);
   partition.partition_epoch = record.partition_epoch;
   partition.recovering = record.leader_recovery_state != 0;
   partition.on_disk = record.ottla_on_disk;
-  topic->partitions.emplace_back(record.partition_id);
+  put_partition(*topic, index, std::move(partition));
   return {};
 }
 
@@ -305,11 +352,11 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionChangeRecord& record
   if (topic == nullptr) return metadata_error("no topic " + record.topic_id.text());
   const auto index = static_cast<size_t>(record.partition_id);
   if (record.partition_id < 0 || index >= topic->now->partitions.size() ||
-      topic->now->partitions[index].sets == nullptr) {
+      topic->now->partitions[index].sets.is_null()) {
     return metadata_error("topic " + topic->now->name + " has no partition " + std::to_string(record.partition_id));
   }
-  PartitionImage& partition = topic->now->partitions[index];
-  ReplicaSets sets;
+  PartitionImage partition = topic->now->partitions[index];
+  ReplicaSets& sets = empty_sets();
   append_list(sets, ReplicaSets::replicas, record.replicas, partition.replicas());
   append_list(sets, ReplicaSets::isr, record.isr, partition.isr());
   append_list(sets, ReplicaSets::adding, record.adding_replicas, partition.adding());
@@ -325,7 +372,7 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionChangeRecord& record
   if (!sets.directories.empty() && sets.directories.size() != sets.list(ReplicaSets::replicas).size()) {
     return metadata_error("not a directory for each replica");
   }
-  partition.sets = intern(std::move(sets));
+  partition.sets = intern(sets);
   constexpr int32_t kLeaderUnchanged = -2;
   if (record.leader != kLeaderUnchanged) {
     partition.leader = BrokerId(record.leader);
@@ -334,7 +381,7 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionChangeRecord& record
   if (record.leader_recovery_state >= 0) partition.recovering = record.leader_recovery_state != 0;
   if (record.ottla_on_disk >= 0) partition.on_disk = record.ottla_on_disk != 0;
   ++partition.partition_epoch;
-  topic->partitions.emplace_back(record.partition_id);
+  put_partition(*topic, index, std::move(partition));
   return {};
 }
 
@@ -358,7 +405,7 @@ MetadataResult<> MetadataDelta::replay(const wire::ClearElrRecord& record) {
     found = true;
     for (size_t index = 0; index < existing->now->partitions.size(); ++index) {
       const PartitionImage& partition = existing->now->partitions[index];
-      if (partition.sets == nullptr) continue;
+      if (partition.sets.is_null()) continue;
       if (partition.elr().empty() && partition.last_known_elr().empty()) continue;
       wire::PartitionChangeRecord change;
       change.topic_id = id;
@@ -374,6 +421,8 @@ MetadataResult<> MetadataDelta::replay(const wire::ClearElrRecord& record) {
 
 MetadataResult<> MetadataDelta::finish_topics() {
   if (topics_.empty()) return {};
+  if (counts_ != nullptr) counts_->prune();
+  work_ += static_cast<int64_t>(topics_.size() + before_->topic_count() / kTopicsPerWork);
   decltype(MetadataImage::by_name_)::Editor by_name(before_->by_name_);
   decltype(MetadataImage::by_id_)::Editor by_id(before_->by_id_);
   // Deleted topics first, because a new topic can have the name of a deleted one.
@@ -388,9 +437,10 @@ MetadataResult<> MetadataDelta::finish_topics() {
       if (topic.before != nullptr) topic_changes_.push_back({std::move(topic.before), nullptr, {}});
       continue;
     }
-    std::vector<PartitionImage>& partitions = topic.now->partitions;
-    for (size_t index = 0; index < partitions.size(); ++index) {
-      if (partitions[index].sets == nullptr) {
+    PartitionList& partitions = topic.now->partitions;
+    const size_t first_new = topic.before == nullptr ? 0 : topic.before->partitions.size();
+    for (size_t index = first_new; index < partitions.size(); ++index) {
+      if (partitions[index].sets.is_null()) {
         return metadata_error("topic " + topic.now->name + " lacks partition " + std::to_string(index));
       }
     }
@@ -398,6 +448,7 @@ MetadataResult<> MetadataDelta::finish_topics() {
       return metadata_error("two topics named " + topic.now->name);
     }
     partitions.shrink_to_fit();
+    topic.now->version = next_->end_;
     next_->partition_count_ += partitions.size();
     if (topic.before != nullptr) next_->partition_count_ -= topic.before->partitions.size();
     std::sort(topic.partitions.begin(), topic.partitions.end());
@@ -443,6 +494,7 @@ MetadataResult<> MetadataDelta::replay(const wire::RegisterBrokerRecord& record)
   }
   broker->directories = sorted(record.log_dirs);
   broker->admitted = record.ottla_admitted;
+  broker->machine = record.ottla_machine.view();
   broker->cordoned = sorted(record.cordoned_log_dirs.or_empty());
   broker->fenced = record.fenced;
   broker->shutting_down = record.in_controlled_shutdown;
@@ -634,6 +686,7 @@ std::unique_ptr<MetadataDelta> MetadataDelta::between(const ImagePtr& before, co
   auto delta = std::make_unique<MetadataDelta>(before);
   delta->next_ = nullptr;
   delta->after_ = after;
+  delta->shares_parts_ = false;
   delta->find_changes();
   return delta;
 }

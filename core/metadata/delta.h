@@ -84,6 +84,12 @@ class MetadataDelta {
   [[nodiscard]] bool acls_changed() const { return acls_changed_; }
   [[nodiscard]] bool credentials_changed() const { return credentials_changed_; }
 
+  // What the records have cost so far, in the units of core/base/turn_budget.h.
+  static constexpr int64_t kRecordWork = 2;
+  [[nodiscard]] int64_t work() const { return work_; }
+  // False for a delta from between(): its images may have nothing in common.
+  [[nodiscard]] bool shares_parts() const { return shares_parts_; }
+
  private:
   struct TopicDelta {
     TopicPtr before;
@@ -114,7 +120,10 @@ class MetadataDelta {
   MetadataResult<> replay(const wire::ProducerIdsRecord& record);
 
   TopicDelta* mutable_topic(const TopicId& id);  // null: the topic does not exist
-  std::shared_ptr<const ReplicaSets> intern(ReplicaSets sets);
+  ClusterCounts& mutable_counts();
+  ReplicaSets& empty_sets();
+  SharedReplicaSets intern(const ReplicaSets& sets);
+  void put_partition(TopicDelta& topic, size_t index, PartitionImage partition);
   MetadataResult<BrokerImage*> mutable_broker(int32_t id, int64_t epoch);
   ConfigMap& mutable_configs(const ConfigResource& resource);
   MetadataResult<> store_opaque(const wire::RecordEnvelope& record, BytesView bytes);
@@ -137,6 +146,10 @@ class MetadataDelta {
   std::map<std::string, MetadataImage::OpaqueRecordPtr> opaque_;  // null: removed
   std::shared_ptr<std::vector<Bytes>> transaction_;
   std::shared_ptr<MetadataImage::SetsList> recent_sets_;  // the next image's list, while it can still change
+  std::shared_ptr<ClusterCounts> counts_;                 // the same for its counts
+  ReplicaSets sets_;                                      // of the record that is being applied
+  int64_t work_ = 0;
+  bool shares_parts_ = true;
   bool features_changed_ = false;
   bool producer_ids_changed_ = false;
   bool acls_changed_ = false;

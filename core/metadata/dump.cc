@@ -29,6 +29,7 @@ void add_broker(std::string& out, const BrokerImage& broker) {
   out += broker.fenced ? " fenced" : " unfenced";
   if (broker.shutting_down) out += " shutting down";
   add_list(out, "directories", std::span(broker.directories));
+  if (!broker.machine.empty()) out += " machine '" + broker.machine + "'";
   if (broker.admitted != 0) out += " admitted=" + std::to_string(broker.admitted);
   if (!broker.cordoned.empty()) add_list(out, "cordoned", std::span(broker.cordoned));
   out += "\n";

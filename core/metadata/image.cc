@@ -4,22 +4,6 @@
 
 namespace ottla {
 
-bool PartitionImage::has_replica(BrokerId broker) const {
-  return std::find(replicas().begin(), replicas().end(), broker) != replicas().end();
-}
-
-std::optional<Uuid> PartitionImage::directory_of(BrokerId broker) const {
-  const std::span<const BrokerId> all = replicas();
-  const auto place = static_cast<size_t>(std::find(all.begin(), all.end(), broker) - all.begin());
-  if (place >= directories().size()) return std::nullopt;
-  return directories()[place];
-}
-
-bool PartitionImage::has_assigned_directory(BrokerId broker) const {
-  const auto directory = directory_of(broker);
-  return directory.has_value() && *directory != kMigratingDirectory && *directory != kUnassignedDirectory;
-}
-
 const PartitionImage* TopicImage::find(PartitionIndex index) const {
   if (index.value() < 0 || static_cast<size_t>(index.value()) >= partitions.size()) return nullptr;
   return &partitions[static_cast<size_t>(index.value())];

@@ -20,6 +20,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/uuid.h"
+#include "core/metadata/partition_image.h"
 #include "core/metadata/shared_map.h"
 #include "core/model/ids.h"
 
@@ -27,60 +28,15 @@ namespace ottla {
 
 using Incarnation = Uuid;  // a broker gets a new one at every start
 
-// Kafka's reserved ids, which a replica has in place of a directory's id.
-inline constexpr Uuid kMigratingDirectory{};
-inline constexpr Uuid kUnassignedDirectory{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
-inline constexpr Uuid kLostDirectory{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2}};
-
-// The brokers of a partition. Many partitions of a cluster have the same ones, so they share one object.
-struct ReplicaSets {
-  enum List : uint8_t { replicas, isr, adding, removing, elr, last_known_elr };
-  static constexpr size_t kListCount = 6;
-
-  std::vector<BrokerId> brokers;                 // all lists, one after another
-  std::array<uint16_t, kListCount> list_ends{};  // where each list ends in `brokers`
-  std::vector<Uuid> directories;                 // one for each replica, in the same order; may be empty
-
-  [[nodiscard]] std::span<const BrokerId> list(List which) const {
-    const size_t start = which == 0 ? 0 : list_ends[which - size_t{1}];
-    return std::span(brokers).subspan(start, list_ends[which] - start);
-  }
-  friend bool operator==(const ReplicaSets&, const ReplicaSets&) = default;
-};
-
-// A partition. Its replicas are in the order of preference: the first is the preferred leader.
-class PartitionImage {
- public:
-  [[nodiscard]] std::span<const BrokerId> replicas() const { return sets->list(ReplicaSets::replicas); }
-  [[nodiscard]] std::span<const BrokerId> isr() const { return sets->list(ReplicaSets::isr); }
-  // The directories of the replicas, in the same order; may be empty.
-  [[nodiscard]] std::span<const Uuid> directories() const { return sets->directories; }
-  // Usually empty: the changes of a running reassignment, and the ELR (eligible leader replicas).
-  [[nodiscard]] std::span<const BrokerId> adding() const { return sets->list(ReplicaSets::adding); }
-  [[nodiscard]] std::span<const BrokerId> removing() const { return sets->list(ReplicaSets::removing); }
-  [[nodiscard]] std::span<const BrokerId> elr() const { return sets->list(ReplicaSets::elr); }
-  [[nodiscard]] std::span<const BrokerId> last_known_elr() const { return sets->list(ReplicaSets::last_known_elr); }
-  [[nodiscard]] bool has_replica(BrokerId broker) const;
-  // The directory in which the broker keeps the partition; nothing when the broker has no replica or no directory is
-  // recorded.
-  [[nodiscard]] std::optional<Uuid> directory_of(BrokerId broker) const;
-  // Whether that is a specific directory, and not one of the ids for "any".
-  [[nodiscard]] bool has_assigned_directory(BrokerId broker) const;
-
-  std::shared_ptr<const ReplicaSets> sets;  // never null in an image
-  BrokerId leader = kNoBroker;
-  LeaderEpoch leader_epoch{0};
-  int32_t partition_epoch = 0;
-  bool recovering = false;  // after an unclean election, until the replicas have truncated their logs
-  bool on_disk = false;     // the ISR and the ELR have all acknowledged records on their disks
-};
-
 struct TopicImage {
   std::string name;
   TopicId id;
   bool default_replication_factor = false;  // created without a factor, so it grows when brokers join
   // By index, without gaps.
-  std::vector<PartitionImage> partitions;
+  PartitionList partitions;
+  PartitionCounts counts;
+  // The end of the image in which this object was made. It tells two states of a topic apart, on this node only.
+  Offset version{0};
   [[nodiscard]] const PartitionImage* find(PartitionIndex index) const;
 };
 using TopicPtr = std::shared_ptr<const TopicImage>;
@@ -109,6 +65,7 @@ struct BrokerImage {
   // distinguishes it from an earlier node with the same id.
   int64_t admitted = 0;
   std::optional<std::string> rack;
+  std::string machine;  // brokers with the same one fail together; empty: it has a machine to itself
   std::vector<ListenerImage> listeners;
   std::vector<FeatureRange> features;
   std::vector<Uuid> directories;  // sorted
@@ -155,6 +112,7 @@ class MetadataImage {
   [[nodiscard]] TopicPtr topic(std::string_view name) const;  // for callers that keep it
   [[nodiscard]] size_t topic_count() const { return by_name_.size(); }
   [[nodiscard]] size_t partition_count() const { return partition_count_; }
+  [[nodiscard]] const ClusterCounts& counts() const { return *counts_; }
   // Visits topics in the order of their names, beginning at `from`. `visit` takes a const TopicImage& and returns
   // whether to continue.
   template <class Visit>
@@ -241,13 +199,14 @@ class MetadataImage {
     using Key = std::string_view;
     static Key key(const OpaqueRecordPtr& opaque) { return opaque->key; }
   };
-  using SetsList = std::vector<std::shared_ptr<const ReplicaSets>>;
+  using SetsList = std::array<SharedReplicaSets, 256>;  // by hash
 
   Offset end_{0};
   LeaderEpoch epoch_{0};
   SharedMap<TopicPtr, ByName> by_name_;
   SharedMap<const TopicImage*, ById> by_id_;
   size_t partition_count_ = 0;
+  std::shared_ptr<const ClusterCounts> counts_ = std::make_shared<const ClusterCounts>();
   std::shared_ptr<const BrokerMap> brokers_ = std::make_shared<const BrokerMap>();
   std::shared_ptr<const FeatureMap> features_ = std::make_shared<const FeatureMap>();
   SharedMap<ResourceConfigsPtr, ByResource> configs_;

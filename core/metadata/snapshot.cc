@@ -8,16 +8,19 @@ namespace ottla {
 
 namespace {
 
-// Broker ids as plain numbers, for records.
+// Broker ids as plain numbers, for records. Short lists need no allocation.
 class BrokerIdList {
  public:
-  explicit BrokerIdList(std::span<const BrokerId> brokers) {
-    for (const BrokerId broker : brokers) ids_.push_back(broker.value());
+  explicit BrokerIdList(std::span<const BrokerId> brokers) : size_(brokers.size()) {
+    if (size_ > few_.size()) many_.resize(size_);
+    std::ranges::transform(brokers, many_.empty() ? few_.data() : many_.data(), [](BrokerId id) { return id.value(); });
   }
-  [[nodiscard]] std::span<const int32_t> all() const { return ids_; }
+  [[nodiscard]] std::span<const int32_t> all() const { return {many_.empty() ? few_.data() : many_.data(), size_}; }
 
  private:
-  std::vector<int32_t> ids_;
+  size_t size_;
+  std::array<int32_t, 8> few_{};
+  std::vector<int32_t> many_;
 };
 
 void add_features(const MetadataImage& image, RecordList& records) {
@@ -62,6 +65,7 @@ void add_broker(const BrokerImage& broker, RecordList& records) {
   record.in_controlled_shutdown = broker.shutting_down;
   record.log_dirs = broker.directories;
   record.ottla_admitted = broker.admitted;
+  record.ottla_machine = std::string_view(broker.machine);
   if (!broker.cordoned.empty()) record.cordoned_log_dirs = broker.cordoned;
   records.add(record);
 }
@@ -91,51 +95,87 @@ void add_partition(const TopicId& topic, PartitionIndex index, const PartitionIm
   records.add(record);
 }
 
-RecordList snapshot(const MetadataImage& image) {
+SnapshotEncoder::SnapshotEncoder(const MetadataImage& image, Timestamp timestamp)
+    : image_(image), timestamp_(timestamp) {
   OTTLA_ASSERT(!image.in_transaction());
-  RecordList records;
-  add_features(image, records);
-  for (const auto& [id, broker] : image.brokers()) add_broker(*broker, records);
-  image.for_each_topic([&](const TopicImage& topic) {
-    wire::TopicRecord record;
-    record.name = std::string_view(topic.name);
-    record.topic_id = topic.id;
-    record.ottla_default_replication_factor = topic.default_replication_factor;
-    records.add(record);
-    for (size_t index = 0; index < topic.partitions.size(); ++index) {
-      add_partition(topic.id, PartitionIndex(static_cast<int32_t>(index)), topic.partitions[index], records);
-    }
-    return true;
-  });
-  image.for_each_configs([&](const ConfigResource& resource, const ConfigMap& values) {
+  add_features(image, records_);
+  for (const auto& [id, broker] : image.brokers()) add_broker(*broker, records_);
+}
+
+// Returns true when the last topic was added.
+bool SnapshotEncoder::add_topics(size_t record_count_max) {
+  bool is_done = true;
+  image_.for_each_topic(
+      [&](const TopicImage& topic) {
+        if (next_partition_ == 0) {
+          wire::TopicRecord record;
+          record.name = std::string_view(topic.name);
+          record.topic_id = topic.id;
+          record.ottla_default_replication_factor = topic.default_replication_factor;
+          records_.add(record);
+        }
+        while (next_partition_ < topic.partitions.size()) {
+          const PartitionIndex index(static_cast<int32_t>(next_partition_));
+          add_partition(topic.id, index, topic.partitions[next_partition_++], records_);
+          if (records_.size() < record_count_max) continue;
+          next_topic_ = topic.name;
+          return is_done = false;
+        }
+        next_partition_ = 0;
+        return true;
+      },
+      next_topic_);
+  return is_done;
+}
+
+void SnapshotEncoder::add_rest() {
+  image_.for_each_configs([&](const ConfigResource& resource, const ConfigMap& values) {
     for (const auto& [name, value] : values) {
       wire::ConfigRecord record;
       record.resource_type = static_cast<int8_t>(resource.type);
       record.resource_name = std::string_view(resource.name);
       record.name = std::string_view(name);
       record.value = std::string_view(value);
-      records.add(record);
+      records_.add(record);
     }
   });
-  if (image.next_producer_id() > ProducerId(0)) {
+  if (image_.next_producer_id() > ProducerId(0)) {
     wire::ProducerIdsRecord record;
     record.broker_id = -1;
-    record.next_producer_id = image.next_producer_id().value();
-    records.add(record);
+    record.next_producer_id = image_.next_producer_id().value();
+    records_.add(record);
   }
-  image.for_each_opaque_record([&](BytesView record) { records.add_encoded(record); });
-  return records;
+  image_.for_each_opaque_record([&](BytesView record) { records_.add_encoded(record); });
 }
 
-Bytes snapshot_batches(const MetadataImage& image, BatchBuilder& builder, Timestamp timestamp) {
+Bytes SnapshotEncoder::next_batch() {
   constexpr size_t kRecordsPerBatch = 1024;  // Kafka's number
-  const RecordList records = snapshot(image);
-  BytesBuffer out(records.byte_size() + records.byte_size() / 4);
-  for (size_t first = 0; first < records.size(); first += kRecordsPerBatch) {
-    const size_t end = std::min(records.size(), first + kRecordsPerBatch);
-    const RecordList::BatchPosition place{Offset(static_cast<int64_t>(first)), image.epoch(), timestamp};
-    out.append(records.batch(builder, place, first, end));
+  if (first_ == records_.size()) {
+    records_.truncate(0);
+    first_ = 0;
   }
+  if (!has_all_ && first_ == 0 && add_topics(kRecordsPerBatch)) {
+    add_rest();
+    has_all_ = true;
+  }
+  if (records_.empty()) return {};
+  const size_t first = std::exchange(first_, std::min(records_.size(), first_ + kRecordsPerBatch));
+  const RecordList::BatchPosition place{next_offset_, image_.epoch(), timestamp_};
+  next_offset_ += static_cast<int64_t>(first_ - first);
+  return records_.batch(builder_, place, first, first_);
+}
+
+RecordList snapshot(const MetadataImage& image) {
+  SnapshotEncoder encoder(image, Timestamp::none());
+  encoder.add_topics(SIZE_MAX);
+  encoder.add_rest();
+  return std::move(encoder.records_);
+}
+
+Bytes snapshot_batches(const MetadataImage& image, Timestamp timestamp) {
+  SnapshotEncoder encoder(image, timestamp);
+  BytesBuffer out;
+  for (Bytes batch = encoder.next_batch(); !batch.empty(); batch = encoder.next_batch()) out.append(batch);
   return out.freeze();
 }
 

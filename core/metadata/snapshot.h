@@ -11,7 +11,33 @@ namespace ottla {
 RecordList snapshot(const MetadataImage& image);
 
 // The same records as batches of moderate size.
-Bytes snapshot_batches(const MetadataImage& image, BatchBuilder& builder, Timestamp timestamp);
+Bytes snapshot_batches(const MetadataImage& image, Timestamp timestamp);
+
+// Makes those batches one at a time, on any thread.
+class SnapshotEncoder {
+ public:
+  // The image outlives the encoder.
+  SnapshotEncoder(const MetadataImage& image, Timestamp timestamp);
+
+  // Empty after the last one.
+  Bytes next_batch();
+
+ private:
+  friend RecordList snapshot(const MetadataImage& image);
+
+  bool add_topics(size_t record_count_max);
+  void add_rest();
+
+  const MetadataImage& image_;
+  Timestamp timestamp_;
+  std::string_view next_topic_;  // a name in the image
+  size_t next_partition_ = 0;
+  bool has_all_ = false;  // the last records were made
+  RecordList records_;
+  size_t first_ = 0;  // of the records that are in no batch yet
+  Offset next_offset_{0};
+  BatchBuilder builder_;
+};
 
 // Add the records that fully describe one broker or partition.
 void add_broker(const BrokerImage& broker, RecordList& records);

@@ -34,6 +34,15 @@ inline constexpr TextSetting kClientTruststoreCertificates{SettingScope::produce
 inline constexpr TextSetting kClientTruststoreLocation{SettingScope::producer, "ssl.truststore.location"};
 inline constexpr TextSetting kClientTruststorePassword{SettingScope::producer, "ssl.truststore.password"};
 
+// --- The schema registry
+
+inline constexpr TextSetting kBasicAuthCredentialsSource{SettingScope::producer, "basic.auth.credentials.source"};
+inline constexpr TextSetting kBasicAuthUserInfo{SettingScope::producer, "basic.auth.user.info"};
+inline constexpr TextSetting kBearerAuthToken{SettingScope::producer, "bearer.auth.token"};
+inline constexpr TextSetting kClientRegistryTruststore{SettingScope::producer,
+                                                       "schema.registry.ssl.truststore.location"};
+inline constexpr TextSetting kClientRegistryUrl{SettingScope::producer, "schema.registry.url"};
+
 // --- Producers
 
 inline constexpr TextSetting kAcks{SettingScope::producer, "acks"};

@@ -37,7 +37,7 @@ inline constexpr size_t kTagsSkippedMax = 50'000;
 
 // Elements in all arrays of one request: topics, partitions, names, numbers. Each element can cost the loop some work
 // while other clients wait, so a request with more is malformed. The limit is enough to name every partition of a
-// cluster.
+// broker.
 inline constexpr size_t kRequestElementsMax = 250'000;
 
 // Largest encoded message, not counting records that are sent from files. A larger one is not sent, and its connection
@@ -59,10 +59,14 @@ inline constexpr size_t kInlineConvertedMax = 16 * kKiB;
 // Record errors that one Produce response lists. The producer treats the other records of such a batch as valid, and
 // gets their errors when it sends them again.
 inline constexpr size_t kRecordErrorsMax = 10'000;
+inline constexpr size_t kRecordErrorSizeMax = 1000;  // a longer message is cut
 // Producers that have to send a rejected batch again before their next ones are accepted, in all partitions together.
-inline constexpr size_t kRejectedBatchesMax = 10'000;
+// At least this many of the latest ones are remembered, and at most twice as many.
+inline constexpr size_t kRejectedBatchesMax = 50'000;
 // Partitions in all fetch sessions together. When they are full, further clients fetch without a session.
-inline constexpr size_t kFetchSessionPartitionsMax = 200'000;
+inline constexpr size_t kFetchSessionPartitionsMax = 500'000;
+inline constexpr size_t kTopicsWithMetricsMax = 1000;  // the other topics of a node share one series
+inline constexpr size_t kCachedTopicConfigsMax = 200'000;
 
 // --- Names
 
@@ -108,6 +112,10 @@ inline constexpr size_t kPooledRequestsMax = 256;          // free in the pool o
 
 // --- The log
 
+inline constexpr size_t kFilesOpenMin = 48;  // the smallest budget of open files with which a broker works
+// Records that a data directory copies into memory for fetch responses, when no more files may stay open for them.
+// Beyond it each response gets one batch.
+inline constexpr size_t kCopiedSlicesSizeMax = 64 * kMiB;
 inline constexpr size_t kCheckpointFileSizeMax =
     128 * kMiB;                                      // Kafka's checkpoints and ours, with a line for each partition
 inline constexpr size_t kLeaderEpochsMax = 100'000;  // lines of one leader-epoch-checkpoint
@@ -116,9 +124,9 @@ inline constexpr size_t kPartitionMetadataSizeMax = 4 * kKiB;
 inline constexpr size_t kProducersMax = 100'000;  // remembered by one partition
 inline constexpr size_t kProducerWindow = 5;      // batches of a producer: Kafka's number of them in flight
 inline constexpr size_t kProducerSnapshotSizeMax = 64 * kMiB;
-inline constexpr size_t kIndexFileSizeMax = 128 * kMiB;  // segment.index.bytes may ask for less
-inline constexpr size_t kAbortedIndexSizeMax = 64 * kMiB;
-inline constexpr size_t kSideFileSizeMax = 64 * kMiB;
+inline constexpr size_t kIndexFileSizeMax = 128 * kMiB;     // segment.index.bytes may ask for less
+inline constexpr size_t kAbortedIndexSizeMax = 512 * kMiB;  // enough for a segment full of aborted transactions
+inline constexpr size_t kSideFileSizeMax = 1024 * kMiB;     // a side file grows by 32 MiB for each TiB of its partition
 inline constexpr size_t kReplacementNoteSizeMax = 4 * kKiB;
 inline constexpr size_t kPartitionsPerDirectoryMax = 1'000'000;
 inline constexpr size_t kSegmentsPerPartitionMax = 1'000'000;
@@ -131,7 +139,11 @@ inline constexpr size_t kCleanerMapSizeMax = 128 * kMiB;
 
 // --- Metadata
 
-inline constexpr int32_t kPartitionsMax = 200'000;            // in the cluster; one topic may have them all
+inline constexpr int32_t kPartitionsMax = 2'000'000;  // in the cluster
+inline constexpr size_t kPartitionsPerTopicMax =
+    100'000;                                              // an index has five digits, so that any name fits a file name
+inline constexpr size_t kReplicasPerBrokerMax = 200'000;  // of all topics
+inline constexpr size_t kMetadataCacheSizeMax = 128 * kMiB;   // encoded topics that a node keeps for Metadata responses
 inline constexpr size_t kMetadataTransactionMax = 1'000'000;  // records in one transaction of the metadata log
 inline constexpr size_t kReplicasMax = UINT16_MAX;            // in all lists of brokers of one partition
 inline constexpr size_t kPartitionsPerRequestMax = 10'000;    // created by one request; Kafka's number
@@ -155,9 +167,16 @@ inline constexpr size_t kQuorumStateSizeMax = 64 * kKiB;
 inline constexpr size_t kSnapshotSizeMax = 1024 * kMiB;
 inline constexpr size_t kQuorumVotersMax = 9;  // four of them may fail; more would only make every commit slower
 
+// --- Nodes that share a process, in a simulation too
+
+inline constexpr size_t kProcessNodesMax = 100;
+inline constexpr size_t kProcessNodeDescriptorsMin = 32;  // for each: its directory, listener, clients and a few logs
+// How many of them bootstrap their cluster and vote: all, or the first five if a quorum cannot have that many.
+constexpr size_t process_voter_count(size_t node_count) { return node_count <= kQuorumVotersMax ? node_count : 5; }
+
 // --- Links between nodes (cluster/rpc/peer.capnp)
 
-inline constexpr size_t kPeerControlSizeMax = 64 * kKiB;                 // larger messages take the data connection
+inline constexpr size_t kPeerControlSizeMax = 64 * kKiB;                 // larger requests take the data connection
 inline constexpr size_t kPeerMessageSizeMax = kFrameSizeMax + kMiB;      // a forwarded request is the largest
 inline constexpr size_t kUnauthenticatedPeerSizeMax = 64 * kKiB;         // all that it sends before it authenticates
 inline constexpr size_t kPeersMax = 10'000;                              // nodes that a node knows
@@ -165,6 +184,15 @@ inline constexpr size_t kUnauthenticatedPeersMax = 64;                   // conn
 inline constexpr size_t kPeerPartitionsMax = 100;                        // in a request about a transaction
 inline constexpr size_t kPeerInFlightSizeMax = 2 * kPeerMessageSizeMax;  // unacknowledged bytes sent to one node
 inline constexpr size_t kPeerOutOfOrderMax = 10'000;                     // messages of a node that arrived out of order
+
+// --- Replication (core/replica/replication_traffic.h) and the appends of a turn (core/broker/produce/append_queue.h)
+
+inline constexpr size_t kReplicationPartitionsMax = 1'000;  // in one message
+inline constexpr size_t kLeaderTailsSizeMax = 16 * kMiB;    // batches that a node keeps in memory for its followers
+inline constexpr size_t kQueuedBatchSizeMax = 64 * kKiB;    // a larger batch gets a write of its own
+inline constexpr size_t kQueuedBatchesSizeMax = 256 * kKiB;
+inline constexpr size_t kQueuedRequestsMax = 256;
+inline constexpr size_t kBatchesInWriteMax = 64;
 
 // --- Settings and their files
 
@@ -183,6 +211,8 @@ inline constexpr size_t kGroupStringSizeMax = 15 * kKiB;
 inline constexpr size_t kPatternSizeMax = 8 * kKiB;
 inline constexpr size_t kPatternProgramMax = 4'000;
 inline constexpr int kPatternDepthMax = 200;
+// The latest new topics that a broker lists for its groups. A group that has missed more matches all topics again.
+inline constexpr size_t kCreatedTopicsListedMax = 10'000;
 
 // --- Transactions
 
@@ -197,6 +227,119 @@ inline constexpr size_t kTransactionalIdsMax = 1'000'000;  // per coordinator
 inline constexpr int64_t kAssignorWorkMax = 50'000'000;
 inline constexpr size_t kUniformRoundsMax = 16;  // Kafka's number; another one would give other assignments
 
+// --- Clients of a schema registry (cluster/client)
+
+inline constexpr size_t kClientReferenceDepthMax = 100;     // a schema refers to one that refers to another
+inline constexpr size_t kClientReferencesMax = 2'000;       // versions that one schema needs, directly or not
+inline constexpr size_t kClientSchemasMax = 1'000;          // in a cache
+inline constexpr size_t kClientSchemasSizeMax = 32 * kMiB;  // of their texts, with those of their references
+
+// --- JSON (core/json)
+
+inline constexpr size_t kJsonDepthMax = 200;  // a nested Avro record takes three or four levels
+inline constexpr size_t kJsonValuesMax = 1'000'000;
+
+// --- HTTP (cluster/http)
+
+inline constexpr size_t kHttpBodySizeMax = 4 * kMiB;   // of a request
+inline constexpr size_t kHttpHeadSizeMax = 32 * kKiB;  // the first line and the headers; a token may be large
+inline constexpr size_t kHttpHeadersMax = 100;
+inline constexpr size_t kHttpConnectionsMax = 2048;            // of a port, if the descriptors allow it
+inline constexpr size_t kHttpUnauthenticatedRequestsMax = 16;  // of a connection; it is closed then
+inline constexpr size_t kHttpUnsentSizeMax = 64 * kKiB;        // beyond this, the next request of a connection waits
+inline constexpr size_t kHttpBufferedSizeMax = 64 * kMiB;   // all bodies of requests at a port; as much for responses
+inline constexpr size_t kHttpResponseSizeMax = 256 * kMiB;  // that our client takes
+
+// --- Schema registry
+
+inline constexpr size_t kSchemaSizeMax = 512 * kKiB;         // of its text
+inline constexpr size_t kSchemaMetadataSizeMax = 64 * kKiB;  // of its metadata and its rule set together
+inline constexpr size_t kSubjectMetadataSizeMax = 4 * kMiB;  // of all versions: a search parses it on the event loop
+inline constexpr size_t kSchemaReferencesMax = 500;          // direct and indirect ones
+inline constexpr size_t kSchemaReferenceDepthMax = 32;
+inline constexpr size_t kSchemaWithReferencesSizeMax = 8 * kMiB;
+inline constexpr size_t kSubjectSizeMax = kKiB;       // also of a reference's name
+inline constexpr size_t kSubjectVersionsMax = 5'000;  // this and the next four count what is soft-deleted, too
+inline constexpr size_t kRegistrySubjectsMax = 100'000;
+inline constexpr size_t kRegistryVersionsMax = 200'000;
+inline constexpr size_t kRegistryContextsMax = 1'000;
+inline constexpr size_t kRegistrySizeMax = 256 * kMiB;    // of all versions
+inline constexpr size_t kRegistryBodyValuesMax = 50'000;  // JSON values in a request
+inline constexpr size_t kRegistryResponseSizeMax = 32 * kMiB;
+inline constexpr size_t kRegistryMessagesMax = 20;               // incompatibilities in a response
+inline constexpr size_t kRegistryInlineBodySizeMax = 32 * kKiB;  // a larger body is read in a job
+inline constexpr size_t kRegistryInlineWorkSizeMax = 8 * kKiB;   // of the toy format; real ones always take a job
+inline constexpr size_t kRegistryWorkSizeMax = 128 * kMiB;       // schema text that one request parses and compares
+inline constexpr size_t kParsedSchemasSizeMax = 8 * kMiB;        // the texts of the parsed schemas that a state caches
+
+// --- The schema registry in a broker (core/broker/registry)
+
+inline constexpr size_t kRegistryRequestsMax = 4096;           // that wait at a node, and as many at the leader
+inline constexpr size_t kRegistryRequestsSizeMax = 64 * kMiB;  // of these requests
+inline constexpr size_t kRegistryPasswordChecksMax = 1024;     // requests that wait for the check of a password
+inline constexpr size_t kRegistryFetchSizeMax = 256 * kKiB;    // that a view gets at a time, but at least one batch
+inline constexpr size_t kSchemaJobsMax = 2;                    // that run at a time
+
+// Validation of produced records: different schemas in one batch, in one lookup of a request, and in a broker's cache;
+// and the refused records of a batch that the response lists.
+inline constexpr size_t kBatchSchemasMax = 256;
+inline constexpr size_t kSchemaLookupMax = 1024;
+inline constexpr size_t kKnownSchemasMax = 4096;
+inline constexpr size_t kSchemaViolationsMax = 100;
+inline constexpr size_t kLongJobsMax = 2;  // that decode payloads at a time
+
+// --- Schema formats (cluster/schema)
+
+inline constexpr size_t kValueDepthMax = 200;       // records, lists and maps inside each other, in a payload
+inline constexpr int32_t kDecimalDigitsMax = 1000;  // converting a decimal takes quadratic time
+inline constexpr size_t kDecimalSizeMax = 416;      // holds that many digits
+// A payload as JSON, which repeats the schema's names and symbols: this size, and more for each of its bytes.
+inline constexpr size_t kValueJsonSizeBase = 256 * kMiB;
+inline constexpr size_t kValueJsonSizePerByte = 8;
+
+// Typed columns (capi/src/typed_column.h). A type that many fields share is expanded for each of them.
+inline constexpr size_t kArrowColumnsMax = 4096;
+inline constexpr size_t kArrowDepthMax = 32;
+inline constexpr size_t kArrowRowSizeMax = 256 * kMiB;
+inline constexpr size_t kArrowBatchSizeMax = 32 * kMiB;  // the row that exceeds it is the last of its batch
+
+// Avro
+inline constexpr size_t kAvroNameSizeMax = 512;             // with the namespace, which many names may inherit
+inline constexpr size_t kAvroReferencedTypesMax = 200'000;  // in all references of a schema
+inline constexpr size_t kAvroStepsMax = 4'000'000;          // to encode a value, or to compare two schemas
+inline constexpr size_t kAvroIncompatibilitiesMax = 100;    // that a check lists
+inline constexpr size_t kAvroValuesBase = 1000;             // fields and items that any payload may have,
+inline constexpr size_t kAvroValuesPerByteMax = 64;         // and how many more for each of its bytes
+
+// Protobuf
+
+inline constexpr size_t kProtobufDepthMax = 30;               // messages inside each other; libprotobuf takes 31
+inline constexpr size_t kProtobufOptionDepthMax = 16;         // messages inside each other in an option's value
+inline constexpr size_t kProtobufBracketDepthMax = 128;       // of all kinds, in a text; it has room for the two above
+inline constexpr size_t kProtobufNameSizeMax = 512;           // of a full name
+inline constexpr size_t kProtobufRangesMax = 1000;            // reserved and extension ranges of a message or an enum
+inline constexpr size_t kProtobufImportsMax = 500;            // files that a schema imports, directly or not
+inline constexpr size_t kProtobufImportsSizeMax = 4 * kMiB;   // of their descriptors
+inline constexpr size_t kProtobufIncompatibilitiesMax = 100;  // that are reported
+// A decoder passes on absent fields, too. A payload may have this many fields, and more for each of its bytes.
+inline constexpr size_t kProtobufFieldsMin = 1'000'000;
+inline constexpr size_t kProtobufFieldsPerByte = 64;
+
+// JSON Schema
+inline constexpr size_t kJsonSchemaNodesMax = 100'000;             // subschemas, with those of the references
+inline constexpr size_t kJsonSchemaDocumentsMax = 256;             // a schema and all that it references, in any way
+inline constexpr size_t kJsonSchemaUrlSizeMax = 2 * kKiB;          // of an $id, which nested ones inherit
+inline constexpr size_t kJsonSchemaDepthMax = 640;                 // subschemas inside each other, while validating
+inline constexpr size_t kJsonSchemaProofDepthMax = 100;            // the same, while comparing two schemas
+inline constexpr size_t kJsonSchemaStepsMax = 10'000'000;          // to compare two schemas, or to derive a type
+inline constexpr size_t kJsonSchemaStepsPerPayload = 20'000;       // to validate or decode any payload,
+inline constexpr size_t kJsonSchemaStepsPerByte = 128;             // and how many more for each of its bytes
+inline constexpr size_t kJsonSchemaMessagesMax = 100;              // incompatibilities that a check lists
+inline constexpr size_t kJsonSchemaPatternSizeMax = 8 * kKiB;      // text plus counts; compiling takes quadratic time
+inline constexpr size_t kJsonSchemaPatternMemoryMin = 128 * kKiB;  // that RE2 may take for a pattern,
+inline constexpr size_t kJsonSchemaPatternMemoryMax = 2 * kMiB;    // for one that does not fit into that,
+inline constexpr size_t kJsonSchemaPatternsMemoryMax = 64 * kMiB;  // and for all of a schema with its references
+
 // --- Relations between the limits
 
 static_assert(kUnauthenticatedFrameSizeMax < kFrameSizeMax);
@@ -208,8 +351,11 @@ static_assert(kTopicNameSizeMax + sizeof("-99999") - 1 <= kFileNameSizeMax, "a p
 static_assert(kTopicNameSizeMax <= kStringSizeMax);
 static_assert(kPeerPartitionsMax * (kTopicNameSizeMax + 64) + kStringSizeMax < kPeerControlSizeMax,
               "requests about a transaction do not take the data connection");
-static_assert(size_t{kPartitionsMax} * (kTopicNameSizeMax + 128) <= kCheckpointFileSizeMax, "all can be remembered");
-static_assert(size_t{kPartitionsMax} <= kRequestElementsMax, "one request may name all");
+static_assert(kReplicasPerBrokerMax * (kTopicNameSizeMax + 128) <= kCheckpointFileSizeMax, "all can be remembered");
+static_assert(kReplicasPerBrokerMax <= kRequestElementsMax, "one request may name all partitions of a broker");
+static_assert(kReplicasPerBrokerMax <= kFetchSessionPartitionsMax, "one session may have all partitions of a broker");
+static_assert(kPartitionsPerRequestMax <= kPartitionsPerTopicMax && kPartitionsPerTopicMax <= kReplicasPerBrokerMax);
+static_assert(size_t{kPartitionsMax} * (kTopicNameSizeMax + 256) <= kSnapshotSizeMax, "each may be a topic of its own");
 static_assert(2 * kGroupStringSizeMax < kStringSizeMax, "a member's id is made of its client's or instance's");
 static_assert(kTransactionRecordSizeMax + kStringSizeMax < kMaxMessageBytesDefault, "a transaction can always end");
 static_assert(kMaxMessageBytesDefault <= kBatchSizeMax && kBatchSizeMax <= kFrameSizeMax);

@@ -16,6 +16,11 @@ using ListSetting = SettingHandle<SettingList>;
 // --- Topics
 
 inline constexpr TextSetting kDurability{SettingScope::topic, "ottla.durability"};
+inline constexpr BooleanSetting kKeySchemaValidation{SettingScope::topic, "confluent.key.schema.validation"};
+inline constexpr BooleanSetting kValueSchemaValidation{SettingScope::topic, "confluent.value.schema.validation"};
+inline constexpr TextSetting kKeySubjectNameStrategy{SettingScope::topic, "confluent.key.subject.name.strategy"};
+inline constexpr TextSetting kValueSubjectNameStrategy{SettingScope::topic, "confluent.value.subject.name.strategy"};
+inline constexpr BooleanSetting kPayloadValidation{SettingScope::topic, "ottla.schema.validation.payload"};
 inline constexpr ListSetting kCleanupPolicy{SettingScope::topic, "cleanup.policy"};
 inline constexpr IntegerSetting kCompressionGzipLevel{SettingScope::topic, "compression.gzip.level"};
 inline constexpr IntegerSetting kCompressionLz4Level{SettingScope::topic, "compression.lz4.level"};
@@ -81,6 +86,9 @@ inline constexpr IntegerSetting kLogInitialTaskDelayMs{SettingScope::node, "log.
 inline constexpr IntegerSetting kLogFlushOffsetCheckpointIntervalMs{SettingScope::node,
                                                                     "log.flush.offset.checkpoint.interval.ms"};
 inline constexpr IntegerSetting kLogIdleMs{SettingScope::node, "ottla.log.idle.ms"};
+inline constexpr IntegerSetting kReplicationCatchUpRate{SettingScope::node,
+                                                        "ottla.replication.catch.up.bytes.per.second"};
+inline constexpr IntegerSetting kReplicationWindowBytes{SettingScope::node, "ottla.replication.window.bytes"};
 inline constexpr IntegerSetting kLogRetentionCheckIntervalMs{SettingScope::node, "log.retention.check.interval.ms"};
 inline constexpr IntegerSetting kMaxConnections{SettingScope::node, "max.connections"};
 inline constexpr IntegerSetting kMaxIncrementalFetchSessionCacheSlots{SettingScope::node,
@@ -173,7 +181,11 @@ inline constexpr IntegerSetting kTransactionalIdExpirationMs{SettingScope::node,
 
 inline constexpr TextSetting kLogFormat{SettingScope::node, "ottla.log.format"};
 inline constexpr TextSetting kLogLevel{SettingScope::node, "ottla.log.level"};
+inline constexpr TextSetting kMachine{SettingScope::node, "ottla.machine"};
+inline constexpr ListSetting kHttpHostNames{SettingScope::node, "ottla.http.host.names"};
+inline constexpr TextSetting kSchemaRegistryListener{SettingScope::node, "ottla.schema.registry.listener"};
 inline constexpr TextSetting kMetricsListener{SettingScope::node, "ottla.metrics.listener"};
+inline constexpr IntegerSetting kMetricsPartitionsMax{SettingScope::node, "ottla.metrics.partitions.max"};
 
 // --- The node's sockets
 

@@ -23,14 +23,16 @@ constexpr bool is_topic_name_character(char c) {
 // to create the second such topic.
 bool topic_names_collide(std::string_view a, std::string_view b);
 
-// Internal topics, in which the cluster keeps groups, offsets and transactions. Clients see that they are internal.
-// They cannot create them, and write to them only through coordinators.
+// Internal topics, in which the cluster keeps groups, offsets, transactions and schemas. Clients see that they are
+// internal. They cannot create them, and write to them only through coordinators.
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";  // only a log; no image has it as a topic
 inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
 inline constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
+inline constexpr std::string_view kSchemasTopic = "__schemas";
 constexpr bool is_internal_topic(std::string_view name) {
-  return name == kOffsetsTopic || name == kTransactionStateTopic || name == kShareGroupStateTopic;
+  return name == kOffsetsTopic || name == kTransactionStateTopic || name == kShareGroupStateTopic ||
+         name == kSchemasTopic;
 }
 
 }  // namespace ottla

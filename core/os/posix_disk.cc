@@ -195,8 +195,10 @@ IoResult<> PosixDisk::sync_directory(std::string_view path) {
 IoResult<> PosixDisk::sync_all() {
   if (sync_mode_ == SyncMode::disabled) return {};
   if (!syncfs_reports_errors()) return Failure(IoError(IoError::unsupported, IoOperation::sync_all));
-  if (retry_interrupted([&] { return ::syncfs(root_.number()); }) < 0) return last_os_failure(IoOperation::sync_all);
-  return {};
+  const std::lock_guard lock(sync_all_mutex_);
+  if (retry_interrupted([&] { return ::syncfs(root_.number()); }) == 0) return {};
+  ++sync_all_failures_;
+  return last_os_failure(IoOperation::sync_all);
 }
 
 IoResult<DiskSpace> PosixDisk::space() {

@@ -5,7 +5,9 @@
 // point or a symbolic link to another file system; then only sync() and sync_directory() cover it.
 #pragma once
 
+#include <atomic>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 
@@ -37,6 +39,7 @@ class PosixDisk final : public Disk {
   IoResult<> sync_directory(std::string_view path) override;
   // One call of syncfs. `unsupported` before Linux 5.8, where syncfs hides errors of the device.
   IoResult<> sync_all() override;
+  [[nodiscard]] uint64_t sync_all_failure_count() const override { return sync_all_failures_.load(); }
   IoResult<DiskSpace> space() override;
   // An flock on the file ".lock", which is created if need be and stays there. The lock belongs to the open file, not
   // to the process. So a second owner in this process is refused like any other. And if this process is killed, a
@@ -54,6 +57,8 @@ class PosixDisk final : public Disk {
   std::string name_;
   SyncMode sync_mode_;
   std::unique_ptr<DirectoryLock> claim_;
+  std::mutex sync_all_mutex_;  // a call counts its failure before the next one begins
+  std::atomic<uint64_t> sync_all_failures_{0};
 };
 
 }  // namespace ottla

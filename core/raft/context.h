@@ -79,6 +79,7 @@ struct Context {
   ElectionState election;
   ElectionTimer election_timer;
   std::vector<QuorumEnvelope> outbox;
+  TurnBudget budget{options.turn_work_max};
 };
 
 }  // namespace ottla::raft

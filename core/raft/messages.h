@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -68,6 +69,7 @@ struct StreamRequest {
   Voter node;
   bool may_vote = false;  // if the leader wants more voters
   LogPosition log;
+  std::string machine{};  // as in QuorumOptions
 };
 
 struct StreamResponse {

@@ -178,6 +178,7 @@ void Quorum::tick(Instant now, Timestamp wall_time) {
   if (due != Instant::never() && now > due + kTickLatenessMax) postpone_timeouts(now - due);
   context_.now = now;
   context_.wall_time = wall_time;
+  context_.budget.renew();
   if (now >= context_.retry_at) context_.retry_at = Instant::never();
   // A partitioned leader would take records that are never committed, and its clients would wait for them.
   if (as<raft::Leader>() != nullptr && !as<raft::Leader>()->has_quorum()) {
@@ -350,7 +351,7 @@ void Quorum::on_peer_exited(BrokerId peer) {
 bool Quorum::has_lost_majority() const {
   VoterSet running = voters();
   for (const BrokerId id : exited_peers_) running.remove(id);
-  return !running.empty() && !has_majority(voters(), running);
+  return !voters().empty() && !has_majority(voters(), running);
 }
 
 void Quorum::on_message(BrokerId from, const BootstrapRequest& request) { bootstrap_.on_request(from, request); }

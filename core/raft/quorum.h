@@ -67,6 +67,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   bool completed(JobId id, Job& result);
   // Returns true if it has notified the observer. The observer may have appended then, so another turn is needed.
   bool turn();
+  [[nodiscard]] int64_t turn_work() const { return context_.budget.spent(); }
 
   // --- The other nodes
 

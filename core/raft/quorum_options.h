@@ -2,9 +2,11 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "core/base/time.h"
+#include "core/base/turn_budget.h"
 #include "core/model/limits.h"
 #include "core/raft/voters.h"
 
@@ -23,10 +25,12 @@ struct QuorumOptions {
   int64_t snapshot_after = int64_t{20} << 20;           // metadata.log.max.record.bytes.between.snapshots
   Duration snapshot_interval = Duration::from_s(3600);  // metadata.log.max.snapshot.interval.ms; 0: none
   bool may_vote = true;                                 // from process.roles
-  size_t append_size_max = 256 * limits::kKiB;          // of the batches in one message, unless one batch is larger
+  std::string machine{};  // the leader promotes one node of a machine at most; empty: this node has one to itself
+  size_t append_size_max = 256 * limits::kKiB;  // of the batches in one message, unless one batch is larger
   size_t target_voter_count = 3;  // up to this count, the leader promotes observers as soon as they have caught up
   // A follower waits this long for its leader, and a leader for a majority.
   Duration election_timeout = Duration::from_ms(1500);
+  int64_t turn_work_max = kTurnWorkDefault;
 };
 
 namespace raft {
@@ -34,6 +38,8 @@ namespace raft {
 inline constexpr Duration kRetryDelay = Duration::from_s(1);         // after an error of the disk
 inline constexpr Duration kRequestTimeout = Duration::from_ms(200);  // then the request is sent again
 inline constexpr int kHeartbeatsPerTimeout = 5;                      // in one election timeout
+inline constexpr int kHeartbeatsPerObserver = 2;                     // an observer gets one of so many
+inline constexpr size_t kBytesPerWork = limits::kKiB;                // of the log that are read or sent (turn_budget.h)
 inline constexpr int32_t kEpochSkip = 1000;                          // skipped when quorum-state is damaged
 
 }  // namespace raft

@@ -32,6 +32,21 @@ std::optional<T> read_digits(std::string_view text) {
   return error == std::errc() ? std::optional(number) : std::nullopt;
 }
 
+// Gives the batches the offsets from `next` on.
+void append_snapshot_batches(BytesView batches, LeaderEpoch epoch, Offset& next, BytesBuffer& out) {
+  while (!batches.empty()) {
+    const auto batch = BatchView::first_of(batches);
+    OTTLA_ASSERT(batch.ok());
+    batches = batches.from(batch->size());
+    const size_t start = out.size();
+    out.append(batch->bytes());
+    const std::span<uint8_t> copy(out.data() + start, batch->size());
+    set_base_offset(copy, next);
+    set_leader_epoch(copy, epoch);
+    next += int64_t{batch->last_offset_delta()} + 1;
+  }
+}
+
 // Which records a control batch of a snapshot has.
 struct ControlRecords {
   bool header = false;
@@ -82,17 +97,7 @@ void encode_snapshot(const ReplicatedLog::Snapshot& snapshot, const QuorumMember
                      BytesBuffer& out) {
   BatchBuilder builder;
   Offset next(append_snapshot_start(members, snapshot.last_timestamp, snapshot.epoch, now, builder, out));
-  for (BytesView rest = snapshot.batches; !rest.empty();) {
-    const auto batch = BatchView::first_of(rest);
-    OTTLA_ASSERT(batch.ok());
-    rest = rest.from(batch->size());
-    const size_t start = out.size();
-    out.append(batch->bytes());
-    const std::span<uint8_t> copy(out.data() + start, batch->size());
-    set_base_offset(copy, next);
-    set_leader_epoch(copy, snapshot.epoch);
-    next += int64_t{batch->last_offset_delta()} + 1;
-  }
+  append_snapshot_batches(snapshot.batches, snapshot.epoch, next, out);
   append_snapshot_end(next, snapshot.epoch, now, builder, out);
 }
 
@@ -189,10 +194,29 @@ Job::Step VoteSave::step() {
   return Step::done;
 }
 
+// Returns true when the file is complete.
+bool SnapshotSave::encode_some() {
+  constexpr size_t kStepSize = limits::kMiB;
+  BatchBuilder builder;
+  if (bytes_.empty()) {
+    next_offset_ =
+        Offset(append_snapshot_start(members_, snapshot_.last_timestamp, snapshot_.epoch, now_, builder, bytes_));
+    append_snapshot_batches(snapshot_.batches, snapshot_.epoch, next_offset_, bytes_);
+  }
+  for (const size_t step_end = bytes_.size() + kStepSize; snapshot_.next_batch != nullptr;) {
+    if (bytes_.size() >= step_end) return false;
+    const Bytes batch = snapshot_.next_batch();
+    append_snapshot_batches(batch, snapshot_.epoch, next_offset_, bytes_);
+    if (batch.empty()) snapshot_.next_batch = nullptr;  // what it holds is freed here, and not on the loop
+  }
+  append_snapshot_end(next_offset_, snapshot_.epoch, now_, builder, bytes_);
+  return true;
+}
+
 Job::Step SnapshotSave::step() {
   if (!saved_) {
-    BytesBuffer bytes;
-    encode_snapshot(snapshot_, members_, now_, bytes);
+    if (!encode_some()) return Step::more;
+    const BytesBuffer bytes = std::move(bytes_);
     const auto written = replace_file(disk_, directory_ + "/" + snapshot_file_name(id()), bytes.view());
     if (!written.ok()) {
       error_ = written.error();

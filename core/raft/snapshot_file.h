@@ -42,7 +42,8 @@ class QuorumFilesRead final : public Job {
  public:
   static constexpr std::string_view kName = "read quorum files";
 
-  QuorumFilesRead(Disk& disk, std::string directory) : disk_(disk), directory_(std::move(directory)) {}
+  QuorumFilesRead(Disk& disk, std::string directory)
+      : Job(JobPriority::metadata), disk_(disk), directory_(std::move(directory)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -79,7 +80,11 @@ class VoteSave final : public Job {
   static constexpr std::string_view kName = "save vote";
 
   VoteSave(Disk& disk, std::string directory, bool directory_is_new, QuorumState state)
-      : disk_(disk), directory_(std::move(directory)), is_directory_new_(directory_is_new), state_(std::move(state)) {}
+      : Job(JobPriority::metadata),
+        disk_(disk),
+        directory_(std::move(directory)),
+        is_directory_new_(directory_is_new),
+        state_(std::move(state)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -99,7 +104,7 @@ class SnapshotChunkRead final : public Job {
   static constexpr std::string_view kName = "read snapshot chunk";
 
   SnapshotChunkRead(Disk& disk, std::string directory, const SnapshotId& id, int64_t position)
-      : disk_(disk), directory_(std::move(directory)), id_(id), position_(position) {}
+      : Job(JobPriority::request), disk_(disk), directory_(std::move(directory)), id_(id), position_(position) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -127,7 +132,8 @@ class SnapshotStore final : public Job {
   static constexpr std::string_view kName = "store snapshot";
 
   SnapshotStore(Disk& disk, std::string directory, const SnapshotId& id, Bytes bytes, std::vector<SnapshotId> obsolete)
-      : disk_(disk),
+      : Job(JobPriority::metadata),
+        disk_(disk),
         directory_(std::move(directory)),
         id_(id),
         bytes_(std::move(bytes)),
@@ -153,14 +159,15 @@ class SnapshotStore final : public Job {
   ReplicatedLog::Snapshot snapshot_;
 };
 
-// Makes a snapshot durable, and then deletes those that it makes obsolete.
+// Encodes a snapshot and makes it durable, and then deletes those that it makes obsolete.
 class SnapshotSave final : public Job {
  public:
   static constexpr std::string_view kName = "save snapshot";
 
   SnapshotSave(Disk& disk, std::string directory, ReplicatedLog::Snapshot snapshot, const QuorumMembers& members,
                Timestamp now, std::vector<SnapshotId> obsolete)
-      : disk_(disk),
+      : Job(JobPriority::background),
+        disk_(disk),
         directory_(std::move(directory)),
         snapshot_(std::move(snapshot)),
         members_(members),
@@ -175,12 +182,16 @@ class SnapshotSave final : public Job {
   [[nodiscard]] const std::vector<SnapshotId>& obsolete() const { return obsolete_; }
 
  private:
+  bool encode_some();
+
   Disk& disk_;
   std::string directory_;
   ReplicatedLog::Snapshot snapshot_;
   QuorumMembers members_;
   Timestamp now_;
   std::vector<SnapshotId> obsolete_;
+  BytesBuffer bytes_;  // of the file, so far
+  Offset next_offset_;
   size_t unlinked_ = 0;
   bool saved_ = false;
   std::optional<IoError> error_;

@@ -127,6 +127,10 @@ void Startup::scan_voters() {
   Log* log = context_.log.ready();
   if (log == nullptr) return;
   while (scanned_end_ < log->log_end()) {
+    if (!context_.budget.has_left()) {
+      context_.retry_at = context_.now;  // the next turn continues
+      return;
+    }
     const auto records = context_.log.reader().read(*log, scanned_end_, log->log_end(), limits::kMiB);
     if (!records.ok()) {
       context_.sink.warn("cannot read the metadata log", {{"error", text(records.error().code())}});
@@ -134,6 +138,7 @@ void Startup::scan_voters() {
     }
     if (!records->has_value()) return;  // a job fetches them from the disk
     OTTLA_ASSERT(!(*records)->batches.empty());
+    context_.budget.spend(static_cast<int64_t>((*records)->batches.size() / kBytesPerWork));
     context_.apply_voter_changes((*records)->batches);
     if (context_.phase == Phase::failed) return;
     scanned_end_ = *next_offset_after((*records)->batches);  // apply_voter_changes() has parsed them

@@ -17,7 +17,8 @@ constexpr int32_t kControlKeySizeMin = 4;
 class RecordValidator {
  public:
   RecordValidator(const BatchView& batch, const AppendConstraints& rules, bool compacted)
-      : base_timestamp_(batch.base_timestamp().ms()),
+      : observer_(rules.observer),
+        base_timestamp_(batch.base_timestamp().ms()),
         earliest_(rules.earliest.ms()),
         latest_(rules.latest.ms()),
         key_size_min_(batch.attributes().control() ? kControlKeySizeMin : (rules.keys_required ? 0 : -1)),
@@ -26,7 +27,7 @@ class RecordValidator {
         gaps_allowed_(compacted) {}
 
   // If false, `kind` says why.
-  [[gnu::always_inline]] bool take(const RecordFields& record, BatchErrorKind& kind) {
+  [[gnu::always_inline]] bool take(const RecordFields& record, const uint8_t* end, BatchErrorKind& kind) {
     const bool in_order = gaps_allowed_
                               ? record.offset_delta >= next_offset_delta_ && record.offset_delta <= last_offset_delta_
                               : record.offset_delta == next_offset_delta_;
@@ -53,6 +54,10 @@ class RecordValidator {
       kind = short_key_;
       return false;
     }
+    if (observer_ != nullptr) [[unlikely]] {
+      const RecordFields copy = record;  // so that `record` can stay in registers
+      observer_->observe(copy, end);
+    }
     return true;
   }
 
@@ -71,6 +76,7 @@ class RecordValidator {
   }
 
  private:
+  RecordObserver* observer_;
   int64_t base_timestamp_;
   int64_t earliest_;
   int64_t latest_;
@@ -107,7 +113,7 @@ Result<ValidatedBatchInfo, BatchError> walk_in_place(const BatchView& batch, Rec
     RecordFields record;
     ContiguousCursor in(at.position(), at.position() + length);
     if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
-    if (!validator.take(record, kind)) return Failure(BatchError(kind, i));
+    if (!validator.take(record, in.position(), kind)) return Failure(BatchError(kind, i));
     at = ContiguousCursor(in.position(), body.end());
   }
   if (!at.at_end()) return Failure(BatchErrorKind::bytes_after_records);
@@ -126,18 +132,20 @@ Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, Recor
     window.consume(static_cast<size_t>(at.position() - window.data()));
 
     RecordFields record;
+    const uint8_t* end = nullptr;
     const auto size = static_cast<size_t>(length);
     if (size <= RecordWindow::kSize) {
       if (!window.fill(size)) return Failure(BatchError(window.error(), i));
       if (window.size() < size) return Failure(BatchError(BatchErrorKind::records_missing, i));
       ContiguousCursor in(window.data(), window.data() + size);
       if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
-      window.consume(size);
+      end = in.position();
+      window.consume(size);  // the bytes stay until the next fill
     } else {
       WindowCursor in(window, size);
       if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
     }
-    if (!validator.take(record, kind)) return Failure(BatchError(kind, i));
+    if (!validator.take(record, end, kind)) return Failure(BatchError(kind, i));
   }
   // Only the end of the stream proves that its checksums are right and that nothing follows.
   if (!window.fill(1)) return Failure(window.error());

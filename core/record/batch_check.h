@@ -14,8 +14,19 @@
 #include "core/model/limits.h"
 #include "core/record/batch_view.h"
 #include "core/record/decompression_scratch.h"
+#include "core/record/record_parser.h"
 
 namespace ottla {
+
+// Sees the records of a batch while they are checked, so that a further rule needs no pass of its own.
+class RecordObserver {
+ public:
+  // `end` is the record's end. It is null, like the record's pointers, if the record is too large to lie in one piece.
+  virtual void observe(const record_parser::RecordFields& record, const uint8_t* end) = 0;
+
+ protected:
+  ~RecordObserver() = default;
+};
 
 // The partition's rules for a producer's batch, beyond the format.
 struct AppendConstraints {
@@ -23,6 +34,7 @@ struct AppendConstraints {
   size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax;
   bool keys_required = false;  // true if the topic is compacted
   bool zstd_allowed = true;    // false for Produce below version 7
+  RecordObserver* observer = nullptr;
   // The bounds of a record's timestamp, which may also be -1. They apply to CreateTime only: a topic that stamps
   // records itself leaves them open.
   Timestamp earliest = Timestamp::from_ms(std::numeric_limits<int64_t>::min());

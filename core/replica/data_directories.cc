@@ -57,7 +57,7 @@ Result<std::optional<MetaProperties>, DirectoryError> read(Disk& disk) {
     if (counts_as_empty(entry)) continue;
     if (disk.status(entry.name + "/" + std::string(kMetaPropertiesFile)).ok()) {
       return refuse(disk, "has the data of several nodes (in " + entry.name +
-                              " and others); expects as many nodes (--dev), or another directory in log.dirs");
+                              " and others); expects as many nodes (--nodes, --dev), or another directory in log.dirs");
     }
     return refuse(disk, "has no " + std::string(kMetaPropertiesFile) + " but is not empty (it has " + entry.name +
                             "): a new data directory must be empty");

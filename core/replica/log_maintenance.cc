@@ -1,6 +1,7 @@
 #include "core/replica/log_maintenance.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "core/cleanup/compaction_pass.h"
@@ -35,7 +36,7 @@ Duration LogMaintenance::compaction_interval() const {
   return std::max(Duration::from_ms(node_.get(settings::kLogCleanerBackoffMs)), kStep);
 }
 
-void LogMaintenance::tick(ReplicaLookup& lookup, ReplicaContext& context, const ReplicaMap& replicas, Instant now,
+void LogMaintenance::tick(ReplicaLookup& lookup, ReplicaContext& context, const Replicas& replicas, Instant now,
                           Timestamp wall) {
   if (stopping_) return;
   if (now >= next_retention_) {
@@ -44,8 +45,7 @@ void LogMaintenance::tick(ReplicaLookup& lookup, ReplicaContext& context, const 
     next_retention_ = now + (scan_.has_value() ? kStep : retention_interval());
   }
   if (now >= next_compaction_) {
-    next_compaction_ = now + compaction_interval();
-    compact(replicas, now, wall);
+    next_compaction_ = now + (compact(replicas, now, wall) ? compaction_interval() : kStep);
   }
   for (const auto& compactor : compactors_) {
     if (compactor->compacting()) compactor->resume(node_.get(settings::kLogCleanerIoMaxBytesPerSecond), now);
@@ -147,13 +147,15 @@ void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {
   }
 }
 
-void LogMaintenance::compact(const ReplicaMap& replicas, Instant now, Timestamp wall) {
+bool LogMaintenance::compact(const Replicas& replicas, Instant now, Timestamp wall) {
   std::vector<std::vector<Compactor::Candidate>> candidates(directories_.size());
-  for (const auto& [number, replica] : replicas) {
+  const size_t first = next_candidate_ < replicas.size() ? next_candidate_ : 0;
+  next_candidate_ = std::min(first + kCandidatesPerStepMax, replicas.size());
+  for (const auto& replica : std::span(replicas).subspan(first, next_candidate_ - first)) {
     if (!replica->ready() || !replica->log().settings().compacts) continue;
-    candidates[directory_of(number)].push_back({.partition = replica->partition(),
-                                                .high_watermark = replica->high_watermark(),
-                                                .read_from = replica->read_from()});
+    candidates[directory_of(replica->number())].push_back({.partition = replica->partition(),
+                                                           .high_watermark = replica->high_watermark(),
+                                                           .read_from = replica->read_from()});
   }
   for (size_t index = 0; index < directories_.size(); ++index) {
     if (candidates[index].empty()) continue;
@@ -161,6 +163,7 @@ void LogMaintenance::compact(const ReplicaMap& replicas, Instant now, Timestamp 
                                now);  // sets the limit for a new pass
     compactors_[index]->tick(candidates[index], wall, now);
   }
+  return next_candidate_ == replicas.size() || std::ranges::all_of(compactors_, &Compactor::compacting);
 }
 
 bool LogMaintenance::completed(JobId id, Job& result, Instant now) {

@@ -2,15 +2,16 @@
 //
 // Retention walks over all logs every log.retention.check.interval.ms, a few at a time. It loads a dormant log if that
 // may have something to delete or to compact, as far as is known without loading it. Compaction looks for the log
-// that needs it most every log.cleaner.backoff.ms, and runs one pass at a time in each directory.
+// that needs it most every log.cleaner.backoff.ms, and runs one pass at a time in each directory. Among thousands of
+// logs it chooses from one part after the other.
 //
 // A log start that rose is in the checkpoints about a second later. After a crash before that, the next start either
 // finds the removed segments again or knows that they are gone (retention.h).
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
+
 #include <vector>
 
 #include "core/base/entropy.h"
@@ -29,7 +30,7 @@ class LogMaintenance {
     virtual ~ReplicaLookup() = default;
     virtual Replica* replica_of(Log& log) = 0;
   };
-  using ReplicaMap = std::map<LogNumber, std::unique_ptr<Replica>>;
+  using Replicas = std::vector<std::unique_ptr<Replica>>;
 
   LogMaintenance(const SettingValues& node, std::vector<LogDirectory*> directories, Jobs& jobs, Entropy& entropy)
       : node_(node), directories_(std::move(directories)), jobs_(jobs), entropy_(entropy) {}
@@ -38,7 +39,7 @@ class LogMaintenance {
   // Nothing happens before this: the caller must know first which partitions are its own.
   void begin(Instant now);
 
-  void tick(ReplicaLookup& lookup, ReplicaContext& context, const ReplicaMap& replicas, Instant now, Timestamp wall);
+  void tick(ReplicaLookup& lookup, ReplicaContext& context, const Replicas& replicas, Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   // Whether this ready log will be worked on soon, so that it should stay in memory.
   [[nodiscard]] bool needs(const Log& log, Offset high_watermark, Timestamp wall);
@@ -50,7 +51,8 @@ class LogMaintenance {
  private:
   static constexpr Duration kStep = Duration::from_ms(100);  // between two steps of a round
   static constexpr size_t kLogsPerStepMax = 256;             // logs in a step
-  static constexpr size_t kLoadingMax = 4;                   // logs that a round has loaded at the same time
+  static constexpr size_t kCandidatesPerStepMax = 2048;
+  static constexpr size_t kLoadingMax = 4;  // logs that a round has loaded at the same time
   static constexpr Duration kLogStartDelay = Duration::from_s(1);
 
   struct ScanPosition {
@@ -66,7 +68,8 @@ class LogMaintenance {
   void scan_logs(ReplicaLookup& lookup, ReplicaContext& context, Instant now, Timestamp wall);
   void enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall);
   void write_log_starts(ReplicaContext& context, Instant now);
-  void compact(const ReplicaMap& replicas, Instant now, Timestamp wall);
+  // Returns false if there are more replicas to look at.
+  bool compact(const Replicas& replicas, Instant now, Timestamp wall);
 
   const SettingValues& node_;
   std::vector<LogDirectory*> directories_;
@@ -77,6 +80,7 @@ class LogMaintenance {
   std::vector<TopicPartition> loading_;                 // the logs that the round waits for
   Instant next_retention_ = Instant::never();
   Instant next_compaction_ = Instant::never();
+  size_t next_candidate_ = 0;  // among the replicas
   Instant log_starts_due_ = Instant::never();
   std::vector<bool> log_starts_;  // by directory: whether its log starts have to be written
   bool stopping_ = false;

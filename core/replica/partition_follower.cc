@@ -1,6 +1,7 @@
 #include "core/replica/partition_follower.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/assert.h"
 #include "core/replica/replication_rules.h"
@@ -37,6 +38,7 @@ std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log
   }
   OTTLA_ASSERT(number != StreamNumber() && number != stream_, number, stream_);
   stream_ = number;
+  awaits_log_ = false;
   reported_.reset();
   check_ = reported_check_ = 0;
   send_at_ = now + kResponseTimeout;
@@ -95,7 +97,9 @@ bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Lo
   }
   start_inside_batch_.reset();
   // After a failure, the batches before it are in the log.
-  if (log.append_as_follower(data.batches, wall).ok()) return true;
+  const auto appended = log.append_as_follower(data.batches, wall);
+  if (appended.ok()) return true;
+  awaits_log_ = appended.error() == LogError::not_ready;
   retry_after(now, kErrorBackoff);
   return false;
 }
@@ -109,6 +113,10 @@ std::optional<ReplicationProgress::Partition> PartitionFollower::take_progress(c
   reported_check_ = check_;
   return ReplicationProgress::Partition{
       .stream = {.topic = topic_, .index = index_, .number = stream_}, .ends = ends, .leadership_check = check_};
+}
+
+void PartitionFollower::on_log_notice(Instant now) {
+  if (std::exchange(awaits_log_, false)) send_at_ = now;
 }
 
 void PartitionFollower::on_disconnect(Instant now) { retry_with_backoff(now); }

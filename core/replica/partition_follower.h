@@ -30,6 +30,8 @@ class PartitionFollower {
   bool on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);
   // The progress to report to the leader: both ends, when either has changed.
   std::optional<ReplicationProgress::Partition> take_progress(const Log& log);
+  // The log has changed, so an append that it has refused as not_ready may succeed now.
+  void on_log_notice(Instant now);
   // The connection to the leader has closed.
   void on_disconnect(Instant now);
 
@@ -50,6 +52,7 @@ class PartitionFollower {
   const PartitionIndex index_;
   StreamNumber stream_;
   bool is_open_ = false;
+  bool awaits_log_ = false;
   Instant send_at_;
   Duration backoff_ = kBackoffMin;
   std::optional<ReplicaEnds> reported_;

@@ -37,7 +37,10 @@ void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) 
   const bool is_new_epoch = image.leader_epoch != leader_epoch_;
   if (pending_isr_.has_value() && image.partition_epoch > pending_isr_->partition_epoch) clear_pending_isr();
   std::vector<Follower> followers;
-  std::vector<KnownReplica> known(1, known_.empty() ? KnownReplica() : known_.front());
+  std::vector<KnownReplica> known;
+  followers.reserve(image.replicas().size() - 1);
+  known.reserve(image.replicas().size());
+  known.push_back(known_.empty() ? KnownReplica() : known_.front());
   const auto is_in_sync = [&](BrokerId id) { return std::ranges::find(image.isr(), id) != image.isr().end(); };
   known.front().in_sync = is_in_sync(self_);
   for (const BrokerId id : image.replicas()) {
@@ -57,6 +60,7 @@ void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) 
     begun_ = false;
     reader_ = {};
   }
+  tail_.drop_below(awaited_from());  // everything in a new epoch, which has no streams yet
   leader_epoch_ = image.leader_epoch;
   partition_epoch_ = image.partition_epoch;
   on_disk_ = image.on_disk;
@@ -157,6 +161,7 @@ bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::
 void PartitionLeader::close(BrokerId follower) {
   if (Follower* one = find(follower)) one->stream = {};
   dequeue(follower);
+  tail_.drop_below(awaited_from());
 }
 
 bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
@@ -214,7 +219,11 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
                 .high_watermark = local.high_watermark,
                 .log_start = local.log_start,
                 .leadership_check = check_};
-  if (one->sent_end < local.ends.log_end) {
+  if (auto kept = tail_.read(one->sent_end, size_max)) {
+    OTTLA_ASSERT(kept->end <= local.ends.log_end, kept->end, local.ends.log_end);
+    chunk.next.batches = std::move(kept->bytes);
+    one->sent_end = kept->end;
+  } else if (one->sent_end < local.ends.log_end) {
     auto read = reader_.read(log, one->sent_end, local.ends.log_end, size_max);
     if (!read.ok() && read.error() != LogError::not_ready) return end_stream(Verdict::not_ready);
     // The log's notice wakes the follower again, when the bytes were fetched from the disk or the log is ready.
@@ -226,12 +235,26 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
     chunk.next.batches = std::move((*read)->batches);
     one->sent_end = *end;
   }
+  tail_.drop_below(awaited_from());
   chunk.what = What::batches;
-  one->queued_in = queued_in;
+  if (one->sent_end < local.ends.log_end) one->queued_in = queued_in;
   one->sent_high_watermark = local.high_watermark;
   one->sent_log_start = local.log_start;
   one->sent_check = check_;
   return chunk;
+}
+
+void PartitionLeader::on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended) {
+  if (awaited_from() <= appended.back().last_offset) tail_.add(appends, appended);
+}
+
+Offset PartitionLeader::awaited_from() const {
+  Offset least(INT64_MAX);
+  for (size_t i = 0; i < followers_.size(); ++i) {
+    const bool is_awaited = known_[i + 1].in_sync || known_[i + 1].in_pending_isr;
+    if (is_awaited && followers_[i].stream != StreamNumber()) least = std::min(least, followers_[i].sent_end);
+  }
+  return least;
 }
 
 Offset PartitionLeader::read_from() const {
@@ -269,6 +292,12 @@ void PartitionLeader::maybe_alter_isr(const LocalState& local, Duration lag_max)
   if (!begun_ || pending_isr_.has_value()) return;
   update_deferred_ = local.now < send_at_;
   if (update_deferred_) return;
+  // This runs after every append, and seldom finds anything to do.
+  const auto is_settled = [&](const Follower& one) {
+    if (!known(one).in_sync) return one.stream == StreamNumber();
+    return one.behind_since == Instant::never() || local.now - one.behind_since < lag_max;
+  };
+  if ((on_disk_ || !local.persisted) && std::ranges::all_of(followers_, is_settled)) return;
   std::vector<AlterIsrRequest::Member> members{{.id = self_}};
   bool changes = false;
   for (const Follower& one : followers_) {

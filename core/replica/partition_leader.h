@@ -18,6 +18,7 @@
 #include "core/log/log.h"
 #include "core/log/read/records_reader.h"
 #include "core/metadata/image.h"
+#include "core/replica/leader_tail.h"
 #include "core/replica/replication_messages.h"
 #include "core/replica/replication_rules.h"
 
@@ -56,8 +57,9 @@ class PartitionLeader {
     Instant now;
   };
 
-  PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index)
-      : self_(self), topic_(topic), index_(index) {}
+  // `tails_size` is as for LeaderTail.
+  PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index, size_t& tails_size)
+      : self_(self), topic_(topic), index_(index), tail_(tails_size) {}
 
   // Applies the next partition epoch, which settles a pending ISR change of an older one.
   void apply_image(const PartitionImage& image, int64_t min_isr);
@@ -111,7 +113,7 @@ class PartitionLeader {
   struct Chunk {
     enum class What : uint8_t {
       nothing,     // the follower leaves the queue
-      batches,     // `next` has to be sent, and there may be more
+      batches,     // `next` has to be sent. The follower stays queued if there is more
       stream_end,  // `end` has to be sent
     };
     What what = What::nothing;
@@ -120,6 +122,8 @@ class PartitionLeader {
   };
   // The next thing to send to the follower: about `size_max` bytes, and at least one batch.
   Chunk next_chunk(BrokerId follower, const LocalState& local, Log& log, size_t size_max);
+  // One write has appended these batches. They stay in memory until they are sent to the ISR.
+  void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
   void job_ended(JobId id) { reader_.job_ended(id); }
   // The least offset that a follower has to be sent next.
   [[nodiscard]] Offset read_from() const;
@@ -175,6 +179,8 @@ class PartitionLeader {
   }
   // Whether all replicas in the ISR and the ELR have the acknowledged records on their disks.
   [[nodiscard]] bool all_on_disk(const LocalState& local) const;
+  // The least offset that has to be sent to a follower for which producers wait.
+  [[nodiscard]] Offset awaited_from() const;
   void measure_lag(Follower& follower, const LocalState& local);
   void clear_pending_isr();
   void check_invariants() const;
@@ -193,8 +199,9 @@ class PartitionLeader {
   Offset high_watermark_;            // the latest that was seen in this epoch, for assertions
   std::vector<Follower> followers_;  // in the order of the replicas
   std::vector<KnownReplica> known_;  // this broker, and then the followers
-  RecordsReader reader_;
-  uint64_t check_ = 0;  // the latest leadership check
+  LeaderTail tail_;
+  RecordsReader reader_;  // for what the tail lacks
+  uint64_t check_ = 0;    // the latest leadership check
 
   std::optional<AlterIsrRequest> pending_isr_;
   bool in_flight_ = false;

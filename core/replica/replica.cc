@@ -51,10 +51,22 @@ LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
   append.epoch = leader_epoch_;
   OTTLA_TRY(const AppendedBatch appended, log_.append_as_leader(append));
   if (!appended.duplicate) {
+    if (as_leader_ != nullptr) as_leader_->on_appended({&append, 1}, {&appended, 1});
     mark_changed();
     advance();
   }
   return appended;
+}
+
+size_t Replica::append_together(std::span<LeaderAppend> appends, std::span<AppendedBatch> appended) {
+  if (!is_leader() || !ready()) return 0;
+  for (LeaderAppend& append : appends) append.epoch = leader_epoch_;
+  const size_t count = log_.append_together(appends, appended);
+  if (count == 0) return 0;
+  if (as_leader_ != nullptr) as_leader_->on_appended(appends.first(count), appended.first(count));
+  mark_changed();
+  advance();
+  return count;
 }
 
 Offset Replica::readable_end(Isolation isolation) const {
@@ -123,6 +135,7 @@ void Replica::on_log_notice(std::optional<JobId> job) {
   mark_changed();
   if (job.has_value() && replicated_ != nullptr) replicated_->job_ended(*job);
   if (job.has_value() && as_leader_ != nullptr) as_leader_->job_ended(*job);
+  if (as_follower_ != nullptr) as_follower_->on_log_notice(context_.now);
   begin_epoch();
   advance();
   // The leader may have deleted what this broker had, or lack records that were acknowledged.
@@ -185,7 +198,8 @@ void Replica::update_role(const PartitionImage& image, bool is_new_epoch) {
   if (!is_leader() || image.replicas().size() == 1) {
     as_leader_.reset();
   } else {
-    if (as_leader_ == nullptr) as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index);
+    if (as_leader_ == nullptr)
+      as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index, context_.tails_size);
     as_leader_->apply_image(image, min_isr_);
   }
   if (is_leader() || leader_ == kNoBroker) {
@@ -222,7 +236,7 @@ void Replica::poll() {
       context_.alter_isr_requests.push_back(std::move(*request));
     if (!resigns) next = as_leader_->next_deadline(context_.lag_max);
   }
-  if (next > context_.now) context_.next_deadline = std::min(context_.next_deadline, next);
+  if (next > context_.now && next < timer_) context_.timers.emplace(timer_ = next, number());
 }
 
 // A log that loads gives notice when it is ready, and the follower is woken again.

@@ -17,9 +17,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <queue>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/log/log.h"
@@ -45,12 +48,15 @@ struct ReplicaContext {
   Instant now;
   Duration lag_max;                    // replica.lag.time.max.ms
   size_t replication_window_size = 0;  // as in ReplicaManager::Options
+  size_t tails_size = 0;               // see LeaderTail
   bool fetch_from_follower = false;    // as in ReplicaManager::Options
   std::vector<LogNumber> changed;      // replicas that changed, each once, in the order in which they did
   std::vector<LogNumber>
       log_starts;  // replicas whose log start rose and has to be checkpointed; may name one many times
   std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
-  Instant next_deadline = Instant::never();         // the earliest timer of a leader or a follower
+  // When leaders and followers have to be polled, the earliest first. An entry counts if it is its replica's timer_.
+  using Timer = std::pair<Instant, LogNumber>;
+  std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
 };
 
 class Replica {
@@ -83,6 +89,8 @@ class Replica {
   // above the batch's last offset; for acks=1 it responds when durable_end() is. After no_space or io the next call may
   // succeed.
   LogResult<AppendedBatch> append(LeaderAppend append);
+  // As Log::append_together(): returns how many of the first batches one write has appended.
+  size_t append_together(std::span<LeaderAppend> appends, std::span<AppendedBatch> appended);
   // Whether the ISR has min.insync.replicas members, or all replicas of the partition if those are fewer.
   [[nodiscard]] bool has_min_isr() const;
 
@@ -175,6 +183,10 @@ class Replica {
   Offset epoch_start_;        // where the log ended when this broker began to lead
   bool epoch_begun_ = false;  // the log is ready for leader_epoch_, and knows that it began if this broker leads
   bool changed_ = false;      // is listed in context_.changed
+  Instant timer_ = Instant::never();  // its earliest entry in context_.timers
+  uint64_t disconnects_seen_ = 0;     // of those that ReplicaManager has counted
+  size_t index_ = 0;                  // in ReplicaManager's list
+  bool awaits_traffic_ = false;       // is queued in ReplicationTraffic
   std::optional<Instant> last_used_;  // when a request last asked for it; empty if only maintenance did
 
   std::unique_ptr<ReplicaLog> replicated_;

@@ -21,13 +21,23 @@ std::vector<LogDirectory*> logs_of(const std::vector<ReplicaManager::Directory>&
   return logs;
 }
 
-constexpr Duration kCreateRetryDelay = Duration::from_ms(5);
+// Work, in the units of turn_budget.h.
+constexpr int64_t kApplyWork = 3;   // for a partition whose image has changed
+constexpr int64_t kNoticeWork = 3;  // for a replica that has changed
+constexpr int64_t kReadFileWork = 15;
+constexpr int64_t kLogFilesWork = 100;  // to create, delete or rename a log
+
+// State machines are built on these. They get a change in the same call as the replicas, and expect those to have it.
+bool has_state_machines(const TopicImage& topic) {
+  return topic.name == kOffsetsTopic || topic.name == kTransactionStateTopic || topic.name == kSchemasTopic;
+}
 constexpr Duration kLoadRetryDelay = Duration::from_s(1);
 
 constexpr Duration kReplicationRetryAfter = Duration::from_s(1);
 constexpr size_t kLogInfosReportedMax = 1000;
 
 constexpr Duration kIdleScanInterval = Duration::from_s(10);
+constexpr Duration kIdleScanTimePerReplica = Duration::from_ms(2);
 constexpr Duration kIdleScanStep = Duration::from_ms(100);
 constexpr size_t kIdleScanLogsMax = 1024;
 constexpr size_t kIdleScanFlushesMax = 8;  // logs that begin to write in one step: others need the disk too
@@ -40,8 +50,11 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
       sink_(sink),
       directories_(std::move(directories)),
       image_(MetadataImage::empty()),
+      budget_(options.turn_work_max),
+      file_budget_(options.turn_work_max),
+      notice_budget_(options.turn_work_max),
       maintenance_(*options.node, logs_of(directories_), jobs, entropy),
-      traffic_(*this, context_),
+      traffic_(*this, context_, *options.node, options.turn_work_max),
       now_(now) {
   context_.self = options.self;
   context_.now = now;
@@ -55,84 +68,121 @@ ReplicaManager::~ReplicaManager() = default;
 size_t ReplicaManager::directory_of(LogNumber number) const { return ottla::directory_of(number); }
 
 // A log that no checkpoint knew has no topic id until it is loaded. Until then its name is trusted.
-ReplicaManager::LogLocation ReplicaManager::locate(const TopicImage& topic, PartitionIndex partition) const {
+ReplicaManager::LogLocation ReplicaManager::locate(const TopicId& topic, const TopicPartition& partition) const {
   for (size_t index = 0; index < directories_.size(); ++index) {
-    Log* log = directories_[index].logs->find({topic.name, partition});
-    if (log != nullptr && (log->topic_id() == topic.id || log->topic_id().is_zero())) {
+    Log* log = directories_[index].logs->find(partition);
+    if (log != nullptr && (log->topic_id() == topic || log->topic_id().is_zero()))
       return {.directory = index, .log = log};
-    }
   }
   return {};
 }
 
 Replica* ReplicaManager::find(const TopicImage& topic, PartitionIndex partition) {
-  Replica* replica = get_or_create(topic, partition);
-  if (replica != nullptr) replica->last_used_ = now_;
+  Replica* replica = get_or_create(topic, partition, JobPriority::request);
+  if (replica == nullptr) return nullptr;
+  replica->last_used_ = now_;
+  if (replica->log().state() == LogState::loading) replica->log().load(JobPriority::request);
   return replica;
 }
 
-Replica* ReplicaManager::get_or_create(const TopicImage& topic, PartitionIndex partition) {
-  if (Replica** known = by_partition_.find({topic.id, partition})) return *known;
+Replica* ReplicaManager::get_or_create(const TopicImage& topic, PartitionIndex partition, JobPriority load_priority) {
+  if (Replica* known = find(topic.id, partition)) return known;
   // The caller's image may be an older one.
   const TopicImage* now = image_->find_topic(topic.id);
   const PartitionImage* image = now == nullptr ? nullptr : now->find(partition);
   if (image == nullptr || !image->has_replica(options_.self) || stopping_) return nullptr;
-  LogLocation location = locate(*now, partition);
+  const TopicPartition name{now->name, partition};
+  reconcile(name);
+  LogLocation location = locate(now->id, name);
   if (location.log == nullptr) location = create_log(*now, partition);
   if (location.log == nullptr) return nullptr;
 
-  auto made = std::make_unique<Replica>(context_, *location.log, now->id);
-  Replica* replica = made.get();
+  Replica* replica = replicas_.emplace_back(std::make_unique<Replica>(context_, *location.log, now->id)).get();
+  replica->index_ = replicas_.size() - 1;
+  replica->disconnects_seen_ = disconnect_count_;
   by_partition_[{now->id, partition}] = replica;
-  replicas_.emplace(replica->number(), std::move(made));
+  by_number_[replica->number()] = replica;
   apply_image(*replica, *now, *image);
-  location.log->load();
+  location.log->load(load_priority);
   return replica;
 }
 
 Replica* ReplicaManager::find(LogNumber number) {
-  const auto found = replicas_.find(number);
-  return found == replicas_.end() ? nullptr : found->second.get();
+  Replica** replica = by_number_.find(number);
+  return replica == nullptr ? nullptr : apply_disconnects(*replica);
+}
+
+const Replica* ReplicaManager::peek(const TopicId& topic, PartitionIndex partition) const {
+  const auto* replica = by_partition_.find({topic, partition});
+  return replica == nullptr ? nullptr : *replica;
+}
+
+Replica* ReplicaManager::find_as_it_is(const TopicId& topic, PartitionIndex index) {
+  Replica** replica = by_partition_.find({topic, index});
+  return replica == nullptr ? nullptr : apply_disconnects(*replica);
+}
+
+// A replica that the image no longer has is not destroyed here, because the caller may hold it.
+Replica* ReplicaManager::find(const TopicId& id, PartitionIndex index) {
+  Replica* replica = find_as_it_is(id, index);
+  if (replica == nullptr || (to_apply_.empty() && to_remove_.empty())) return replica;
+  const TopicImage* topic = image_->find_topic(id);
+  const PartitionImage* image = topic == nullptr ? nullptr : topic->find(index);
+  if (image == nullptr || !image->has_replica(options_.self)) return nullptr;
+  const bool is_current = image->partition_epoch == replica->partition_epoch_ &&
+                          image->leader_epoch == replica->leader_epoch() &&
+                          settings_of(*topic)->log.get() == &replica->log().settings();
+  if (!is_current) apply_image(*replica, *topic, *image);
+  return replica;
 }
 
 const Log* ReplicaManager::find_log(const TopicImage& topic, PartitionIndex partition) const {
-  return locate(topic, partition).log;
+  return locate(topic.id, {topic.name, partition}).log;
 }
 
 Replica* ReplicaManager::replica_of(Log& log) {
   const TopicImage* topic = image_->find_topic(log.topic_id());
-  return topic == nullptr ? nullptr : get_or_create(*topic, log.partition().partition);
+  return topic == nullptr ? nullptr : get_or_create(*topic, log.partition().partition, JobPriority::background);
 }
 
 void ReplicaManager::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   context_.now = now;
+  for (TurnBudget* budget : {&budget_, &file_budget_, &notice_budget_}) budget->renew();
   for (const Directory& directory : directories_) directory.logs->tick(now, wall);
   if (stopping_) return;
+  traffic_.tick(wall);
   if (now >= load_retry_at_) {
     load_retry_at_ = Instant::never();
     for (const LogNumber number : std::exchange(to_load_, {})) {
       if (Replica* replica = find(number)) replica->log().load();
     }
-    for (const auto& [id, index] : std::exchange(to_replicate_, {})) {
-      const TopicImage* topic = image_->find_topic(id);
-      if (topic != nullptr && topic->find(index) != nullptr) start_replication(*topic, index);
-    }
+    to_create_.insert(to_create_.end(), to_replicate_.begin(), to_replicate_.end());
+    to_replicate_.clear();
   }
-  if (now >= context_.next_deadline) run_replica_timers();
-  create_pending_logs();
-  maintenance_.tick(*this, context_, replicas_, now, wall);
+  continue_applying();
+  continue_disconnecting();
+  run_replica_timers();
+  if (first_image_ == nullptr) maintenance_.tick(*this, context_, replicas_, now, wall);
   if (now >= next_idle_scan_) unload_idle_logs(wall);
 }
 
 Instant ReplicaManager::next_deadline() const {
-  Instant next = std::min(load_retry_at_, maintenance_.next_deadline());
-  if (!stopping_) next = std::min({next, next_idle_scan_, context_.next_deadline, traffic_.next_deadline()});
-  if (!to_create_.empty() && !stopping_) next = std::min(next, now_ + kCreateRetryDelay);
+  if (!context_.changed.empty() && !notice_budget_.has_left()) return now_;
+  Instant next = maintenance_.next_deadline();
   for (const Directory& directory : directories_) next = std::min(next, directory.logs->next_deadline());
+  if (stopping_) return next;
   // DeleteRecords has raised a log start. The next tick takes note of it and schedules a checkpoint.
-  return context_.log_starts.empty() || stopping_ ? next : std::min(next, now_);
+  if (is_applying() || to_disconnect_ > 0 || !context_.log_starts.empty()) return std::min(next, now_);
+  if (!context_.timers.empty()) next = std::min(next, context_.timers.top().first);
+  return std::min({next, load_retry_at_, next_idle_scan_, traffic_.next_deadline()});
+}
+
+int64_t ReplicaManager::turn_work() const {
+  int64_t work = budget_.spent() + file_budget_.spent() + notice_budget_.spent() + traffic_.work();
+  for (const Directory& directory : directories_) work += directory.logs->turn_work();
+  return work;
 }
 
 void ReplicaManager::sync() {
@@ -169,8 +219,11 @@ void ReplicaManager::dispatch_log_notices(std::optional<JobId> job) {
 std::span<const ReplicaNotice> ReplicaManager::take_change_events() {
   dispatch_log_notices(std::nullopt);
   notices_.clear();
-  for (const LogNumber number : context_.changed) notices_.push_back({number});
-  context_.changed.clear();
+  while (notices_.size() < context_.changed.size() && notice_budget_.has_left()) {
+    notices_.push_back({context_.changed[notices_.size()]});
+    notice_budget_.spend(kNoticeWork);
+  }
+  context_.changed.erase(context_.changed.begin(), context_.changed.begin() + std::ssize(notices_));
   for (const ReplicaNotice& notice : notices_) {
     Replica* replica = find(notice.number);
     if (replica == nullptr) continue;
@@ -187,15 +240,23 @@ std::span<const ReplicaNotice> ReplicaManager::take_change_events() {
 }
 
 void ReplicaManager::destroy_replica(LogNumber number) {
-  const auto found = replicas_.find(number);
-  if (found == replicas_.end()) return;
-  found->second->mark_changed();  // requests that wait for it find it gone
-  by_partition_.erase({found->second->topic_id(), found->second->partition().partition});
-  replicas_.erase(found);
+  Replica* replica = find(number);
+  if (replica == nullptr) return;
+  replica->mark_changed();  // requests that wait for it find it gone
+  by_partition_.erase({replica->topic_id(), replica->partition().partition});
+  by_number_.erase(number);
+  const size_t index = replica->index_;
+  std::swap(replicas_[index], replicas_.back());
+  replicas_[index]->index_ = index;
+  replicas_.pop_back();
 }
 
 void ReplicaManager::stop() {
   if (std::exchange(stopping_, true)) return;
+  // The next start would take what is left of a deleted topic for strays, and keep it for ever.
+  for (PendingPartitions& pending : to_remove_) {
+    while (pending.next < pending.count) remove(pending.topic, {pending.name, pending.take()});
+  }
   maintenance_.stop();
   continue_stopping();
 }
@@ -215,75 +276,103 @@ bool ReplicaManager::stopped() const {
 // --- Metadata
 
 void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
-  const bool first = !has_image();
+  if (!has_image()) {
+    first_image_ = image;
+    maintenance_.begin(now_);  // the cleaner checkpoint describes the logs as they are now
+  }
   image_ = image;
+  apply_settings(delta);
   for (const TopicChange& change : delta.topics()) {
     if (change.after != nullptr) continue;
-    for (size_t index = 0; index < change.before->partitions.size(); ++index) {
-      remove(*change.before, PartitionIndex(static_cast<int32_t>(index)));
-    }
-    settings_.erase(change.before->id);
+    const TopicImage& topic = *change.before;
+    settings_.erase(topic.id);
+    PendingPartitions all{.topic = topic.id, .name = topic.name, .listed = {}, .count = topic.partitions.size()};
+    while (has_state_machines(topic) && all.next < all.count) remove(topic.id, {topic.name, all.take()});
+    removing_.insert(topic.id);
+    to_remove_.push_back(std::move(all));
   }
-  apply_settings(delta);
-  if (first) on_first_image();
   for (const TopicChange& change : delta.topics()) {
     if (change.after == nullptr) continue;
-    for (const PartitionIndex index : change.partitions) apply_partition(*change.after, index);
+    const TopicImage& topic = *change.after;
+    if (has_state_machines(topic)) {
+      for (const PartitionIndex index : change.partitions) apply_partition(topic.id, index, Creation::in_order);
+      continue;
+    }
+    PendingPartitions changed{.topic = topic.id, .name = {}, .listed = {}, .count = change.partitions.size()};
+    if (changed.count < topic.partitions.size())
+      changed.listed.assign(change.partitions.begin(), change.partitions.end());
+    to_apply_.push_back(std::move(changed));
   }
-  warn_of_missing_directories(delta);
+  continue_applying();
 }
 
-void ReplicaManager::warn_of_missing_directories(const MetadataDelta& delta) {
-  struct Missing {
-    size_t count = 0;
-    std::string first;
-  };
-  std::map<Uuid, Missing> missing;  // partitions by their directory
-  for (const TopicChange& change : delta.topics()) {
-    if (change.after == nullptr) continue;
-    for (const PartitionIndex index : change.partitions) {
-      const PartitionImage& image = *change.after->find(index);
-      if (choose_directory(image).has_value() || locate(*change.after, index).log != nullptr) continue;
-      Missing& lost = missing[*image.directory_of(options_.self)];
-      if (lost.count++ == 0) lost.first = TopicPartition{change.after->name, index}.text();
-    }
+// Each partition is compared with the newest image. It may skip some, as it does when several changes are read at once.
+void ReplicaManager::continue_applying() {
+  while (!to_remove_.empty() && file_budget_.has_left()) {
+    PendingPartitions& pending = to_remove_.front();
+    file_budget_.spend(1);
+    if (pending.next < pending.count) remove(pending.topic, {pending.name, pending.take()});
+    if (pending.next < pending.count) continue;
+    removing_.erase(pending.topic);
+    to_remove_.pop_front();
   }
-  for (const auto& [directory, lost] : missing) {
-    if (!missing_directories_.insert(directory).second) continue;
+  continue_reconciling();
+  while (!to_apply_.empty() && budget_.has_left()) {
+    PendingPartitions& pending = to_apply_.front();
+    if (pending.next < pending.count) apply_partition(pending.topic, pending.take(), Creation::in_order);
+    if (pending.next == pending.count) to_apply_.pop_front();
+  }
+  while (!to_create_.empty() && file_budget_.has_left()) {
+    const auto [topic, index] = to_create_.front();
+    to_create_.pop_front();
+    file_budget_.spend(1);
+    apply_partition(topic, index, Creation::now);
+  }
+  if (to_apply_.empty()) warn_of_missing_directories();
+}
+
+void ReplicaManager::warn_of_missing_directories() {
+  for (auto& [directory, lost] : missing_directories_) {
+    if (std::exchange(lost.is_logged, true)) continue;
     sink_.warn(
         "a data directory is missing. Its partitions are replicated again from other nodes, where these have them",
-        {{"directory", directory.text()}, {"partitions", lost.count}, {"first", lost.first}});
+        {{"directory", directory.text()}, {"partitions", lost.partition_count}, {"first", lost.first}});
   }
 }
 
-void ReplicaManager::on_first_image() {
-  reconcile_logs();
-  maintenance_.begin(now_);
-  next_idle_scan_ = now_;
+// Compares the logs that the start has found with the first image. Maintenance waits until all are compared.
+void ReplicaManager::continue_reconciling() {
+  while (first_image_ != nullptr && file_budget_.has_left()) {
+    if (reconciled_.directory == directories_.size()) {
+      first_image_ = nullptr;
+      next_idle_scan_ = now_;
+    } else if (Log* log = directories_[reconciled_.directory].logs->next_after(reconciled_.after)) {
+      reconciled_.after = log->partition();
+      reconcile_log(reconciled_.directory, *log);
+    } else {
+      reconciled_ = {.directory = reconciled_.directory + 1};
+    }
+  }
 }
 
-// Compares the logs that lie in the directories with the first image.
-void ReplicaManager::reconcile_logs() {
-  for (size_t directory = 0; directory < directories_.size(); ++directory) {
-    for (const TopicPartition& partition : directories_[directory].logs->partitions()) {
-      if (partition.topic == kMetadataTopic) continue;
-      reconcile_log(directory, *directories_[directory].logs->find(partition));
-    }
+// A partition that is needed earlier is compared at once. To compare it again changes nothing.
+void ReplicaManager::reconcile(const TopicPartition& partition) {
+  for (size_t directory = 0; first_image_ != nullptr && directory < directories_.size(); ++directory) {
+    if (Log* log = directories_[directory].logs->find(partition)) reconcile_log(directory, *log);
   }
 }
 
 void ReplicaManager::reconcile_log(size_t directory, Log& log) {
-  // mark_stray() destroys the log.
-  const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
-  const TopicImage* topic = image_->find_topic(partition.topic);
-  const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.partition);
+  file_budget_.spend(1);
+  if (log.is_metadata_log() || !directories_[directory].logs->was_found(log)) return;
+  const TopicImage* topic = first_image_->find_topic(log.partition().topic);
+  const PartitionImage* image = topic == nullptr ? nullptr : topic->find(log.partition().partition);
   if (image == nullptr) return mark_stray(directory, log, "no such partition");
   if (!image->has_replica(options_.self)) return mark_stray(directory, log, "not on this broker");
   if (belongs_to_other_topic(directory, log, topic->id))
     return mark_stray(directory, log, "another topic of that name");
   log.expect_topic(topic->id);
-  if (locate(*topic, partition.partition).log != &log) return mark_stray(directory, log, "in two data directories");
-  log.set_settings(settings_of(*topic)->log);
+  if (locate(topic->id, log.partition()).log != &log) return mark_stray(directory, log, "in two data directories");
 }
 
 // The directory's checkpoint has the topic id of each log, but it may be out of date: if a topic was deleted and
@@ -291,6 +380,7 @@ void ReplicaManager::reconcile_log(size_t directory, Log& log) {
 // the checkpoint is right, and if neither knows the log, its name is trusted.
 bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic) {
   if (log.topic_id() == topic) return false;
+  file_budget_.spend(kReadFileWork);
   const bool known = !log.topic_id().is_zero();
   const std::string path = log.directory() + "/" + std::string(kPartitionMetadataFile);
   const auto bytes = read_whole_file(directories_[directory].logs->disk, path, limits::kPartitionMetadataSizeMax);
@@ -304,6 +394,8 @@ bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const To
 void ReplicaManager::mark_stray(size_t directory, Log& log, std::string_view why) {
   // mark_stray() destroys the log.
   const TopicPartition partition = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
+  file_budget_.spend(kLogFilesWork);
+  destroy_replica(log.number());
   const auto stray_path = directories_[directory].logs->mark_stray(partition);
   if (stray_path.ok()) {
     sink_.warn("set a stray partition aside", {{"partition", partition.text()}, {"why", why}, {"folder", *stray_path}});
@@ -313,29 +405,43 @@ void ReplicaManager::mark_stray(size_t directory, Log& log, std::string_view why
   }
 }
 
-void ReplicaManager::apply_partition(const TopicImage& topic, PartitionIndex index) {
-  const PartitionImage& image = *topic.find(index);
-  if (!image.has_replica(options_.self)) return remove(topic, index);
+void ReplicaManager::apply_partition(const TopicId& id, PartitionIndex index, Creation creation) {
+  budget_.spend(1);
+  const TopicImage* topic = image_->find_topic(id);
+  if (topic == nullptr || topic->find(index) == nullptr) return;  // it is in to_remove_
+  const PartitionImage& image = *topic->find(index);
+  if (!image.has_replica(options_.self)) {
+    const int64_t before = file_budget_.spent();
+    remove(id, {topic->name, index});
+    return budget_.spend(file_budget_.spent() - before);  // it cannot wait for the other budget
+  }
+  budget_.spend(kApplyWork);
   if (needs_unclean_recovery(image)) {
-    leaderless_.emplace(topic.id, index);
+    leaderless_.emplace(id, index);
   } else {
-    leaderless_.erase({topic.id, index});
+    leaderless_.erase({id, index});
   }
-  if (Replica** known = by_partition_.find({topic.id, index})) {
-    apply_image(**known, topic, image);
-    return;
-  }
-  if (locate(topic, index).log == nullptr) {
+  if (Replica* known = find_as_it_is(id, index)) return apply_image(*known, *topic, image);
+
+  const TopicPartition partition{topic->name, index};
+  const int64_t before = file_budget_.spent();
+  reconcile(partition);
+  budget_.spend(file_budget_.spent() - before);
+  if (Log* log = locate(id, partition).log) {
+    log->set_settings(settings_of(*topic)->log);
+  } else if (!choose_directory(image).has_value()) {
     // Only the next image of the partition can change that, so there is no retry.
-    if (!choose_directory(image).has_value()) return;
-    if (created_in_turn_ == kCreationsPerTurnMax) {
-      to_create_.emplace_back(topic.id, index);
-      return;
-    }
-    ++created_in_turn_;
-    if (image.replicas().size() == 1) (void)create_log(topic, index);
+    MissingDirectory& lost = missing_directories_[*image.directory_of(options_.self)];
+    if (lost.partition_count++ == 0) lost.first = partition.text();
+    return;
+  } else if (creation == Creation::in_order && (!file_budget_.has_left() || !to_create_.empty())) {
+    // A partition that is looked up earlier is made at once (get_or_create()).
+    to_create_.emplace_back(id, index);
+    return;
+  } else if (image.replicas().size() == 1) {
+    (void)create_log(*topic, index);
   }
-  if (image.replicas().size() > 1) start_replication(topic, index);
+  if (image.replicas().size() > 1) start_replication(*topic, index);
 }
 
 // A sound controller never lowers a leader epoch, but a PartitionRecord can state any.
@@ -346,27 +452,13 @@ void ReplicaManager::apply_image(Replica& replica, const TopicImage& topic, cons
                                                                         {"current", replica.leader_epoch().value()}});
 }
 
-// Thousands of new partitions are made a few in each turn, and the next ones when those are synced: the loop has other
-// work, and each new partition keeps a file open until then. A partition that is looked up earlier is made at once
-// (get_or_create()).
-void ReplicaManager::create_pending_logs() {
-  created_in_turn_ = 0;
-  const bool busy = std::any_of(directories_.begin(), directories_.end(),
-                                [](const Directory& directory) { return directory.logs->syncing(); });
-  while (!busy && !to_create_.empty() && created_in_turn_ < kCreationsPerTurnMax) {
-    const auto [id, index] = to_create_.front();
-    to_create_.pop_front();
-    const TopicImage* topic = image_->find_topic(id);
-    if (topic != nullptr && topic->find(index) != nullptr) apply_partition(*topic, index);
-  }
-}
-
 // The replica is gone after this call. Requests that wait for it are woken by its number.
-void ReplicaManager::remove(const TopicImage& topic, PartitionIndex index) {
-  leaderless_.erase({topic.id, index});
-  const TopicPartition partition{topic.name, index};
-  const LogLocation location = locate(topic, index);
-  if (location.log == nullptr || location.log->topic_id() != topic.id) return;
+void ReplicaManager::remove(const TopicId& topic, const TopicPartition& partition) {
+  leaderless_.erase({topic, partition.partition});
+  reconcile(partition);
+  const LogLocation location = locate(topic, partition);
+  if (location.log == nullptr || location.log->topic_id() != topic) return;
+  file_budget_.spend(kLogFilesWork);
   destroy_replica(location.log->number());
   if (const auto removed = directories_[location.directory].logs->remove(partition); !removed.ok()) {
     sink_.error("could not delete a partition",
@@ -395,6 +487,11 @@ ReplicaManager::LogLocation ReplicaManager::create_log(const TopicImage& topic, 
   if (!directory.has_value()) return {};
   const size_t chosen = *directory;
   if (directories_[chosen].logs->stopping()) return {};
+  file_budget_.spend(kLogFilesWork);
+  if (Log* other = directories_[chosen].logs->find(partition);
+      other != nullptr && removing_.contains(other->topic_id())) {
+    remove(TopicId(other->topic_id()), partition);
+  }
   // A log of that name may be left from an earlier topic, if it could be neither deleted nor set aside.
   if (Log* other = directories_[chosen].logs->find(partition); other != nullptr) {
     mark_stray(chosen, *other, "another topic of that name");
@@ -431,31 +528,19 @@ void ReplicaManager::apply_settings(const MetadataDelta& delta) {
     settings_.clear();
   }
   if (first) return;
+  const auto apply_to = [&](const TopicImage& topic) {
+    settings_.erase(topic.id);
+    to_apply_.push_back({.topic = topic.id, .name = {}, .listed = {}, .count = topic.partitions.size()});
+    return true;
+  };
   if (node_changed) {
-    image_->for_each_topic([&](const TopicImage& topic) {
-      apply_topic_settings(topic);
-      return true;
-    });
+    image_->for_each_topic(apply_to);
     return;
   }
   for (const ConfigResource& resource : delta.configs()) {
-    if (resource.type != ConfigResource::Type::topic) continue;
-    const TopicImage* topic = image_->find_topic(resource.name);
-    if (topic == nullptr) continue;
-    settings_.erase(topic->id);
-    apply_topic_settings(*topic);
-  }
-}
-
-void ReplicaManager::apply_topic_settings(const TopicImage& topic) {
-  const TopicSettingsPtr settings = settings_of(topic);
-  for (size_t index = 0; index < topic.partitions.size(); ++index) {
-    const PartitionIndex partition(static_cast<int32_t>(index));
-    if (Replica** known = by_partition_.find({topic.id, partition})) {
-      (*known)->apply_settings(*settings);
-    } else if (Log* log = locate(topic, partition).log) {
-      log->set_settings(settings->log);
-    }
+    const TopicImage* topic =
+        resource.type == ConfigResource::Type::topic ? image_->find_topic(resource.name) : nullptr;
+    if (topic != nullptr) apply_to(*topic);
   }
 }
 
@@ -464,19 +549,19 @@ void ReplicaManager::apply_topic_settings(const TopicImage& topic) {
 // A replica of a replicated partition is always in use: a follower must not wait until a request looks it up.
 
 void ReplicaManager::start_replication(const TopicImage& topic, PartitionIndex index) {
-  if (get_or_create(topic, index) != nullptr || stopping_) return;
+  if (get_or_create(topic, index, JobPriority::background) != nullptr || stopping_) return;
   to_replicate_.emplace_back(topic.id, index);
   load_retry_at_ = std::min(load_retry_at_, now_ + kReplicationRetryAfter);
 }
 
-Replica* ReplicaManager::find(const TopicId& topic, PartitionIndex index) {
-  Replica** replica = by_partition_.find({topic, index});
-  return replica == nullptr ? nullptr : *replica;
-}
-
 void ReplicaManager::run_replica_timers() {
-  context_.next_deadline = Instant::never();
-  for (auto& [number, replica] : replicas_) {
+  while (!context_.timers.empty() && context_.timers.top().first <= now_ && budget_.has_left()) {
+    const auto [at, number] = context_.timers.top();
+    context_.timers.pop();
+    budget_.spend(1);
+    Replica* replica = find(number);
+    if (replica == nullptr || replica->timer_ != at) continue;
+    replica->timer_ = Instant::never();
     if (replica->has_request_due()) replica->mark_changed();  // it is sent at the end of the turn
     if (replica->has_other_replicas()) replica->poll();
   }
@@ -503,20 +588,44 @@ std::vector<ReplicaLogInfo> ReplicaManager::log_infos() {
 }
 
 void ReplicaManager::receive(BrokerId from, const ReplicationMessage& message) {
-  if (!stopping_) traffic_.receive(from, message, wall_);
+  if (stopping_) return;
+  contacted_.insert(from);
+  traffic_.receive(from, message);
 }
 
+// Every replica learns of the closed link before it is used again. A link to a node that is down closes again and
+// again, and no replica has a stream on it then.
 void ReplicaManager::peer_closed(BrokerId peer) {
   traffic_.peer_closed(peer);
-  for (auto& [number, replica] : replicas_) {
-    if (replica->has_other_replicas()) replica->on_disconnect(peer);
+  if (!contacted_.erase(peer)) return;
+  disconnects_[peer] = ++disconnect_count_;
+  to_disconnect_ = replicas_.size();
+  continue_disconnecting();
+}
+
+// It goes backwards, so that it misses no replica that takes the place of a destroyed one.
+void ReplicaManager::continue_disconnecting() {
+  to_disconnect_ = std::min(to_disconnect_, replicas_.size());
+  for (; to_disconnect_ > 0 && budget_.has_left(); budget_.spend(1))
+    apply_disconnects(replicas_[--to_disconnect_].get());
+  if (to_disconnect_ == 0) disconnects_.clear();
+}
+
+Replica* ReplicaManager::apply_disconnects(Replica* replica) {
+  if (replica->disconnects_seen_ == disconnect_count_) return replica;
+  const uint64_t seen = std::exchange(replica->disconnects_seen_, disconnect_count_);
+  for (const auto& [peer, count] : disconnects_) {
+    if (count > seen && replica->has_other_replicas()) replica->on_disconnect(peer);
   }
+  return replica;
 }
 
 void ReplicaManager::drain_messages(std::vector<ReplicationEnvelope>& out) {
   if (stopping_) return;
   const BrokerImage* self = image_->find_broker(options_.self);
+  const size_t first = out.size();
   traffic_.drain_messages(self == nullptr ? -1 : self->epoch, out);
+  for (size_t index = first; index < out.size(); ++index) contacted_.insert(out[index].to);
 }
 
 void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result) {
@@ -534,38 +643,37 @@ void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIs
 
 void ReplicaManager::unload_idle_logs(Timestamp wall) {
   next_idle_scan_ = now_ + kIdleScanStep;
+  size_t count = 0;
   size_t begun = 0;
-  for (size_t count = 0; count < kIdleScanLogsMax && begun < kIdleScanFlushesMax; ++count) {
-    if (idle_scan_directory_ == directories_.size()) {
-      const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
-      idle_scan_directory_ = 0;
-      next_idle_scan_ = now_ + std::min(kIdleScanInterval, idle);
-      return;
+  const auto visit = [&](Log& log) {
+    if (is_idle(log, wall)) {
+      if (log.unload(now_)) {
+        destroy_replica(log.number());
+      } else if (log.has_running_jobs()) {
+        ++begun;
+      }
     }
-    Log* log = directories_[idle_scan_directory_].logs->next_after(idle_scan_after_);
-    if (log == nullptr) {
-      ++idle_scan_directory_;
-      idle_scan_after_ = {};
-      continue;
-    }
-    idle_scan_after_ = log->partition();
-    if (!is_idle(*log, wall)) continue;
-    if (log->unload(now_)) {
-      destroy_replica(log->number());
-    } else if (log->has_running_jobs()) {
-      ++begun;
-    }
+    return ++count < kIdleScanLogsMax && begun < kIdleScanFlushesMax;
+  };
+  while (idle_scan_.directory < directories_.size()) {
+    if (!directories_[idle_scan_.directory].logs->visit_from(idle_scan_.after, visit)) return;
+    idle_scan_ = {.directory = idle_scan_.directory + 1};
   }
+  idle_scan_ = {};
+  // Many logs are scanned less often, so that an idle node stays idle.
+  const Duration interval = std::max(kIdleScanInterval, kIdleScanTimePerReplica * std::ssize(replicas_));
+  next_idle_scan_ = now_ + std::min(interval, Duration::from_ms(options_.node->get(settings::kLogIdleMs)));
 }
 
 // A log without a replica is idle. The metadata log never is: it belongs to no topic.
 bool ReplicaManager::is_idle(const Log& log, Timestamp wall) {
-  if (log.state() != LogState::ready || image_->find_topic(log.topic_id()) == nullptr) return false;
+  if (log.state() != LogState::ready) return false;
   const Replica* replica = find(log.number());
-  if (replica == nullptr) return true;
-  const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
-  if (replica->has_other_replicas() || leaderless_.contains({replica->topic_id(), log.partition().partition}))
+  if ((replica != nullptr && replica->has_other_replicas()) || image_->find_topic(log.topic_id()) == nullptr)
     return false;
+  if (replica == nullptr) return true;
+  if (leaderless_.contains({replica->topic_id(), log.partition().partition})) return false;
+  const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
   if (replica->replicated_ != nullptr || (replica->last_used_.has_value() && now_ - *replica->last_used_ < idle))
     return false;
   return !maintenance_.needs(log, replica->high_watermark(), wall);

@@ -8,6 +8,10 @@
 // drain_messages() after the turn's appends. Jobs' results come to completed(), and other brokers' messages to
 // receive().
 //
+// A turn does a bounded share of the work (turn_budget.h), and later turns do the rest. So a replica may lag the image
+// for some turns, as if its broker had not received the change yet. It catches up when it is looked up by its
+// partition.
+//
 // A partition that nobody uses costs its part of the image and its dormant log, and nothing here. One with replicas on
 // other brokers is always in use.
 #pragma once
@@ -18,11 +22,14 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "core/base/entropy.h"
+#include "core/base/hash_map.h"
 #include "core/base/log_sink.h"
+#include "core/base/turn_budget.h"
 #include "core/io/disk.h"
 #include "core/log/log_directory.h"
 #include "core/metadata/delta.h"
@@ -57,6 +64,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
     bool ephemeral = false;                             // the directories go with the process
     size_t replication_window_size = 4 * limits::kMiB;  // bytes in flight to a follower, in each window
     bool fetch_from_follower = false;                   // then followers get a new high watermark without delay
+    int64_t turn_work_max = kTurnWorkDefault;
   };
 
   ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy,
@@ -82,10 +90,19 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
 
   // The log, dormant or not, without loading it (DescribeLogDirs, metrics). Null: there is none here.
   [[nodiscard]] const Log* find_log(const TopicImage& topic, PartitionIndex partition) const;
+  // The replica if it is in use. Unlike find(), this changes nothing, so the replica may lag behind the image.
+  [[nodiscard]] const Replica* peek(const TopicId& topic, PartitionIndex partition) const;
   // The directory that a log is in, as an index into directories().
   [[nodiscard]] size_t directory_of(LogNumber number) const;
   [[nodiscard]] std::span<const Directory> directories() const { return directories_; }
   [[nodiscard]] size_t in_use_count() const { return replicas_.size(); }
+  // Some partitions have yet to be compared with the image, created or deleted.
+  [[nodiscard]] bool is_applying() const {
+    return !to_apply_.empty() || !to_create_.empty() || !to_remove_.empty() || first_image_ != nullptr;
+  }
+  [[nodiscard]] int64_t turn_work() const;
+  // The part of it that went into creating and deleting logs. find() creates one even if the budget is used up.
+  [[nodiscard]] int64_t turn_file_work() const { return file_budget_.spent(); }
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
@@ -93,9 +110,9 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
   void sync();
   // False, and the result is untouched, if the job was not started here.
   bool completed(JobId id, JobResult&& result);
-  // The replicas that changed since the last call, each once, in the order in which they first did. There may be
-  // numbers that find() does not know: of the metadata log, and of replicas that have gone. Notifies the observers of
-  // replicated logs too. Valid until the next call.
+  // The replicas that changed, each once, in the order in which they first did; if there are many, this turn's share.
+  // There may be numbers that find() does not know: of the metadata log, and of replicas that have gone. Notifies the
+  // observers of replicated logs too. Valid until the next call.
   std::span<const ReplicaNotice> take_change_events();
 
   // --- Replication
@@ -131,43 +148,67 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
     Log* log = nullptr;
   };
 
+  // Partitions of one topic that have yet to be looked at.
+  struct PendingPartitions {
+    TopicId topic;
+    std::string name;
+    std::vector<PartitionIndex> listed;  // empty: all below `count`
+    size_t count = 0;
+    size_t next = 0;
+
+    [[nodiscard]] PartitionIndex take() {
+      return listed.empty() ? PartitionIndex(static_cast<int32_t>(next++)) : listed[next++];
+    }
+  };
+  struct ScanPosition {
+    size_t directory = 0;
+    TopicPartition after{};
+  };
+  struct MissingDirectory {
+    size_t partition_count = 0;
+    std::string first;
+    bool is_logged = false;
+  };
+  enum class Creation : uint8_t { in_order, now };
+
   // --- Metadata
-  void on_first_image();
-  void reconcile_logs();
+  void continue_applying();
+  void continue_reconciling();
+  void reconcile(const TopicPartition& partition);
   void reconcile_log(size_t directory, Log& log);
   void mark_stray(size_t directory, Log& log, std::string_view why);
   [[nodiscard]] bool belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic);
-  void warn_of_missing_directories(const MetadataDelta& delta);
-  void apply_partition(const TopicImage& topic, PartitionIndex index);
+  void warn_of_missing_directories();
+  void apply_partition(const TopicId& id, PartitionIndex index, Creation creation);
   void apply_image(Replica& replica, const TopicImage& topic, const PartitionImage& image);
-  void remove(const TopicImage& topic, PartitionIndex index);
+  void remove(const TopicId& topic, const TopicPartition& partition);
   void apply_settings(const MetadataDelta& delta);
-  void apply_topic_settings(const TopicImage& topic);
   LogLocation create_log(const TopicImage& topic, PartitionIndex index);
   // The directory for a new log, as an index; none if the one that the image names is not here.
   [[nodiscard]] std::optional<size_t> choose_directory(const PartitionImage& image) const;
   TopicSettingsPtr settings_of(const TopicImage& topic);
 
-  void create_pending_logs();
-
   // --- Replication
   Replica* find(const TopicId& topic, PartitionIndex index) override;
   void start_replication(const TopicImage& topic, PartitionIndex index);
   void run_replica_timers();
+  void continue_disconnecting();
+  // Tells the replica of the links that have closed since it was last looked up.
+  Replica* apply_disconnects(Replica* replica);
 
   // --- Idle logs
   void unload_idle_logs(Timestamp wall);
   [[nodiscard]] bool is_idle(const Log& log, Timestamp wall);
 
-  Replica* get_or_create(const TopicImage& topic, PartitionIndex partition);
+  Replica* get_or_create(const TopicImage& topic, PartitionIndex partition, JobPriority load_priority);
+  // The replica in use, whatever image it has seen.
+  Replica* find_as_it_is(const TopicId& topic, PartitionIndex index);
   // Empty if the log of that name belongs to another topic.
-  [[nodiscard]] LogLocation locate(const TopicImage& topic, PartitionIndex partition) const;
+  [[nodiscard]] LogLocation locate(const TopicId& topic, const TopicPartition& partition) const;
   Replica* replica_of(Log& log) override;
   void destroy_replica(LogNumber number);
   void dispatch_log_notices(std::optional<JobId> job);
   void continue_stopping();
-
-  static constexpr size_t kCreationsPerTurnMax = 256;
 
   Options options_;
   LogSink& sink_;
@@ -177,11 +218,25 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
   std::map<TopicId, TopicSettingsPtr> settings_;
 
   ReplicaContext context_;
-  std::map<LogNumber, std::unique_ptr<Replica>> replicas_;
+  std::vector<std::unique_ptr<Replica>> replicas_;  // the last one takes the place of one that is destroyed
+  HashMap<LogNumber, Replica*> by_number_;
   HashMap<Key, Replica*, KeyHash> by_partition_;
   std::vector<ReplicaNotice> notices_;
+  TurnBudget budget_;         // for changes of the image, timers and closed links
+  TurnBudget file_budget_;    // for creating and deleting logs
+  TurnBudget notice_budget_;  // for what others do when a replica has changed
+  std::deque<PendingPartitions> to_apply_;
   std::deque<std::pair<TopicId, PartitionIndex>> to_create_;  // new partitions that have no log yet
-  size_t created_in_turn_ = 0;
+  std::deque<PendingPartitions> to_remove_;                   // of deleted topics
+  HashSet<TopicId> removing_;                                 // those topics
+  // Until the logs that the start has found are compared with it.
+  ImagePtr first_image_;
+  ScanPosition reconciled_;
+  // Links that have closed, with the value of disconnect_count_ then. Replicas below `to_disconnect_` may not know.
+  std::map<BrokerId, uint64_t> disconnects_;
+  uint64_t disconnect_count_ = 0;
+  size_t to_disconnect_ = 0;
+  HashSet<BrokerId> contacted_;     // brokers that a message went to or came from, since their link last closed
   std::vector<LogNumber> to_load_;  // logs whose load failed and may succeed later
   Instant load_retry_at_ = Instant::never();
   LogMaintenance maintenance_;
@@ -189,11 +244,10 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
   // Replicated partitions whose log could not be made. They are tried again with to_load_.
   std::vector<std::pair<TopicId, PartitionIndex>> to_replicate_;
   std::set<std::pair<TopicId, PartitionIndex>> leaderless_;  // partitions that need unclean recovery
-  std::set<Uuid> missing_directories_;                       // that a warning has named
-  std::pair<TopicId, PartitionIndex> last_reported_;         // the last that log_infos() returned
+  std::map<Uuid, MissingDirectory> missing_directories_;
+  std::pair<TopicId, PartitionIndex> last_reported_;  // the last that log_infos() returned
   // The position of the scan for idle logs, and when it continues or starts again.
-  size_t idle_scan_directory_ = 0;
-  TopicPartition idle_scan_after_{};
+  ScanPosition idle_scan_;
   Instant next_idle_scan_ = Instant::never();
   Instant now_;
   Timestamp wall_;

@@ -4,65 +4,156 @@
 #include <utility>
 
 #include "core/model/limits.h"
+#include "core/model/settings_handles.h"
 
 namespace ottla {
 
 namespace {
 
 constexpr size_t kChunkSizeMax = 256 * limits::kKiB;  // of one partition, before the next has its turn
-constexpr size_t kPartitionsInMessage = 1'000;
 // A new high watermark waits this long for the next records, which carry it. Otherwise it would take a message for
 // itself after each record of a slow producer.
 constexpr Duration kHighWatermarkDelay = Duration::from_ms(5);
+// After a pause, followers that catch up may get the bytes of this much time at once.
+constexpr Duration kCatchUpBurst = Duration::from_ms(100);
+
+// The work for one partition: to look at it, to plan a truncation, and to read or write its batches.
+constexpr int64_t kStreamWork = 2;
+constexpr int64_t kTruncationWork = 20;
+int64_t work_for(const Bytes& batches) {
+  return batches.empty() ? 0 : 10 + static_cast<int64_t>(batches.size() / (2 * limits::kKiB));
+}
+
+// Sends the partitions of `message` in as many messages as they need, and leaves it without any.
+template <class Message>
+void send_in_parts(BrokerId to, Message& message, std::vector<ReplicationEnvelope>& out) {
+  auto all = std::exchange(message.partitions, {});
+  std::span<const typename Message::Partition> rest = all;
+  do {
+    const auto first = rest.first(std::min(rest.size(), limits::kReplicationPartitionsMax));
+    Message part = message;
+    part.partitions.assign(first.begin(), first.end());
+    out.push_back({.to = to, .message = std::move(part)});
+    rest = rest.subspan(first.size());
+  } while (!rest.empty());
+  all.clear();
+  if (all.capacity() <= limits::kReplicationPartitionsMax / 10)
+    message.partitions = std::move(all);  // for the next turn
+}
 
 }  // namespace
 
+ReplicationTraffic::ReplicationTraffic(ReplicaLookup& replicas, ReplicaContext& context, const SettingValues& node,
+                                       int64_t turn_work_max)
+    : replicas_(replicas),
+      context_(context),
+      node_(node),
+      receive_budget_(turn_work_max),
+      gather_budget_(turn_work_max),
+      senders_{Sender{.budget = TurnBudget(turn_work_max)}, Sender{.budget = TurnBudget(turn_work_max)}} {}
+
+void ReplicationTraffic::tick(Timestamp wall) {
+  wall_ = wall;
+  receive_budget_.renew();
+  gather_budget_.renew();
+  for (Sender& sender : senders_) sender.budget.renew();
+  while (!inbox_.empty() && handle(inbox_.front().from, inbox_.front().message, inbox_.front().next))
+    inbox_.pop_front();
+}
+
+int64_t ReplicationTraffic::work() const {
+  return receive_budget_.spent() + gather_budget_.spent() + senders_[0].budget.spent() + senders_[1].budget.spent();
+}
+
+// What waits in the inbox belongs to the old connection. Its bytes must not count in the windows of the next one.
+void ReplicationTraffic::peer_closed(BrokerId peer) {
+  if (!inbox_.empty()) std::erase_if(inbox_, [&](const Received& one) { return one.from == peer; });
+  std::erase(to_notify_, peer);
+  for (Sender& sender : senders_) std::erase(sender.followers, peer);
+  peers_.erase(peer);
+}
+
 // --- Incoming messages
 
-void ReplicationTraffic::receive(BrokerId from, const ReplicationMessage& message, Timestamp wall) {
-  wall_ = wall;
-  std::visit([&](const auto& body) { on_message(from, body); }, message);
+void ReplicationTraffic::receive(BrokerId from, const ReplicationMessage& message) {
+  size_t next = 0;
+  if (inbox_.empty() && handle(from, message, next)) return;
+  inbox_.push_back({.from = from, .message = message, .next = next});
 }
 
-void ReplicationTraffic::on_message(BrokerId from, const ReplicationRequest& request) {
-  Peer& peer = peers_[from];
-  for (const ReplicationRequest::Partition& one : request.partitions) {
-    Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
-    if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr) {
-      peer.responses.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
-      continue;
+bool ReplicationTraffic::handle(BrokerId from, const ReplicationMessage& message, size_t& next) {
+  const auto handle_partitions = [&](const auto& body) {
+    for (; next < body.partitions.size() && receive_budget_.has_left(); ++next) {
+      receive_budget_.spend(kStreamWork);
+      handle(from, body, body.partitions[next]);
     }
-    peer.responses.partitions.push_back(replica->as_leader_->open(from, request.broker_epoch, one, replica->log()));
-    replica->mark_changed();
-  }
+    return next == body.partitions.size();
+  };
+  if (!std::visit(handle_partitions, message)) return false;
+  if (const auto* progress = std::get_if<ReplicationProgress>(&message)) on_bytes_received(from, *progress);
+  return true;
 }
 
-void ReplicationTraffic::on_message(BrokerId from, const ReplicationResponse& on_response) {
-  for (const ReplicationResponse::Partition& one : on_response.partitions) {
-    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_response(from, one);
+void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request,
+                                const ReplicationRequest::Partition& one) {
+  Peer& peer = notify(from);
+  Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
+  if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr) {
+    return peer.responses.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
   }
+  peer.responses.partitions.push_back(replica->as_leader_->open(from, request.broker_epoch, one, replica->log()));
+  replica->mark_changed();
+}
+
+void ReplicationTraffic::handle(BrokerId from, const ReplicationResponse&, const ReplicationResponse::Partition& one) {
+  using Verdict = ReplicationResponse::Verdict;
+  if (one.verdict == Verdict::diverged || one.verdict == Verdict::needs_full_truncation) {
+    receive_budget_.spend(kTruncationWork);
+  }
+  if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_response(from, one);
 }
 
 // The bytes count as received even if their stream has ended, or the leader would wait for them for ever.
-void ReplicationTraffic::on_message(BrokerId from, const ReplicationBatches& data) {
-  Peer& peer = peers_[from];
-  for (const ReplicationBatches::Partition& one : data.partitions) {
-    peer.progress.received[static_cast<size_t>(data.window)] += one.batches.size();
-    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_batches(from, one, wall_);
-  }
+void ReplicationTraffic::handle(BrokerId from, const ReplicationBatches& data,
+                                const ReplicationBatches::Partition& one) {
+  receive_budget_.spend(work_for(one.batches));
+  notify(from).progress.received[static_cast<size_t>(data.window)] += one.batches.size();
+  if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_batches(from, one, wall_);
 }
 
-void ReplicationTraffic::on_message(BrokerId from, const ReplicationProgress& progress) {
-  Peer& peer = peers_[from];
-  for (size_t i = 0; i < kReplicationWindowCount; ++i) peer.windows[i].received = progress.received[i];
-  for (const ReplicationProgress::Partition& one : progress.partitions) {
-    if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_progress(from, one);
+void ReplicationTraffic::handle(BrokerId from, const ReplicationProgress&, const ReplicationProgress::Partition& one) {
+  if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_progress(from, one);
+}
+
+void ReplicationTraffic::on_bytes_received(BrokerId follower, const ReplicationProgress& progress) {
+  Peer& peer = peers_[follower];
+  for (size_t i = 0; i < kReplicationWindowCount; ++i) {
+    peer.windows[i].received = progress.received[i];
+    schedule(follower, static_cast<ReplicationWindow>(i), peer.windows[i]);
   }
 }
 
 // --- Outgoing messages
 
+void ReplicationTraffic::changed(LogNumber number) {
+  Replica* replica = replicas_.find(number);
+  if (replica != nullptr && !std::exchange(replica->awaits_traffic_, true)) changed_.push_back(number);
+}
+
+ReplicationTraffic::Peer& ReplicationTraffic::notify(BrokerId id) {
+  Peer& peer = peers_[id];
+  if (!std::exchange(peer.is_listed, true)) to_notify_.push_back(id);
+  return peer;
+}
+
+// A follower whose window is full is scheduled by its next progress.
+void ReplicationTraffic::schedule(BrokerId follower, ReplicationWindow which, Window& window) {
+  if (!can_send(window) || std::exchange(window.is_listed, true)) return;
+  senders_[static_cast<size_t>(which)].followers.push_back(follower);
+}
+
 void ReplicationTraffic::gather(Replica& replica) {
+  replica.awaits_traffic_ = false;
   if (!replica.ready()) return;
   if (replica.as_leader_ != nullptr) {
     const auto wake = [&](BrokerId follower, ReplicationWindow which, PendingUpdate update, bool is_new) {
@@ -70,60 +161,71 @@ void ReplicationTraffic::gather(Replica& replica) {
       if (is_new) window.waiting.push_back(replica.number());
       const bool can_wait = update == PendingUpdate::high_watermark && !context_.fetch_from_follower;
       window.due = std::min(window.due, can_wait ? context_.now + kHighWatermarkDelay : context_.now);
+      schedule(follower, which, window);
     };
     replica.as_leader_->wake_followers(replica.local_state(), wake);
   }
   if (replica.as_follower_ == nullptr) return;
   PartitionFollower& following = *replica.as_follower_;
   if (const auto progress = following.take_progress(replica.log())) {
-    peers_[following.leader()].progress.partitions.push_back(*progress);
+    notify(following.leader()).progress.partitions.push_back(*progress);
   }
   const StreamNumber next(last_stream_.value() + 1);
   if (const auto request = following.take_request(replica.log(), next, replica.partition_epoch_, context_.now)) {
     last_stream_ = next;
-    peers_[following.leader()].requests.partitions.push_back(*request);
+    notify(following.leader()).requests.partitions.push_back(*request);
   }
   replica.poll();
 }
 
 void ReplicationTraffic::drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out) {
-  for (const LogNumber number : changed_) {
-    if (Replica* replica = replicas_.find(number)) gather(*replica);
+  for (; !changed_.empty() && gather_budget_.has_left(); changed_.pop_front()) {
+    gather_budget_.spend(kStreamWork);
+    if (Replica* replica = replicas_.find(changed_.front())) gather(*replica);
   }
-  changed_.clear();
-  for (auto& [id, peer] : peers_) {
-    if (!peer.requests.partitions.empty()) {
-      peer.requests.broker_epoch = broker_epoch;
-      out.push_back({.to = id, .message = std::exchange(peer.requests, {})});
-    }
-    if (!peer.responses.partitions.empty()) out.push_back({.to = id, .message = std::exchange(peer.responses, {})});
+  send_at_ = changed_.empty() ? Instant::never() : context_.now;
+
+  // The response that accepts a stream goes before its batches.
+  for (const BrokerId id : to_notify_) {
+    Peer& peer = peers_.at(id);
+    peer.is_listed = false;
+    peer.requests.broker_epoch = broker_epoch;
+    if (!peer.requests.partitions.empty()) send_in_parts(id, peer.requests, out);
+    if (!peer.responses.partitions.empty()) send_in_parts(id, peer.responses, out);
     if (!peer.progress.partitions.empty() || peer.progress.received != peer.reported_received) {
-      out.push_back({.to = id, .message = peer.progress});
-      peer.progress.partitions.clear();
+      send_in_parts(id, peer.progress, out);
       peer.reported_received = peer.progress.received;
     }
-    for (const ReplicationWindow window : {ReplicationWindow::in_sync, ReplicationWindow::catching_up}) {
-      send_batches(id, peer, window, out);
-    }
+  }
+  to_notify_.clear();
+
+  for (const ReplicationWindow window : {ReplicationWindow::in_sync, ReplicationWindow::catching_up}) {
+    send_at_ = std::min(send_at_, serve_followers(window, out));
   }
 }
 
-Instant ReplicationTraffic::next_deadline() const {
+// Round robin: the followers that have had no turn come first next time.
+Instant ReplicationTraffic::serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out) {
+  Sender& sender = senders_[static_cast<size_t>(which)];
   Instant next = Instant::never();
-  for (const auto& [id, peer] : peers_) {
-    for (const Window& window : peer.windows) {
-      if (window.due > context_.now) next = std::min(next, window.due);
-    }
+  for (size_t left = sender.followers.size(); left > 0; --left) {
+    if (!may_send(sender)) return std::max(context_.now, sender.paused_until);
+    const BrokerId id = sender.followers.front();
+    sender.followers.pop_front();
+    Window& window = peers_.at(id).windows[static_cast<size_t>(which)];
+    if (window.due <= context_.now) send_batches(id, which, window, out);
+    window.is_listed = false;
+    schedule(id, which, window);
+    if (window.is_listed) next = std::min(next, std::max(window.due, context_.now));
   }
-  return next;
+  return std::max(next, sender.paused_until);
 }
 
 // Round robin: each queued partition sends a chunk, until the window is full or the queue is empty.
-void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow which,
+void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Window& window,
                                       std::vector<ReplicationEnvelope>& out) {
   using What = PartitionLeader::Chunk::What;
-  Window& window = peer.windows[static_cast<size_t>(which)];
-  if (window.due > context_.now) return;
+  Sender& sender = senders_[static_cast<size_t>(which)];
   ReplicationBatches message{.window = which, .partitions = {}};
   size_t size = 0;
   const auto send = [&] {
@@ -132,30 +234,30 @@ void ReplicationTraffic::send_batches(BrokerId to, Peer& peer, ReplicationWindow
     size = 0;
   };
   const size_t chunk_size = std::min(kChunkSizeMax, context_.replication_window_size / 4);
-  std::vector<LogNumber>& waiting = window.waiting;
-  size_t next = 0;  // whose turn it is
-  while (!waiting.empty() && window.sent - window.received < context_.replication_window_size) {
-    next %= waiting.size();
-    Replica* replica = replicas_.find(waiting[next]);
+  while (can_send(window) && may_send(sender)) {
+    const LogNumber number = window.waiting.front();
+    window.waiting.pop_front();
+    Replica* replica = replicas_.find(number);
     PartitionLeader::Chunk chunk;
     if (replica != nullptr && replica->as_leader_ != nullptr) chunk = replica->next_chunk(to, which, chunk_size);
-    if (chunk.what == What::stream_end)
+    sender.budget.spend(kStreamWork + work_for(chunk.next.batches));
+    if (chunk.what == What::stream_end) {
       out.push_back({.to = to, .message = ReplicationResponse{.partitions = {chunk.end}}});
-    if (chunk.what != What::batches) {
-      waiting[next] = waiting.back();  // the last one has not had its turn either
-      waiting.pop_back();
-      continue;
     }
-    ++next;
+    if (chunk.what != What::batches) continue;
+    if (replica->as_leader_->queued_in(to, which)) window.waiting.push_back(number);
     window.sent += chunk.next.batches.size();
     size += chunk.next.batches.size();
+    if (which == ReplicationWindow::catching_up) {
+      const int64_t time_ns = static_cast<int64_t>(chunk.next.batches.size()) * Duration::from_s(1).ns() /
+                              node_.get(settings::kReplicationCatchUpRate);
+      if (context_.now - sender.paused_until > kCatchUpBurst) sender.paused_until = context_.now - kCatchUpBurst;
+      sender.paused_until = sender.paused_until + Duration::from_ns(time_ns);
+    }
     message.partitions.push_back(std::move(chunk.next));
-    if (size >= chunk_size || message.partitions.size() == kPartitionsInMessage) send();
+    if (size >= chunk_size || message.partitions.size() == limits::kReplicationPartitionsMax) send();
   }
-  // The partitions that had no turn come first next time.
-  if (next < waiting.size())
-    std::rotate(waiting.begin(), waiting.begin() + static_cast<ptrdiff_t>(next), waiting.end());
-  if (waiting.empty()) window.due = Instant::never();
+  if (window.waiting.empty()) window.due = Instant::never();
   send();
 }
 

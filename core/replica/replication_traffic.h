@@ -1,13 +1,19 @@
 // Sends and receives the replication messages of this broker (replication_messages.h). It batches many partitions into
 // few messages, and stays within the followers' flow control windows.
 //
-// The leader's side keeps no batches for a follower. It queues the partitions that have something to send.
+// The leader's side keeps no queue of batches for a follower. It queues the partitions that have something to send.
+//
+// A turn looks only at partitions and peers that have work, and does a bounded amount of it. Received messages, changed
+// replicas and each of the two windows have a budget of their own. What is left continues in the next turn, in order.
 #pragma once
 
 #include <array>
+#include <deque>
 #include <map>
 #include <vector>
 
+#include "core/base/turn_budget.h"
+#include "core/model/settings_values.h"
 #include "core/replica/replica.h"
 #include "core/replica/replication_messages.h"
 
@@ -23,25 +29,31 @@ class ReplicationTraffic {
     virtual Replica* find(const TopicId& topic, PartitionIndex index) = 0;
   };
 
-  ReplicationTraffic(ReplicaLookup& replicas, ReplicaContext& context) : replicas_(replicas), context_(context) {}
+  // The arguments outlive this object.
+  ReplicationTraffic(ReplicaLookup& replicas, ReplicaContext& context, const SettingValues& node,
+                     int64_t turn_work_max);
 
+  // Begins a turn, and continues with the messages that earlier turns have left.
+  void tick(Timestamp wall);
   // The replica has changed, so it may have messages to send at the end of the turn.
-  void changed(LogNumber number) { changed_.push_back(number); }
-  void receive(BrokerId from, const ReplicationMessage& message, Timestamp wall);
-  // Messages in flight are lost. The owner notifies the replicas.
-  void peer_closed(BrokerId peer) { peers_.erase(peer); }
+  void changed(LogNumber number);
+  void receive(BrokerId from, const ReplicationMessage& message);
+  // Messages in flight are lost, and so are those that wait here. The owner notifies the replicas.
+  void peer_closed(BrokerId peer);
 
   // Appends the messages to send, at the end of a turn. `broker_epoch` is this broker's.
   void drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
-  // When drain_messages() has to send a message that was delayed.
-  [[nodiscard]] Instant next_deadline() const;
+  // When the next turn is due, for work that is left or a message that was delayed.
+  [[nodiscard]] Instant next_deadline() const { return inbox_.empty() ? send_at_ : context_.now; }
+  [[nodiscard]] int64_t work() const;  // since tick()
 
  private:
   struct Window {
     uint64_t sent = 0;  // bytes to this follower, and how many of them it has received
     uint64_t received = 0;
-    std::vector<LogNumber> waiting;  // partitions that have something to send to it
+    std::deque<LogNumber> waiting;   // partitions that have something to send to it
     Instant due = Instant::never();  // when the first of them is due
+    bool is_listed = false;          // in Sender::followers
   };
   struct Peer {
     std::array<Window, kReplicationWindowCount> windows;
@@ -50,20 +62,53 @@ class ReplicationTraffic {
     ReplicationRequest requests;
     ReplicationProgress progress;
     std::array<uint64_t, kReplicationWindowCount> reported_received{};
+    bool is_listed = false;  // in to_notify_
+  };
+  // Serves one of the two windows of all followers.
+  struct Sender {
+    TurnBudget budget;
+    std::deque<BrokerId> followers{};  // for which partitions wait, in the order of their turns
+    Instant paused_until{};            // by the rate for catching up
+  };
+  struct Received {
+    BrokerId from;
+    ReplicationMessage message;
+    size_t next = 0;  // the partitions before this one are done
   };
 
-  void on_message(BrokerId from, const ReplicationRequest& request);
-  void on_message(BrokerId from, const ReplicationResponse& on_response);
-  void on_message(BrokerId from, const ReplicationBatches& data);
-  void on_message(BrokerId from, const ReplicationProgress& progress);
+  // Returns false if the budget ends before the message does.
+  bool handle(BrokerId from, const ReplicationMessage& message, size_t& next);
+  void handle(BrokerId from, const ReplicationRequest& request, const ReplicationRequest::Partition& one);
+  void handle(BrokerId from, const ReplicationResponse& response, const ReplicationResponse::Partition& one);
+  void handle(BrokerId from, const ReplicationBatches& data, const ReplicationBatches::Partition& one);
+  void handle(BrokerId from, const ReplicationProgress& progress, const ReplicationProgress::Partition& one);
+  void on_bytes_received(BrokerId follower, const ReplicationProgress& progress);
 
+  // The peer, to which a request, a response or progress is sent at the end of the turn.
+  Peer& notify(BrokerId id);
+  void schedule(BrokerId follower, ReplicationWindow which, Window& window);
   void gather(Replica& replica);
-  void send_batches(BrokerId to, Peer& peer, ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
+  // Returns when it has to be called again.
+  Instant serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
+  void send_batches(BrokerId to, ReplicationWindow which, Window& window, std::vector<ReplicationEnvelope>& out);
+  [[nodiscard]] bool may_send(const Sender& sender) const {
+    return sender.budget.has_left() && sender.paused_until <= context_.now;
+  }
+  [[nodiscard]] bool can_send(const Window& window) const {
+    return !window.waiting.empty() && window.sent - window.received < context_.replication_window_size;
+  }
 
   ReplicaLookup& replicas_;
   ReplicaContext& context_;
+  const SettingValues& node_;
   std::map<BrokerId, Peer> peers_;
-  std::vector<LogNumber> changed_;
+  TurnBudget receive_budget_;
+  std::deque<Received> inbox_;
+  TurnBudget gather_budget_;
+  std::deque<LogNumber> changed_;
+  std::vector<BrokerId> to_notify_;
+  std::array<Sender, kReplicationWindowCount> senders_;
+  Instant send_at_ = Instant::never();
   StreamNumber last_stream_;
   Timestamp wall_;
 };

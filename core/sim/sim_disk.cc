@@ -107,7 +107,8 @@ IoResult<SimNode> SimDisk::node_at(std::string_view path, IoOperation operation)
 
 IoResult<FilePtr> SimDisk::open_node(std::shared_ptr<SimFile> file, std::string_view path, Access access,
                                      IoOperation operation) {
-  if (files_open_.size() >= options_.files_open_max) return fail(IoError::too_many_files, operation);
+  if (files_open_.size() >= options_.files_open_max || (may_open && !may_open()))
+    return fail(IoError::too_many_files, operation);
   return FilePtr(std::make_shared<SimOpenFile>(*this, std::move(file), path, access));
 }
 
@@ -240,12 +241,17 @@ IoResult<> SimDisk::sync_all() {
       file->pages.fail_sync(prng_);
       ++file->write_errors;
     }
+    ++sync_all_failures_;
     return fail(*code, kOperation);
   }
-  for (SimFile* file : all_files()) file->pages.sync();
+  for (SimFile* file : all_files()) {
+    history_.counters().files_of_sync_all += file->pages.dirty() ? 1 : 0;
+    file->pages.sync();
+  }
   root_->sync_tree();
   if (sync_all_errors_unseen_ > 0) {
     sync_all_errors_unseen_ = 0;
+    ++sync_all_failures_;
     return fail(IoError::io, kOperation);
   }
   return end(kOperation);

@@ -15,6 +15,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -44,6 +45,7 @@ class SimDisk final : public Disk {
   IoResult<FileStatus> status(std::string_view path) override;
   IoResult<> sync_directory(std::string_view path) override;
   IoResult<> sync_all() override;
+  [[nodiscard]] uint64_t sync_all_failure_count() const override { return sync_all_failures_; }
   IoResult<DiskSpace> space() override;
   IoResult<std::unique_ptr<DirectoryLock>> lock() override;
   [[nodiscard]] std::string_view name() const override { return "sim"; }
@@ -65,6 +67,8 @@ class SimDisk final : public Disk {
   void set_read_only(bool read_only) { read_only_ = read_only; }
   void set_would_block_per_mille(uint32_t chance) { options_.would_block_per_mille = chance; }
   void set_files_open_max(uint32_t count) { options_.files_open_max = count; }
+  // A limit that several disks share. If it returns false, the file is not opened: too_many_files.
+  std::function<bool()> may_open;
   // The system writes the file's dirty pages in the background, and the device fails for some. The next sync of each
   // File that is open now reports it. Returns false if there is no such file.
   bool fail_write_back(std::string_view path);
@@ -114,6 +118,7 @@ class SimDisk final : public Disk {
   uint32_t holders_ = 0;              // Files and locks that refer to this disk, those of earlier boots included
   std::vector<SimFile*> files_open_;  // once for each File since the last crash, in the order of opening
   uint64_t sync_all_errors_unseen_ = 0;
+  uint64_t sync_all_failures_ = 0;
   bool powered_ = true;
   bool read_only_ = false;
   bool locked_ = false;

@@ -21,6 +21,7 @@ struct SimCounters {
   uint64_t bytes_read = 0;
   uint64_t bytes_written = 0;
   uint64_t failures = 0;
+  uint64_t files_of_sync_all = 0;  // the dirty ones that it wrote
 
   [[nodiscard]] uint64_t of(IoOperation operation) const { return operations[static_cast<size_t>(operation)]; }
 };

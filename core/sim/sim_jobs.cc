@@ -4,34 +4,64 @@
 
 namespace ottla::sim {
 
-SimJobs::SimJobs(SimClock& clock, uint64_t seed, Completed completed)
-    : clock_(clock), prng_(seed), completed_(std::move(completed)) {
+SimJobs::SimJobs(SimClock& clock, uint64_t seed, Completed completed, size_t thread_count, DiskTime disk_time)
+    : clock_(clock),
+      prng_(seed),
+      completed_(std::move(completed)),
+      thread_count_(thread_count),
+      disk_time_(std::move(disk_time)),
+      scheduler_(thread_count) {
   OTTLA_ASSERT(completed_ != nullptr);
+  if (disk_time_ == nullptr) disk_time_ = [] { return Duration(); };
 }
 
 JobId SimJobs::start(std::unique_ptr<Job> job) {
   OTTLA_ASSERT(job != nullptr);
   const JobId id(next_id_++);
-  const EventId first = clock_.after(draw_delay(), [this, id] { step(id); });
-  running_.emplace(id, Running{std::move(job), first});
+  const JobPriority priority = job->priority();
+  running_.emplace(id, Running{std::move(job), priority});
+  scheduler_.push(priority, id);
+  assign_threads();
   return id;
 }
 
-void SimJobs::step(JobId id) {
-  const auto found = running_.find(id);
-  OTTLA_ASSERT(found != running_.end(), id.value());
-  if (found->second.job->step() == Job::Step::more) {
-    found->second.next_step = clock_.after(draw_delay(), [this, id] { step(id); });
-    return;
+void SimJobs::assign_threads() {
+  while (const auto taken = scheduler_.take()) {
+    running_.at(taken->entry).next_event = clock_.after(draw_delay(), [this, id = taken->entry] { step(id); });
   }
-  JobResult result = std::move(found->second.job);
-  running_.erase(found);
-  completed_(id, std::move(result));
+}
+
+void SimJobs::step(JobId id) {
+  Running& running = running_.at(id);
+  const Duration before = disk_time_();
+  is_in_step_ = true;
+  const Job::Step result = running.job->step();
+  is_in_step_ = false;
+  const Duration wait = disk_time_() - before;
+  if (wait == Duration()) return end_step(id, result);
+  running.next_event = clock_.after(wait, [this, id, result] { end_step(id, result); });
+}
+
+void SimJobs::end_step(JobId id, Job::Step result) {
+  Running& running = running_.at(id);
+  running.next_event.reset();
+  scheduler_.step_ended(running.priority);
+  if (result == Job::Step::more) {
+    scheduler_.push(running.priority, id);
+    return assign_threads();
+  }
+  JobResult job = std::move(running.job);
+  running_.erase(id);
+  assign_threads();
+  completed_(id, std::move(job));
 }
 
 void SimJobs::drop_all() {
-  for (const auto& [id, running] : running_) clock_.cancel(running.next_step);
+  for (const auto& [id, running] : running_) {
+    if (running.next_event.has_value()) clock_.cancel(*running.next_event);
+  }
   running_.clear();
+  scheduler_ = JobScheduler<JobId>(thread_count_);
 }
 
 Duration SimJobs::draw_delay() {

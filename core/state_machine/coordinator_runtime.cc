@@ -40,8 +40,8 @@ void CoordinatorRuntime::stop(ErrorCode reason) {
 }
 
 void CoordinatorRuntime::tick(Instant now, Timestamp wall) {
-  now_ = now;
-  wall_ = wall;
+  set_time(now, wall);
+  own_budget_.renew();
   roll_back_failed_append();
   if (state_ == State::loading) load_step();
   if (state_ != State::active) return;
@@ -53,6 +53,15 @@ Instant CoordinatorRuntime::next_deadline() const {
   if (state_ == State::loading) return read_ready_ ? now_ : Instant::never();
   if (state_ != State::active) return Instant::never();
   return std::min(deferred_replies_.next_deadline(), shard_->next_deadline());
+}
+
+bool CoordinatorRuntime::is_busy() const {
+  if (state_ != State::active) return state_ == State::loading;
+  return batch_open_ || failed_append_.has_value() || waiting_count() > 0 || shard_->awaits_results();
+}
+
+void CoordinatorRuntime::report_activity() const {
+  if (options_.on_activity) options_.on_activity();
 }
 
 ErrorCode CoordinatorRuntime::check() {
@@ -84,7 +93,8 @@ void CoordinatorRuntime::begin_load() {
 
 // Reads once a turn, so that a long log does not hold up everything else on this thread.
 void CoordinatorRuntime::load_step() {
-  if (!std::exchange(read_ready_, false)) return;
+  constexpr size_t kReplayedPerUnit = 64;  // bytes
+  if (!budget().has_left() || !std::exchange(read_ready_, false)) return;
   load_end_ = log_->log_end();
   const Offset end = std::min(committed_end_, load_end_);
   timeline_->commit(end);
@@ -93,6 +103,7 @@ void CoordinatorRuntime::load_step() {
     if (!records.ok()) return fail(std::string(text(records.error().code())));
     if (!*records) return;  // readable() is called when they are here
     read_ready_ = true;
+    budget().spend(static_cast<int64_t>((*records)->batches.size() / kReplayedPerUnit));
     if ((*records)->batches.empty()) {
       position_ = end;  // compaction has removed the rest
     } else if (!replay_batches((*records)->batches)) {
@@ -298,12 +309,16 @@ void CoordinatorRuntime::committed(Offset end) {
 }
 
 void CoordinatorRuntime::leadership_gained(LeaderEpoch epoch, Offset) {
+  report_activity();
   unload(ErrorCode::not_coordinator);
   epoch_ = epoch;
   begin_load();
 }
 
-void CoordinatorRuntime::leadership_lost(LeaderEpoch) { unload(ErrorCode::not_coordinator); }
+void CoordinatorRuntime::leadership_lost(LeaderEpoch) {
+  report_activity();
+  unload(ErrorCode::not_coordinator);
+}
 
 // A leader's log is never truncated, and a follower has no shard that could care.
 void CoordinatorRuntime::truncated(Offset) {}
@@ -333,6 +348,7 @@ void CoordinatorRuntime::unload(ErrorCode reason) {
 }
 
 void CoordinatorRuntime::fail(std::string reason) {
+  report_activity();
   options_.sink->error("a coordinator's log cannot be followed", {{"log", options_.name}, {"why", reason}});
   unload(ErrorCode::not_coordinator);
   failure_ = std::move(reason);

@@ -17,6 +17,7 @@
 // Turn: tick(); requests; flush(); then the owner runs the log's turn, which notifies this object.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,7 +43,10 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     size_t batch_size_max = 0;  // max.message.bytes of the topic
     CompressionType compression = CompressionType::none;
     Duration commit_timeout = Duration::from_s(5);
-    size_t load_step = size_t{1} << 20;  // bytes to read in one turn
+    size_t load_step = size_t{256} << 10;  // bytes to read at a time
+    TurnBudget* budget = nullptr;  // shared with other runtimes, and renewed by their owner; null: one of its own
+    // Called before the runtime gains or loses its leadership, or fails. The owner calls set_time() then.
+    std::function<void()> on_activity = {};
   };
   enum class State : uint8_t { idle, loading, active, failed };
 
@@ -54,6 +58,12 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
+  // A runtime that is not busy needs no tick and no flush until its deadline, its next operation, or on_activity.
+  [[nodiscard]] bool is_busy() const;
+  void set_time(Instant now, Timestamp wall) {
+    now_ = now;
+    wall_ = wall;
+  }
   // Appends what was written. True: there was something to append.
   bool flush();
   // Appends a transaction's marker and notifies the shard that the transaction has ended. The reply goes out when the
@@ -92,6 +102,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction) override;
   void respond(ReplyPtr reply) override;
   [[nodiscard]] LeaderEpoch epoch() const override { return epoch_; }
+  TurnBudget& budget() override { return options_.budget != nullptr ? *options_.budget : own_budget_; }
 
   // --- Loading
   void begin_load();
@@ -107,8 +118,10 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   void check_for_foreign_writes();
   void roll_back_failed_append();
   void fail(std::string reason);
+  void report_activity() const;
 
   const Options options_;
+  TurnBudget own_budget_;
   ReplicatedLog* log_;  // null: abandoned
   Instant now_;
   Timestamp wall_;

@@ -20,6 +20,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/time.h"
+#include "core/base/turn_budget.h"
 #include "core/model/errors.h"
 #include "core/model/ids.h"
 #include "core/state_machine/timeline.h"
@@ -92,6 +93,8 @@ class CoordinatorWriter {
   virtual void respond(ReplyPtr reply) = 0;
   // The epoch in which this node leads the partition.
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
+  // For work that nobody waits for, such as expiration. What does not fit continues in the next tick.
+  virtual TurnBudget& budget() = 0;
 };
 
 // The error for the client when CoordinatorWriter::write refused its operation. message_too_large would speak of a
@@ -132,6 +135,9 @@ class CoordinatorShard {
 
   virtual void tick(Instant now, Timestamp wall) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
+  // Whether it has asked another module for something, and gets the result directly. It is ticked in every turn then.
+  // Otherwise it is ticked only at its deadline, and before an operation.
+  [[nodiscard]] virtual bool awaits_results() const { return false; }
 };
 
 class CoordinatorShardFactory {

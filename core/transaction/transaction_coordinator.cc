@@ -6,6 +6,7 @@
 
 #include "core/base/assert.h"
 #include "core/metadata/features.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/transaction/transaction_records.h"
 
@@ -17,6 +18,7 @@ constexpr Duration kMarkerBackoffMin = Duration::from_ms(20);
 constexpr Duration kMarkerBackoffMax = Duration::from_s(1);
 
 constexpr Duration kRollbackBackoff = Duration::from_ms(500);
+constexpr int64_t kCostOfMarker = 5;           // in units of TurnBudget
 constexpr int16_t kTaggedRecordsMinLevel = 1;  // a level of the feature transaction.version
 
 }  // namespace
@@ -49,7 +51,10 @@ ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
   CoordinatorRecords records;
   add_transaction(records, id, next, tagged ? 1 : 0);
   const bool opens = next.status == TransactionStatus::ongoing;
-  if (opens && records.size_in_batch() > limits::kTransactionRecordSizeMax) return ErrorCode::message_too_large;
+  if (opens && records.size_in_batch() > limits::kTransactionRecordSizeMax) {
+    report_limit(*context_.sink, Limit::transaction_size, id);
+    return ErrorCode::message_too_large;
+  }
   const ErrorCode error = writer_.write(records);
   if (error == ErrorCode::none) update_soft_state(id);
   return error;
@@ -120,18 +125,23 @@ void TransactionCoordinator::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   if (now_ < soft_state_.backoff_until) return;
-  while (!soft_state_.timer_queue.empty() && soft_state_.timer_queue.begin()->first <= now_) {
+  TurnBudget& budget = writer_.budget();
+  while (!soft_state_.timer_queue.empty() && soft_state_.timer_queue.begin()->first <= now_ && budget.has_left()) {
     const std::string id = soft_state_.timer_queue.begin()->second;
     const TransactionPtr transaction = find(id);
+    budget.spend(kCostOfMarker * (1 + std::ssize(transaction->partitions)));
     if (transaction->is_prepared()) {
       send_markers(id, transaction);
     } else {
       abort_timed_out(id, *transaction);
     }
   }
-  if (now_ < soft_state_.expire_at) return;
-  soft_state_.expire_at = now_ + context_.settings.id_check_interval;
-  expire_ids();
+  while (now_ >= soft_state_.expire_at && budget.has_left()) {
+    if (expire_some_ids()) continue;
+    soft_state_.expire_from.clear();
+    soft_state_.expire_at = now_ + context_.settings.id_check_interval;
+    break;
+  }
 }
 
 Instant TransactionCoordinator::next_deadline() const {
@@ -176,6 +186,7 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
   bool new_id = txn == nullptr;
   if (txn == nullptr) {
     if (hard_state_.transactions.size() >= limits::kTransactionalIdsMax) {
+      report_limit(*context_.sink, Limit::transactional_ids, id);
       return respond(std::move(reply), ErrorCode::policy_violation);
     }
   } else {
@@ -476,23 +487,27 @@ constexpr size_t kTombstonesPerBatch = 500;
 
 }  // namespace
 
-// A tombstone that cannot be written now is written at the next check.
-void TransactionCoordinator::expire_ids() {
-  std::vector<std::string> expired;
-  hard_state_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
-    const bool unused = wall_ - transaction->updated_at >= context_.settings.id_retention;
-    if (!transaction->open() && unused) expired.push_back(id);
-    return true;
-  });
-  if (expired.empty()) return;
-  context_.sink->debug("removes expired transactional ids", {{"count", expired.size()}});
+// Checks the next ids. False: this check has ended. A tombstone that cannot be written now is written at the next one.
+bool TransactionCoordinator::expire_some_ids() {
   CoordinatorRecords records;
-  for (size_t i = 0; i < expired.size(); ++i) {
-    add_transaction_tombstone(records, expired[i]);
-    if (records.size() < kTombstonesPerBatch && i + 1 < expired.size()) continue;
-    if (writer_.write(records) != ErrorCode::none) return;
-    records.clear();
-  }
+  size_t count = 0;
+  std::optional<std::string> next;
+  hard_state_.transactions.for_each_from(
+      soft_state_.expire_from, [&](const std::string& id, const TransactionPtr& transaction) {
+        if (count == kTombstonesPerBatch) {
+          next = id;
+          return false;
+        }
+        ++count;
+        const bool unused = wall_ - transaction->updated_at >= context_.settings.id_retention;
+        if (!transaction->open() && unused) add_transaction_tombstone(records, id);
+        return true;
+      });
+  writer_.budget().spend(static_cast<int64_t>(count / 4 + 2 * records.size()));
+  if (!records.empty()) context_.sink->debug("removes expired transactional ids", {{"count", records.size()}});
+  if (writer_.write(records) != ErrorCode::none || !next.has_value()) return false;
+  soft_state_.expire_from = std::move(*next);
+  return true;
 }
 
 // --- DescribeTransactions

@@ -88,6 +88,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   void on_unloaded(ErrorCode reason) override;
   void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
+  [[nodiscard]] bool awaits_results() const override { return !soft_state_.pending_markers.empty(); }
 
  private:
   // A transaction whose end is decided.
@@ -103,6 +104,7 @@ class TransactionCoordinator final : public CoordinatorShard {
     std::map<std::string, Instant, std::less<>> deadlines;
     std::set<std::pair<Instant, std::string>> timer_queue;  // the same, ordered by time
     Instant expire_at;                                      // the next check for expired ids
+    std::string expire_from;                                // the id at which that check continues
     Instant backoff_until;                                  // after repeated rollbacks
   };
   class PrepareRecordWaiter;  // waits for a decision to be committed
@@ -148,7 +150,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   void complete(const std::string& id);
 
   // Expiration
-  void expire_ids();
+  bool expire_some_ids();
 
   TransactionContext& context_;
   CoordinatorWriter& writer_;

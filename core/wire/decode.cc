@@ -189,6 +189,18 @@ Cursor read_struct(DecodeState& r, Cursor at, const Schema& schema, void* out) {
 }  // namespace
 }  // namespace decoding
 
+namespace {
+
+// The cap on the arena protects a broker from its clients. Metadata for a million partitions needs more, and a client
+// has asked for it.
+size_t arena_budget(const Message& message, size_t size) {
+  const size_t capped = limits::arena_size_max(size);
+  const bool is_exempt = capped == limits::kArenaSizeMax && std::string_view(message.name()) == "MetadataResponse";
+  return is_exempt ? std::max(capped, limits::kArenaSizePerFrameByte * size) : capped;
+}
+
+}  // namespace
+
 Result<size_t, Error> decode_prefix(const Message& message, BytesView bytes, Version version, Arena& arena, void* out,
                                     size_t elements_max) {
   OTTLA_ASSERT(message.versions.contains(version), message.name(), version);
@@ -196,7 +208,7 @@ Result<size_t, Error> decode_prefix(const Message& message, BytesView bytes, Ver
   // A null cursor means failure, so even an empty input needs an address.
   static constexpr uint8_t kNothing = 0;
   if (bytes.data() == nullptr) bytes = BytesView(&kNothing, 0);
-  decoding::DecodeState r{bytes.begin(),           bytes.end(),  arena,   limits::arena_size_max(bytes.size()),
+  decoding::DecodeState r{bytes.begin(),           bytes.end(),  arena,   arena_budget(message, bytes.size()),
                           limits::kTagsSkippedMax, elements_max, version, {}};
   message.schema->set_defaults(out);
   const decoding::Cursor at = message.flexible.contains(version)

@@ -16,6 +16,8 @@ CODE = re.compile(
     r'`[^`]*`|"[^"]*"|\{[^{}]*\}|docs/[\w/-]+\.md|(?:[\w.]+\((?:"[^"]*"|[^()])*\))+(?:\.\w+)?|\w+=(?:"[^"]*"|\w+)'
     r"|\b[a-z]\w+(?:\.\w\w+)+|\b\w+_\w+|\b(?:None|True|False|\w*[a-z](?:Error|Warning|Interrupt))\b"
 )
+# `kafka.sql` returns these. No module exports them, because importing one imports DuckDB.
+SQL_CLASSES = "rows.Rows rows.Row rows.Message query.Query query.Status query.Changes aio.Query aio.Changes".split()
 log = logging.getLogger("mkdocs.docstrings")
 
 
@@ -27,6 +29,7 @@ def public_objects(package):
             target = final(module[name])
             if not any(target is other for other in found.values()):
                 found[f"{module.path}.{name}"] = target
+    found |= {f"{package.path}.sql.{name}": final(package[f"sql.{name}"]) for name in SQL_CLASSES}
     for path, one in list(found.items()):
         if one.is_class and one.name != "ErrorCode":
             found |= {f"{path}.{name}": final(member) for name, member in one.members.items() if name[0] != "_"}

@@ -102,27 +102,38 @@ nav:
       - guides/exactly-once.md
       - guides/asyncio.md
       - guides/data-frames.md
+      - guides/sql.md
+      - guides/schemas.md
+      - guides/schemas-in-the-shell.md
+      - guides/schema-validation.md
       - guides/embedding.md
       - guides/simulation.md
       - guides/from-apache-kafka.md
       - guides/from-confluent-kafka.md
       - guides/streams-and-connect.md
+      - guides/flink.md
   - Notebooks: []  # hooks.py lists notebooks/*.ipynb here
   - Operating:
       - operating/clusters.md
+      - operating/large-clusters.md
+      - operating/sizing.md
       - operating/configuration.md
       - operating/security.md
       - operating/durability.md
       - operating/monitoring.md
+      - operating/limits.md
       - operating/failures.md
       - operating/inspecting.md
+      - operating/sql-workers.md
   - Reference:
       - Python API:
           - Overview: reference/python.md
           - reference/python/cluster.md
           - reference/python/connection.md
+          - reference/python/schemas.md
           - reference/python/consumers.md
           - reference/python/transactions.md
+          - reference/python/sql.md
           - reference/python/errors.md
           - reference/python/aio.md
           - reference/python/simulation.md
@@ -130,11 +141,15 @@ nav:
           - reference/python/pytest.md
       - reference/c.md
       - reference/cli.md
+      - reference/sql.md
       - reference/settings.md
       - reference/errors.md
       - reference/metrics.md
       - reference/acls.md
       - reference/apis.md
+      - reference/schema-registry.md
+      - reference/json-schema.md
+      - reference/protobuf.md
       - reference/clients.md
       - reference/differences.md
       - reference/comparison.md
@@ -143,13 +158,19 @@ nav:
       - architecture.md
       - internals/replication.md
       - internals/quorum.md
+      - internals/schema-registry.md
+      - internals/sql.md
       - internals/log-format.md
+      - internals/background-work.md
       - internals/record-format.md
       - internals/testing.md
       - internals/simulator.md
       - internals/simulation-commands.md
       - internals/benchmark.md
       - internals/benchmark/report.md
+      - internals/scale/report.md
+      - internals/registry/report.md
+      - internals/sql-benchmark/report.md
       - internals/decisions.md
       - internals/code-map.md
       - internals/glossary.md

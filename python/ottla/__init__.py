@@ -14,6 +14,7 @@ examples of its classes, `kafka` is a connection to an empty cluster.
 from typing import TYPE_CHECKING as _TYPE_CHECKING
 from typing import Any as _Any
 
+from ottla._arrow import RecordBatch, Records
 from ottla._consumer import Consumer, Consumption
 from ottla._error_codes import ErrorCode
 from ottla._group import Group, GroupMember
@@ -21,7 +22,10 @@ from ottla._native import version as _version
 from ottla._producer import Delivery, RecordMetadata
 from ottla._range import Range
 from ottla._record import Record
+from ottla._schema import Avro, Schema, SchemaReference
 from ottla._settings import SettingValue
+from ottla._sql import register_magic as _register_magic
+from ottla._subject import Subject
 from ottla._table import Table
 from ottla._topic import PartitionState, Topic
 from ottla._transactions import Transaction, TransactionalProducer
@@ -35,7 +39,9 @@ from ottla.errors import (
     FencedError,
     InUseError,
     NotConnectedError,
+    RegistryError,
     SettingError,
+    SqlError,
     TimedOutError,
     TopicExistsError,
     UnknownTopicError,
@@ -46,6 +52,7 @@ __version__ = _version()
 """The version of the package and its library."""
 
 __all__ = [
+    "Avro",
     "ClosedError",
     "Cluster",
     "Connection",
@@ -66,10 +73,17 @@ __all__ = [
     "PartitionState",
     "Range",
     "Record",
+    "RecordBatch",
     "RecordMetadata",
+    "Records",
+    "RegistryError",
+    "Schema",
+    "SchemaReference",
     "SettingError",
     "SettingValue",
     "Simulation",
+    "SqlError",
+    "Subject",
     "Table",
     "TimedOutError",
     "Topic",
@@ -80,6 +94,8 @@ __all__ = [
     "__version__",
     "connect",
 ]
+
+_register_magic()
 
 if _TYPE_CHECKING:
     from ottla import aio as aio

@@ -12,7 +12,7 @@ import threading
 import time
 import warnings
 import weakref
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Collection, Coroutine, Mapping
 from typing import Any, NamedTuple, Protocol, TypeVar
 
 from ottla import _native
@@ -20,6 +20,7 @@ from ottla._child_exit import flush_when_child_exits
 from ottla._error_codes import ErrorCode
 from ottla._producer import SLOW_CLOSE_SECONDS, Producer, warn_of_slow_close
 from ottla._record import Record, TopicSerdes
+from ottla._registry import Registry
 from ottla._validation import check_name, milliseconds
 from ottla.errors import ClosedError, Error, UnknownTopicError, error_with
 
@@ -60,6 +61,7 @@ class BaseConnection:
         self._settings = settings
         self._log = log
         self._block_ms = int(dict(settings).get("max.block.ms", "60000"))
+        self._registry_wait_ms = self._block_ms
         self._pid = -1
         self._transactional_producers: weakref.WeakSet[_Closeable] = weakref.WeakSet()
         self._closed = False
@@ -71,6 +73,7 @@ class BaseConnection:
         self._native: Any = _native.Client(self._settings, self._log)
         self._created_producer: Producer | None = None
         self._cached_producer: Producer | None = None  # the same, as long as it may be used without checks
+        self._created_registry: Registry | None = None
         self._pid = os.getpid()
 
     @property
@@ -93,6 +96,14 @@ class BaseConnection:
                 self._created_producer = Producer(client, self._block_ms)
             self._cached_producer = self._created_producer
             return self._created_producer
+
+    @property
+    def _registry(self) -> Registry:
+        with _lock:
+            client = self._client
+            if self._created_registry is None:
+                self._created_registry = Registry(client, self._registry_wait_ms)
+            return self._created_registry
 
     # --- Shutdown
 
@@ -142,7 +153,9 @@ class BaseConnection:
             self._created_producer.close()
         for producer in list(self._transactional_producers):
             producer.close()
-        self._created_producer = self._cached_producer = self._native = None
+        if self._pid == os.getpid() and self._created_registry is not None:
+            self._created_registry.native.close()  # records keep it for its schemas, but not the client
+        self._created_producer = self._cached_producer = self._created_registry = self._native = None
 
     def __del__(self) -> None:
         # An object without _closed never opened a connection.
@@ -169,7 +182,16 @@ class BaseConnection:
     async def _flush(self) -> None:
         self.flush()
 
+    async def _call(self, function: Callable[[], T]) -> T:
+        """Calls a function that waits for the schema registry."""
+        return function()
+
     # --- Requests
+
+    async def _load_schemas(self, records: Collection[Record[Any, Any]]) -> None:
+        """Fetches the schemas that records of one typed topic name. Afterwards they are decoded without a request."""
+        for loader in next(iter(records))._topic._schema_loaders(records) if records else ():
+            await self._call(loader)
 
     async def _request(self, api: str, body: Mapping[str, Any] | None, to: str = "", timeout: float = 30) -> Any:
         code, text = await self._send_request(api, json.dumps(body or {}), to, milliseconds(timeout))
@@ -244,7 +266,7 @@ class BaseConnection:
         return {one["partitionIndex"]: one["leaderId"] for one in wanted}
 
     async def _list_offsets(
-        self, topic: str, leaders: dict[int, int], timestamp: int, timeout: float = 30
+        self, topic: str, leaders: dict[int, int], timestamp: int, timeout: float = 30, isolation_level: int = 1
     ) -> dict[int, int]:
         """The offsets for a timestamp, by partition; -1 where all records are older. Sends one request per leader."""
         offsets = {}
@@ -254,7 +276,8 @@ class BaseConnection:
                 for partition, node in leaders.items()
                 if node == leader
             ]
-            body = {"replicaId": -1, "isolationLevel": 1, "topics": [{"name": topic, "partitions": partitions}]}
+            topics = [{"name": topic, "partitions": partitions}]
+            body = {"replicaId": -1, "isolationLevel": isolation_level, "topics": topics}
             response = await self._request("ListOffsets", body, to=f"broker {leader}", timeout=timeout)
             for one in response["topics"][0]["partitions"]:
                 self._check(one["errorCode"], f"topic {topic}, partition {one['partitionIndex']}")

@@ -12,10 +12,14 @@ PATH = pathlib.Path(__file__).parent / "bin" / "ottla"
 def main() -> None:
     """Replaces this process with the program, which keeps its arguments, signals and streams.
 
-    Only `ottla sim` runs in Python, because it needs the library.
+    Only `ottla sim` and `ottla sql` run in Python, because they need the library.
     """
     if sys.argv[1:2] == ["sim"]:
         from ottla import _sim_command
 
         sys.exit(_sim_command.main(sys.argv[2:]))
+    if sys.argv[1:2] == ["sql"]:
+        from ottla import _sql_command
+
+        sys.exit(_sql_command.main(sys.argv[2:]))
     os.execv(PATH, ["ottla", *sys.argv[1:]])

@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import enum
 import logging
+import math
 import re
 import threading
 import time
@@ -14,6 +15,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla import _native
+from ottla._arrow import RecordBatch
 from ottla._base_connection import EARLIEST, LATEST, BaseConnection
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
@@ -55,6 +57,12 @@ class BaseConsumer:
         self._name = "this consumer" if group is None else f"group {group}"
         self._closed = False
         self._thread: int | None = None
+        self._lacks_schemas = False  # the buffered records may name schemas that are not fetched yet
+
+    async def _load_schemas(self, buffered: Collection[Record[Any, Any]]) -> None:
+        """If this raises or is cancelled, the records stay buffered, and the next call tries again."""
+        await self._connection._load_schemas(buffered)
+        self._lacks_schemas = False
 
     def _check_usable(self) -> None:
         if self._closed:
@@ -99,12 +107,13 @@ class BaseConsumer:
 class _SerdesByTopic(dict[str, TopicSerdes]):
     """Creates the entry of a topic when its first record arrives."""
 
-    def __init__(self, key: SerdeSpec, value: SerdeSpec) -> None:
+    def __init__(self, key: SerdeSpec, value: SerdeSpec, connection: BaseConnection) -> None:
         super().__init__()
-        self._specs = key, value
+        self._arguments = key, value, connection
+        self.is_typed = bool(TopicSerdes("any", *self._arguments)._typed)  # raises now if a serde is wrong
 
     def __missing__(self, name: str) -> TopicSerdes:
-        self[name] = TopicSerdes(name, *self._specs)
+        self[name] = TopicSerdes(name, *self._arguments)
         return self[name]
 
 
@@ -118,6 +127,15 @@ def _checked(partition: TopicPartition) -> TopicPartition:
         raise TypeError(f'partition: expects a topic and a number, as in ("orders", 0), not {partition!r}')
     check_int("partition", partition[1], 0)
     return partition
+
+
+def checked_offsets(what: str, offsets: Mapping[TopicPartition, int]) -> list[tuple[str, int, int]]:
+    if not isinstance(offsets, Mapping):
+        raise TypeError(f'{what}: expects an offset for each partition, as in {{("orders", 0): 17}}, not {offsets!r}')
+    for partition, offset in offsets.items():
+        if type(offset) is not int or not 0 <= offset < 2**63:
+            raise ValueError(f"{what}: expects an offset from 0 on for {partition!r}, not {offset!r}")
+    return [(*_checked(partition), offset) for partition, offset in offsets.items()]
 
 
 class Consumer(BaseConsumer, Generic[K, V]):
@@ -150,7 +168,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         if group is not None:
             check_name("group", group)
         super().__init__(connection, group)
-        self._topics = _SerdesByTopic(key, value)
+        self._topics = _SerdesByTopic(key, value, connection)
         self._native = _native.Consumer(connection._client, group, bool(auto_ack))
         self._completions = _native.CompletionQueue()
         self._max_poll_records = int(dict(connection._settings).get("max.poll.records", 500))
@@ -159,6 +177,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         self._listeners: dict[int, RebalanceListener | None] = {}
         self._buffered: collections.deque[Record[K, V]] = collections.deque()  # fetched, and not yet returned
         self._delivered: list[Record[K, V]] = []  # returned by the last poll(), and not yet acknowledged
+        self._delivered_offsets: dict[TopicPartition, int] = {}  # the same for poll_arrow()
 
     # --- Assignment
 
@@ -235,13 +254,65 @@ class Consumer(BaseConsumer, Generic[K, V]):
         self._ack_delivered()
         deadline = time.monotonic() + timeout
         while not self._buffered:
+            self._lacks_schemas = self._topics.is_typed
             changes = await self._fetch(max(0, int((deadline - time.monotonic()) * 1000)))
             await self._on_rebalance(changes)
             if not changes and not self._buffered and time.monotonic() >= deadline:
                 break
+        if self._lacks_schemas:
+            await self._load_schemas(self._buffered)
         count = min(size or self._max_poll_records, len(self._buffered))
         self._delivered = [self._buffered.popleft() for _ in range(count)]
         return self._delivered[:]
+
+    @blocking
+    async def poll_arrow(
+        self, timeout: float = 1, max_records: int = 50_000, *, ends: Mapping[TopicPartition, int] | None = None
+    ) -> RecordBatch:
+        """Returns the next records of all partitions as Arrow tables. It acknowledges as `poll()` does.
+
+        timeout       how many seconds it waits until a position moves. Then it takes what has come, and waits no more
+        max_records   the most records that it returns; max.poll.records does not apply
+        ends          offsets at which partitions stop, for this call. It returns no record from there on, and moves no
+                      position past them. It does not wait if all partitions are at their ends. An end of 0 holds a
+                      partition back and keeps what is fetched of it, while `pause()` drops that
+
+        A position that the partition does not have, for instance after retention, follows auto.offset.reset. With
+        `ottla.connect(..., auto_offset_reset="none")` each poll raises the error OFFSET_OUT_OF_RANGE instead. Then
+        `seek()` in each assigned partition that has no committed offset, before the first poll.
+
+        After `seek()` or `resume()`, a partition may wait for up to fetch.max.wait.ms while the others are idle.
+
+        >>> kafka.topic("numbers", value="int").send_many(range(10))
+        10
+        >>> with kafka.consumer() as consumer:
+        ...     consumer.assign([("numbers", 0)])
+        ...     batch = consumer.poll_arrow(timeout=30, ends={("numbers", 0): 4})
+        >>> batch.topics, batch.offsets
+        ({'numbers': <ottla.Records of numbers: 4>}, {('numbers', 0): 4})
+        """
+        self._check_usable()
+        check_int("max_records", max_records, 1)
+        limits = [] if ends is None else checked_offsets("ends", ends)
+        deadline = time.monotonic() + milliseconds(timeout) / 1000
+        self._ack_delivered()
+        for partition, first in {(one.topic, one.partition): one.offset for one in reversed(self._buffered)}.items():
+            self.seek(partition, first)  # poll() has fetched them, and has not returned them
+        while True:
+            polled: list[_native.Batches] = []
+            try:
+                wait_ms = max(0, math.ceil((deadline - time.monotonic()) * 1000))
+                changes = await self._fetch_batches(max_records, limits, wait_ms, polled)
+                batch = RecordBatch(polled[-1])
+            except BaseException:  # a signal handler may have raised, and nobody gets these records
+                for topic, index, _, start, next_offset, _ in polled[-1].partitions() if polled else ():
+                    if next_offset > start:
+                        self._native.seek(topic, index, start)
+                raise
+            if not changes:
+                self._delivered_offsets = dict(batch.offsets)
+                return batch
+            await self._on_rebalance(changes)
 
     # --- Positions
 
@@ -348,7 +419,8 @@ class Consumer(BaseConsumer, Generic[K, V]):
     def _ack_delivered(self) -> None:
         """The caller is back, so it has processed the records of the last poll()."""
         ends = {(record._topic.name, record.partition): record.offset + 1 for record in self._delivered}
-        self._delivered = []
+        ends.update(self._delivered_offsets)
+        self._delivered, self._delivered_offsets = [], {}
         for (topic, partition), end in ends.items():
             self._native.store_offset(topic, partition, end)
 
@@ -389,7 +461,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
             await self._call_listener(listener, partitions)
 
     async def _leave_group(self) -> None:
-        self._delivered = []  # they were never acknowledged
+        self._delivered, self._delivered_offsets = [], {}  # they were never acknowledged
         self._closed = False  # the listener may commit
         try:
             await self._notify_listener(_REVOKED, set(self._assigned))
@@ -401,6 +473,11 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
     async def _fetch(self, wait_ms: int) -> list[tuple[int, TopicPartition]]:
         return self._native.poll_with_rebalance(Record, self._topics, wait_ms, self._buffered)
+
+    async def _fetch_batches(
+        self, max_records: int, ends: list[tuple[str, int, int]], wait_ms: int, into: list[_native.Batches]
+    ) -> list[tuple[int, TopicPartition]]:
+        return self._native.poll_batches(max_records, ends, wait_ms, into)
 
     async def _call_listener(self, listener: RebalanceListener, partitions: Collection[TopicPartition]) -> None:
         listener(partitions)
@@ -614,6 +691,9 @@ class Consumption(BaseConsumer, Generic[K, V]):
     async def _fill_buffer(self, deadline: float | None) -> bool:
         """Waits for a buffered record. False at the deadline, at the end, and after stop()."""
         while not self._stopped:
+            if self._buffered and self._lacks_schemas:
+                await self._load_schemas(self._buffered)
+                continue
             if self._buffered:
                 return True
             if deadline is not None and time.monotonic() >= deadline:
@@ -621,6 +701,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
             wait_ms = _STOP_CHECK_MS
             if deadline is not None:
                 wait_ms = max(0, min(wait_ms, int((deadline - time.monotonic()) * 1000)))
+            self._lacks_schemas = bool(self._topic._typed)
             if await self._fetch(wait_ms):
                 break
         return False

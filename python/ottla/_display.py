@@ -40,19 +40,23 @@ def heights(values: Iterable[float], width: int = 32) -> str:
 
 @dataclasses.dataclass
 class Grid:
-    """A table. Numeric columns are right-aligned. Beyond `ROWS_MAX` rows, those in the middle are omitted."""
+    """A table. Numeric columns are right-aligned. Beyond `rows_max` rows, those in the middle are omitted."""
 
     names: Sequence[str]
     rows: Sequence[Sequence[Cell]]
     sparklines: Sequence[Cell] | None = None  # a row of them under the header
+    numeric: Sequence[bool] | None = None  # for each column, if its cells do not show it
+    rows_max: int = ROWS_MAX
 
     def _visible_rows(self) -> list[Sequence[Cell] | None]:
-        if len(self.rows) <= ROWS_MAX:
+        if len(self.rows) <= self.rows_max:
             return list(self.rows)
-        half = ROWS_MAX // 2
+        half = self.rows_max // 2
         return [*self.rows[:half], None, *self.rows[-half:]]
 
     def _is_number(self, column: int) -> bool:
+        if self.numeric is not None:
+            return self.numeric[column]
         return all(isinstance(row[column], (int, float, type(None))) for row in self.rows)
 
     def text(self) -> str:
@@ -138,3 +142,12 @@ class Displayable:
 
 def count(number: int, noun: str) -> str:
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+
+
+def printable(text: str, size_max: int | None = None) -> str:
+    """Anybody may have written a record, and a terminal obeys control characters."""
+    if size_max is not None and len(text) > size_max:
+        text = text[: size_max - 3] + "..."
+    if text.isprintable():
+        return text
+    return "".join(one if one.isprintable() else one.encode("unicode_escape").decode() for one in text)

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import concurrent.futures
 import contextlib
 import inspect
 import itertools
 import logging
+import math
+import threading
 import time
 from collections.abc import Callable, Collection
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from ottla import _native
 from ottla._base_connection import BaseConnection
@@ -23,10 +26,13 @@ from ottla._transactions import QuietProducer, TransactionalProducer
 from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, TimedOutError, error_with
 
+T = TypeVar("T")
+
 _log = logging.getLogger("ottla")
 
 _RETRY_BACKOFF_S = 0.005  # for sends after the event loop has ended
 _RECHECK_S = 0.1
+_TABLE_ROWS_AT_ONCE = 4096  # before other tasks run
 
 _with_backlog: set[LoopConnection] = set()  # they must not be garbage-collected while they have a backlog
 
@@ -48,12 +54,28 @@ class _QuietLoopProducer(LoopProducer, QuietProducer):
 
 
 class _PendingSend(NamedTuple):
-    """A record that waits for buffer space."""
+    """A record that waits for buffer space, or for the schema registry."""
 
     producer: Producer
     send: Callable[[], Delivery]
     on_sent: Callable[[Delivery | None, Error | None], None]
     deadline: float
+    preparations: Collection[concurrent.futures.Future[None]] = ()  # `send` needs their success
+
+
+def _in_thread(function: Callable[[], T]) -> concurrent.futures.Future[T]:
+    """The event loop's executor would not do: records are still sent when the loop has ended."""
+    future: concurrent.futures.Future[T] = concurrent.futures.Future()
+    future.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            future.set_result(function())
+        except BaseException as error:
+            future.set_exception(error)
+
+    threading.Thread(target=run, name="ottla-registry", daemon=True).start()
+    return future
 
 
 class LoopConnection(Connection):
@@ -69,6 +91,7 @@ class LoopConnection(Connection):
         self._pending: dict[int, asyncio.Future[tuple[int, str]]] = {}  # by tag
         self._tags = itertools.count()
         self._backlog: collections.deque[_PendingSend] = collections.deque()
+        self._preparations: dict[Callable[[], None], concurrent.futures.Future[None]] = {}  # in progress
         self._unseen_errors: collections.deque[Error] = collections.deque(maxlen=1000)
         self._progress: asyncio.Future[None] | None = None
         self._is_flush_scheduled = False
@@ -117,6 +140,9 @@ class LoopConnection(Connection):
     async def _sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
+    async def _call(self, function: Callable[[], T]) -> T:
+        return await asyncio.wrap_future(_in_thread(function))
+
     # --- Producing
 
     def watch_producer(self, producer: Producer) -> None:
@@ -149,6 +175,31 @@ class LoopConnection(Connection):
         self._backlog.append(_PendingSend(producer, send, on_sent, deadline))
         _with_backlog.add(self)
 
+    def send_after(
+        self,
+        preparations: list[Callable[[], None]],
+        producer: Producer,
+        send: Callable[[], Delivery],
+        on_sent: Callable[[Delivery | None, Error | None], None],
+    ) -> None:
+        """Like `send`, but first runs functions that wait for the schema registry. Records share a running one."""
+        self._preparations = {one: future for one, future in self._preparations.items() if not future.done()}
+        for one in preparations:
+            if one not in self._preparations:
+                self._preparations[one] = _in_thread(one)
+        futures = [self._preparations[one] for one in preparations]
+        self._backlog.append(_PendingSend(producer, send, on_sent, self.loop.time() + self._max_block_s, futures))
+        _with_backlog.add(self)
+        if len(self._backlog) == 1:
+            self._drain_backlog()
+
+    def _drain_after(self, preparation: concurrent.futures.Future[None]) -> None:
+        def wake(_: Any) -> None:
+            with contextlib.suppress(RuntimeError):  # the event loop has ended, and the exit sends the backlog
+                self.loop.call_soon_threadsafe(self._drain_backlog)
+
+        preparation.add_done_callback(wake)
+
     def _drain_when_writable(self, producer: Producer, deadline: float) -> None:
         """Drains the backlog when there is buffer space, and at the deadline in any case."""
         tag = next(self._tags)
@@ -165,12 +216,18 @@ class LoopConnection(Connection):
 
     def _drain_backlog(self) -> None:
         while self._backlog:
-            producer, send, on_sent, deadline = self._backlog[0]
-            delivery, failure = None, None
+            producer, send, on_sent, deadline, preparations = self._backlog[0]
+            if running := [one for one in preparations if not one.done()]:
+                self._drain_after(running[0])
+                break
+            delivery, failure, is_prepared = None, None, False
             try:
+                for one in preparations:
+                    one.result()
+                is_prepared = True
                 delivery = send()
             except Error as error:
-                if type(error) is TimedOutError and self.loop.time() < deadline:
+                if is_prepared and type(error) is TimedOutError and self.loop.time() < deadline:
                     self._drain_when_writable(producer, deadline)
                     break
                 failure = error
@@ -184,6 +241,26 @@ class LoopConnection(Connection):
         if not self._backlog:
             _with_backlog.discard(self)
         self.notify_progress()
+
+    async def send_table(self, producer: Producer, sending: _native.TableSending, waits: bool) -> None:
+        """Sends the rows a few thousand at a time, after the records in the backlog. With `waits` they are stored."""
+        deadline = self.loop.time() + self._max_block_s
+        while True:
+            await self.wait_for_backlog()
+            try:
+                if not sending.send(_TABLE_ROWS_AT_ONCE) or (waits and sending.has_failed()):
+                    break
+                deadline = self.loop.time() + self._max_block_s
+            except TimedOutError:
+                if self.loop.time() >= deadline:
+                    raise
+                with contextlib.suppress(asyncio.TimeoutError):
+                    writable = self.run(self.completions.notify_writable, producer._native)
+                    await asyncio.wait_for(writable, deadline - self.loop.time())
+        while waits and not sending.wait(0):
+            if producer._closed:
+                raise ClosedError(ErrorCode.CLOSED, "the producer was closed; some records may be stored", fatal=True)
+            await self.wait_for_progress(None)
 
     def report_failure(self, error: Error) -> None:
         """Logs a failure that nobody awaits. The next flush() raises it."""
@@ -260,6 +337,8 @@ class LoopConnection(Connection):
         deadline = time.monotonic() + self._max_block_s
         while self._backlog:
             try:
+                for one in self._backlog[0].preparations:
+                    one.result()
                 self._backlog[0].send()
             except Exception as error:
                 if isinstance(error, TimedOutError) and time.monotonic() < deadline:
@@ -282,9 +361,7 @@ class LoopConnection(Connection):
 
 
 class LoopTransactionalProducer(TransactionalProducer):
-    def __init__(self, connection: LoopConnection, transactional_id: str) -> None:
-        super().__init__(connection, transactional_id)
-        self._connection = connection
+    _connection: LoopConnection
 
     def _create_producer(self, connection: BaseConnection) -> Producer:
         assert isinstance(connection, LoopConnection)
@@ -365,6 +442,18 @@ class LoopConsumer(Consumer[Any, Any]):
         if changes or self._buffered or not await self._readiness.wait(wait_ms):
             return changes
         return await super()._fetch(0)
+
+    async def _fetch_batches(
+        self, max_records: int, ends: list[tuple[str, int, int]], wait_ms: int, into: list[_native.Batches]
+    ) -> list[tuple[int, TopicPartition]]:
+        deadline = time.monotonic() + wait_ms / 1000
+        while True:
+            into.clear()
+            changes = await super()._fetch_batches(max_records, ends, 0, into)
+            left_ms = math.ceil((deadline - time.monotonic()) * 1000)
+            if changes or not into[0].is_waiting() or left_ms <= 0:
+                return changes
+            await self._readiness.wait(left_ms)
 
     async def _call_listener(self, listener: RebalanceListener, partitions: Collection[TopicPartition]) -> None:
         result = listener(partitions)

@@ -50,6 +50,11 @@ class RecordMetadata(NamedTuple):
     offset: int
 
 
+def with_reason(text: str, reason: bytes | None) -> str:
+    """Adds what the broker has said about a refused record."""
+    return f"{text}: {reason.decode(errors='replace')}" if reason else text
+
+
 class Delivery(_native.Delivery, AttributeHints):
     """The future result of a record that is sent. The record is sent in the background, even if nobody waits for it.
 
@@ -88,7 +93,9 @@ class Delivery(_native.Delivery, AttributeHints):
         if self._code is None:
             self._producer.wait(self, timeout, "the record was not acknowledged")
         self._seen = True
-        return error_with(self._code, f"topic {self.topic}: the record is not stored") if self._code else None
+        if not self._code:
+            return None
+        return error_with(self._code, with_reason(f"topic {self.topic}: the record is not stored", self._reason))
 
     def add_done_callback(self, callback: Callable[[Delivery], Any]) -> None:
         """Calls callback(delivery) when it is done: on a thread of the connection, or at once if it is done already.
@@ -150,7 +157,6 @@ class Producer:
         self._native = _native.Producer(client, Delivery, block_ms, transactional_id)
         self.send: Callable[..., Delivery] = self._native.send
         self.send_many = self._native.send_many
-        self.send_table = self._native.send_table
         self.poll = self._native.poll
         self._failed: collections.deque[Delivery] = collections.deque(maxlen=1000)
         self._closed = False
@@ -175,7 +181,7 @@ class Producer:
         self._failed.clear()
         if unseen:
             code = ErrorCode(unseen[0]._code or 0)
-            first = f"the first was for topic {unseen[0].topic}: {code.name}"
+            first = with_reason(f"the first was for topic {unseen[0].topic}: {code.name}", unseen[0]._reason)
             raise DeliveryError(code, f"{len(unseen)} records are not stored; {first}")
 
     def flush_at_exit(self, timeout: float | None) -> None:
@@ -189,7 +195,8 @@ class Producer:
 
     def report_failure(self, delivery: Delivery) -> None:
         self._failed.append(delivery)
-        _log.error("a record for topic %s is not stored: %s", delivery.topic, ErrorCode(delivery._code or 0).name)
+        why = with_reason(ErrorCode(delivery._code or 0).name, delivery._reason)
+        _log.error("a record for topic %s is not stored: %s", delivery.topic, why)
 
     def _start_poller(self) -> threading.Thread | None:
         """Failures must be logged and callbacks called, even if no thread waits for results."""

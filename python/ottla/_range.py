@@ -64,7 +64,8 @@ class Range(Generic[K, V], AttributeHints):
 
     A range is also a table for every tool that reads Arrow: polars.DataFrame(recent), or
     duckdb.sql("select key, count(*) from recent group by key"). Its columns are partition, offset, timestamp, key,
-    value and headers. Keys and values with the serde str or json are text, and others are bytes.
+    value and headers. Keys and values with the serde str or json are text. Those of a typed topic have the type of its
+    class or schema, or with "registry" that of the subject's latest version. Others are bytes.
 
     >>> numbers = kafka.topic("numbers", value="int")
     >>> numbers.send_many([1, 2])
@@ -84,6 +85,7 @@ class Range(Generic[K, V], AttributeHints):
         ends: dict[int, int],
         last: int | None,
         follow: bool,
+        bad_as_null: bool,
     ) -> None:
         self._connection = connection
         self._topic = topic
@@ -91,11 +93,13 @@ class Range(Generic[K, V], AttributeHints):
         self._ends = ends
         self._last = last
         self._follow = follow
+        self._bad_as_null = bad_as_null
+        self._decoders: list[_native.Decoder | None] = []  # for tables; all of them have the same columns
 
     def __iter__(self) -> Iterator[Record[K, V]]:
         if self._last is None:
             return self._read(self._starts, self._follow)
-        return iter(run_blocking(self._newest(self._last)))
+        return iter(self._with_schemas(run_blocking(self._newest(self._last))))
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         return self._export(self._table_starts())
@@ -104,8 +108,17 @@ class Range(Generic[K, V], AttributeHints):
         return _native.schema_of_stream(self._export({}))
 
     def _export(self, starts: dict[int, int]) -> Any:
-        are_text = (serde.name in ("str", "json") for serde in (self._topic._key, self._topic._value))
-        return self._open_reader(starts, False).export(*are_text)
+        topic = self._topic
+        are_text = (serde.name in ("str", "json") for serde in (topic._key, topic._value))
+        if not self._decoders:
+            self._decoders = [one.table_decoder() if one else None for one in (topic._typed_key, topic._typed_value)]
+        reader = self._open_reader(starts, False)
+        return reader.export(*are_text, *self._decoders, self._bad_as_null, self._connection._registry_wait_ms)
+
+    def _with_schemas(self, records: list[Record[K, V]]) -> list[Record[K, V]]:
+        for loader in self._topic._schema_loaders(records):
+            loader()
+        return records
 
     def _table_starts(self) -> dict[int, int]:
         if self._follow:
@@ -137,7 +150,7 @@ class Range(Generic[K, V], AttributeHints):
             records = reader.poll(Record, topic, -1)
             if records is None:
                 return
-            yield from records
+            yield from self._with_schemas(records)
 
     async def _newest(self, count: int) -> list[Record[K, V]]:
         """Starts near the end, and earlier if too many offsets there have no record (markers, compaction)."""
@@ -157,7 +170,15 @@ class Range(Generic[K, V], AttributeHints):
             window *= 8
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Range, (Disconnected(), self._topic, self._starts, self._ends, self._last, self._follow)
+        return Range, (
+            Disconnected(),
+            self._topic,
+            self._starts,
+            self._ends,
+            self._last,
+            self._follow,
+            self._bad_as_null,
+        )
 
     def __repr__(self) -> str:
         offsets = ", ".join(

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import datetime
-from typing import Any, Generic, TypeVar
+import functools
+from collections.abc import Callable, Collection
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla import _native
 from ottla._error_codes import ErrorCode
-from ottla._serdes import SerdeSpec, serde_of
+from ottla._serdes import Serde, SerdeSpec, is_typed, serde_of
 from ottla._validation import check_name
 from ottla.errors import DecodeError
+
+if TYPE_CHECKING:
+    from ottla._typed import TypedSerde
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -17,15 +22,42 @@ V = TypeVar("V")
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 
 
+def _serdes_of(topic: str, what: str, spec: SerdeSpec, connection: Any) -> tuple[Serde, TypedSerde | None]:
+    if not is_typed(spec):
+        return serde_of(spec, what), None
+    from ottla._typed import TypedSerde  # imported late, because few programs need it
+
+    typed = TypedSerde(topic, what, spec, connection)
+    return typed.serde, typed
+
+
+def _replay(value: Any, failure: str | None, _: bytes) -> Any:
+    if failure is not None:
+        raise ValueError(failure)
+    return value
+
+
 class TopicSerdes:
     """The name of a topic, with the serdes of its keys and values. All records of the topic share one."""
 
-    def __init__(self, name: str, key: SerdeSpec, value: SerdeSpec) -> None:
+    def __init__(self, name: str, key: SerdeSpec, value: SerdeSpec, connection: Any = None) -> None:
         check_name("topic", name)
         self.name = name
-        self._key = serde_of(key, "key")
-        self._value = serde_of(value, "value")
+        self._key, self._typed_key = _serdes_of(name, "key", key, connection)
+        self._value, self._typed_value = _serdes_of(name, "value", value, connection)
+        self._typed = [one for one in (self._typed_key, self._typed_value) if one is not None]
         self._specs = (key, value)
+
+    def _schema_loaders(self, records: Collection[Record[Any, Any]]) -> list[Callable[[], None]]:
+        """The functions that fetch the schemas which these records name, unless they are known."""
+        loaders = []
+        for typed in self._typed:
+            part = "key_bytes" if typed is self._typed_key else "value_bytes"
+            found = ((getattr(record, part), record.headers) for record in records)
+            loaders.append(
+                typed.loader((data, typed.header_in(headers)) for data, headers in found if data is not None)
+            )
+        return [loader for loader in loaders if loader is not None]
 
     def __reduce__(self) -> tuple[Any, ...]:
         return TopicSerdes, (self.name, *self._specs)
@@ -74,12 +106,16 @@ class Record(_native.Record, Generic[K, V]):
         if self.value_bytes is None:
             return None
         try:
+            if (typed := self._topic._typed_value) is not None:
+                return typed.decode(self.value_bytes, typed.header_in(self.headers))  # type: ignore[no-any-return]
             return self._topic._value.decode(self.value_bytes)  # type: ignore[no-any-return]
         except self._topic._value.failures as error:
             raise self._decode_error("value", error) from error
 
     def _decode_key(self, data: bytes) -> Any:
         try:
+            if (typed := self._topic._typed_key) is not None:
+                return typed.decode(data, typed.header_in(self.headers))
             return self._topic._key.decode(data)
         except self._topic._key.failures as error:
             raise self._decode_error("key", error) from error
@@ -88,8 +124,20 @@ class Record(_native.Record, Generic[K, V]):
         position = f"topic {self.topic}, partition {self.partition}, offset {self.offset}"
         return DecodeError(ErrorCode.MALFORMED, f"{position}: cannot decode the {what}: {error}")
 
+    def _decoded_now(self, what: str) -> SerdeSpec:
+        """A serde with the result of decoding this record. Another process has no connection to the registry."""
+        try:
+            return bytes, functools.partial(_replay, getattr(self, what), None)
+        except DecodeError as error:
+            return bytes, functools.partial(_replay, None, str(error.__cause__))
+
     def __reduce__(self) -> tuple[Any, ...]:
-        position = (self._topic, self.partition, self.offset, self.timestamp_ms)
+        topic = self._topic
+        if topic._typed:
+            key = topic._specs[0] if topic._typed_key is None else self._decoded_now("key")
+            value = topic._specs[1] if topic._typed_value is None else self._decoded_now("value")
+            topic = TopicSerdes(topic.name, key, value)
+        position = (topic, self.partition, self.offset, self.timestamp_ms)
         return _native.make_record, (type(self), *position, self.key_bytes, self.value_bytes, self.headers)
 
     def __repr__(self) -> str:

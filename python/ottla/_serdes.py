@@ -11,12 +11,14 @@ import struct
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar, Union
 
+from ottla._schema import Schema
+
 T = TypeVar("T")
 
 SerdePair = tuple[Callable[[Any], bytes], Callable[[bytes], T]]
 """The functions (encode, decode) that turn a key or a value into bytes and back."""
-SerdeSpec = Union[str, SerdePair[Any]]
-"""The name of a serde, such as "json", or a pair of functions. `ottla.Connection.topic` lists the names."""
+SerdeSpec = Union[str, SerdePair[Any], type, Schema]
+"""The name of a serde, such as "json", a pair of functions, a class or a schema: see `ottla.Connection.topic`."""
 
 
 class Serde(NamedTuple):
@@ -133,10 +135,18 @@ def _built_in_serdes(what: str) -> dict[str, Serde]:
 SERDES = {what: _built_in_serdes(what) for what in ("key", "value")}
 
 
+def is_typed(spec: SerdeSpec) -> bool:
+    """Whether the serde needs the schema registry. A str with a brace is the text of a schema."""
+    return spec == "registry" or "{" in spec if isinstance(spec, str) else isinstance(spec, (type, Schema))
+
+
 def serde_of(spec: SerdeSpec, what: str) -> Serde:
     """Returns the serde for a name, or for a pair of functions."""
     if isinstance(spec, str) and spec in SERDES[what]:
         return SERDES[what][spec]
     if isinstance(spec, tuple) and len(spec) == 2 and all(callable(part) for part in spec):
         return Serde("custom", *spec, failures=(Exception,))
-    raise ValueError(f"{what}: expects {', '.join(SERDES[what])} or a pair of functions (encode, decode), not {spec!r}")
+    raise ValueError(
+        f"{what}: expects {', '.join(SERDES[what])} or a pair of functions (encode, decode), not {spec!r}; "
+        'a typed topic takes a class, an ottla.Schema or "registry"'
+    )

@@ -93,6 +93,7 @@ def read_properties(file: str | os.PathLike[str]) -> dict[str, str]:
 def client_settings(
     servers: object,
     config: str | os.PathLike[str] | None,
+    schema_registry: SettingValue,
     settings: Mapping[str, SettingValue] | None,
     keywords: Mapping[str, SettingValue],
 ) -> list[tuple[str, str]]:
@@ -101,4 +102,6 @@ def client_settings(
     text = from_file.get("bootstrap.servers") if servers is None else text_of("bootstrap_servers", servers)
     if not text:
         raise ValueError('bootstrap_servers: expects the address of a broker, as in "broker:9092"')
+    if schema_registry is not None:
+        keywords = {**keywords, "schema.registry.url": schema_registry}
     return [*from_file.items(), ("bootstrap.servers", text), *pairs_of(None, settings, keywords)]

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
 from ottla._base_connection import EARLIEST, LATEST, BaseConnection
-from ottla._display import Cell, Grid, Page, bar, count, heights
+from ottla._display import ROWS_MAX, Cell, Grid, Page, bar, count, heights
 from ottla.errors import Error
 
 TIMEOUT_SECONDS = 3  # for each response: a summary is not worth a longer wait
@@ -26,10 +27,14 @@ async def cluster_page(connection: BaseConnection, title: str, states: Mapping[i
         partition["isrNodes"] = [node for node in partition["isrNodes"] if node not in killed]
     addresses = {broker["nodeId"]: f"{broker['host']}:{broker['port']}" for broker in metadata["brokers"]}
     nodes: list[list[Cell]] = []
+    leads = Counter(partition["leaderId"] for partition in partitions if partition["leaderId"] not in killed)
+    in_sync = Counter(node for partition in partitions for node in partition["isrNodes"])
     for node in sorted(states or addresses):
-        leads = 0 if node in killed else sum(partition["leaderId"] == node for partition in partitions)
-        isr = sum(node in partition["isrNodes"] for partition in partitions)
-        nodes.append([node, (states or {}).get(node, "running"), addresses.get(node, ""), leads, isr])
+        nodes.append([node, (states or {}).get(node, "running"), addresses.get(node, ""), leads[node], in_sync[node]])
+    if len(nodes) > ROWS_MAX:  # the middle of the table is omitted, and must not hide a node that does not run
+        nodes.sort(key=lambda row: row[1] == "running")
+        stopped = Counter(row[1] for row in nodes if row[1] != "running")
+        title += "".join(f"; {number} {state}" for state, number in stopped.items())
     topics: list[list[Cell]] = []
     for topic in sorted(metadata["topics"], key=lambda topic: topic["name"]):
         if topic["isInternal"]:

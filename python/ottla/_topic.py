@@ -2,28 +2,34 @@
 
 from __future__ import annotations
 
+import functools
 import re
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Generic, NamedTuple, Optional, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
 
+from ottla import _native
 from ottla._base_connection import EARLIEST, LATEST, BaseConnection, Disconnected, OffsetBounds
 from ottla._consumer import Consumption
 from ottla._display import Displayable, Page
 from ottla._error_codes import ErrorCode
 from ottla._hints import keyword_hints
-from ottla._producer import Delivery
+from ottla._producer import Delivery, Producer, with_reason
 from ottla._range import Position, Range, timestamp_of
 from ottla._record import TopicSerdes
-from ottla._serdes import SerdeSpec
+from ottla._serdes import Serde, SerdeSpec
 from ottla._summaries import topic_page
 from ottla._sync import blocking, run_blocking
 from ottla._validation import check_int, check_key, check_name, check_values, header_list
 from ottla.errors import DeliveryError
 
+if TYPE_CHECKING:
+    from ottla._typed import TypedSerde
+
 K = TypeVar("K")
 V = TypeVar("V")
 
 _LIKELY_TIMESTAMPS = range(1_500_000_000_000, 4_000_000_000_000)  # milliseconds of the years 2017 to 2096
+_TABLE_ROWS_AT_ONCE = 65_536  # before it takes the GIL again, and notices Ctrl-C
 
 Headers = Union[Mapping[str, Optional[bytes]], Iterable[tuple[str, Optional[bytes]]]]
 """The headers of a record: a mapping, or pairs if a name occurs more than once."""
@@ -76,7 +82,9 @@ def _duckdb_rows(relation: Any) -> Iterable[Any]:
     return (dict(zip(names, row)) for row in relation.fetchall())
 
 
-def _record_options(headers: Headers | None, partition: int | None, timestamp: Any) -> tuple[Any, ...]:
+def _record_options(
+    topic: TopicSerdes, headers: Headers | None, partition: int | None, timestamp: Any
+) -> tuple[Any, ...]:
     """Validates the options of a record, and converts them for the extension."""
     check_int("partition", partition, 0)
     if partition is not None and partition >= 2**31:
@@ -86,7 +94,18 @@ def _record_options(headers: Headers | None, partition: int | None, timestamp: A
         raise ValueError(
             f"timestamp: expects a time from 1970 on, whose milliseconds fit in 8 bytes, not {timestamp!r}"
         )
-    return None if headers is None else header_list(headers), partition, ms
+    pairs = None if headers is None else header_list(headers)
+    for typed in topic._typed:
+        if pairs and typed.header_in(pairs) is not None:
+            raise ValueError(f"headers: {typed.header} would name another schema than the topic writes; leave it out")
+    return pairs, partition, ms
+
+
+def key_function(key: str | Callable[[Any], Any] | None) -> Callable[[Any], Any] | None:
+    """A name is that of an item, or of an attribute if the value has no items."""
+    if not isinstance(key, str):
+        return key
+    return lambda value: value[key] if hasattr(value, "__getitem__") else getattr(value, key)
 
 
 def _is_table(values: Any) -> bool:
@@ -106,6 +125,20 @@ def rows_of(values: Any) -> Iterable[Any]:
     raise TypeError(f"cannot iterate over the rows of a {type(values).__name__}; wrap it in polars.DataFrame(...)")
 
 
+def _send_table(sending: _native.TableSending, waits: bool) -> None:
+    """Without `waits` the rows are in a transaction, whose next call reports a record that has failed."""
+    while sending.send(_TABLE_ROWS_AT_ONCE) and not (waits and sending.has_failed()):
+        pass
+    if waits:
+        sending.wait(-1)
+
+
+def arrow_stream(table: Any) -> Any:
+    if not hasattr(table, "__arrow_c_stream__"):
+        raise TypeError(f"table: expects a data frame or another Arrow table, not {type(table).__name__}")
+    return table.__arrow_c_stream__()
+
+
 def _identity(encoded: Any) -> Any:
     return encoded
 
@@ -123,7 +156,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     """
 
     def __init__(self, connection: Any, name: str, key: SerdeSpec, value: SerdeSpec) -> None:
-        super().__init__(name, key, value)
+        super().__init__(name, key, value, connection)
         self.connection = connection
         self._connection: BaseConnection = connection
         self._encoding = (name, self._value.encode, self._key.encode, self._value.name == "bytes")  # for the extension
@@ -151,7 +184,9 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         producer = self._connection._cached_producer or self._connection._producer
         if headers is None and partition is None and timestamp is None:
             return producer.send(producer, self._encoding, value, key, None, None, None)
-        return producer.send(producer, self._encoding, value, key, *_record_options(headers, partition, timestamp))
+        return producer.send(
+            producer, self._encoding, value, key, *_record_options(self, headers, partition, timestamp)
+        )
 
     def _prepare(
         self, value: Any, key: Any, headers: Headers | None, partition: int | None, timestamp: Position
@@ -160,14 +195,40 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         record = (
             None if value is None else self._value.encode(value),
             None if key is None else self._key.encode(key),
-            *_record_options(headers, partition, timestamp),
+            *_record_options(self, headers, partition, timestamp),
         )
+        return functools.partial(self._send_encoded, *record)
 
-        def send() -> Delivery:
-            producer = self._connection._cached_producer or self._connection._producer
-            return producer.send(producer, (self.name, _identity, _identity, True), *record)
+    def _unprepared(self, value: Any, key: Any) -> list[TypedSerde]:
+        """The serdes that must ask the schema registry before they can encode this record."""
+        parts = (self._typed_key, key), (self._typed_value, value)
+        return [typed for typed, part in parts if typed is not None and part is not None and not typed.can_write()]
 
-        return send
+    def _prepare_later(
+        self, value: Any, key: Any, headers: Headers | None, partition: int | None, timestamp: Position
+    ) -> Callable[[], Delivery]:
+        """Like `_prepare`, but copies the record now, and the returned function encodes it."""
+
+        def snapshot(part: Any, serde: Serde, typed: TypedSerde | None) -> Callable[[], bytes | None]:
+            if part is None or typed is None:
+                encoded = None if part is None else serde.encode(part)
+                return lambda: encoded
+            return functools.partial(typed.encode, typed.snapshot(part))
+
+        encode_value = snapshot(value, self._value, self._typed_value)
+        encode_key = snapshot(key, self._key, self._typed_key)
+        options = _record_options(self, headers, partition, timestamp)
+        return lambda: self._send_encoded(encode_value(), encode_key(), *options)
+
+    def _send_encoded(self, *record: Any) -> Delivery:
+        producer = self._connection._cached_producer or self._connection._producer
+        return producer.send(producer, (self.name, _identity, _identity, True), *record)
+
+    def _sending_with(self, connection: Any) -> Topic[K, V]:
+        """The same topic, with the schemas that it has registered."""
+        other: Topic[K, V] = object.__new__(type(self))
+        vars(other).update(vars(self), connection=connection, _connection=connection)
+        return other
 
     @keyword_hints
     def send_many(
@@ -179,8 +240,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     ) -> int:
         """Sends all values, and returns their number when all are stored.
 
-        A data frame, or any other Arrow table, gives one value for each row: an object with its columns. Timestamps
-        become ISO 8601, and NaN is an error.
+        A data frame, or any other Arrow table, gives one value for each row: an object with its columns. In JSON,
+        timestamps become ISO 8601, and NaN is an error. A typed topic encodes each row by its schema.
 
         key         a function that returns the key of a value, or the name of the field that holds it
         timestamp   the column of a table that has the records' timestamps; without it, or for a null, they are now.
@@ -195,19 +256,69 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         check_values(values)
         check_key(key)
         producer = self._connection._producer
-        if _is_table(values) and self._value.name == "json" and self._key.name == "str" and not callable(key):
-            stream = values.__arrow_c_stream__()  # type: ignore[attr-defined]
-            count, failed, code = producer.send_table(self._encoding, stream, key or "", timestamp or "")
-        elif timestamp is not None:
+        if (sending := self._json_sending(producer, values, key, timestamp)) is not None:
+            _send_table(sending, True)
+            return self._count_of("send_many", sending.outcome())
+        if timestamp is not None:
             raise ValueError(
                 "timestamp: only a table with JSON values has a column for it; send() takes the time of one record"
             )
-        else:
-            key_of = (lambda value: value[key]) if isinstance(key, str) else key
-            count, failed, code = producer.send_many(self._encoding, rows_of(values), key_of)
+        return self._count_of("send_many", producer.send_many(self._encoding, rows_of(values), key_function(key)))
+
+    def send_arrow(self, table: Any) -> int:
+        """Sends a record for each row of a data frame or any other Arrow table, and returns their number when all are
+        stored. The columns are the parts of the records, and only `value` is required.
+
+        value       bytes or text, which are sent as they are; a null is a tombstone. If the topic's value is typed, a
+                    text is plain JSON, which the schema encodes
+        key         the same for the key
+        timestamp   timestamps, or milliseconds since 1970; a null is now. Timestamps are rounded down to milliseconds,
+                    and are in UTC if they have no time zone
+        headers     lists of structs of a name and a value, or maps
+        partition   integers; for a null the key chooses, as in `send`
+
+        A column `offset` is left out, so records that were read can be sent again. Any other column is an error. So is
+        a row that cannot become a record, after the rows before it were sent. It raises a DeliveryError as `send_many`.
+
+        >>> import duckdb
+        >>> orders = kafka.topic("orders", value="str")
+        >>> orders.send_arrow(duckdb.sql("from (values ('eu', 'tea'), ('us', null)) rows(key, value)"))
+        2
+        >>> [(record.key, record.value) for record in orders.read()]
+        [('eu', 'tea'), ('us', None)]
+        """
+        return self._send_arrow(table, True)
+
+    def _send_arrow(self, table: Any, waits: bool) -> int:
+        sending = self._arrow_sending(self._connection._producer, arrow_stream(table))
+        _send_table(sending, waits)
+        return self._count_of("send_arrow", sending.outcome()) if waits else sending.outcome()[0]
+
+    def _json_sending(
+        self, producer: Producer, values: Any, key: str | Callable[[Any], Any] | None, timestamp: str | None
+    ) -> _native.TableSending | None:
+        """None unless the library can turn these values into records."""
+        if not _is_table(values) or self._value.name != "json" or self._key.name != "str" or callable(key):
+            return None
+        return producer._native.json_table(self.name, arrow_stream(values), key or "", timestamp or "")
+
+    def _encoding_serdes(self, stream: Any) -> list[TypedSerde]:
+        """The typed serdes whose column has text."""
+        texts = _native.text_columns(stream) if self._typed else []
+        return [typed for typed in self._typed if typed._what in texts]
+
+    def _arrow_sending(self, producer: Producer, stream: Any) -> _native.TableSending:
+        encoders = {typed._what: typed.table_encoder() for typed in self._encoding_serdes(stream)}
+        plain = None, None
+        return producer._native.record_table(
+            self.name, stream, *encoders.get("key", plain), *encoders.get("value", plain)
+        )
+
+    def _count_of(self, method: str, outcome: tuple[int, int, int, bytes]) -> int:
+        count, failed, code, reason = outcome
         if code:
-            text = f"topic {self.name}: record {failed} of send_many is not stored: {ErrorCode(code).name}"
-            raise DeliveryError(ErrorCode(code), text, stored=failed)
+            text = f"topic {self.name}: record {failed} of {method} is not stored: {ErrorCode(code).name}"
+            raise DeliveryError(ErrorCode(code), with_reason(text, reason), stored=failed)
         return count
 
     @blocking
@@ -219,6 +330,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         last: int | None = None,
         partition: int | None = None,
         follow: bool = False,
+        bad_rows: Literal["raise", "null"] = "raise",
     ) -> Range[K, V]:
         """Returns the committed records that are in the topic now, including those that this connection has sent.
 
@@ -227,6 +339,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         last         only this many records, the newest ones
         partition    only this partition
         follow       keep waiting for new records
+        bad_rows     "null": in a table, a typed key or value that cannot be decoded is null, and no error
 
         >>> numbers = kafka.topic("numbers", value="int")
         >>> numbers.send_many(range(10))
@@ -242,13 +355,15 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
             raise ValueError("last: expects a number of records, at least 1, without start and follow")
         if follow and end is not None:
             raise ValueError("follow: a range that has an end cannot follow")
+        if bad_rows not in ("raise", "null") or (bad_rows == "null" and not self._typed):
+            raise ValueError(f'bad_rows: expects "raise", or "null" for a typed topic, not {bad_rows!r}')
         await self._connection._flush()
 
         async def attempt() -> Range[K, V]:
             bounds = await self._connection._try_offset_bounds(self.name, partition)
             starts = await self._offsets("earliest" if start is None else start, bounds, "start")
             ends = await self._offsets("latest" if end is None else end, bounds, "end")
-            return Range(self._connection, self, starts, ends, last, follow)
+            return Range(self._connection, self, starts, ends, last, follow, bad_rows == "null")
 
         return await self._connection._retry(attempt)
 

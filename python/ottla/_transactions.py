@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import contextlib
 import logging
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import Any
 
 from ottla._base_connection import BaseConnection
-from ottla._consumer import Consumption, TransactionOutcome
+from ottla._consumer import Consumption, TopicPartition, TransactionOutcome, checked_offsets
 from ottla._error_codes import ErrorCode
 from ottla._producer import Delivery, Producer
+from ottla._registry import Registry
 from ottla._sync import run_blocking
 from ottla._topic import Topic
+from ottla._validation import check_name
 from ottla.errors import ClosedError, FencedError, TimedOutError, error_with
 
 _log = logging.getLogger("ottla")
@@ -29,8 +31,13 @@ class QuietProducer(Producer):
 class _SendOnlyConnection:
     """The part of a connection that a topic needs in order to send."""
 
-    def __init__(self, producer: Producer) -> None:
+    def __init__(self, producer: Producer, connection: BaseConnection) -> None:
         self._cached_producer = self._producer = producer
+        self.whole = connection
+
+    @property
+    def _registry(self) -> Registry:
+        return self.whole._registry
 
 
 class Transaction:
@@ -44,13 +51,15 @@ class Transaction:
     []
     """
 
-    def __init__(self, producer: Producer) -> None:
-        self._connection = _SendOnlyConnection(producer)
+    def __init__(self, producer: Producer, connection: BaseConnection) -> None:
+        self._connection = _SendOnlyConnection(producer, connection)
         self._topics: dict[Any, Topic[Any, Any]] = {}
 
     def _topic(self, topic: str | Topic[Any, Any]) -> Topic[Any, Any]:
         found = self._topics.get(topic)
-        if found is None:
+        if found is None and not isinstance(topic, str) and topic.connection is self._connection.whole:
+            found = self._topics[topic] = topic._sending_with(self._connection)
+        elif found is None:  # another connection may have another registry
             name, specs = (topic, ("str", "bytes")) if isinstance(topic, str) else (topic.name, topic._specs)
             found = self._topics[topic] = Topic(self._connection, name, *specs)
         return found
@@ -60,10 +69,46 @@ class Transaction:
         return self._topic(topic).send(value, **options)
 
     def send_many(
-        self, topic: str | Topic[Any, Any], values: Iterable[Any], *, key: str | Callable[[Any], Any] | None = None
+        self,
+        topic: str | Topic[Any, Any],
+        values: Iterable[Any],
+        *,
+        key: str | Callable[[Any], Any] | None = None,
+        timestamp: str | None = None,
     ) -> int:
         """Sends all values as `Topic.send_many` does."""
-        return self._topic(topic).send_many(values, key=key)
+        return self._topic(topic).send_many(values, key=key, timestamp=timestamp)
+
+    def send_arrow(self, topic: str | Topic[Any, Any], table: Any) -> int:
+        """Sends a table as `Topic.send_arrow` does, but does not wait until its records are stored. The commit does.
+
+        A record that is not stored raises its error in a later `send_arrow` or in the commit.
+
+        In a transaction no batch grows beyond batch.size. For large tables raise it, up to the topics'
+        max.message.bytes: `ottla.connect(..., batch_size=512 * 1024)`.
+        """
+        return self._topic(topic)._send_arrow(table, False)
+
+    def send_offsets(self, group: str, offsets: Mapping[TopicPartition, int]) -> None:
+        """Has the transaction commit these next offsets, of any topics, for a group that has no members.
+
+        A transaction has the offsets of one group. Only its transactional id fences an older writer of them.
+
+        >>> kafka.topic("orders").send_many([b"tea", b"milk"])
+        2
+        >>> with kafka.consumer() as consumer, kafka.transactional("copy-1") as producer:
+        ...     consumer.assign([("orders", 0)])
+        ...     batch = consumer.poll_arrow(timeout=30)
+        ...     with producer.transaction() as out:
+        ...         out.send_offsets("copy", batch.offsets)
+        ...         out.send_arrow("archive", batch.topics["orders"])
+        2
+        >>> kafka.group("copy").offsets()
+        {('orders', 0): 2}
+        """
+        check_name("group", group)
+        for topic, partition, offset in checked_offsets("offsets", offsets):
+            self._connection._producer._native.send_group_offset_to_transaction(group, topic, partition, offset)
 
 
 class TransactionalProducer:
@@ -80,6 +125,7 @@ class TransactionalProducer:
 
     def __init__(self, connection: BaseConnection, transactional_id: str) -> None:
         self._id = transactional_id
+        self._connection = connection
         self._producer: Producer | None = self._create_producer(connection)
         connection._transactional_producers.add(self)
 
@@ -176,7 +222,7 @@ class TransactionalProducer:
             if records is not None:
                 records._end_transaction(TransactionOutcome.ABORTED)
             raise
-        return Transaction(producer)
+        return Transaction(producer, self._connection)
 
     async def _commit(self, records: Consumption[Any, Any] | None) -> None:
         try:

@@ -26,7 +26,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Itera
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
-from ottla import _consumer, _group, _producer, _range, _topic, _transactions
+from ottla import _consumer, _group, _producer, _range, _sql, _subject, _topic, _transactions
 from ottla._error_codes import ErrorCode
 from ottla._event_loop import LoopConnection, LoopConsumer, LoopConsumption, LoopTransactionalProducer
 from ottla._producer import SLOW_CLOSE_SECONDS, RecordMetadata, timed_out, warn_of_slow_close
@@ -35,7 +35,7 @@ from ottla._record import Record
 from ottla._serdes import SerdePair, SerdeSpec
 from ottla._settings import SettingValue, client_settings
 from ottla._sync import awaited, delegated
-from ottla._topic import Headers, rows_of
+from ottla._topic import Headers, arrow_stream, key_function, rows_of
 from ottla._validation import check_int, check_key, check_name, check_values
 from ottla.connection import ClientApi
 from ottla.errors import DeliveryError, Error
@@ -50,6 +50,7 @@ __all__ = [
     "Delivery",
     "Group",
     "Range",
+    "Subject",
     "Topic",
     "Transaction",
     "TransactionalProducer",
@@ -239,18 +240,21 @@ class _RangeCursor(Generic[K, V]):
     def __init__(self, records: Range[K, V]) -> None:
         self._records = records
         self._reader: Any = None
+        self._fetched: list[Record[K, V]] | None = None  # until their schemas are loaded, which may be cancelled
         self._buffered: Iterator[Record[K, V]] = iter(())
 
     async def next(self) -> Record[K, V] | None:
         while True:
             for record in self._buffered:
                 return record
-            fetched = await self._fetch()
-            if fetched is None:
+            if self._fetched is None:
+                self._fetched = await self._fetch()
+            if self._fetched is None:
                 return None
-            self._buffered = iter(fetched)
+            await self._records._inner._connection._load_schemas(self._fetched)
+            self._buffered, self._fetched = iter(self._fetched), None
 
-    async def _fetch(self) -> Iterable[Record[K, V]] | None:
+    async def _fetch(self) -> list[Record[K, V]] | None:
         inner = (await self._records)._inner
         if inner._last is None:
             self._reader = self._reader or inner._open_reader(inner._starts, inner._follow)
@@ -316,6 +320,7 @@ class Consumer(_Closeable[LoopConsumer], Generic[K, V]):
     assign = delegated(_consumer.Consumer.assign)
     assignment = delegated(_consumer.Consumer.assignment)
     poll = awaited(_consumer.Consumer.poll)
+    poll_arrow = awaited(_consumer.Consumer.poll_arrow)
     seek = delegated(_consumer.Consumer.seek)
     pause = delegated(_consumer.Consumer.pause)
     resume = delegated(_consumer.Consumer.resume)
@@ -359,13 +364,19 @@ class Topic(Generic[K, V]):
         """Sends a record in the background, and returns its delivery, which can be awaited.
 
         If the buffer is full, the record waits for up to max.block.ms. For backpressure, await some deliveries before
-        you send more.
+        you send more. The first records of a typed topic also wait for the registry, and their deliveries have its
+        errors.
         """
         connection = self.connection._inner
         delivery = Delivery(connection, self.name)
-        send = self._inner._prepare(value, key, headers, partition, timestamp)
         producer = self._inner._connection._cached_producer or self._inner._connection._producer
-        connection.send(producer, send, delivery._on_sent)
+        if self._inner._typed and (unprepared := self._inner._unprepared(value, key)):
+            send = self._inner._prepare_later(value, key, headers, partition, timestamp)
+            connection.send_after([one.prepare_writes for one in unprepared], producer, send, delivery._on_sent)
+        else:
+            connection.send(
+                producer, self._inner._prepare(value, key, headers, partition, timestamp), delivery._on_sent
+            )
         return delivery
 
     async def send_many(
@@ -376,12 +387,13 @@ class Topic(Generic[K, V]):
         timestamp: str | None = None,
     ) -> int:
         """Sends all values like `ottla.Topic.send_many`, and returns their number when all are stored."""
-        key_of: Callable[[Any], Any] = (
-            (lambda _: None) if key is None else (lambda value: value[key]) if isinstance(key, str) else key
-        )
+        key_of = key_function(key)
         check_values(values)
         check_key(key)
         connection, producer = self.connection._inner, self._inner._connection._producer
+        if (sending := self._inner._json_sending(producer, values, key, timestamp)) is not None:
+            await connection.send_table(producer, sending, True)
+            return self._inner._count_of("send_many", sending.outcome())
         in_flight: collections.deque[_producer.Delivery] = collections.deque()  # in the order of sending
         completed = 0
         first_failure: tuple[int, Error] | None = None
@@ -407,10 +419,13 @@ class Topic(Generic[K, V]):
                 completed += 1
 
         for count, value in enumerate(rows_of(values), 1):
-            send = self._inner._prepare(
-                value, key_of(value), None, None, None if timestamp is None else _row_timestamp(value[timestamp])
-            )
-            connection.send(producer, send, on_sent)
+            time = None if timestamp is None else _row_timestamp(value[timestamp])
+            record = value, None if key_of is None else key_of(value), None, None, time
+            if self._inner._typed and (unprepared := self._inner._unprepared(*record[:2])):
+                self._inner._prepare_later(*record)  # a wrong value registers nothing
+                for typed in unprepared:
+                    await connection._call(typed.prepare_writes)
+            connection.send(producer, self._inner._prepare(*record), on_sent)
             if count % _YIELD_EVERY == 0 or connection.has_backlog():
                 await connection.wait_for_backlog()
                 collect_results()
@@ -427,6 +442,20 @@ class Topic(Generic[K, V]):
             raise DeliveryError(error.code, text, stored=index)
         return completed
 
+    async def send_arrow(self, table: Any) -> int:
+        """Sends a table's rows like `ottla.Topic.send_arrow`, and returns their number when all are stored."""
+        return await self._send_arrow(table, True)
+
+    async def _send_arrow(self, table: Any, waits: bool) -> int:
+        connection, producer = self.connection._inner, self._inner._connection._producer
+        stream = arrow_stream(table)
+        for typed in self._inner._encoding_serdes(stream):
+            if not typed.can_write():
+                await connection._call(typed.prepare_writes)
+        sending = self._inner._arrow_sending(producer, stream)
+        await connection.send_table(producer, sending, waits)
+        return self._inner._count_of("send_arrow", sending.outcome()) if waits else sending.outcome()[0]
+
     def read(
         self,
         *,
@@ -435,9 +464,12 @@ class Topic(Generic[K, V]):
         last: int | None = None,
         partition: int | None = None,
         follow: bool = False,
+        bad_rows: Literal["raise", "null"] = "raise",
     ) -> Range[K, V]:
         """Returns the committed records that are in the topic, as `ottla.Topic.read` does."""
-        return Range(lambda: _read(self, start=start, end=end, last=last, partition=partition, follow=follow))
+        return Range(
+            lambda: _read(self, start=start, end=end, last=last, partition=partition, follow=follow, bad_rows=bad_rows)
+        )
 
     def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
         """Joins a consumer group, and returns the records of this member, as `ottla.Topic.consume` does."""
@@ -483,6 +515,31 @@ class Group:
         return f"<ottla.aio.Group {self.name}>"
 
 
+class Subject:
+    """The versions of a schema in the registry, like `ottla.Subject`; `Connection.subject` creates it.
+
+    name   its name
+
+    >>> await kafka.subject("orders-value").register('"long"')
+    <ottla.Schema AVRO, id 1, version 1>
+    """
+
+    def __init__(self, inner: _subject.Subject) -> None:
+        self._inner = inner
+        self.name = inner.name
+
+    versions = awaited(_subject.Subject.versions)
+    schema = awaited(_subject.Subject.schema)
+    register = awaited(_subject.Subject.register)
+    check = awaited(_subject.Subject.check)
+    compatibility = awaited(_subject.Subject.compatibility)
+    set_compatibility = awaited(_subject.Subject.set_compatibility)
+    delete = awaited(_subject.Subject.delete)
+
+    def __repr__(self) -> str:
+        return f"<ottla.aio.Subject {self.name}>"
+
+
 class Transaction:
     """An open transaction, like `ottla.Transaction`.
 
@@ -503,10 +560,21 @@ class Transaction:
         return self._topic(topic).send(value, **options)
 
     async def send_many(
-        self, topic: str | Topic[Any, Any], values: Iterable[Any], *, key: str | Callable[[Any], Any] | None = None
+        self,
+        topic: str | Topic[Any, Any],
+        values: Iterable[Any],
+        *,
+        key: str | Callable[[Any], Any] | None = None,
+        timestamp: str | None = None,
     ) -> int:
         """Sends all values as `Topic.send_many` does."""
-        return await self._topic(topic).send_many(values, key=key)
+        return await self._topic(topic).send_many(values, key=key, timestamp=timestamp)
+
+    async def send_arrow(self, topic: str | Topic[Any, Any], table: Any) -> int:
+        """Sends a table as `Topic.send_arrow` does, but does not wait until its records are stored. The commit does."""
+        return await self._topic(topic)._send_arrow(table, False)
+
+    send_offsets = delegated(_transactions.Transaction.send_offsets)
 
 
 class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
@@ -564,7 +632,11 @@ class Connection(_Closeable[LoopConnection]):
     @overload
     def topic(self, name: str, *, key: Literal["str"] = ..., value: SerdePair[V]) -> Topic[str, V]: ...
     @overload
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: type[V]) -> Topic[str, V]: ...
+    @overload
     def topic(self, name: str, *, key: Literal["str"] = ..., value: SerdeSpec) -> Topic[str, Any]: ...
+    @overload
+    def topic(self, name: str, *, key: type[K], value: type[V]) -> Topic[K, V]: ...
     @overload
     def topic(self, name: str, *, key: SerdeSpec, value: Literal["bytes"] = ...) -> Topic[Any, bytes]: ...
     @overload
@@ -575,6 +647,8 @@ class Connection(_Closeable[LoopConnection]):
     def topic(self, name: str, *, key: SerdeSpec, value: Literal["float"]) -> Topic[Any, float]: ...
     @overload
     def topic(self, name: str, *, key: SerdeSpec, value: SerdePair[V]) -> Topic[Any, V]: ...
+    @overload
+    def topic(self, name: str, *, key: SerdeSpec, value: type[V]) -> Topic[Any, V]: ...
     @overload
     def topic(self, name: str, *, key: SerdeSpec, value: SerdeSpec) -> Topic[Any, Any]: ...
     def topic(self, name: str, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes") -> Topic[Any, Any]:
@@ -609,7 +683,30 @@ class Connection(_Closeable[LoopConnection]):
     delete_topic = awaited(ClientApi.delete_topic)
     topics = awaited(ClientApi.topics)
     groups = awaited(ClientApi.groups)
+    subjects = awaited(ClientApi.subjects)
     request = awaited(ClientApi.request)
+
+    def sql(self, text: str, *, run: bool = True) -> Coroutine[Any, Any, Any]:
+        """Executes statements of SQL when it is awaited, as `ottla.Connection.sql` does, but on a thread.
+
+        If the wait is cancelled, a pull query is interrupted, and the statements after it are left out. Any other
+        statement is still executed. Queries return the handles of `ottla.sql.aio`.
+
+        >>> _ = await kafka.topic("orders", value="json").send({"amount": 3})
+        >>> list(await kafka.sql("SELECT amount FROM orders"))
+        [Row(amount=3)]
+        """
+        connection, variables = self._inner, _sql.variables_of_caller()
+
+        async def execute() -> Any:
+            session = await connection._call(lambda: connection._sql_session(flushes=False))
+            return await _sql.module("aio").execute(connection, session, text, run, variables)
+
+        return execute()
+
+    def subject(self, name: str) -> Subject:
+        """Returns a subject of the schema registry, to register, check, read and delete its versions."""
+        return Subject(self._inner.subject(name))
 
     def group(self, name: str) -> Group:
         """Returns a consumer group, to query its members, committed offsets and lag."""
@@ -626,6 +723,8 @@ class Connection(_Closeable[LoopConnection]):
         warning = self._opened.loop.call_later(SLOW_CLOSE_SECONDS, warn_of_slow_close)
         try:
             await self.flush(timeout)
+            if self._opened._sql_sessions:
+                await self._opened._call(self._opened._close_sql)
         finally:
             warning.cancel()
             self._opened._release()
@@ -640,6 +739,7 @@ def connect(
     bootstrap_servers: str | list[str] | None = None,
     *,
     config: str | os.PathLike[str] | None = None,
+    schema_registry: str | list[str] | None = None,
     timeout: float = 10,
     settings: Mapping[str, SettingValue] | None = None,
     **keywords: SettingValue,
@@ -651,7 +751,7 @@ def connect(
     ...         await kafka.topics()
     []
     """
-    pairs = client_settings(bootstrap_servers, config, settings, keywords)
+    pairs = client_settings(bootstrap_servers, config, schema_registry, settings, keywords)
 
     async def open() -> LoopConnection:
         connection = LoopConnection(pairs)

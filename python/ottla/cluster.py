@@ -6,6 +6,7 @@ import atexit
 import functools
 import os
 import pathlib
+import resource
 import time
 import warnings
 import weakref
@@ -28,6 +29,9 @@ __all__ = ["Cluster", "LogCallback", "NetworkPartition", "Node"]
 
 LogCallback = Callable[[int, str], Any]
 """A function that gets each log line of a cluster, with its level as the module `logging` numbers them."""
+
+_FEW_NODES = 9  # they need no more file descriptors than a process has by default
+_ADDRESSES_SHOWN = 3
 
 _open: weakref.WeakSet[Cluster] = weakref.WeakSet()
 
@@ -122,8 +126,9 @@ class Cluster(ClientApi, Displayable):
     By default it listens on a free port of 127.0.0.1 and keeps its data in a temporary directory, which is removed when
     it closes. If the process is killed, the next cluster removes that directory. With a `path`, the data stay there.
 
-    nodes      the number of nodes, from 1 to 9. All of them run in this process, and each is a broker. A `path` has a
-               subdirectory for each
+    nodes      the number of nodes, from 1 to 100. All of them run in this process, and each is a broker. Up to nine are
+               all voters; of more, the first five are. A `path` has a subdirectory for each. For more than nine, the
+               process's soft limit on file descriptors is raised to its hard limit
     secure     True: clients need TLS and SASL, and ACLs apply, as with `ottla node --secure`. `config` has the admin's
                credentials
     path       the log directory (the setting log.dirs); it is created if only its last part is missing
@@ -163,6 +168,8 @@ class Cluster(ClientApi, Displayable):
             raise TypeError(f"log must be a callable that takes a level and a line, not {type(log).__name__}")
         if not isinstance(nodes, int):
             raise TypeError(f"nodes must be an int, not {type(nodes).__name__}")
+        if nodes > _FEW_NODES:
+            _raise_descriptor_limit()
         pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}))
         self._log_dirs: set[str] = {
             os.path.realpath(one)
@@ -201,6 +208,14 @@ class Cluster(ClientApi, Displayable):
         Several nodes are separated by commas.
         """
         return self._native.bootstrap_servers()
+
+    @property
+    def schema_registry_url(self) -> str:
+        """The value for the serializers' setting schema.registry.url: "http://127.0.0.1:40124".
+
+        The first use opens the port. All nodes share it, so it stays open when one is killed.
+        """
+        return self._native.schema_registry_url()
 
     @property
     def data_directory(self) -> pathlib.Path:
@@ -276,6 +291,9 @@ class Cluster(ClientApi, Displayable):
                 made.close()
         return self._connection
 
+    def _sql_session(self) -> Any:
+        return self._connect()._sql_session()
+
     def close(self) -> None:
         """Stops the cluster. When this returns, the port is free.
 
@@ -331,8 +349,14 @@ class Cluster(ClientApi, Displayable):
                 raise
             # The cluster's own log callable had the last reference. The native part then closes on another thread.
 
+    def _addresses(self) -> str:
+        addresses = self.bootstrap_servers.split(",")
+        if len(addresses) <= _FEW_NODES:
+            return ",".join(addresses)
+        return f"{','.join(addresses[:_ADDRESSES_SHOWN])} and {len(addresses) - _ADDRESSES_SHOWN} more"
+
     def _page(self) -> Page:
-        at = self.bootstrap_servers
+        at = self._addresses()
         # The only node of a cluster may have any id.
         states = {node.number: node.state for node in self.nodes} if self._node_count > 1 else None
         return run_blocking(
@@ -343,12 +367,18 @@ class Cluster(ClientApi, Displayable):
         if self._closed:
             return "<ottla.Cluster closed>"
         try:
-            return f"<ottla.Cluster at {self.bootstrap_servers}, data in {self.data_directory}>"
+            return f"<ottla.Cluster at {self._addresses()}, data in {self.data_directory}>"
         except Error as error:
             return f"<ottla.Cluster {error.name}>"
 
     def __reduce__(self) -> str | tuple[Any, ...]:
         raise TypeError("a cluster belongs to its process and cannot be pickled; pass its bootstrap_servers")
+
+
+def _raise_descriptor_limit() -> None:
+    """The library leaves this to the program, because select() in C cannot watch descriptors from 1024 on."""
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 
 
 def _forward_log(reference: weakref.ref[Cluster], level: int, line: str) -> None:

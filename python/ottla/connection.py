@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import threading
 import time
 import warnings
 from collections.abc import Mapping
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
+from ottla import _sql
 from ottla._base_connection import BaseConnection
 from ottla._consumer import Consumer, log_client_warning
 from ottla._display import Displayable, Page
@@ -17,6 +19,7 @@ from ottla._group import Group, list_groups
 from ottla._hints import AttributeHints, keyword_hints
 from ottla._serdes import SerdePair, SerdeSpec
 from ottla._settings import SettingValue, client_settings, text_of
+from ottla._subject import Subject
 from ottla._summaries import cluster_page
 from ottla._sync import blocking, run_blocking
 from ottla._topic import Topic
@@ -26,6 +29,7 @@ from ottla.errors import Error, TopicExistsError
 
 __all__ = ["Connection", "connect"]
 
+K = TypeVar("K")
 V = TypeVar("V")
 
 _LIST_SECONDS = 6  # long enough for an unresponsive broker to be fenced, and for a second attempt
@@ -35,6 +39,9 @@ class ClientApi(AttributeHints):
     """The methods that `Connection` and `Cluster` share."""
 
     def _connect(self) -> BaseConnection:
+        raise NotImplementedError
+
+    def _sql_session(self) -> Any:
         raise NotImplementedError
 
     @overload
@@ -48,7 +55,11 @@ class ClientApi(AttributeHints):
     @overload
     def topic(self, name: str, *, key: Literal["str"] = ..., value: SerdePair[V]) -> Topic[str, V]: ...
     @overload
+    def topic(self, name: str, *, key: Literal["str"] = ..., value: type[V]) -> Topic[str, V]: ...
+    @overload
     def topic(self, name: str, *, key: Literal["str"] = ..., value: SerdeSpec) -> Topic[str, Any]: ...
+    @overload
+    def topic(self, name: str, *, key: type[K], value: type[V]) -> Topic[K, V]: ...
     @overload
     def topic(self, name: str, *, key: SerdeSpec, value: Literal["bytes"] = ...) -> Topic[Any, bytes]: ...
     @overload
@@ -60,6 +71,8 @@ class ClientApi(AttributeHints):
     @overload
     def topic(self, name: str, *, key: SerdeSpec, value: SerdePair[V]) -> Topic[Any, V]: ...
     @overload
+    def topic(self, name: str, *, key: SerdeSpec, value: type[V]) -> Topic[Any, V]: ...
+    @overload
     def topic(self, name: str, *, key: SerdeSpec, value: SerdeSpec) -> Topic[Any, Any]: ...
     def topic(self, name: str, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes") -> Topic[Any, Any]:
         """Returns a topic to send to and to read from.
@@ -67,8 +80,19 @@ class ClientApi(AttributeHints):
         key, value   their serdes: "bytes", "str", "json", "int" or "float" (Java's Long and Double), or a pair of
                      functions (encode, decode)
 
+        A typed topic keeps its schemas in the registry, and its records are in Confluent's wire format. Its serde is a
+        dataclass, a TypedDict, a Pydantic model, a Protobuf class, a `Schema` or its text. The first record that is
+        sent registers that schema, and records of other versions are resolved to it. The serde "registry" reads each
+        record as a dict by its own schema, and writes by the subject's latest version at its first record. A request to
+        the registry may take up to max.block.ms.
+
         >>> kafka.topic("orders", value="json")
         <ottla.Topic orders, key=str, value=json>
+        >>> import dataclasses
+        >>> Order = dataclasses.make_dataclass("Order", [("id", int)])
+        >>> _ = kafka.topic("orders", value=Order).send(Order(1))
+        >>> [record.value for record in kafka.topic("orders", value="registry").read()]
+        [{'id': 1}]
         """
         return Topic(self._connect(), name, key, value)
 
@@ -169,6 +193,25 @@ class ClientApi(AttributeHints):
         """
         return Group(self._connect(), name)
 
+    @blocking
+    async def subjects(self) -> list[str]:
+        """The names of the schema registry's subjects, sorted.
+
+        >>> kafka.subjects()
+        []
+        """
+        connection = self._connect()
+        registry = connection._registry
+        return sorted(await connection._call(lambda: registry.request("GET", "/subjects", about="subjects")))
+
+    def subject(self, name: str) -> Subject:
+        """Returns a subject of the schema registry, to register, check, read and delete its versions.
+
+        >>> kafka.subject("orders-value").compatibility()
+        'BACKWARD'
+        """
+        return Subject(self._connect(), name)
+
     @keyword_hints
     def consumer(
         self, group: str | None = None, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes", auto_ack: bool = True
@@ -203,6 +246,26 @@ class ClientApi(AttributeHints):
             producer.close()
             raise
         return producer
+
+    def sql(self, text: str, *, run: bool = True) -> Any:
+        """Executes statements of SQL, and returns the result of the last. It needs `pip install 'ottla[sql]'`.
+
+        A pull query, SHOW, DESCRIBE and EXPLAIN return `Rows`. A persistent query returns its `Query`, and a push query
+        its `Changes`. Other statements return a `Message`. Each statement sees all that this connection has sent
+        before. A pull query may also name files, and data frames in the caller's variables.
+
+        run   True: a persistent query runs on a thread of this process until the connection is closed. False: it is
+              left to workers
+
+        Raises a SqlError with the place in the text. The statements before the wrong one stay executed, unless the
+        text cannot be parsed.
+
+        >>> kafka.topic("orders", value="json").send_many([{"amount": 3}, {"amount": 4}])
+        2
+        >>> list(kafka.sql("SELECT sum(amount) AS total FROM orders"))
+        [Row(total=7)]
+        """
+        return self._sql_session().execute(text, run, _sql.variables_of_caller())
 
     @blocking
     async def request(
@@ -239,9 +302,29 @@ class Connection(ClientApi, BaseConnection, Displayable):
 
     def __init__(self, settings: list[tuple[str, str]]) -> None:
         super().__init__(settings, log_client_warning)
+        self._sql_sessions: dict[int, Any] = {}  # by process, because a forked child has no threads of its parent
+        self._sql_lock = threading.Lock()
 
     def _connect(self) -> BaseConnection:
         return self
+
+    def _sql_session(self, *, flushes: bool = True) -> Any:
+        session = _sql.module("session").Session
+        with self._sql_lock:
+            _ = self._client  # raises if it is closed
+            if os.getpid() not in self._sql_sessions:
+                self._sql_sessions[os.getpid()] = session(self, flushes=flushes)
+            return self._sql_sessions[os.getpid()]
+
+    def _close_sql(self) -> None:
+        if (session := self._sql_sessions.pop(os.getpid(), None)) is not None:
+            session.close()
+
+    def _release(self) -> None:
+        try:
+            self._close_sql()
+        finally:
+            super()._release()
 
     def __enter__(self) -> Connection:
         return self
@@ -271,24 +354,26 @@ def connect(
     bootstrap_servers: str | list[str] | None = None,
     *,
     config: str | os.PathLike[str] | None = None,
+    schema_registry: str | list[str] | None = None,
     timeout: float = 10,
     settings: Mapping[str, SettingValue] | None = None,
     **keywords: SettingValue,
 ) -> Connection:
     """Connects to a cluster.
 
-    config      a client properties file, such as `ottla user add` writes, with the cluster's address and the
-                credentials. The other arguments override it
-    timeout     how many seconds to try; a NotConnectedError then names the step that failed. 0 connects in the
-                background. Refused credentials raise an Error with the code SASL_AUTHENTICATION_FAILED at once
-    settings    producer and consumer settings by Kafka's names: {"linger.ms": 0}
-    keywords    more settings, with underscores in place of dots
+    config            a client properties file, such as `ottla user add` writes, with the cluster's address and the
+                      credentials. The other arguments override it
+    schema_registry   the URL of the schema registry for typed topics, or several; by default the cluster's own
+    timeout           how many seconds to try; a NotConnectedError then names the step that failed. 0 connects in the
+                      background. Refused credentials raise an Error with the code SASL_AUTHENTICATION_FAILED at once
+    settings          producer and consumer settings by Kafka's names: {"linger.ms": 0}
+    keywords          more settings, with underscores in place of dots
 
     >>> with ottla.Cluster() as cluster, ottla.connect(cluster.bootstrap_servers, compression_type="zstd") as kafka:
     ...     kafka.topic("orders", value="json").send({"id": 1}, key="eu").result().offset
     0
     """
-    connection = Connection(client_settings(bootstrap_servers, config, settings, keywords))
+    connection = Connection(client_settings(bootstrap_servers, config, schema_registry, settings, keywords))
     if timeout:
         try:
             connection._client.connect(milliseconds(timeout))

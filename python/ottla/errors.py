@@ -16,7 +16,9 @@ __all__ = [
     "FencedError",
     "InUseError",
     "NotConnectedError",
+    "RegistryError",
     "SettingError",
+    "SqlError",
     "TimedOutError",
     "TopicExistsError",
     "UnknownTopicError",
@@ -166,6 +168,33 @@ class DecodeError(Error, ValueError):
     """
 
 
+class RegistryError(Error):
+    """The schema registry has refused a request.
+
+    error_code   the registry's own code, as Confluent defines it: 40401 for an unknown subject, 40901 or 409 for an
+                 incompatible schema, 42201 for an invalid one
+
+    >>> try:
+    ...     kafka.subject("missing").versions()
+    ... except ottla.RegistryError as error:
+    ...     print(error.name, error.error_code)
+    RESOURCE_NOT_FOUND 40401
+    """
+
+    def __init__(
+        self,
+        code: ErrorCode,
+        message: str,
+        retriable: bool = False,
+        fatal: bool = False,
+        abortable: bool = False,
+        error_code: int = 0,
+    ) -> None:
+        super().__init__(code, message, retriable, fatal, abortable)
+        self.args = (*self.args, error_code)
+        self.error_code = error_code
+
+
 class FencedError(Error):
     """A newer producer with the same transactional id, or a newer member of the group, has fenced this one.
 
@@ -174,6 +203,30 @@ class FencedError(Error):
     Traceback (most recent call last):
     ottla.errors.FencedError: ...
     """
+
+
+class SqlError(Error, ValueError):
+    """A statement of SQL is wrong, or cannot run continuously. The message shows the place in its text.
+
+    reason     the message without the text
+    position   the index of that place in the text, or None
+
+    >>> print(ottla.SqlError("there is no stream or table order", "SELECT * FROM order", 14).message)
+    there is no stream or table order
+    line 1: SELECT * FROM order
+                          ^
+    """
+
+    def __init__(self, reason: str, text: str = "", position: int | None = None) -> None:
+        message = reason
+        if position is not None:
+            before, after = text[:position].split("\n"), text[position:].split("\n")[0]
+            start = f"line {len(before)}: {'...' if len(before[-1]) > 60 else ''}{before[-1][-60:]}".expandtabs()
+            message += f"\n{start}{after[:40]}{'...' if len(after) > 40 else ''}\n{' ' * len(start)}^"
+        super().__init__(ErrorCode.INVALID_ARGUMENT, message)
+        self.args = (reason, text, position)
+        self.reason = reason
+        self.position = position
 
 
 _CLASSES: dict[ErrorCode, type[Error]] = {

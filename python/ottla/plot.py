@@ -22,7 +22,7 @@ from ottla._record import Record
 from ottla._table import Table
 from ottla._topic import Topic
 
-__all__ = ["group", "late_records", "offsets", "replicas", "runs", "segment"]
+__all__ = ["group", "late_records", "offsets", "replicas", "runs", "schema_ids", "segment"]
 
 _K = TypeVar("_K")
 _V = TypeVar("_V")
@@ -217,6 +217,36 @@ def late_records(
     for axis in (above.yaxis, below.xaxis):
         axis.set_major_formatter(dates.ConciseDateFormatter(axis.get_major_locator(), tz=utc, show_offset=False))
     return above
+
+
+def schema_ids(records: Iterable[Record[Any, Any]]) -> Any:
+    """Plots the records of each partition by offset, in the colour of the schema id that their value begins with.
+
+    >>> numbers = kafka.topic("numbers", value=ottla.Schema('"long"'))
+    >>> numbers.send_many([1, 2])
+    2
+    >>> axes = ottla.plot.schema_ids(numbers.read())
+    """
+    found: dict[int, list[tuple[tuple[str, int], int]]] = {}  # by id; -1 is none
+    for record in records:
+        data = record.value_bytes or b""
+        number = int.from_bytes(data[1:5], "big") if len(data) >= 5 and data[0] == 0 else -1
+        found.setdefault(number, []).append(((record.topic, record.partition), record.offset))
+    if not found:
+        raise ValueError("records: there are none to plot")
+    partitions = sorted({partition for places in found.values() for partition, _ in places})
+    rows = {partition: row for row, partition in enumerate(partitions)}
+    [axes] = panels(min(12, 1.6 + 0.6 * len(rows)))
+    colours, legend = itertools.cycle(COLOURS), {}
+    for number, places in sorted(found.items()):
+        colour = legend["no schema id" if number < 0 else f"schema id {number}"] = GREY if number < 0 else next(colours)
+        at = [rows[partition] for partition, _ in places]
+        axes.barh(at, 0.85, left=[offset for _, offset in places], height=0.6, color=colour)
+    label_rows(axes, [f"{topic}-{partition}" for topic, partition in partitions])
+    axes.set_xlabel("offset")
+    axes.xaxis.get_major_locator().set_params(integer=True)
+    legend_below(axes, legend)
+    return axes
 
 
 def _check_history(history: Table, column: str, call: str) -> None:

@@ -61,7 +61,7 @@ def _nodes(config: pytest.Config) -> int:
 
 @pytest.fixture(scope=_scope)
 def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
-    """An open `ottla.Cluster`. Clients connect to its bootstrap_servers.
+    """An open `ottla.Cluster`. Clients connect to its bootstrap_servers, and serializers to its schema_registry_url.
 
     By default the whole session shares one, which is enough if each test has its own topics. If the tests of one folder
     need another cluster, define a fixture of this name in the folder's conftest.py. These ini options configure it:

@@ -227,7 +227,7 @@ class Simulation:
     happens at 0 ms. Queries change nothing.
 
     seed       decides everything random: how long messages and disks take, and what a power cut takes
-    nodes      from 1 to 9
+    nodes      from 1 to 100. Up to nine are all voters; of more, the first five are
     settings   of the nodes, as for ottla.Cluster; keywords, too: min_insync_replicas=2. One that has no effect raises a
                SettingError
     workload   repeats a run of the simulator's own tests, with its faults; explain() says how it ended, and events()
@@ -257,7 +257,7 @@ class Simulation:
         *,
         seed: int = 1,
         nodes: int = 3,
-        workload: Literal["records", "groups", "transactions", "cluster"] | None = None,
+        workload: Literal["records", "groups", "transactions", "cluster", "schemas"] | None = None,
         replication_factor: int | None = None,
         settings: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,

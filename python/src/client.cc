@@ -7,6 +7,7 @@
 #include <optional>
 #include <ottla/ottla.hpp>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,8 @@
 #include "python/src/interruptible_call.h"
 #include "python/src/log_target.h"
 #include "python/src/record.h"
+#include "python/src/registry.h"
+#include "python/src/table.h"
 
 namespace py = pybind11;
 
@@ -47,9 +50,11 @@ class RangeReader {
   [[nodiscard]] bool at_end() const { return reader_->at_end(); }
   [[nodiscard]] const Reader& reader() const { return *reader_; }
   // The reader as an Arrow stream in a capsule, as __arrow_c_stream__ returns it. This object is empty afterwards.
-  [[nodiscard]] py::capsule export_stream(bool text_keys, bool text_values) {
+  [[nodiscard]] py::capsule export_stream(bool text_keys, bool text_values, const py::object& keys,
+                                          const py::object& values, bool bad_as_null, int64_t wait_ms) {
     auto stream = std::make_unique<ArrowArrayStream>();
-    std::move(*reader_).export_to(stream.get(), text_keys, text_values);
+    std::move(*reader_).export_typed_to(stream.get(), text_keys, text_values, unwrap_decoder(keys).get(),
+                                        unwrap_decoder(values).get(), bad_as_null, wait_ms);
     const auto release = [](PyObject* capsule) {
       auto* owned = static_cast<ArrowArrayStream*>(PyCapsule_GetPointer(capsule, "arrow_array_stream"));
       if (owned->release != nullptr) {
@@ -64,6 +69,41 @@ class RangeReader {
  private:
   std::shared_ptr<Client> client_;
   std::unique_ptr<Reader> reader_;
+};
+
+py::list list_of_changes(const Events& changes) {
+  py::list rebalance;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    rebalance.append(py::make_tuple(changes.tag(i), py::make_tuple(changes.text(i), changes.partition(i))));
+  }
+  return rebalance;
+}
+
+struct PolledBatches {
+  std::shared_ptr<const Batches> batches;
+  bool is_waiting = false;  // no position has moved, and one still can
+
+  // Tuples of the topic, the partition, the number of records, and the start, next and end offsets.
+  [[nodiscard]] py::list partitions() const {
+    py::list all;
+    for (const Batches::Partition& one : batches->partitions()) {
+      all.append(py::make_tuple(one.topic, one.partition, one.record_count, one.start_offset, one.next_offset,
+                                one.end_offset));
+    }
+    return all;
+  }
+  [[nodiscard]] py::capsule export_stream(const std::string& topic) const {
+    return capsule_of_stream(batches->table(topic));
+  }
+  [[nodiscard]] PolledBatches decode(const std::string& topic, const py::object& keys, const py::object& values,
+                                     int64_t wait_ms) const {
+    const auto decoded = std::make_shared<std::shared_ptr<const Batches>>();
+    wait_for([decoded, topic, wait_ms, source = batches, of_keys = unwrap_decoder(keys),
+              of_values = unwrap_decoder(values)] {
+      *decoded = std::make_shared<const Batches>(source->decode(topic, of_keys.get(), of_values.get(), wait_ms));
+    });
+    return {*decoded};
+  }
 };
 
 class GroupConsumer {
@@ -104,11 +144,27 @@ class GroupConsumer {
       return batch.size() > 0 || changes.size() > 0;
     });
     if (batch.size() > 0) into.attr("extend")(records_of(batch, type, topics[py::str(std::string(batch.topic()))]));
-    py::list rebalance;
-    for (size_t i = 0; i < changes.size(); ++i) {
-      rebalance.append(py::make_tuple(changes.tag(i), py::make_tuple(changes.text(i), changes.partition(i))));
-    }
-    return rebalance;
+    return list_of_changes(changes);
+  }
+  // The same for all partitions at once: it appends one PolledBatches. Changes come only if no position has moved.
+  [[nodiscard]] py::list poll_batches(size_t max_records,
+                                      const std::vector<std::tuple<std::string, int32_t, int64_t>>& ends,
+                                      int64_t wait_ms, py::list into) const {
+    std::vector<Consumer::End> limits;
+    for (const auto& [topic, partition, offset] : ends) limits.push_back({topic, partition, offset});
+    PolledBatches polled;
+    Events changes;
+    poll_interruptibly(wait_ms, [&](int64_t slice_ms) {
+      polled.batches = std::make_shared<const Batches>(consumer_->poll_batches(max_records, slice_ms, limits));
+      const auto partitions = polled.batches->partitions();
+      const bool has_moved = std::any_of(partitions.begin(), partitions.end(),
+                                         [](const auto& one) { return one.next_offset > one.start_offset; });
+      if (!has_moved) changes = consumer_->poll_rebalance();
+      polled.is_waiting = !has_moved && !consumer_->at_end();
+      return !polled.is_waiting || changes.size() > 0;
+    });
+    into.append(std::move(polled));
+    return list_of_changes(changes);
   }
   void subscribe(const std::vector<std::string>& topics) const { consumer_->subscribe(topics); }
   void subscribe_pattern(const std::string& pattern) const { consumer_->subscribe_pattern(pattern); }
@@ -203,7 +259,13 @@ void add_client(py::module_& module) {
       .def("add", &RangeReader::add, py::arg("topic"), py::arg("partition"), py::arg("start"), py::arg("end"))
       .def("poll", &RangeReader::poll, py::arg("type"), py::arg("topic"), py::arg("wait_ms"))
       .def("at_end", &RangeReader::at_end)
-      .def("export", &RangeReader::export_stream, py::arg("text_keys"), py::arg("text_values"));
+      .def("export", &RangeReader::export_stream, py::arg("text_keys"), py::arg("text_values"), py::arg("keys"),
+           py::arg("values"), py::arg("bad_as_null"), py::arg("wait_ms"));
+  py::class_<PolledBatches>(module, "Batches")
+      .def("partitions", &PolledBatches::partitions)
+      .def("is_waiting", [](const PolledBatches& polled) { return polled.is_waiting; })
+      .def("export", &PolledBatches::export_stream, py::arg("topic"))
+      .def("decode", &PolledBatches::decode, py::arg("topic"), py::arg("keys"), py::arg("values"), py::arg("wait_ms"));
   py::class_<GroupConsumer>(module, "Consumer")
       .def(py::init<const PythonClient&, const std::string&, const std::vector<std::string>&, bool>(),
            py::arg("client"), py::arg("group"), py::arg("topics"), py::arg("follow"))
@@ -211,6 +273,8 @@ void add_client(py::module_& module) {
            py::arg("group"), py::arg("auto_commit"))
       .def("poll_with_rebalance", &GroupConsumer::poll_with_rebalance, py::arg("type"), py::arg("topics"),
            py::arg("wait_ms"), py::arg("into"))
+      .def("poll_batches", &GroupConsumer::poll_batches, py::arg("max_records"), py::arg("ends"), py::arg("wait_ms"),
+           py::arg("into"))
       .def("subscribe", &GroupConsumer::subscribe, py::arg("topics"))
       .def("subscribe_pattern", &GroupConsumer::subscribe_pattern, py::arg("pattern"))
       .def("assign", &GroupConsumer::assign, py::arg("partitions"))

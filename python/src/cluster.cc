@@ -67,6 +67,11 @@ class SharedCluster {
     const GilRelease gil_release;
     return cluster_->data_directory();
   }
+  [[nodiscard]] std::string schema_registry_url() const {
+    auto url = std::make_shared<std::string>();
+    wait_for([cluster = cluster_, url] { *url = cluster->schema_registry_url(); });
+    return *url;
+  }
   void kill_node(int32_t number) const {
     wait_for([cluster = cluster_, number] { cluster->kill_node(number); });
   }
@@ -109,6 +114,7 @@ void add_cluster(py::module_& module) {
            py::arg("nodes"))
       .def("bootstrap_servers", &SharedCluster::bootstrap_servers)
       .def("data_directory", &SharedCluster::data_directory)
+      .def("schema_registry_url", &SharedCluster::schema_registry_url)
       .def("kill_node", &SharedCluster::kill_node, py::arg("number"))
       .def("start_node", &SharedCluster::start_node, py::arg("number"))
       .def("pause_node", &SharedCluster::pause_node, py::arg("number"))

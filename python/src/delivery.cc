@@ -26,6 +26,7 @@ void add_delivery(py::module_& module) {
   static PyMemberDef members[] = {{"_producer", T_OBJECT_EX, offsetof(DeliveryObject, producer), READONLY, nullptr},
                                   {"topic", T_OBJECT_EX, offsetof(DeliveryObject, topic), READONLY, nullptr},
                                   {"_callbacks", T_OBJECT, offsetof(DeliveryObject, callbacks), 0, nullptr},
+                                  {"_reason", T_OBJECT, offsetof(DeliveryObject, reason), READONLY, nullptr},
                                   {"_partition", T_INT, offsetof(DeliveryObject, partition), READONLY, nullptr},
                                   {"_offset", T_LONGLONG, offsetof(DeliveryObject, offset), READONLY, nullptr},
                                   {"_seen", T_BOOL, offsetof(DeliveryObject, is_seen), 0, nullptr},

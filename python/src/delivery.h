@@ -4,6 +4,7 @@
 #include <pybind11/pybind11.h>
 
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct DeliveryObject {
   PyObject_HEAD PyObject* producer;
   PyObject* topic;
   PyObject* callbacks;  // a list, once there are some
+  PyObject* reason;     // the text of the result, as bytes, if it has one
   long long offset;
   uint64_t generation;  // see in_flight.h
   int32_t partition;
@@ -28,6 +30,7 @@ struct DeliveryObject {
     Py_CLEAR(producer);
     Py_CLEAR(topic);
     Py_CLEAR(callbacks);
+    Py_CLEAR(reason);
   }
 };
 
@@ -37,14 +40,16 @@ struct BulkResult {
   uint64_t completed = 0;
   int64_t first_failed = -1;
   int32_t code = 0;                                        // of the first that failed
+  std::string reason;                                      // the same
   bool is_awaited = true;                                  // a caller will check the result
   std::vector<std::pair<uint64_t, uint64_t>> generations;  // the first index of each, and its number
 
-  void complete(int64_t index, int32_t result_code) {
+  void complete(int64_t index, int32_t result_code, std::string_view text) {
     ++completed;
     if (result_code == 0 || (code != 0 && index > first_failed)) return;
     first_failed = index;
     code = result_code;
+    reason = text;
   }
   // What is sent from now on belongs to this generation.
   void enter(uint64_t generation) {

@@ -2,6 +2,7 @@
 
 #include <exception>
 #include <ottla/ottla.hpp>
+#include <string_view>
 
 namespace py = pybind11;
 
@@ -17,7 +18,11 @@ void raise_error_of(const Parts&... parts) {
 }  // namespace
 
 void raise(const Error& error) {
-  raise_error_of(error.code(), error.message(), error.is_retriable(), error.is_fatal(), error.is_abortable());
+  // A message may quote a record's bytes.
+  const std::string_view message = error.message();
+  const auto text = py::reinterpret_steal<py::object>(
+      PyUnicode_DecodeUTF8(message.data(), static_cast<Py_ssize_t>(message.size()), "replace"));
+  raise_error_of(error.code(), text, error.is_retriable(), error.is_fatal(), error.is_abortable());
 }
 
 void throw_timed_out(const std::string& text) {

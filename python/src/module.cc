@@ -10,6 +10,7 @@
 #include "python/src/interruptible_call.h"
 #include "python/src/producer.h"
 #include "python/src/record.h"
+#include "python/src/registry.h"
 #include "python/src/sigterm.h"
 #include "python/src/simulation.h"
 
@@ -20,6 +21,7 @@ PYBIND11_MODULE(_native, module) {
   ottla::python::add_completion_queue(module);
   ottla::python::add_record(module);
   ottla::python::add_producer(module);
+  ottla::python::add_registry(module);
   ottla::python::add_simulation(module);
   module.def("version", &ottla::version);
   module.def("defer_sigterm", &ottla::python::defer_sigterm, pybind11::arg("fd"), pybind11::arg("seconds"));

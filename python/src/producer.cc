@@ -20,6 +20,7 @@
 #include "python/src/errors.h"
 #include "python/src/gil_release.h"
 #include "python/src/in_flight.h"
+#include "python/src/table.h"
 
 namespace py = pybind11;
 
@@ -27,6 +28,11 @@ namespace ottla::python {
 namespace {
 
 constexpr size_t kResultsMax = 10'000'000;
+
+// The number of records, the index of the first that failed or -1, its code, and its text.
+using BulkOutcome = std::tuple<uint64_t, int64_t, int32_t, py::bytes>;
+
+class TableSending;
 
 // A producer and its results. The tag of a record identifies its result: the address of a Delivery, or the number of a
 // send_many() and the index of the record there.
@@ -74,10 +80,9 @@ class PythonProducer {
     return py::reinterpret_steal<py::object>(PyCFunction_New(&method, slot.ptr()));
   }
 
-  // Sends the values of an iterable, and waits until all are stored. Returns their number, the index of the first that
-  // failed or -1, and its code. Stops early when one has failed. `key_of` is None if there are no keys.
-  std::tuple<uint64_t, int64_t, int32_t> send_many(const py::tuple& encoding, const py::object& values,
-                                                   const py::object& key_of) {
+  // Sends the values of an iterable, and waits until all are stored. Stops early when one has failed. `key_of` is None
+  // if there are no keys.
+  BulkOutcome send_many(const py::tuple& encoding, const py::object& values, const py::object& key_of) {
     const TopicEncoding topic_encoding(encoding.ptr());
     const char* topic = text_of(topic_encoding.topic);
     const BulkScope scope(*this);
@@ -114,33 +119,6 @@ class PythonProducer {
     return finish(bulk);
   }
 
-  // The same for the rows of a table, which comes as a capsule of Arrow's C interface. `key` and `timestamp`
-  // name columns.
-  std::tuple<uint64_t, int64_t, int32_t> send_table(const py::tuple& encoding, const py::capsule& stream,
-                                                    const std::string& key, const std::string& timestamp) {
-    const BulkScope scope(*this);
-    const char* topic = text_of(TopicEncoding(encoding.ptr()).topic);
-    auto* source = static_cast<ArrowArrayStream*>(PyCapsule_GetPointer(stream.ptr(), "arrow_array_stream"));
-    if (source == nullptr) throw py::error_already_set();
-    const Table table(source, key, timestamp);
-    BulkResult& bulk = *scope.bulk;
-    for (uint64_t before = UINT64_MAX; bulk.sent != before && bulk.code == 0;) {
-      before = bulk.sent;
-      send_counted(bulk, [&](int64_t wait_ms, uint64_t& sent) {
-        size_t taken = 0;
-        // The table may need other threads of Python for its next rows.
-        std::optional<GilRelease> gil_release;
-        if (PyGILState_Check() != 0) gil_release.emplace();
-        ottla_error* error =
-            ottla_producer_send_table(producer_->handle(), topic, table.handle(), wait_ms, scope.tag + sent, &taken);
-        sent += taken;
-        return error;
-      });
-      if (PyErr_CheckSignals() != 0) throw py::error_already_set();
-    }
-    return finish(bulk);
-  }
-
   void begin_transaction() const { producer_->begin_transaction(); }
   // Has the transaction commit `next_offset` for the consumer's group.
   void send_offset_to_transaction(const py::capsule& consumer, const std::string& topic, int32_t partition,
@@ -149,6 +127,10 @@ class PythonProducer {
     if (handle == nullptr) throw py::error_already_set();
     throw_if(
         ottla_producer_send_offset_to_transaction(producer_->handle(), handle, topic.c_str(), partition, next_offset));
+  }
+  void send_group_offset_to_transaction(const std::string& group, const std::string& topic, int32_t partition,
+                                        int64_t next_offset) const {
+    producer_->send_group_offset_to_transaction(group, topic, partition, next_offset);
   }
   // Starts the commit or abort. wait_for_result() reports the result.
   void end_transaction(bool commit) {
@@ -186,10 +168,12 @@ class PythonProducer {
   [[nodiscard]] int32_t fd() const { return queue_.fd(); }
 
  private:
+  friend class TableSending;
   using Clock = std::chrono::steady_clock;
 
   static constexpr uint64_t kIsBulk = uint64_t{1} << 63;  // no address has this bit
   static constexpr int kIndexBits = 40;
+  static constexpr uint64_t kIndexMask = (uint64_t{1} << kIndexBits) - 1;
   static constexpr uint64_t kNumberMask = (uint64_t{1} << 23) - 1;
   static constexpr size_t kChunkSize = 256;
   static constexpr uint64_t kReservedCount = uint64_t{1} << 40;  // more records than a generation ever has
@@ -259,10 +243,10 @@ class PythonProducer {
     if (sent_since_poll_ >= kPollEvery) poll(0);
   }
 
-  std::tuple<uint64_t, int64_t, int32_t> finish(const BulkResult& bulk) {
+  BulkOutcome finish(const BulkResult& bulk) {
     producer_->flush();
     wait_until(-1, [&] { return bulk.completed == bulk.sent; });
-    return {bulk.sent, bulk.first_failed, bulk.code};
+    return {bulk.sent, bulk.first_failed, bulk.code, py::bytes(bulk.reason)};
   }
 
   // One thread polls for results and dispatches them, and the others wait for it. The caller has found out that its
@@ -280,8 +264,15 @@ class PythonProducer {
       events = queue_.poll(wait.count());
     }
     std::vector<py::object> to_notify;  // those with callbacks or a failure
-    for (size_t i = 0; i < events.size(); ++i) {
-      if (py::object one = complete(events.tag(i), events.code(i), events.partition(i), events.offset(i))) {
+    const uint64_t* const tags = ottla_events_tags(events.handle());
+    const int32_t* const codes = ottla_events_codes(events.handle());
+    for (size_t i = 0, size = events.size(); i < size; ++i) {
+      if ((tags[i] & kIsBulk) != 0 && codes[i] == 0) {
+        i += complete_stored(tags + i, codes + i, size - i) - 1;
+        continue;
+      }
+      const std::string_view text = events.code(i) == 0 ? "" : events.text(i);
+      if (py::object one = complete(events.tag(i), events.code(i), text, events.partition(i), events.offset(i))) {
         to_notify.push_back(std::move(one));
       }
     }
@@ -302,12 +293,29 @@ class PythonProducer {
     if (raised) throw py::error_already_set(*raised);
   }
 
-  py::object complete(uint64_t tag, int32_t code, int32_t partition, int64_t offset) {
+  // Counts the first events, as long as they are stored records of one send and one generation. Returns their number.
+  size_t complete_stored(const uint64_t* tags, const int32_t* codes, size_t size) {
+    const auto found = bulk_results_.find(tags[0] >> kIndexBits & kNumberMask);
+    BulkResult& bulk = *found->second;
+    const auto generation_of = [&](uint64_t tag) { return bulk.generation_of(tag & kIndexMask); };
+    const uint64_t generation = generation_of(tags[0]);
+    size_t count = 1;
+    while (count < size && codes[count] == 0 && tags[count] >> kIndexBits == tags[0] >> kIndexBits &&
+           generation_of(tags[count]) == generation) {
+      ++count;
+    }
+    bulk.completed += count;
+    in_flight_.remove(generation, count);
+    if (!bulk.is_awaited && bulk.completed == bulk.sent) bulk_results_.erase(found);
+    return count;
+  }
+
+  py::object complete(uint64_t tag, int32_t code, std::string_view text, int32_t partition, int64_t offset) {
     if ((tag & kIsBulk) != 0) {
       const auto found = bulk_results_.find(tag >> kIndexBits & kNumberMask);
       BulkResult& bulk = *found->second;
-      const uint64_t index = tag & ((uint64_t{1} << kIndexBits) - 1);
-      bulk.complete(static_cast<int64_t>(index), code);
+      const uint64_t index = tag & kIndexMask;
+      bulk.complete(static_cast<int64_t>(index), code, text);
       in_flight_.remove(bulk.generation_of(index), 1);
       if (!bulk.is_awaited && bulk.completed == bulk.sent) bulk_results_.erase(found);
       return {};
@@ -316,6 +324,7 @@ class PythonProducer {
     delivery->partition = partition;
     delivery->offset = offset;
     delivery->code = code;
+    if (!text.empty()) delivery->reason = py::bytes(text.data(), text.size()).release().ptr();
     in_flight_.remove(delivery->generation, 1);
     auto held = py::reinterpret_steal<py::object>(reinterpret_cast<PyObject*>(delivery));
     const bool needs_callback = delivery->callbacks != nullptr || (code != 0 && delivery->is_seen == 0);
@@ -435,21 +444,93 @@ class PythonProducer {
   uint64_t poll_count_ = 0;
 };
 
+// The rows of one table on their way through a producer, which must outlive this.
+class TableSending {
+ public:
+  TableSending(PythonProducer& producer, std::string topic, Table table)
+      : producer_(producer), scope_(producer), topic_(std::move(topic)), table_(std::move(table)) {}
+
+  // Sends about `row_count` more rows, or fewer if the buffer gets full. False at the end.
+  bool send(uint64_t row_count) {
+    bool is_at_end = false;
+    producer_.send_counted(*scope_.bulk, [&](int64_t wait_ms, uint64_t& sent) {
+      uint64_t count = 0;
+      ottla_error* error = nullptr;
+      {
+        std::optional<GilRelease> gil_release;  // the table may need other threads of Python for its next rows
+        if (PyGILState_Check() != 0) gil_release.emplace();
+        while (error == nullptr && !is_at_end && count < row_count) {
+          size_t taken = 0;
+          error = ottla_producer_send_table(producer_.producer_->handle(), topic_.c_str(), table_.handle(),
+                                            count == 0 ? wait_ms : 0, scope_.tag + sent + count, &taken);
+          count += taken;
+          is_at_end = error == nullptr && taken == 0;
+        }
+      }
+      sent += count;
+      // max.block.ms limits the wait for one record, so it begins again.
+      if (count > 0 && ottla_error_code(error) == OTTLA_ERROR_QUEUE_FULL) ottla_error_destroy(std::exchange(error, {}));
+      return error;
+    });
+    return !is_at_end;
+  }
+  [[nodiscard]] bool has_failed() const { return scope_.bulk->code != 0; }
+  // Waits until all records that were sent have their results. False: the time is over.
+  bool wait(int64_t wait_ms) {
+    const BulkResult& bulk = *scope_.bulk;
+    producer_.flush();
+    return producer_.wait_until(wait_ms, [&] { return bulk.completed == bulk.sent; });
+  }
+  [[nodiscard]] BulkOutcome outcome() const {
+    const BulkResult& bulk = *scope_.bulk;
+    return {bulk.sent, bulk.first_failed, bulk.code, py::bytes(bulk.reason)};
+  }
+
+ private:
+  PythonProducer& producer_;
+  const PythonProducer::BulkScope scope_;
+  const std::string topic_;
+  const Table table_;
+};
+
+// A table comes as a capsule of Arrow's C interface. `key` and `timestamp` name columns.
+std::unique_ptr<TableSending> json_table(PythonProducer& producer, std::string topic, const py::capsule& stream,
+                                         const std::string& key, const std::string& timestamp) {
+  return std::make_unique<TableSending>(producer, std::move(topic), Table(stream_in(stream), key, timestamp));
+}
+
+std::unique_ptr<TableSending> record_table(PythonProducer& producer, std::string topic, const py::capsule& stream,
+                                           const Schema* key, const std::optional<std::string>& key_message,
+                                           const Schema* value, const std::optional<std::string>& value_message) {
+  return std::make_unique<TableSending>(
+      producer, std::move(topic),
+      Table::of_records(stream_in(stream), key, value, key_message.value_or(""), value_message.value_or("")));
+}
+
 }  // namespace
 
 const Producer& unwrap_producer(const py::handle& object) { return object.cast<const PythonProducer&>().producer(); }
 
 void add_producer(py::module_& module) {
   add_delivery(module);
+  py::class_<TableSending>(module, "TableSending")
+      .def("send", &TableSending::send, py::arg("row_count"))
+      .def("has_failed", &TableSending::has_failed)
+      .def("wait", &TableSending::wait, py::arg("wait_ms"))
+      .def("outcome", &TableSending::outcome);
   py::class_<PythonProducer>(module, "Producer")
       .def(py::init<const PythonClient&, py::object, int64_t, const std::string&>(), py::arg("client"),
            py::arg("delivery_type"), py::arg("block_ms"), py::arg("transactional_id"))
       .def_property_readonly("send", &PythonProducer::send_function)
       .def("send_many", &PythonProducer::send_many, py::arg("encoding"), py::arg("values"), py::arg("key_of"))
-      .def("send_table", &PythonProducer::send_table, py::arg("encoding"), py::arg("stream"), py::arg("key"),
+      .def("json_table", &json_table, py::keep_alive<0, 1>(), py::arg("topic"), py::arg("stream"), py::arg("key"),
            py::arg("timestamp"))
+      .def("record_table", &record_table, py::keep_alive<0, 1>(), py::arg("topic"), py::arg("stream"),
+           py::arg("key_schema"), py::arg("key_message"), py::arg("value_schema"), py::arg("value_message"))
       .def("begin_transaction", &PythonProducer::begin_transaction)
       .def("send_offset_to_transaction", &PythonProducer::send_offset_to_transaction, py::arg("consumer"),
+           py::arg("topic"), py::arg("partition"), py::arg("next_offset"))
+      .def("send_group_offset_to_transaction", &PythonProducer::send_group_offset_to_transaction, py::arg("group"),
            py::arg("topic"), py::arg("partition"), py::arg("next_offset"))
       .def("end_transaction", &PythonProducer::end_transaction, py::arg("commit"))
       .def("wait_for_result", &PythonProducer::wait_for_result, py::arg("wait_ms"))

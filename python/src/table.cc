@@ -190,14 +190,38 @@ py::capsule schema_of(const py::list& columns) {
 }
 
 py::capsule schema_of_stream(const py::capsule& capsule) {
-  auto* stream = static_cast<ArrowArrayStream*>(PyCapsule_GetPointer(capsule.ptr(), "arrow_array_stream"));
-  if (stream == nullptr) throw py::error_already_set();
+  ArrowArrayStream* stream = stream_in(capsule);
   auto schema = std::make_unique<ArrowSchema>();
   if (stream->get_schema(stream, schema.get()) != 0) throw py::value_error("the stream has no schema");
   return capsule_of(std::move(schema), "arrow_schema");
 }
 
+// The names of a table's columns that have text. If the stream has no schema, its next reader says why.
+py::list text_columns(const py::capsule& capsule) {
+  ArrowArrayStream* stream = stream_in(capsule);
+  Stream held;
+  py::list names;
+  if (stream->get_schema(stream, &held.schema) != 0) return names;
+  for (int64_t i = 0; i < held.schema.n_children; ++i) {
+    const ArrowSchema& column = *held.schema.children[i];
+    const std::string format = (column.dictionary != nullptr ? *column.dictionary : column).format;
+    if (column.name != nullptr && (format == "u" || format == "U" || format == "vu")) names.append(column.name);
+  }
+  return names;
+}
+
 }  // namespace
+
+py::capsule capsule_of_stream(const ArrowArrayStream& stream) {
+  return capsule_of(std::make_unique<ArrowArrayStream>(stream), "arrow_array_stream");
+}
+
+ArrowArrayStream* stream_in(const py::capsule& capsule) {
+  auto* stream = static_cast<ArrowArrayStream*>(PyCapsule_GetPointer(capsule.ptr(), "arrow_array_stream"));
+  if (stream == nullptr) throw py::error_already_set();
+  if (stream->release == nullptr) throw py::value_error("the table's stream was read already");
+  return stream;
+}
 
 py::list columns_of(ArrowArrayStream& stream) {
   ArrowSchema schema{};
@@ -221,6 +245,7 @@ void add_table(py::module_& module) {
   module.def("stream_of", &stream_of, py::arg("columns"));
   module.def("schema_of", &schema_of, py::arg("columns"));
   module.def("schema_of_stream", &schema_of_stream, py::arg("stream"));
+  module.def("text_columns", &text_columns, py::arg("stream"));
 }
 
 }  // namespace ottla::python

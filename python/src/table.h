@@ -12,6 +12,10 @@ pybind11::list columns_of(ArrowArrayStream& stream);
 
 // Adds stream_of(columns) and schema_of(columns), which return capsules for __arrow_c_stream__ and __arrow_c_schema__.
 // schema_of_stream(stream) makes the second out of the first.
+// A capsule as __arrow_c_stream__ returns it, and the stream in such a one.
+pybind11::capsule capsule_of_stream(const ArrowArrayStream& stream);
+ArrowArrayStream* stream_in(const pybind11::capsule& capsule);
+
 void add_table(pybind11::module_& module);
 
 }  // namespace ottla::python

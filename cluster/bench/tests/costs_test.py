@@ -1,4 +1,4 @@
-"""What a whole node spends on one request, in counts that do not jitter: system calls and allocations.
+"""What whole nodes spend on one request, in counts that do not jitter: system calls and allocations.
 
 One request is in flight at a time, so no turn serves two. A change that raises a count must say why.
 """
@@ -16,60 +16,69 @@ import pytest
 REQUESTS = 1000
 BACKGROUND = 0.5  # for each request: indexes that grow, and timers on a slow machine
 
-# The mode of load.cc, its options, and whether the topic is persisted.
+# The mode of load.cc, its options, whether the topic is persisted, and the number of nodes.
 REQUEST_KINDS = {
-    "produce": ("produce", {}, False),
-    "persisted produce": ("produce", {}, True),
-    "fetch": ("fetch", {"batch_size": 16 << 10, "size_max": 64 << 10}, False),
+    "produce": ("produce", {}, False, 1),
+    "persisted produce": ("produce", {}, True, 1),
+    "replicated produce": ("produce", {}, False, 3),
+    "fetch": ("fetch", {"batch_size": 16 << 10, "size_max": 64 << 10}, False, 1),
 }
 SYSTEM_CALLS = {
     "produce": 4,  # epoll_wait, recvfrom, pwritev, sendmsg
     "persisted produce": 8,  # and fdatasync on another thread, which wakes the loop: write, epoll_wait, read
+    # The leader's four, and for each follower: sendmsg, epoll_wait, recvfrom, pwritev, sendmsg, epoll_wait, recvfrom.
+    "replicated produce": 18,
     "fetch": 6,  # epoll_wait, recvfrom, preadv2 to find the batches, and sendfile between two sendmsg
 }
 # These are made once for each turn of the event loop and for each sync, however many requests those serve.
 # core/broker/tests/allocation_test.cc checks that the broker makes none for a request.
-ALLOCATIONS = {"produce": 4, "persisted produce": 13, "fetch": 4}
+ALLOCATIONS = {"produce": 4, "persisted produce": 13, "replicated produce": 38, "fetch": 4}
 
 
-class WrappedNode(peers.Ottla):
-    def __init__(self, folder, *before):
-        super().__init__(peers.PROGRAM, "Ottla", folder / "node", 1)
+class WrappedNodes(peers.Ottla):
+    """`before` is the command that starts each node. In it, {} stands for a file of that node."""
+
+    def __init__(self, folder, kind, *before):
+        super().__init__(peers.PROGRAM, "Ottla", folder / "node", REQUEST_KINDS[kind][3])
         self.before = before
+        self.files = [folder / f"{id}.counts" for id in self.ports]
 
     def command(self, properties):
-        return [*self.before, *super().command(properties)]
+        file = self.files[int(properties.stem) - 1]
+        return [*(word.format(file) for word in self.before), *super().command(properties)]
 
 
 def during_requests(node, kind, read):
-    """What `read()` returns before and after the requests."""
-    mode, options, persisted = REQUEST_KINDS[kind]
+    """What `read()` returns for each node's file, before and after the requests."""
+    mode, options, persisted, _ = REQUEST_KINDS[kind]
     with node, node.topic(1, persisted) as topic:
         load = measure.start_load(topic, mode, in_flight=1, requests_max=REQUESTS, seconds=59, **options)
-        before = read()
+        before = list(map(read, node.files))
         assert measure.finish_load(load)["requests"] == REQUESTS
-        return before, read()
+        return zip(before, list(map(read, node.files)))
 
 
 @pytest.mark.parametrize("kind", REQUEST_KINDS)
 def test_system_calls_of_a_request(kind, tmp_path):
     if subprocess.run(["strace", "-o", "/dev/null", "true"], capture_output=True).returncode != 0:
         pytest.skip("this machine cannot trace system calls")
-    trace = tmp_path / "trace"
-    node = WrappedNode(tmp_path, "strace", "--daemonize", "--follow-forks", "--output", trace)
-    before, after = during_requests(node, kind, lambda: re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.M))
-    calls = collections.Counter(after[len(before) :])
+    node = WrappedNodes(tmp_path, kind, "strace", "--daemonize", "--follow-forks", "--output", "{}")
+    traces = during_requests(node, kind, lambda trace: re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.M))
+    calls = collections.Counter(call for before, after in traces for call in after[len(before) :])
+    assert calls["preadv2"] < REQUESTS / 10 or kind == "fetch", "batches for followers are read back"
     del calls["futex"]  # how often a thread has to wait for a lock does jitter
-    assert REQUESTS <= calls.total() <= REQUESTS * (SYSTEM_CALLS[kind] + BACKGROUND), calls
+    assert REQUESTS <= calls.total() <= REQUESTS * (SYSTEM_CALLS[kind] + BACKGROUND * node.size), calls
 
 
 @pytest.mark.parametrize("kind", REQUEST_KINDS)
 def test_allocations_of_a_request(kind, tmp_path):
-    library, counter = tmp_path / "count.so", tmp_path / "count"
+    library = tmp_path / "count.so"
     source = pathlib.Path(__file__).with_name("count_allocations.c")
     subprocess.run(["gcc", "-shared", "-fPIC", source, "-o", library], check=True)
-    counter.write_bytes(bytes(8))
-    node = WrappedNode(tmp_path, "env", f"LD_PRELOAD={library}", f"ALLOCATIONS={counter}")
-    before, after = during_requests(node, kind, lambda: int.from_bytes(counter.read_bytes(), sys.byteorder))
+    node = WrappedNodes(tmp_path, kind, "env", f"LD_PRELOAD={library}", "ALLOCATIONS={}")
+    for counter in node.files:
+        counter.write_bytes(bytes(8))
+    counts = during_requests(node, kind, lambda counter: int.from_bytes(counter.read_bytes(), sys.byteorder))
+    before, after = map(sum, zip(*counts))
     assert before > 0, "the start of a node allocates, so the counter does not work"
-    assert after - before <= REQUESTS * (ALLOCATIONS[kind] + BACKGROUND)
+    assert after - before <= REQUESTS * (ALLOCATIONS[kind] + BACKGROUND * node.size)

@@ -86,7 +86,7 @@ void add_config_option(CLI::App& command, std::string& file) {
 }
 
 std::string client_file(const std::string& config, const std::string& bootstrap) {
-  const SecretsDirectory secrets(kDefaultData);
+  const SecretsDirectory secrets(secure_node_directory(kDefaultData));
   const bool is_admin = config.empty() && bootstrap == kDefaultBootstrap && secrets.has(secure_file::kAdminConfig);
   return is_admin ? secrets.path(secure_file::kAdminConfig) : config;
 }
@@ -112,6 +112,10 @@ void add_cluster_options(CLI::App& command, ConnectionOptions& connection_option
       ->capture_default_str();
   add_config_option(command, connection_options.config);
   command.add_flag("--json", connection_options.json, "Print JSON, for programs: an object on each line.");
+}
+
+void add_all_option(CLI::App& command, ConnectionOptions& connection_options) {
+  command.add_flag("--all", connection_options.all, "Print long tables and lists in full. JSON is never cut.");
 }
 
 void print_message(const ConnectionOptions& connection_options, const std::string& text) {

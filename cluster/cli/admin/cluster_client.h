@@ -37,8 +37,11 @@ struct ConnectionOptions {
   std::string bootstrap = kDefaultBootstrap;
   std::string config;  // a client configuration file, with TLS and SASL settings
   bool json = false;
+  bool all = false;  // only with add_all_option()
 };
 void add_cluster_options(CLI::App& command, ConnectionOptions& connection_options);
+// --all, for commands that cut long tables (ShownRows).
+void add_all_option(CLI::App& command, ConnectionOptions& connection_options);
 // Prints what a command has done. With --json the text is the member "message" of an object.
 void print_message(const ConnectionOptions& connection_options, const std::string& text);
 // Only --command-config, for commands that have other options.
@@ -89,7 +92,7 @@ class ClusterClient {
     }
   }
   // The offsets for a timestamp (ListOffsets), with isolation level read_committed. Partitions without a leader are
-  // missing.
+  // missing. It sends and retries a request for each partition; fetch_offsets() is for many.
   std::map<TopicPartition, Offset> find_offsets(const std::vector<TopicPartition>& partitions, Timestamp at);
 
   // All nodes that clients may use, in the order of their ids.

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "cluster/cli/commands/commands.h"
+#include "core/model/limits.h"
 #include "core/model/topic_name.h"
 #include "core/os/posix_clock.h"
 #include "core/wire/messages/03_metadata.h"
@@ -17,6 +18,7 @@ namespace {
 
 // Followers fetch several times a second.
 constexpr int64_t kLastFetchMaxMs = 3000;
+constexpr Duration kMetadataTimeout = Duration::from_s(30);  // a million partitions take 42 MB
 constexpr const char* kTooSlow = "the node does not respond in time";
 
 void throw_error_response(int16_t error, const wire::Nullable<wire::String>& why) {
@@ -38,6 +40,22 @@ QuorumMember read_member(const wire::DescribeQuorumResponse& response,
   return member;
 }
 
+wire::DescribeClusterResponse fetch_brokers(ClusterClient& client) {
+  const auto described =
+      client.send<wire::DescribeClusterResponse>(wire::DescribeClusterRequest{.include_fenced_brokers = true});
+  if (!described.has_value()) throw CommandError(kTooSlow);
+  if (described->error_code != 0) throw_error_response(described->error_code, described->error_message);
+  return *described;
+}
+
+void add_machines(const wire::DescribeClusterResponse& described, QuorumInfo& quorum) {
+  for (const auto& broker : described.brokers) {
+    for (QuorumMember& member : quorum.members) {
+      if (member.id == broker.broker_id) member.machine = broker.ottla_machine.view();
+    }
+  }
+}
+
 wire::MetadataResponse fetch_metadata(ClusterClient& client, const std::vector<std::string>& topics) {
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
@@ -48,7 +66,7 @@ wire::MetadataResponse fetch_metadata(ClusterClient& client, const std::vector<s
   } else {
     request.topics = wanted;
   }
-  const auto metadata = client.send<wire::MetadataResponse>(request);
+  const auto metadata = client.send<wire::MetadataResponse>(request, kMetadataTimeout);
   if (!metadata.has_value()) throw CommandError(kTooSlow);
   for (const auto& topic : metadata->topics) {
     const ErrorCode error = error_from_wire(topic.error_code);
@@ -72,19 +90,22 @@ void fetch_min_isr(ClusterClient& client, ClusterDescription& info) {
   if (needed.empty()) return;
   const auto keys = client.arena().array<wire::String>(1);
   keys[0] = "min.insync.replicas";
-  const auto resources = client.arena().array<wire::DescribeConfigsRequest::Resource>(needed.size());
+  auto resources = client.arena().array<wire::DescribeConfigsRequest::Resource>(needed.size());
   size_t count = 0;
   for (const auto& [topic, min] : needed) {
     resources[count++] = {.resource_type = kTopic, .resource_name = topic, .configuration_keys = keys};
   }
-  wire::DescribeConfigsRequest request;
-  request.resources = resources;
-  const auto response = client.send<wire::DescribeConfigsResponse>(request);
-  if (!response.has_value()) return;
-  for (const auto& result : response->results) {
-    for (const auto& config : result.configs) {
-      const std::string_view value = config.value.or_empty().view();
-      std::from_chars(value.data(), value.data() + value.size(), needed[result.resource_name.view()]);
+  while (!resources.empty()) {
+    wire::DescribeConfigsRequest request;
+    request.resources = resources.first(std::min(resources.size(), limits::kConfigResourcesDescribedMax));
+    resources = resources.subspan(request.resources.size());
+    const auto response = client.send<wire::DescribeConfigsResponse>(request);
+    if (!response.has_value()) break;
+    for (const auto& result : response->results) {
+      for (const auto& config : result.configs) {
+        const std::string_view value = config.value.or_empty().view();
+        std::from_chars(value.data(), value.data() + value.size(), needed[result.resource_name.view()]);
+      }
     }
   }
   for (PartitionInfo& partition : info.partitions) {
@@ -187,22 +208,30 @@ MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic,
   return missing;
 }
 
+void fetch_machines(ClusterClient& client, QuorumInfo& quorum) { add_machines(fetch_brokers(client), quorum); }
+
 ClusterDescription fetch_cluster(ClusterClient& client, const std::vector<std::string>& topics) {
-  const auto described =
-      client.send<wire::DescribeClusterResponse>(wire::DescribeClusterRequest{.include_fenced_brokers = true});
-  if (!described.has_value()) throw CommandError(kTooSlow);
-  if (described->error_code != 0) throw_error_response(described->error_code, described->error_message);
+  const wire::DescribeClusterResponse described = fetch_brokers(client);
   const wire::MetadataResponse metadata = fetch_metadata(client, topics);
+
   ClusterDescription info;
-  info.id = described->cluster_id.view();
-  for (const auto& broker : described->brokers) {
+  info.id = described.cluster_id.view();
+  for (const auto& broker : described.brokers) {
     info.brokers[broker.broker_id] = {.endpoint = {std::string(broker.host.view()), static_cast<uint16_t>(broker.port)},
-                                      .is_up = !broker.is_fenced};
+                                      .is_up = !broker.is_fenced,
+                                      .machine = std::string(broker.ottla_machine.view())};
   }
   info.topic_count = metadata.topics.size();
+  std::map<std::string_view, const wire::MetadataResponse::Topic*> by_name;
+  size_t partition_count = 0;
   for (const auto& topic : metadata.topics) {
-    for (const auto& partition : topic.partitions) {
-      info.partitions.push_back({.topic = std::string(topic.name.or_empty().view()),
+    by_name.emplace(topic.name.or_empty().view(), &topic);
+    partition_count += topic.partitions.size();
+  }
+  info.partitions.reserve(partition_count);
+  for (const auto& [name, topic] : by_name) {
+    for (const auto& partition : topic->partitions) {
+      info.partitions.push_back({.topic = std::string(name),
                                  .index = partition.partition_index,
                                  .leader = partition.leader_id,
                                  .leader_epoch = partition.leader_epoch,
@@ -212,12 +241,12 @@ ClusterDescription fetch_cluster(ClusterClient& client, const std::vector<std::s
       if (partition.leader_id >= 0) ++info.brokers[partition.leader_id].leader_count;
       for (const int32_t id : partition.replica_nodes) ++info.brokers[id].replica_count;
     }
+    const auto added = std::span(info.partitions).last(topic->partitions.size());
+    if (!std::ranges::is_sorted(added, {}, &PartitionInfo::index)) std::ranges::sort(added, {}, &PartitionInfo::index);
   }
-  std::sort(info.partitions.begin(), info.partitions.end(), [](const PartitionInfo& a, const PartitionInfo& b) {
-    return std::tie(a.topic, a.index) < std::tie(b.topic, b.index);
-  });
   fetch_min_isr(client, info);
   info.quorum = fetch_quorum(client, &info.hides_quorum);
+  if (info.quorum.has_value()) add_machines(described, *info.quorum);
   if (info.quorum.has_value() || info.hides_quorum) return info;
   std::map<int32_t, ClientEndpoint> endpoints;
   for (const auto& [id, broker] : info.brokers) endpoints[id] = broker.endpoint;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,7 @@ struct QuorumMember {
   int64_t last_fetch_ms = -1;                                     // in ms since 1970; -1: never
   int64_t caught_up_ms = -1;                                      // when it last had the whole log
   std::vector<wire::DescribeQuorumResponse::Listener> listeners;  // point into the client's memory
+  std::string machine{};  // as in BrokerInfo; only set by fetch_cluster() and fetch_machines()
 };
 
 struct QuorumInfo {
@@ -44,12 +46,15 @@ struct PartitionInfo {
   int32_t index = 0;
   int32_t leader = -1;  // -1: it is offline
   int32_t leader_epoch = -1;
-  std::vector<int32_t> replicas;
-  std::vector<int32_t> isr;
+  std::span<const int32_t> replicas;  // both point into the client's memory
+  std::span<const int32_t> isr;
   size_t min_isr = 0;                   // of its topic; only fetched if the partition is under-replicated
   std::map<int32_t, int64_t> log_ends;  // of the replicas whose nodes have responded (fetch_log_end_offsets)
 
   [[nodiscard]] std::string name() const { return topic + "-" + std::to_string(index); }
+  [[nodiscard]] bool is_under_replicated() const { return leader >= 0 && isr.size() < replicas.size(); }
+  // For ShownRows: offline partitions come first, then those that lack most replicas.
+  [[nodiscard]] int64_t urgency() const { return leader < 0 ? INT32_MAX : std::ssize(replicas) - std::ssize(isr); }
   // The replica's lag behind the leader, in offsets; -1: unknown.
   [[nodiscard]] int64_t lag_of(int32_t id) const;
 };
@@ -59,6 +64,7 @@ struct BrokerInfo {
   bool is_up = false;       // it is not fenced
   size_t leader_count = 0;  // partitions that it leads
   size_t replica_count = 0;
+  std::string machine{};  // which it shares with others (ottla.machine); empty: it has one to itself
 };
 
 struct ClusterDescription {
@@ -75,6 +81,8 @@ struct ClusterDescription {
 // Returns nothing if the quorum has no leader. If the user is not authorized to describe it, sets `is_hidden`, or
 // throws a CommandError if that is null.
 std::optional<QuorumInfo> fetch_quorum(ClusterClient& client, bool* is_hidden = nullptr);
+// Adds the machine of each member that is a broker.
+void fetch_machines(ClusterClient& client, QuorumInfo& quorum);
 // With all topics, or only those that are named. Throws a CommandError if there is no such topic.
 ClusterDescription fetch_cluster(ClusterClient& client, const std::vector<std::string>& topics = {});
 
@@ -90,8 +98,16 @@ struct MissingNodes {
 MissingNodes for_each_coordinator(ClusterClient& client, std::string_view topic,
                                   const std::function<void(BrokerId)>& send);
 
-// Fetches the log end offsets of all replicas from their nodes (log_end_offsets.cc).
-void fetch_log_end_offsets(ClusterClient& client, ClusterDescription& info);
+// --- Offsets, with one request for each node (log_end_offsets.cc)
+
+// Fetches the log end offsets of all replicas of these partitions, which are in the order of their names.
+void fetch_log_end_offsets(ClusterClient& client, const ClusterDescription& info,
+                           const std::vector<PartitionInfo*>& partitions);
+// As ClusterClient::find_offsets(). The partitions are in the order of their names.
+std::map<TopicPartition, Offset> fetch_offsets(ClusterClient& client, const ClusterDescription& info,
+                                               const std::vector<TopicPartition>& partitions, Timestamp at);
+
+// --- Diagnoses (diagnosis.cc)
 
 // Something that is wrong, or will be, and what the operator can do about it.
 struct Diagnosis {

@@ -11,14 +11,17 @@ namespace {
 
 constexpr const char* kMetadataUnavailable = "nothing can be created or changed";
 constexpr size_t kNamesMax = 3;
+constexpr size_t kNodesNamedMax = 12;
+constexpr size_t kGroupsMax = 3;       // of partitions that have the same problem because of different nodes
 constexpr int64_t kLagMaxMs = 10'000;  // a node that keeps up has had the whole log within this time
 
-// "node 3", "nodes 2 and 3", "nodes 1, 2 and 3".
+// "node 3", "nodes 2 and 3", "nodes 1, 2 and 3". Of more than kNodesNamedMax, the rest are counted: "... and 30 more".
 template <class Ids>
 std::string nodes_text(const Ids& ids) {
   std::string text = ids.size() == 1 ? "node " : "nodes ";
   size_t at = 0;
   for (const int32_t id : ids) {
+    if (at == kNodesNamedMax) return text + " and " + std::to_string(ids.size() - at) + " more";
     if (at > 0) text += at + 1 == ids.size() ? " and " : ", ";
     text += std::to_string(id);
     ++at;
@@ -42,6 +45,22 @@ std::string partitions_text(const std::vector<const PartitionInfo*>& partitions)
 
 using Nodes = std::set<int32_t>;
 using ByNodes = std::map<Nodes, std::vector<const PartitionInfo*>>;
+
+// A few failed nodes of a large cluster occur in many combinations. Then the partitions become one group, with all
+// these nodes. Returns whether they have.
+bool merge_if_many(ByNodes& groups) {
+  if (groups.size() <= kGroupsMax) return false;
+  Nodes nodes;
+  std::vector<const PartitionInfo*> all;
+  for (const auto& [some, partitions] : groups) {
+    nodes.insert(some.begin(), some.end());
+    all.insert(all.end(), partitions.begin(), partitions.end());
+  }
+  std::ranges::sort(all);  // they are in one vector, in the order of their names
+  groups.clear();
+  groups.emplace(std::move(nodes), std::move(all));
+  return true;
+}
 
 // Sorts partitions that have no leader by the nodes that have their records. The node may be down. Or it is up, but the
 // replica was in a directory that it does not have any more.
@@ -121,11 +140,13 @@ void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagno
   ByNodes refusing;
   ByNodes writable;
   for (const PartitionInfo& partition : cluster.partitions) {
-    if (partition.leader < 0 || partition.isr.size() >= partition.replicas.size()) continue;
+    if (!partition.is_under_replicated()) continue;
     Nodes behind(partition.replicas.begin(), partition.replicas.end());
     for (const int32_t id : partition.isr) behind.erase(id);
     (partition.isr.size() < partition.min_isr ? refusing : writable)[behind].push_back(&partition);
   }
+  merge_if_many(refusing);
+  const std::string lacks = merge_if_many(writable) ? "each ISR lacks some of " : "the ISR lacks ";
   const std::string remedy = "Replicas catch up by themselves while their node runs.";
   for (const auto& [nodes, partitions] : refusing) {
     found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " refuses" : " refuse") +
@@ -135,7 +156,7 @@ void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagno
   }
   for (const auto& [nodes, partitions] : writable) {
     found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") +
-                         " under-replicated: the ISR lacks " + nodes_text(nodes) + ".",
+                         " under-replicated: " + lacks + nodes_text(nodes) + ".",
                      remedy});
   }
 }
@@ -180,20 +201,31 @@ void find_slow_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
 void diagnose_too_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   std::vector<int32_t> voters;
   std::vector<int32_t> others;
+  // A machine gets one voter, so `others` has one node of each machine that has none.
+  std::set<std::string_view> machines;
   for (const QuorumMember& member : quorum.members) {
-    if (member.votes || quorum.is_responsive(member)) (member.votes ? voters : others).push_back(member.id);
+    if (!member.votes) continue;
+    voters.push_back(member.id);
+    if (!member.machine.empty()) machines.insert(member.machine);
   }
+  for (const QuorumMember& member : quorum.members) {
+    if (member.votes || !quorum.is_responsive(member)) continue;
+    if (member.machine.empty() || machines.insert(member.machine).second) others.push_back(member.id);
+  }
+  const std::string unit = machines.empty() ? "node" : "machine";
   const std::string add = others.empty() ? "" : "`ottla quorum add " + std::to_string(others.front()) + "`";
   if (voters.size() == 2) {
     found.push_back({"There are two voters: while either of them is down, " + std::string(kMetadataUnavailable) + ".",
-                     others.empty() ? "Start a third node, which becomes a voter as soon as it has caught up."
+                     others.empty() ? (machines.empty() ? "Start a third node" : "Start a node on a third machine") +
+                                          std::string(", which becomes a voter as soon as it has caught up.")
                                     : add + " makes a third node a voter."});
   }
   if (voters.size() != 1 || others.empty()) return;
   const std::string first = nodes_text(voters);
   if (others.size() == 1) {
-    found.push_back({"There are two nodes, and " + first + " must stay up: without it, " + kMetadataUnavailable + ".",
-                     "Start a third node. Once it is up, any one of the three may stop."});
+    found.push_back(
+        {"There are two " + unit + "s, and " + first + " must stay up: without it, " + kMetadataUnavailable + ".",
+         "Start a third " + unit + ". Once it is up, any one of the three may stop."});
   } else {
     found.push_back(
         {"Only " + first + " is a voter: without it, " + kMetadataUnavailable + ".",
@@ -203,14 +235,71 @@ void diagnose_too_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& f
 
 // A node with a misspelt name can still connect to the others. It looks healthy until somebody has to connect to it.
 void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  std::map<std::string, Nodes> by_host;
   for (const auto& [id, broker] : cluster.brokers) {
-    if (!broker.is_up || broker.endpoint.host.empty() || look_up(broker.endpoint.host, broker.endpoint.port).ok())
-      continue;
-    found.push_back({"Node " + std::to_string(id) + " advertises the host " + broker.endpoint.host +
-                         ", and this machine cannot resolve that name.",
-                     "Clients and other nodes must know it. If it is wrong, start the node again with another --name "
-                     "or advertised.listeners."});
+    if (broker.is_up && !broker.endpoint.host.empty()) by_host[broker.endpoint.host].insert(id);
   }
+  std::erase_if(by_host, [](const auto& each) { return look_up(each.first, 0).ok(); });
+  const std::string remedy =
+      "Clients and other nodes must know it. If it is wrong, start the node again with another --name or "
+      "advertised.listeners.";
+  if (by_host.size() > kGroupsMax) {
+    Nodes all;
+    for (const auto& [host, nodes] : by_host) all.insert(nodes.begin(), nodes.end());
+    found.push_back({capital(nodes_text(all)) + " advertise hosts such as " + by_host.begin()->first +
+                         ", and this machine cannot resolve their names.",
+                     remedy});
+    return;
+  }
+  for (const auto& [host, nodes] : by_host) {
+    found.push_back({capital(nodes_text(nodes)) + (nodes.size() == 1 ? " advertises" : " advertise") + " the host " +
+                         host + ", and this machine cannot resolve that name.",
+                     remedy});
+  }
+}
+
+// How many machines these nodes are on, and how many of them are on the fullest one.
+std::pair<size_t, size_t> count_machines(const ClusterDescription& cluster, std::span<const int32_t> nodes) {
+  std::vector<std::string_view> named;
+  for (const int32_t id : nodes) {
+    const auto broker = cluster.brokers.find(id);
+    if (broker != cluster.brokers.end() && !broker->second.machine.empty()) named.push_back(broker->second.machine);
+  }
+  size_t count = nodes.size() - named.size();
+  size_t fullest = 1;
+  for (auto at = named.begin(); at != named.end(); ++at) {
+    const auto before = static_cast<size_t>(std::count(named.begin(), at, *at));
+    count += before == 0 ? 1 : 0;
+    fullest = std::max(fullest, before + 1);
+  }
+  return {count, fullest};
+}
+
+// Ottla spreads replicas and voters over the machines that it has at that time. An operator may place them anywhere.
+void find_shared_machines(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  std::vector<int32_t> brokers;
+  for (const auto& [id, broker] : cluster.brokers) brokers.push_back(id);
+  const size_t machine_count = count_machines(cluster, brokers).first;
+  if (machine_count == brokers.size()) return;
+  std::vector<const PartitionInfo*> crowded;
+  for (const PartitionInfo& partition : cluster.partitions) {
+    const size_t used = count_machines(cluster, partition.replicas).first;
+    if (used < std::min(partition.replicas.size(), machine_count)) crowded.push_back(&partition);
+  }
+  if (!crowded.empty()) {
+    found.push_back({partitions_text(crowded) + (crowded.size() == 1 ? " has" : " have") +
+                         " several replicas on one machine, and none on another.",
+                     "`kafka-reassign-partitions.sh` moves replicas."});
+  }
+  if (!cluster.quorum.has_value() || machine_count < 3) return;
+  std::vector<int32_t> voters;
+  for (const QuorumMember& member : cluster.quorum->members) {
+    if (member.votes) voters.push_back(member.id);
+  }
+  if (voters.size() < 3 || count_machines(cluster, voters).second * 2 < voters.size()) return;
+  found.push_back(
+      {"Half of the voters or more are on one machine: without it, " + std::string(kMetadataUnavailable) + ".",
+       "Move a vote to another machine, with `ottla quorum add` and `ottla quorum remove`."});
 }
 
 }  // namespace
@@ -243,6 +332,8 @@ void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosi
   ByNodes by_down;
   ByNodes by_diskless;
   sort_offline(cluster, by_down, by_diskless);
+  merge_if_many(by_down);
+  merge_if_many(by_diskless);
   find_down(cluster, by_down, found);
   diagnose_lost_disks(by_diskless, found);
   find_under_replicated(cluster, found);
@@ -251,6 +342,7 @@ void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosi
 void diagnose(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   diagnose_partitions(cluster, found);
   find_unknown_names(cluster, found);
+  find_shared_machines(cluster, found);
   if (!cluster.quorum.has_value()) return;
   diagnose_changed_node_ids(cluster, found);
   diagnose(*cluster.quorum, found);

@@ -151,16 +151,17 @@ GroupDescription fetch_group(ClusterClient& client, const std::string& group) {
   std::set<std::string> topics;
   for (const auto& [partition, state] : info->partitions) topics.insert(partition.topic);
   std::vector<TopicPartition> led;
-  for (const PartitionInfo& partition : fetch_cluster(client).partitions) {
+  const ClusterDescription cluster = fetch_cluster(client);
+  for (const PartitionInfo& partition : cluster.partitions) {
     if (!topics.contains(partition.topic)) continue;
     TopicPartition name{partition.topic, PartitionIndex(partition.index)};
     info->partitions[name];
     if (partition.leader >= 0) led.push_back(std::move(name));
   }
-  for (const auto& [partition, offset] : client.find_offsets(led, kOffsetEarliest)) {
+  for (const auto& [partition, offset] : fetch_offsets(client, cluster, led, kOffsetEarliest)) {
     info->partitions[partition].first = offset;
   }
-  for (const auto& [partition, offset] : client.find_offsets(led, kOffsetLatest)) {
+  for (const auto& [partition, offset] : fetch_offsets(client, cluster, led, kOffsetLatest)) {
     info->partitions[partition].end = offset;
   }
   return *std::move(info);

@@ -76,39 +76,83 @@ std::string joined(const std::vector<std::string>& parts) {
   return text;
 }
 
-std::string count_text(size_t count, const char* thing) {
-  return std::to_string(count) + " " + thing + (count == 1 ? "" : "s");
+// "980 to 1020", of the brokers that are up.
+std::string range_text(const ClusterDescription& info, size_t BrokerInfo::*count) {
+  size_t least = SIZE_MAX;
+  size_t most = 0;
+  for (const auto& [id, broker] : info.brokers) {
+    if (!broker.is_up) continue;
+    least = std::min(least, broker.*count);
+    most = std::max(most, broker.*count);
+  }
+  return (least >= most ? "" : std::to_string(least) + " to ") + std::to_string(most);
 }
 
-void print_text(const ClusterDescription& info, bool with_partitions) {
+// What a reader would see in the whole table of nodes.
+std::string summarize_nodes(const ClusterDescription& info, const std::vector<NodeLine>& nodes) {
+  std::map<std::string, size_t, std::greater<>> by_state;
+  for (const NodeLine& node : nodes) ++by_state[state_of(info, node)];
+  std::vector<std::string> counts;
+  for (const auto& [state, count] : by_state) counts.push_back(std::to_string(count) + " " + state);
+  return wrapped("", "Nodes: " + joined(counts) + ". Leaders on each: " + range_text(info, &BrokerInfo::leader_count) +
+                         ". Replicas on each: " + range_text(info, &BrokerInfo::replica_count) + ".");
+}
+
+void print_nodes(const ClusterDescription& info, const std::vector<NodeLine>& nodes, bool all) {
+  const ShownRows rows(nodes.size(), all, [&](size_t row) {
+    const NodeLine& node = nodes[row];
+    return (node.member != nullptr && node.member->votes ? 2 : 0) +
+           (std::string_view(state_of(info, node)) != "up" ? 1 : 0);
+  });
+  if (rows.is_cut()) std::printf("%s", summarize_nodes(info, nodes).c_str());
+  const bool has_machines = std::ranges::any_of(info.brokers, [](auto& each) { return !each.second.machine.empty(); });
+  std::vector<std::string> header{"NODE", "ROLES", "ADDRESS", "STATE", "LEADERS", "REPLICAS"};
+  if (has_machines) header.emplace_back("MACHINE");
+  TextTable table(std::move(header));
+  for (const size_t row : rows) {
+    const NodeLine& node = nodes[row];
+    const bool is_broker = node.broker != nullptr;
+    std::vector<std::string> cells{std::to_string(node.id),
+                                   joined(roles_of(info, node)),
+                                   address_of(node),
+                                   state_of(info, node),
+                                   is_broker ? std::to_string(node.broker->leader_count) : "-",
+                                   is_broker ? std::to_string(node.broker->replica_count) : "-"};
+    if (has_machines) cells.push_back(is_broker && !node.broker->machine.empty() ? node.broker->machine : "-");
+    table.add(std::move(cells));
+  }
+  std::puts("");
+  rows.print(table, "nodes, voters and those that are not up first");
+}
+
+void print_partitions(const ClusterDescription& info, bool all) {
+  const ShownRows rows(info.partitions.size(), all, [&](size_t row) { return info.partitions[row].urgency(); });
+  TextTable table({"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR"});
+  for (const size_t row : rows) {
+    const PartitionInfo& partition = info.partitions[row];
+    table.add({partition.name(), partition.leader < 0 ? "none" : std::to_string(partition.leader),
+               std::to_string(partition.leader_epoch), ids_text(partition.replicas, all),
+               ids_text(partition.isr, all)});
+  }
+  std::puts("");
+  rows.print(table, "partitions, those with problems first");
+}
+
+void print_text(const ClusterDescription& info, const ClusterCommandOptions& options) {
   const std::vector<NodeLine> nodes = nodes_of(info);
   std::printf("Cluster %s: %s, %s, %s.\n", info.id.c_str(), count_text(nodes.size(), "node").c_str(),
               count_text(info.topic_count, "topic").c_str(), count_text(info.partitions.size(), "partition").c_str());
   if (info.quorum.has_value()) {
     std::printf("Node %d is the controller, in epoch %d.\n", info.quorum->leader, info.quorum->epoch);
   }
-  TextTable table({"NODE", "ROLES", "ADDRESS", "STATE", "LEADERS", "REPLICAS"});
-  for (const NodeLine& node : nodes) {
-    const bool is_broker = node.broker != nullptr;
-    table.add({std::to_string(node.id), joined(roles_of(info, node)), address_of(node), state_of(info, node),
-               is_broker ? std::to_string(node.broker->leader_count) : "-",
-               is_broker ? std::to_string(node.broker->replica_count) : "-"});
-  }
-  std::printf("\n%s", table.text().c_str());
-  if (with_partitions && !info.partitions.empty()) {
-    TextTable partitions({"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR"});
-    for (const PartitionInfo& partition : info.partitions) {
-      partitions.add({partition.name(), partition.leader < 0 ? "none" : std::to_string(partition.leader),
-                      std::to_string(partition.leader_epoch), ids_text(partition.replicas), ids_text(partition.isr)});
-    }
-    std::printf("\n%s", partitions.text().c_str());
-  }
+  print_nodes(info, nodes, options.all);
+  if (options.partitions && !info.partitions.empty()) print_partitions(info, options.all);
   std::vector<Diagnosis> diagnoses;
   diagnose(info, diagnoses);
   std::printf("%s", diagnoses.empty() ? "\nNothing is wrong.\n" : describe(diagnoses).c_str());
 }
 
-void write_ids(JsonWriter& json, const std::vector<int32_t>& ids) {
+void write_ids(JsonWriter& json, std::span<const int32_t> ids) {
   json.begin_array();
   for (const int32_t id : ids) json.number(id);
   json.end_array();
@@ -129,6 +173,7 @@ void print_json(const ClusterDescription& info) {
     for (const std::string& role : roles_of(info, node)) json.string(role);
     json.end_array();
     json.key("address"), json.string(address_of(node));
+    if (node.broker != nullptr && !node.broker->machine.empty()) json.key("machine"), json.string(node.broker->machine);
     json.key("state"), json.string(state_of(info, node));
     json.key("leaderCount"), json.number(node.broker == nullptr ? 0 : node.broker->leader_count);
     json.key("replicaCount"), json.number(node.broker == nullptr ? 0 : node.broker->replica_count);
@@ -181,13 +226,14 @@ void add_cluster_command(CLI::App& program) {
       program.add_subcommand("cluster", "Shows the nodes of a cluster, its problems and their remedies.");
   auto options = std::make_shared<ClusterCommandOptions>();
   add_cluster_options(*command, *options);
+  add_all_option(*command, *options);
   command->add_flag("--partitions", options->partitions, "List each partition with its leader, replicas and ISR.");
   command->require_subcommand(0, 1);
   command->callback([options, command] {
     if (!command->get_subcommands().empty()) return;
     ClusterClient client(*options);
     const ClusterDescription info = fetch_cluster(client);
-    options->json ? print_json(info) : print_text(info, options->partitions);
+    options->json ? print_json(info) : print_text(info, *options);
   });
   CLI::App* removal = command->add_subcommand("remove", "Unregisters a node that is permanently gone.");
   removal->fallthrough();

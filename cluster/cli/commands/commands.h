@@ -22,6 +22,7 @@ void add_quorum_command(CLI::App& program);
 void add_produce_command(CLI::App& program);
 void add_consume_command(CLI::App& program);
 void add_topic_command(CLI::App& program);
+void add_schema_command(CLI::App& program);
 void add_group_command(CLI::App& program);
 void add_config_command(CLI::App& program);
 void add_transaction_command(CLI::App& program);

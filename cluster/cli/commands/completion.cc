@@ -16,6 +16,7 @@
 
 #include "cluster/cli/admin/cluster_description.h"
 #include "cluster/cli/admin/group_description.h"
+#include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/commands/commands.h"
 #include "core/model/settings.h"
 
@@ -74,6 +75,7 @@ struct CommandLine {
   const CLI::Option* option = nullptr;        // wants the last word as its value
   std::string bootstrap = kDefaultBootstrap;  // the cluster that is meant
   std::string config{};
+  std::string registry{};
 };
 
 // The outer command whose options are also valid here; null if there is none.
@@ -99,6 +101,7 @@ CommandLine read_line(const CLI::App& program, const std::vector<std::string>& w
       ++i;
       if (option->check_name("--bootstrap-server")) line.bootstrap = words[i];
       if (option->check_name("--command-config")) line.config = words[i];
+      if (option->check_name(kRegistryOption)) line.registry = words[i];
       continue;
     }
     const auto commands = line.command->get_subcommands([&](const CLI::App* each) { return each->get_name() == word; });
@@ -139,6 +142,17 @@ void add_names(const CommandLine& line, bool of_groups, Candidates& candidates) 
   }
 }
 
+void add_subjects(const CommandLine& line, Candidates& candidates) {
+  try {
+    const ConnectionOptions options{.bootstrap = line.bootstrap, .config = line.config};
+    if (line.registry.empty()) ClusterClient probe(options);  // gives up at once if no node is there
+    for (const std::string& subject : fetch_subjects(*connect_to_registry(options, line.registry), false)) {
+      candidates.push_back({subject, ""});
+    }
+  } catch (const CommandError&) {
+  }
+}
+
 SettingScope scope_of(const CommandLine& line) {
   const std::string& command = line.command->get_name();
   if (command == "produce") return SettingScope::producer;
@@ -165,6 +179,8 @@ void add_values(const CommandLine& line, const CLI::Option& option, Candidates& 
     add_settings(scope_of(line), candidates);
   } else if (name == "TOPIC" || name == "GROUP") {
     add_names(line, name == "GROUP", candidates);
+  } else if (name == "SUBJECT") {
+    add_subjects(line, candidates);
   } else if (name == "NAME" && !line.given.empty() && line.given[0] != "node") {  // of a topic or group
     add_names(line, line.given[0] == "group", candidates);
   }

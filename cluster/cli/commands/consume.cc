@@ -5,6 +5,8 @@
 //   ottla consume orders -n 10        the last ten
 //   ottla consume orders --start -1h  those of the last hour
 //   ottla consume orders --group g    from the committed offsets of group g, and commits
+//
+// A key or value whose schema belongs to the topic's subject is printed as JSON.
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -19,6 +21,8 @@
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/offset_spec.h"
 #include "cluster/cli/record_client.h"
+#include "cluster/cli/text_table.h"
+#include "cluster/cli/topic_schemas.h"
 #include "cluster/client/group_reader.h"
 #include "cluster/client/record_reader.h"
 #include "core/base/json_writer.h"
@@ -43,6 +47,7 @@ struct ConsumeOptions {
   bool follow = false;
   bool keys = false;
   bool json = false;
+  bool raw = false;
 };
 
 // Text as text, and other bytes in base64 under another name.
@@ -55,35 +60,97 @@ void write_cell(JsonWriter& json, const std::string& name, std::optional<std::st
   bytes.has_value() ? json.string(*bytes) : json.null();
 }
 
-std::string text_of(const ConsumeOptions& options, const RecordColumns& records, size_t index) {
-  std::string text;
-  if (!options.json) {
-    if (options.keys) text.append(records.keys.cell(index).value_or("")).append("\t");
-    return text.append(records.values.cell(index).value_or(""));
+// Turns records into lines. It decodes the keys and values whose schema belongs to the topic.
+class RecordPrinter {
+ public:
+  RecordPrinter(const ConsumeOptions& options, const ClientSettings& settings,
+                const std::shared_ptr<SharedClient>& client)
+      : options_(options) {
+    if (options.raw) return;
+    values_.emplace(settings, client, options.topic, false);
+    if (options.keys || options.json) keys_.emplace(settings, client, options.topic, true);
   }
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("partition"), json.number(records.partition.partition.value());
-  json.key("offset"), json.number(records.offsets[index]);
-  json.key("timestamp"), json.number(records.timestamps[index]);
-  write_cell(json, "key", records.keys.cell(index));
-  write_cell(json, "value", records.values.cell(index));
-  json.key("headers"), json.begin_array();
-  for (int64_t at = records.header_bounds[index]; at < records.header_bounds[index + 1]; ++at) {
+
+  struct Line {
+    std::string text;
+    std::vector<std::string> errors;  // why parts of it are not decoded
+  };
+
+  Line line_of(const RecordColumns& records, size_t index) {
+    const Cell key = keys_ ? keys_->decode(records, index) : Cell{records.keys.cell(index)};
+    const Cell value = values_ ? values_->decode(records, index) : Cell{records.values.cell(index)};
+    Line line;
+    for (const Cell* cell : {&key, &value}) {
+      if (cell->error.empty()) continue;
+      line.errors.push_back("partition " + records.partition.text() + ", offset " +
+                            std::to_string(records.offsets[index]) + ": the " + (cell == &key ? "key" : "value") +
+                            " does not decode: " + cell->error);
+    }
+    if (options_.json) {
+      write_object(records, index, key, value, line.text);
+      return line;
+    }
+    if (options_.keys) line.text.append(key.bytes.value_or("")).append("\t");
+    line.text.append(value.bytes.value_or(""));
+    return line;
+  }
+
+  void print(const Line& line) {
+    (void)std::fwrite(line.text.data(), 1, line.text.size(), stdout);
+    (void)std::fputc('\n', stdout);
+    if (line.errors.empty()) return;
+    ++bad_count_;
+    (void)std::fflush(stdout);
+    for (const std::string& error : line.errors) (void)std::fprintf(stderr, "ottla: %s\n", error.c_str());
+  }
+
+  void print(const RecordColumns& records) {
+    // Only these can get records that were written after the start.
+    if (options_.follow || !options_.group.empty()) {
+      if (keys_) keys_->forget_misses();
+      if (values_) values_->forget_misses();
+    }
+    for (size_t i = 0; i < records.size(); ++i) print(line_of(records, i));
+    if (std::fflush(stdout) != 0) throw CommandError("cannot write the output");
+  }
+
+  void throw_if_any_was_bad() const {
+    if (bad_count_ > 0) throw CommandError("printed " + count_text(bad_count_, "record") + " without decoding");
+  }
+
+ private:
+  using Cell = TopicDecoder::Cell;
+
+  static void write_object(const RecordColumns& records, size_t index, const Cell& key, const Cell& value,
+                           std::string& text) {
+    JsonWriter json(text);
+    const auto write = [&](const std::string& name, const Cell& cell) {
+      if (!cell.schema_id) return write_cell(json, name, cell.bytes);
+      json.key(name + "_schema_id"), json.number(*cell.schema_id);
+      text.append(",\"").append(name).append("\":").append(*cell.bytes);  // it is JSON already
+    };
     json.begin_object();
-    json.key("name"), json.string(records.header_names.cell(static_cast<size_t>(at)).value_or(""));
-    write_cell(json, "value", records.header_values.cell(static_cast<size_t>(at)));
+    json.key("partition"), json.number(records.partition.partition.value());
+    json.key("offset"), json.number(records.offsets[index]);
+    json.key("timestamp"), json.number(records.timestamps[index]);
+    write("key", key);
+    write("value", value);
+    json.key("headers"), json.begin_array();
+    for (int64_t at = records.header_bounds[index]; at < records.header_bounds[index + 1]; ++at) {
+      json.begin_object();
+      json.key("name"), json.string(records.header_names.cell(static_cast<size_t>(at)).value_or(""));
+      write_cell(json, "value", records.header_values.cell(static_cast<size_t>(at)));
+      json.end_object();
+    }
+    json.end_array();
     json.end_object();
   }
-  json.end_array();
-  json.end_object();
-  return text;
-}
 
-void print(const ConsumeOptions& options, const RecordColumns& records) {
-  for (size_t i = 0; i < records.size(); ++i) std::puts(text_of(options, records, i).c_str());
-  if (std::fflush(stdout) != 0) throw CommandError("cannot write the output");
-}
+  const ConsumeOptions& options_;
+  std::optional<TopicDecoder> keys_;
+  std::optional<TopicDecoder> values_;
+  size_t bad_count_ = 0;
+};
 
 // --- Ranges
 
@@ -174,7 +241,7 @@ struct OutputLine {
   int64_t timestamp;
   TopicPartition partition;
   int64_t offset;
-  std::string text;
+  RecordPrinter::Line line;
   friend bool operator<(const OutputLine& a, const OutputLine& b) {
     return std::tie(a.timestamp, a.partition, a.offset) < std::tie(b.timestamp, b.partition, b.offset);
   }
@@ -182,7 +249,7 @@ struct OutputLine {
 
 // Prints the last records. It begins near the end, and earlier if too many of the offsets there have no record.
 void print_last(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
-                const ConsumeOptions& options, const Partitions& partitions) {
+                const ConsumeOptions& options, const Partitions& partitions, RecordPrinter& printer) {
   std::vector<OutputLine> lines;
   bool is_all = false;
   for (int64_t window = static_cast<int64_t>(options.last); lines.size() < options.last && !is_all; window *= 8) {
@@ -196,35 +263,33 @@ void print_last(const std::shared_ptr<SharedClient>& client, const ClientSetting
     }
     read_all(reader, [&](const RecordColumns& records) {
       for (size_t i = 0; i < records.size(); ++i) {
-        lines.push_back({records.timestamps[i], records.partition, records.offsets[i], text_of(options, records, i)});
+        lines.push_back({records.timestamps[i], records.partition, records.offsets[i], printer.line_of(records, i)});
       }
     });
   }
   std::sort(lines.begin(), lines.end());
   const size_t skipped = lines.size() - std::min(lines.size(), options.last);
-  for (size_t i = skipped; i < lines.size(); ++i) std::puts(lines[i].text.c_str());
+  for (size_t i = skipped; i < lines.size(); ++i) printer.print(lines[i].line);
 }
 
 void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
-                      const ConsumeOptions& options) {
+                      const ConsumeOptions& options, RecordPrinter& printer) {
   (void)count_partitions(*client, options.topic);  // throws if there is no such topic
   GroupReader reader(client, settings,
                      {.group = options.group, .topics = {options.topic}, .is_unbounded = options.follow});
   read_all(reader, [&](const RecordColumns& records) {
-    print(options, records);
+    printer.print(records);
     reader.store_offset(records.partition, Offset(records.offsets.back() + 1));
   });
   const auto closed = reader.close(monotonic_now() + kRequestTimeout);
   if (!closed.ok()) throw CommandError(closed.error().text);
 }
 
-void consume(const ConsumeOptions& options) {
-  const ClientSettings settings = read_client_settings(options.client);
-  const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
-  if (!options.group.empty()) return consume_as_group(client, settings, options);
+void consume_ranges(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
+                    const ConsumeOptions& options, RecordPrinter& printer) {
   const Partitions partitions = find_partitions(*client, options);
   if (options.last > 0) {
-    print_last(client, settings, options, partitions);
+    print_last(client, settings, options, partitions, printer);
     if (!options.follow) return;
   }
   RecordReader reader(client, settings);
@@ -232,7 +297,16 @@ void consume(const ConsumeOptions& options) {
     reader.add(partition, options.last > 0 ? bounds.end : bounds.first,
                options.follow ? std::nullopt : std::optional(bounds.end));
   }
-  read_all(reader, [&](const RecordColumns& records) { print(options, records); });
+  read_all(reader, [&](const RecordColumns& records) { printer.print(records); });
+}
+
+void consume(const ConsumeOptions& options) {
+  const ClientSettings settings = read_client_settings(options.client);
+  const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
+  RecordPrinter printer(options, settings, client);
+  (options.group.empty() ? consume_ranges : consume_as_group)(client, settings, options, printer);
+  (void)std::fflush(stdout);
+  printer.throw_if_any_was_bad();
 }
 
 }  // namespace
@@ -255,6 +329,7 @@ void add_consume_command(CLI::App& program) {
   command->add_flag("--keys", options->keys, "print the key and a tab before each value");
   command->add_flag("--json", options->json,
                     "print an object for each record, with partition, offset, key and the rest");
+  command->add_flag("--raw", options->raw, "print the bytes, also of records that the topic's schema would decode");
   add_client_options(*command, options->client);
   command->callback([options] { consume(*options); });
 }

@@ -60,10 +60,13 @@ void print_groups(const GroupOptions& options, const std::map<std::string, Group
   }
   if (groups.empty()) return void(std::puts("There are no groups."));
   TextTable table({"GROUP", "TYPE", "STATE", "COORDINATOR"});
-  for (const auto& [name, group] : groups) {
+  const std::vector<std::pair<std::string, GroupListing>> list(groups.begin(), groups.end());
+  const ShownRows rows(list.size(), options.all || is_read_by_program());
+  for (const size_t row : rows) {
+    const auto& [name, group] = list[row];
     table.add({name, group.type, group.state, std::to_string(group.coordinator)});
   }
-  std::printf("%s", table.text().c_str());
+  rows.print(table, "groups");
 }
 
 void list_groups(const GroupOptions& options) {
@@ -75,27 +78,37 @@ void list_groups(const GroupOptions& options) {
 
 // ---- describe
 
-void print_text(const GroupDescription& info) {
+void print_text(const GroupDescription& info, bool all) {
   int64_t lag = 0;
   for (const auto& [name, partition] : info.partitions) lag += std::max<int64_t>(0, partition.lag());
   std::printf("Group %s is %s, with %zu member%s. Its total lag is %lld.\n", info.name.c_str(), info.state.c_str(),
               info.members.size(), info.members.size() == 1 ? "" : "s", static_cast<long long>(lag));
   if (!info.partitions.empty()) {
     TextTable table({"PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "MEMBER"});
-    for (const auto& [name, partition] : info.partitions) {
+    const std::vector<std::pair<TopicPartition, GroupPartitionInfo>> list(info.partitions.begin(),
+                                                                          info.partitions.end());
+    const ShownRows rows(list.size(), all, [&](size_t row) {
+      const int64_t behind = list[row].second.lag();
+      return behind < 0 ? INT64_MAX : behind;
+    });
+    for (const size_t row : rows) {
+      const auto& [name, partition] = list[row];
       table.add({name.text(), offset_text(partition.committed), offset_text(partition.end),
                  partition.lag() < 0 ? "?" : std::to_string(partition.lag()),
                  partition.member == 0 ? "-" : std::to_string(partition.member)});
     }
-    std::printf("\n%s", table.text().c_str());
+    std::puts("");
+    rows.print(table, "partitions, those with most lag");
   }
   if (info.members.empty()) return;
   TextTable table({"MEMBER", "CLIENT-ID", "HOST", "CONSUMER-ID"});
-  for (size_t i = 0; i < info.members.size(); ++i) {
+  const ShownRows rows(info.members.size(), all);
+  for (const size_t i : rows) {
     const MemberDescription& member = info.members[i];
     table.add({std::to_string(i + 1), member.client, member.host, member.id});
   }
-  std::printf("\n%s", table.text().c_str());
+  std::puts("");
+  rows.print(table, "members");
 }
 
 // A line for each partition, and one for each member without an assignment.
@@ -131,7 +144,7 @@ void print_json(const GroupDescription& info) {
 void describe_group(const GroupOptions& options) {
   ClusterClient client(options);
   const GroupDescription info = fetch_group(client, options.group);
-  options.json ? print_json(info) : print_text(info);
+  options.json ? print_json(info) : print_text(info, options.all);
 }
 
 // ---- reset
@@ -171,10 +184,11 @@ std::map<TopicPartition, Offset> resolve_offsets(ClusterClient& client, const st
   std::vector<TopicPartition> names;
   for (const auto& [name, partition] : partitions) names.push_back(name);
   const OffsetSpec spec = parse_offset_spec("--to", to);
-  const auto ends = client.find_offsets(names, kOffsetLatest);
-  const auto starts = client.find_offsets(names, kOffsetEarliest);
+  const ClusterDescription cluster = fetch_cluster(client);
+  const auto ends = fetch_offsets(client, cluster, names, kOffsetLatest);
+  const auto starts = fetch_offsets(client, cluster, names, kOffsetEarliest);
   std::map<TopicPartition, Offset> found;
-  if (const auto* at = std::get_if<Timestamp>(&spec)) found = client.find_offsets(names, *at);
+  if (const auto* at = std::get_if<Timestamp>(&spec)) found = fetch_offsets(client, cluster, names, *at);
   for (const TopicPartition& name : names) {
     const auto start = starts.find(name);
     const auto end = ends.find(name);
@@ -296,10 +310,11 @@ void add_group_command(CLI::App& program) {
     sub->callback([options, run] { run(*options); });
     return sub;
   };
-  add("list", "Lists all groups.", list_groups);
-  add("describe", "Shows the members of a group, its committed offsets and its lag.", describe_group)
-      ->add_option("GROUP", options->group, "The group.")
-      ->required();
+  add_all_option(*add("list", "Lists all groups.", list_groups), *options);
+  CLI::App* describe_command =
+      add("describe", "Shows the members of a group, its committed offsets and its lag.", describe_group);
+  describe_command->add_option("GROUP", options->group, "The group.")->required();
+  add_all_option(*describe_command, *options);
   CLI::App* reset_command = add("reset", "Resets the committed offsets of a group that has no members.", reset);
   reset_command->add_option("GROUP", options->group, "The group. It need not exist yet.")->required();
   reset_command->add_option("TOPIC", options->topic, "The topic. Without it: all that the group has read.");

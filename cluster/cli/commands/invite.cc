@@ -17,7 +17,7 @@ struct InviteOptions {
 };
 
 void print_invitation(const InviteOptions& options) {
-  const SecretsDirectory secrets(options.data);
+  const SecretsDirectory secrets(secure_node_directory(options.data));
   if (!secrets.exists()) {
     throw CommandError(
         options.data +

@@ -3,6 +3,7 @@
 //   ottla node                                                   at 127.0.0.1:9092, with its data in ./ottla-data
 //   ottla node --join localhost:9093                             joins the cluster of the node at this address
 //   ottla node --secure --name kafka.example                     with TLS, SASL and ACLs
+//   ottla node --nodes 8                                         eight nodes for eight cores, each with its own loop
 //   ottla node --dev 3                                           three nodes at the ports 9092, 9093 and 9094
 //   ottla node --config server.properties                        with a file of Kafka's settings
 //   ottla node --set listeners=PLAINTEXT://127.0.0.1:0           with one setting, which overrides the file's
@@ -13,6 +14,7 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/node/node_threads.h"
 #include "cluster/node/run_node.h"
 #include "core/model/limits.h"
 
@@ -51,10 +53,19 @@ void add_node_command(CLI::App& program, int& exit_code) {
                    "Runs this number of nodes in this process, as a cluster to try things with. The first listens as "
                    "the setting "
                    "listeners says, and each other at the next port: 9092, 9093, 9094. Their data are in the folders "
-                   "node-1, node-2, ... of log.dirs.")
+                   "node-1, node-2, ... of log.dirs. They share one thread.")
       ->type_name("NUMBER")
-      ->check(CLI::Range(size_t{1}, limits::kQuorumVotersMax));
-  command->callback([source, join, secure, nodes, &exit_code] {
+      ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax));
+  auto threads = std::make_shared<std::optional<size_t>>();
+  command
+      ->add_option("--nodes", *threads,
+                   "Runs this number of nodes in this process, each on its own thread, to use the cores of a large "
+                   "machine. The first bootstraps or joins a cluster, and the others join it at the next ports: 9092, "
+                   "9094, 9096. Their data are in the folders node-1, node-2, ... of log.dirs.")
+      ->type_name("NUMBER")
+      ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax))
+      ->excludes("--dev");
+  command->callback([source, join, secure, nodes, threads, &exit_code] {
     if (!join->empty()) {
       (void)read_addresses(*join, "--join");
       source->assignments.push_back("ottla.join=" + *join);
@@ -63,7 +74,8 @@ void add_node_command(CLI::App& program, int& exit_code) {
     // A token is never passed on the command line, which every user of the machine can read.
     if (const char* token = std::getenv("OTTLA_TOKEN")) source->token = token;
     if (source->token_file == "-") source->token_file = "/dev/stdin";
-    exit_code = run_node(*source, open_posix_disk, *nodes);
+    exit_code =
+        threads->has_value() ? run_node_threads(*source, **threads) : run_node(*source, open_posix_disk, *nodes);
   });
 }
 

@@ -3,6 +3,8 @@
 //   echo hello | ottla produce greetings
 //   ottla produce orders --key-separator ';' orders.csv
 //   ottla consume orders --json | ottla produce copy --json
+//
+// If the topic has a subject, keys or values are JSON, and are encoded by its latest version.
 #include <sys/stat.h>
 
 #include <CLI/App.hpp>
@@ -22,6 +24,7 @@
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/progress_bar.h"
 #include "cluster/cli/record_client.h"
+#include "cluster/cli/topic_schemas.h"
 #include "cluster/client/message_json.h"
 #include "cluster/client/record_writer.h"
 #include "core/base/base64.h"
@@ -40,7 +43,9 @@ struct ProduceOptions {
   std::string topic;
   std::string file;
   std::string key_separator;
+  std::string message;
   bool json = false;
+  bool raw = false;
 };
 
 struct InputRecord {
@@ -82,7 +87,7 @@ JsonMembers members_of(std::string_view object, std::initializer_list<std::strin
   JsonMembers members;
   std::vector<std::string> parts = parts_of(object);
   for (size_t at = 0; at < parts.size(); at += 2) {
-    const auto name = parse_json(parts[at]).get<std::string>();
+    const auto name = parse_json_or_throw(parts[at]).get<std::string>();
     if (std::ranges::find(known, name) == known.end()) {
       throw BadJson("has the unknown member " + parts[at] + "; what is to be stored belongs in \"value\"");
     }
@@ -94,14 +99,14 @@ JsonMembers members_of(std::string_view object, std::initializer_list<std::strin
 // The text under `name`, or the bytes in base64 under `name`_bytes, as `ottla consume --json` prints them.
 std::optional<std::string> read_cell(const JsonMembers& object, const std::string& name) {
   if (const auto bytes = object.find(name + "_bytes"); bytes != object.end()) {
-    const nlohmann::json text = parse_json(bytes->second);
+    const nlohmann::json text = parse_json_or_throw(bytes->second);
     const auto decoded = text.is_string() ? base64_decode(text.get<std::string>()) : std::nullopt;
     if (!decoded) throw BadJson(name + "_bytes: must be base64");
     return std::string(decoded->view().text());
   }
   const auto text = object.find(name);
   if (text == object.end() || text->second == "null") return std::nullopt;
-  return text->second.starts_with('"') ? parse_json(text->second).get<std::string>() : text->second;
+  return text->second.starts_with('"') ? parse_json_or_throw(text->second).get<std::string>() : text->second;
 }
 
 std::optional<Timestamp> read_timestamp(const JsonMembers& object) {
@@ -112,30 +117,90 @@ std::optional<Timestamp> read_timestamp(const JsonMembers& object) {
   return Timestamp::from_ms(*ms);
 }
 
-InputRecord read_record(const ProduceOptions& options, const std::string& line) {
+// Makes the keys of records, or their values: by the latest version of the topic's subject, if it has one.
+class CellEncoder {
+ public:
+  CellEncoder(const ProduceOptions& options, const ClientSettings& settings,
+              const std::shared_ptr<SharedClient>& client, bool of_keys)
+      : name_(of_keys ? "key" : "value"),
+        header_(of_keys ? kKeySchemaHeader : kValueSchemaHeader),
+        subject_(options.topic + "-" + name_),
+        message_(of_keys ? "" : options.message) {
+    const bool is_needed = !options.raw && (!of_keys || options.json || !options.key_separator.empty());
+    if (is_needed) schema_ = TopicSubject(settings, client, options.topic, of_keys).latest();
+    if (message_.empty()) return;
+    if (schema_ == nullptr || schema_->definition.type != SchemaType::protobuf) {
+      throw CommandError("--message needs a Protobuf schema in the subject " + subject_);
+    }
+    if (const auto type = schema_->codec->data_type(message_); !type.ok())
+      throw CommandError("--message: " + type.error());
+  }
+
+  std::string from_text(std::string text) {
+    if (schema_ == nullptr) return text;
+    buffer_.clear();
+    const auto encoded = serialize(*schema_, message_, text, buffer_);
+    if (encoded.ok()) return std::string(buffer_.view().text());
+    throw BadJson("the " + name_ + " does not fit version " + std::to_string(schema_->version) + " of subject " +
+                  subject_ + ": " + encoded.error().text);
+  }
+
+  // From an object as `ottla consume --json` prints it.
+  std::optional<std::string> from_object(const JsonMembers& object) {
+    const bool was_decoded = object.contains(name_ + "_schema_id");
+    if (schema_ == nullptr && was_decoded) {
+      throw BadJson("the " + name_ + " was decoded by a schema, and would be stored as text; register the subject " +
+                    subject_ + ", or copy the bytes with --raw in both commands");
+    }
+    if (schema_ == nullptr) return read_cell(object, name_);
+    if (object.contains(name_ + "_bytes")) {
+      throw BadJson(name_ + "_bytes would bypass the subject " + subject_ + "; --raw stores bytes as they are");
+    }
+    const auto text = object.find(name_);
+    if (text == object.end() || (text->second == "null" && !was_decoded)) return std::nullopt;
+    return from_text(text->second);
+  }
+
+  // Whether a header names the schema of the input. It would override the id in front of the encoded bytes.
+  [[nodiscard]] bool replaces(std::string_view header) const { return schema_ != nullptr && header == header_; }
+
+ private:
+  const std::string name_;
+  const std::string_view header_;
+  const std::string subject_;
+  const std::string message_;
+  ClientSchemaPtr schema_;
+  BytesBuffer buffer_;
+};
+
+InputRecord read_record(const ProduceOptions& options, CellEncoder& keys, CellEncoder& values, std::string line) {
   InputRecord record;
   if (options.json) {
-    if (!parse_json(line).is_object()) throw BadJson("must be an object with key and value");
+    if (!parse_json_or_throw(line).is_object()) throw BadJson("must be an object with key and value");
     const JsonMembers object =
-        members_of(line, {"partition", "offset", "timestamp", "key", "key_bytes", "value", "value_bytes", "headers"});
-    record.key = read_cell(object, "key");
-    record.value = read_cell(object, "value");
+        members_of(line, {"partition", "offset", "timestamp", "key", "key_bytes", "key_schema_id", "value",
+                          "value_bytes", "value_schema_id", "headers"});
+    record.key = keys.from_object(object);
+    record.value = values.from_object(object);
     record.timestamp = read_timestamp(object);
     const std::string headers = read_cell(object, "headers") ? object.at("headers") : "[]";
     if (!headers.starts_with('[')) throw BadJson("headers: must be an array");
     for (const std::string& text : parts_of(headers)) {
       if (!text.starts_with('{')) throw BadJson("headers: each must be an object with name and value");
       const JsonMembers header = members_of(text, {"name", "value", "value_bytes"});
-      record.headers.emplace_back(read_cell(header, "name").value_or(""), read_cell(header, "value"));
+      const std::string name = read_cell(header, "name").value_or("");
+      if (!keys.replaces(name) && !values.replaces(name)) record.headers.emplace_back(name, read_cell(header, "value"));
     }
     return record;
   }
-  record.value = line;
-  if (options.key_separator.empty()) return record;
+  if (options.key_separator.empty()) {
+    record.value = values.from_text(std::move(line));
+    return record;
+  }
   const size_t end = line.find(options.key_separator);
   if (end == line.npos) throw BadJson("has no \"" + options.key_separator + "\" between key and value");
-  record.key = line.substr(0, end);
-  record.value = line.substr(end + options.key_separator.size());
+  record.key = keys.from_text(line.substr(0, end));
+  record.value = values.from_text(line.substr(end + options.key_separator.size()));
   return record;
 }
 
@@ -147,9 +212,11 @@ size_t take_results(EventQueue& queue, Instant deadline) {
     if (events.codes[i] == 0) continue;
     const auto code = static_cast<ErrorCode>(events.codes[i]);
     const ErrorInfo& error = error_info(code);
+    const bool has_reason = !events.texts.empty() && events.texts.front().first == i;
     throw CommandError("line " + std::to_string(events.tags[i]) +
                        (code == ErrorCode::timed_out ? " may not be stored: " : " is not stored: ") +
-                       std::string(error.name) + ": " + std::string(error.description));
+                       std::string(error.name) + ": " +
+                       (has_reason ? events.texts.front().second : std::string(error.description)));
   }
   return events.tags.size();
 }
@@ -192,6 +259,8 @@ void produce(const ProduceOptions& options) {
       options.file.empty() ? stdin : std::fopen(options.file.c_str(), "re"), std::fclose);
   if (file == nullptr) throw CommandError("cannot open " + options.file + ": " + std::strerror(errno));
   const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
+  CellEncoder values(options, settings, client, false);
+  CellEncoder keys(options, settings, client, true);
   const auto queue = std::make_shared<EventQueue>(kInFlightMax);
   RecordWriter writer(client, settings, queue);
 
@@ -211,7 +280,7 @@ void produce(const ProduceOptions& options) {
     if (read_size < whole_size) bar.show(read_size, number, read_size);
     if (size > 0 && buffer[size - 1] == '\n') --size;
     try {
-      const InputRecord record = read_record(options, {buffer, static_cast<size_t>(size)});
+      const InputRecord record = read_record(options, keys, values, {buffer, static_cast<size_t>(size)});
       const auto view = [](const std::optional<std::string>& text) {
         return text ? std::optional(BytesView::of(*text)) : std::nullopt;
       };
@@ -249,6 +318,11 @@ void add_produce_command(CLI::App& program) {
   command
       ->add_option("--key-separator", options->key_separator, "the separator between the key and the value of a line")
       ->excludes(json);
+  CLI::Option* raw =
+      command->add_flag("--raw", options->raw, "store the bytes as they are, also if the topic has a schema");
+  command
+      ->add_option("--message", options->message, "the full name of the values' Protobuf message; by default the first")
+      ->excludes(raw);
   add_client_options(*command, options->client);
   command->callback([options] { produce(*options); });
 }

@@ -54,17 +54,23 @@ std::string last_fetch_text(const QuorumInfo& info, const QuorumMember& member) 
 
 std::string number_text(int64_t number) { return number < 0 ? "?" : std::to_string(number); }
 
-void print_text(const QuorumInfo& info) {
+void print_text(const QuorumInfo& info, bool all) {
   std::printf("Node %d is the leader in epoch %d. The high watermark is %lld.\n\n", info.leader, info.epoch,
               static_cast<long long>(info.high_watermark));
   TextTable table({"NODE", "ROLE", "LOG-END-OFFSET", "LAG", "LAST-FETCH", "ADDRESS"});
-  for (const QuorumMember& member : info.members) {
+  const ShownRows rows(info.members.size(), all, [&](size_t row) {
+    const QuorumMember& member = info.members[row];
+    return member.votes ? INT64_MAX : info.is_responsive(member) ? info.lag_of(member) : INT64_MAX - 1;
+  });
+  for (const size_t row : rows) {
+    const QuorumMember& member = info.members[row];
     table.add({std::to_string(member.id), role_of(info, member), number_text(member.log_end),
                number_text(info.lag_of(member)), last_fetch_text(info, member), address_of(member)});
   }
   std::vector<Diagnosis> diagnoses;
   diagnose(info, diagnoses);
-  std::printf("%s%s", table.text().c_str(), describe(diagnoses).c_str());
+  rows.print(table, "nodes: the voters, and the observers with most lag");
+  std::printf("%s", describe(diagnoses).c_str());
 }
 
 void print_json(const QuorumInfo& info) {
@@ -110,10 +116,11 @@ const QuorumMember& find_node(const QuorumInfo& info, int32_t id, bool votes) {
   if (member != nullptr) return *member;
   const std::string node = "node " + std::to_string(id);
   if (info.find(id, !votes) != nullptr) throw CommandError(node + (votes ? " is not a voter" : " is a voter already"));
-  std::string known;
+  std::vector<int32_t> ids;
   for (const QuorumMember& each : info.members) {
-    if (each.votes == votes) known += (known.empty() ? "" : ", ") + std::to_string(each.id);
+    if (each.votes == votes) ids.push_back(each.id);
   }
+  const std::string known = ids_text(ids, votes);
   if (votes) throw CommandError(node + " is not a voter; voters are " + known);
   throw CommandError(node + " is not an observer of the quorum" + (known.empty() ? "" : "; observers are " + known) +
                      ". It has to run, and to have joined the cluster");
@@ -158,11 +165,15 @@ void add_quorum_command(CLI::App& program) {
       program.add_subcommand("quorum", "Describes the KRaft metadata quorum, and adds and removes voters.");
   auto options = std::make_shared<QuorumOptions>();
   add_cluster_options(*command, *options);
+  add_all_option(*command, *options);
   command->require_subcommand(0, 1);
   command->callback([options, command] {
     if (!command->get_subcommands().empty()) return;
     ClusterClient client(*options);
-    options->json ? print_json(fetch_quorum_with_leader(client)) : print_text(fetch_quorum_with_leader(client));
+    QuorumInfo info = fetch_quorum_with_leader(client);
+    // The advice for too few voters depends on the machines.
+    if (std::ranges::count(info.members, true, &QuorumMember::votes) < 3) fetch_machines(client, info);
+    options->json ? print_json(info) : print_text(info, options->all);
   });
   const auto add_change = [&](const char* name, const char* what, void (*change)(const QuorumOptions&)) {
     CLI::App* sub = command->add_subcommand(name, what);

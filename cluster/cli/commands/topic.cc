@@ -35,6 +35,14 @@ void print_diagnoses(ClusterDescription& info) {
   std::printf("%s", diagnoses.empty() ? "\nNothing is wrong.\n" : describe(diagnoses).c_str());
 }
 
+// What a reader would see in the whole table.
+void print_summary(const ClusterDescription& info) {
+  const auto offline = std::ranges::count_if(info.partitions, [](const PartitionInfo& one) { return one.leader < 0; });
+  const auto under_replicated = std::ranges::count_if(info.partitions, &PartitionInfo::is_under_replicated);
+  std::printf("%s, %s: %td offline, %td under-replicated.\n\n", count_text(info.topic_count, "topic").c_str(),
+              count_text(info.partitions.size(), "partition").c_str(), offline, under_replicated);
+}
+
 // ---- list
 
 struct TopicLine {
@@ -54,7 +62,7 @@ std::vector<TopicLine> topics_of(const ClusterDescription& info) {
     line.replication_factor = std::max(line.replication_factor, partition.replicas.size());
     if (partition.leader < 0) {
       ++line.offline;
-    } else if (partition.isr.size() < partition.replicas.size()) {
+    } else if (partition.is_under_replicated()) {
       ++line.under_replicated;
     }
   }
@@ -82,11 +90,16 @@ void list_topics(const TopicOptions& options) {
   }
   if (topics.empty()) return void(std::puts("There are no topics."));
   TextTable table({"TOPIC", "PARTITIONS", "REPLICATION-FACTOR", "OFFLINE", "UNDER-REPLICATED"});
-  for (const TopicLine& topic : topics) {
+  const ShownRows rows(topics.size(), options.all || is_read_by_program(), [&](size_t row) {
+    return static_cast<int64_t>(topics[row].offline * info.partitions.size() + topics[row].under_replicated);
+  });
+  if (rows.is_cut()) print_summary(info);
+  for (const size_t row : rows) {
+    const TopicLine& topic = topics[row];
     table.add({topic.name, std::to_string(topic.partitions), std::to_string(topic.replication_factor),
                std::to_string(topic.offline), std::to_string(topic.under_replicated)});
   }
-  std::printf("%s", table.text().c_str());
+  rows.print(table, "topics, those with problems first");
   print_diagnoses(info);
 }
 
@@ -98,26 +111,33 @@ bool is_in_isr(const PartitionInfo& partition, int32_t id) {
 
 // "node 3: 120", or "node 3: unknown" if its node does not respond. A replica in the ISR is only named if it is known
 // to lag.
-std::string lag_text(const PartitionInfo& partition) {
+std::string lag_text(const PartitionInfo& partition, bool all) {
+  constexpr size_t kNamedMax = 3;
+  if (partition.leader < 0) return "?";
   std::string text;
+  size_t count = 0;
   for (const int32_t id : partition.replicas) {
     const int64_t lag = partition.lag_of(id);
     if (id == partition.leader || (is_in_isr(partition, id) && lag <= 0)) continue;
+    if (++count > kNamedMax && !all) continue;
     text += (text.empty() ? "node " : ", node ") + std::to_string(id) +
             (lag < 0 ? ": unknown" : ": " + std::to_string(lag));
   }
+  if (count > kNamedMax && !all) text += " +" + std::to_string(count - kNamedMax);
   return text.empty() ? "-" : text;
 }
 
-void print_text(const ClusterDescription& info) {
+void print_text(const ClusterDescription& info, const ShownRows& rows, bool all) {
+  if (rows.is_cut()) print_summary(info);
   TextTable table({"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "LOG-END-OFFSET", "LAG"});
-  for (const PartitionInfo& partition : info.partitions) {
+  for (const size_t row : rows) {
+    const PartitionInfo& partition = info.partitions[row];
     const auto end = partition.log_ends.find(partition.leader);
     table.add({partition.name(), partition.leader < 0 ? "none" : std::to_string(partition.leader),
-               std::to_string(partition.leader_epoch), ids_text(partition.replicas), ids_text(partition.isr),
-               end == partition.log_ends.end() ? "?" : std::to_string(end->second), lag_text(partition)});
+               std::to_string(partition.leader_epoch), ids_text(partition.replicas, all), ids_text(partition.isr, all),
+               end == partition.log_ends.end() ? "?" : std::to_string(end->second), lag_text(partition, all)});
   }
-  std::printf("%s", table.text().c_str());
+  rows.print(table, "partitions, those with problems first");
 }
 
 void print_json(const PartitionInfo& partition) {
@@ -146,13 +166,17 @@ void print_json(const PartitionInfo& partition) {
 void describe_topics(const TopicOptions& options) {
   ClusterClient client(options);
   ClusterDescription info = fetch_cluster(client, options.topics);
-  fetch_log_end_offsets(client, info);
+  const ShownRows rows(info.partitions.size(), options.all || options.json,
+                       [&](size_t row) { return info.partitions[row].urgency(); });
+  std::vector<PartitionInfo*> shown;
+  for (const size_t row : rows) shown.push_back(&info.partitions[row]);
+  fetch_log_end_offsets(client, info, shown);
   if (options.json) {
     for (const PartitionInfo& partition : info.partitions) print_json(partition);
     return;
   }
   if (info.partitions.empty()) return void(std::puts("There are no topics."));
-  print_text(info);
+  print_text(info, rows, options.all);
   print_diagnoses(info);
 }
 
@@ -237,10 +261,12 @@ void add_topic_command(CLI::App& program) {
   command->require_subcommand(1);
   CLI::App* list_command = command->add_subcommand("list", "Lists all topics.");
   list_command->fallthrough();
+  add_all_option(*list_command, *options);
   list_command->callback([options] { list_topics(*options); });
   CLI::App* describe_command =
       command->add_subcommand("describe", "Shows the leader, replicas, ISR and replica lag of each partition.");
   describe_command->fallthrough();
+  add_all_option(*describe_command, *options);
   describe_command->add_option("TOPIC", options->topics, "The topics to describe. Without any: all.");
   describe_command->callback([options] { describe_topics(*options); });
   CLI::App* create_command = command->add_subcommand("create", "Creates topics.");

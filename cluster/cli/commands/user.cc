@@ -221,7 +221,7 @@ void list_users(const UserOptions& options) {
 
 // The node must not run, or its next start would change the password behind the admin's back.
 void reset_admin(const UserOptions& options) {
-  const std::string& directory = options.data;
+  const std::string directory = secure_node_directory(options.data);
   const auto disk = PosixDisk::open(directory);
   if (!disk.ok() || !(*disk)->status(kSecretsDirectoryName).ok())
     throw CommandError(directory + " has no secure node's data; --data names the first directory of log.dirs");

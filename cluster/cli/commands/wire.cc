@@ -317,7 +317,7 @@ void encode_record(const WireOptions& options, const nlohmann::json& json, Arena
 
 void run_encode(const WireOptions& options) {
   check_options(options);
-  const nlohmann::json json = parse_json(input_text(options));
+  const nlohmann::json json = parse_json_or_throw(input_text(options));
   Arena arena;
   BytesBuffer out;
   if (!options.record.empty()) {

@@ -186,6 +186,7 @@ def test_prints_a_table():
     node = FakeNode(
         {
             "Metadata": {},
+            "DescribeCluster": {},
             "DescribeQuorum": quorum(
                 [replica(1), replica(12, end=93, last_fetch=75_000)], [replica(3, end=-1, last_fetch=NOW + 1)]
             ),

@@ -21,7 +21,9 @@ VERSIONS = {
 
 
 def encode(api, version, correlation, body):
-    """The frame of a response."""
+    """The frame of a response. The body is JSON, or the bytes of a flexible version."""
+    if isinstance(body, bytes):
+        return struct.pack(">iib", len(body) + 5, correlation, 0) + body
     frame = json.dumps({"header": {"correlationId": correlation}, "body": body})
     command = [OTTLA, "wire", "encode", "--response", "--header", "--api", api, "--version", str(version), frame]
     return bytes.fromhex(subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout)
@@ -80,7 +82,8 @@ class FakeNode:
         self.requests = []
         self.socket = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.socket.getsockname()[1]}"
-        threading.Thread(target=self.accept, daemon=True).start()
+        self.acceptor = threading.Thread(target=self.accept, daemon=True)
+        self.acceptor.start()
 
     def accept(self):
         while True:
@@ -111,4 +114,8 @@ class FakeNode:
                 connection.sendall(encode(api, version, correlation, self.responses[api]))
 
     def close(self):
+        # A close alone does not end accept(). If the system restarted that call, it would take a client of the next
+        # socket with this descriptor.
+        self.socket.shutdown(socket.SHUT_RDWR)
+        self.acceptor.join()
         self.socket.close()

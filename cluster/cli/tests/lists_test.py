@@ -96,7 +96,7 @@ def test_json_is_one_object_on_each_line(three):
     for command in ("cluster", "quorum", "quorum remove 3"):
         assert len(objects(output_of(*command.split(), *at))) == 1, command
     three[2].process.kill()
-    assert eventually(lambda: "is down" in ottla("cluster", *at).stdout)
+    assert eventually(lambda: "Node 3 is down" in ottla("cluster", *at).stdout)
     for command in (
         "cluster remove 3",
         "topic create orders",

@@ -11,18 +11,19 @@ from node_program import OTTLA, ottla
     [
         (
             [],
-            "ottla needs a command: node, produce, consume, cluster, quorum, topic, group, config, transaction, "
-            "invite, user, acl, demo, log, wire, completion; --help says more",
+            "ottla needs a command: node, produce, consume, cluster, quorum, topic, schema, group, config, "
+            "transaction, invite, user, acl, demo, log, wire, completion; --help says more",
         ),
         (
             ["sim", "--seed", "7"],
             "sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim",
         ),
+        (["sql"], "sql comes with the Python package; after `make test` it is build/python-env/bin/ottla sql"),
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
         (
             ["nodes", "--config", "x"],
-            'ottla has no command "nodes", only node, produce, consume, cluster, quorum, topic, group, config, '
-            "transaction, invite, user, acl, demo, log, wire, completion",
+            'ottla has no command "nodes", only node, produce, consume, cluster, quorum, topic, schema, group, '
+            "config, transaction, invite, user, acl, demo, log, wire, completion",
         ),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
@@ -30,6 +31,11 @@ from node_program import OTTLA, ottla
 def test_a_wrong_command_line_gets_a_list_of_commands(words, message):
     done = subprocess.run([OTTLA, *words], capture_output=True, text=True, timeout=20)
     assert (done.returncode, done.stdout, done.stderr) == (2, "", f"ottla: {message}\n")
+
+
+def test_only_the_help_of_the_program_names_the_commands_of_the_python_package():
+    assert "The Python package adds `ottla sql`" in ottla("--help").stdout
+    assert "Python" not in ottla("topic", "--help").stdout
 
 
 def test_arguments_of_a_command_are_not_taken_for_commands():
@@ -44,6 +50,7 @@ CLIENT_COMMANDS = [
     "cluster",
     "quorum",
     "topic list",
+    "schema list",
     "group list",
     "config show topic t",
     "transaction list",

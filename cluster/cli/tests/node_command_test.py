@@ -257,7 +257,8 @@ def test_several_nodes_run_in_one_process(tmp_path):
     assert done.returncode == 1 and "has the data of several nodes" in done.stderr
 
 
-@pytest.mark.parametrize("number", ["0", "10", "three"])
-def test_refuses_a_strange_number_of_nodes(number):
-    done = misused("--dev", number)
-    assert done.returncode == 2 and "--dev" in done.stderr
+@pytest.mark.parametrize("option", ["--dev", "--nodes"])
+@pytest.mark.parametrize("number", ["0", "101", "three"])
+def test_refuses_a_strange_number_of_nodes(option, number):
+    done = misused(option, number)
+    assert done.returncode == 2 and option in done.stderr

@@ -154,8 +154,8 @@ TEST(SeveralNodes, cannot_use_the_directory_of_a_single_node) {
 }
 
 TEST(SeveralNodes, reject_invalid_node_counts_and_settings) {
-  for (const int32_t count : {-1, 0, 10, 100}) {
-    EXPECT_THAT(error_of({.settings = {}, .log = {}, .node_count = count}), HasSubstr("expects 1 to 9")) << count;
+  for (const int32_t count : {-1, 0, 101}) {
+    EXPECT_THAT(error_of({.settings = {}, .log = {}, .node_count = count}), HasSubstr("expects 1 to 100")) << count;
   }
   EXPECT_THAT(error_of({.settings = {{"node.id", "7"}}, .log = {}, .node_count = 3}), HasSubstr("node.id"));
   EXPECT_THAT(error_of({.settings = {{"listeners", "PLAINTEXT://127.0.0.1:65534"}}, .log = {}, .node_count = 3}),

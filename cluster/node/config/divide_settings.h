@@ -24,4 +24,15 @@ size_t node_number(std::string_view directory);
 // check_node_settings.
 Result<std::vector<SettingValues>, SettingError> divide_settings(const SettingValues& all, size_t node_count);
 
+// The same for nodes that have a thread each, and are linked like separate processes (node_threads.h):
+//
+//   node.id                            if it is set, the next one for each next node; otherwise the cluster chooses
+//   log.dirs, ottla.metrics.listener   as above
+//   listeners, advertised.listeners    if they are set, each next node adds the number of listeners to each port, and
+//                                      at least kPortStride: 9092 and 9093, 9094 and 9095, ...
+//   ottla.machine                      the host name, unless it is set
+//
+// Only the first node keeps the settings that name other nodes. The caller gives the others ottla.join.
+Result<std::vector<SettingValues>, SettingError> divide_machine_settings(const SettingValues& all, size_t node_count);
+
 }  // namespace ottla

@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 
 namespace ottla {
 namespace {
 
-constexpr int kPortsTried = 50;
+constexpr int kPortsTried = 2 * limits::kProcessNodesMax;  // each node of a machine takes two
 
 Result<FileDescriptor, NetError> listen_with_port_fallback(const Endpoint& endpoint, const SocketOptions& options,
                                                            LogSink& sink) {

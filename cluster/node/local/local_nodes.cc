@@ -1,39 +1,27 @@
 #include "cluster/node/local/local_nodes.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "cluster/node/config/divide_settings.h"
+#include "cluster/node/node_sink.h"
+#include "cluster/node/registry_port.h"
+#include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
 namespace {
 
-// Adds the node's number to each log line.
-class NodeSink final : public LogSink {
- public:
-  NodeSink(LogSink& shared, size_t number) : shared_(shared), number_(number) {}
-  void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override {
-    std::vector<LogField> all{{"self", number_}};
-    all.insert(all.end(), fields.begin(), fields.end());
-    shared_.write(level, message, all);
-  }
-  [[nodiscard]] bool is_enabled(LogLevel level) const override { return shared_.is_enabled(level); }
-
- private:
-  LogSink& shared_;
-  size_t number_;
-};
-
-// Finds out whether these directories can be opened with this number of nodes.
-Result<void, StartError> check_node_directories(Disk& disk, size_t node_count) {
+Result<void, StartError> check_node_directory(Disk& disk, size_t node_count) {
   const auto entries = disk.list("");
   if (!entries.ok()) return Failure(StartError{describe(entries.error(), disk.name()), code_of(entries.error())});
   for (const DirectoryEntry& entry : *entries) {
     if (entry.name == "meta.properties") {
       return Failure(StartError{std::string(disk.name()) +
                                     ": has the data of one node, and several cannot use it; expects another " +
-                                    "directory in log.dirs",
+                                    "directory in log.dirs, or these data in its folder " + node_directory_name(1),
                                 ErrorCode::bad_setting});
     }
     if (const size_t number = node_number(entry.name); number > node_count) {
@@ -46,6 +34,22 @@ Result<void, StartError> check_node_directories(Disk& disk, size_t node_count) {
 }
 
 }  // namespace
+
+Result<void, StartError> check_node_directories(const SettingValues& all, const OpenDisk& open, size_t node_count) {
+  OTTLA_TRY(const auto disks, open_disks(all, open));
+  for (const auto& disk : disks) OTTLA_TRY_DONE(check_node_directory(*disk, node_count));
+  return {};
+}
+
+Result<void, StartError> check_descriptor_limit(size_t node_count, size_t for_each) {
+  const size_t needed = node_count * for_each;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= needed) return {};
+  return Failure(StartError{std::to_string(node_count) + " nodes need at least " + std::to_string(needed) +
+                                " file descriptors, and the process may have " + std::to_string(limit.rlim_cur) +
+                                "; raise the limit (ulimit -n)",
+                            ErrorCode::out_of_resources});
+}
 
 // What a node needs, in the order of its use: each may use those above it, and is destroyed before them.
 struct LocalNodes::Member {
@@ -72,6 +76,7 @@ LocalNodes::~LocalNodes() {
 Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, const NodeOptions& options,
                                                                   size_t count) {
   std::unique_ptr<LocalNodes> nodes(new LocalNodes(loop));
+  if (!options.registry_elsewhere.has_value()) nodes->registry_ = std::make_unique<RegistryPort>(loop, options);
   if (count == 1) {
     nodes->members_.push_back(std::make_unique<Member>());
     nodes->members_.back()->options = options;
@@ -86,18 +91,20 @@ Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, co
 Result<void, StartError> LocalNodes::divide(const NodeOptions& options, size_t count) {
   auto divided = divide_settings(*options.settings, count);
   if (!divided.ok()) return Failure(StartError{divided.error().text, divided.error().code});
-  OTTLA_TRY(const auto disks, open_disks(*options.settings, options.open_disk));
-  for (const auto& disk : disks) OTTLA_TRY_DONE(check_node_directories(*disk, count));
+  OTTLA_TRY_DONE(check_descriptor_limit(count, limits::kProcessNodeDescriptorsMin));
+  OTTLA_TRY_DONE(check_node_directories(*options.settings, options.open_disk, count));
   for (SettingValues& settings : *divided) {
     Member& member = *members_.emplace_back(std::make_unique<Member>());
     member.settings = std::make_unique<SettingValues>(std::move(settings));
-    member.sink = std::make_unique<NodeSink>(*options.sink, members_.size());
+    const BrokerId id(static_cast<int32_t>(members_.size()));
+    member.sink = std::make_unique<NodeSink>(*options.sink, node_directory_name(members_.size()), id);
     member.options = options;
     member.options.settings = member.settings.get();
     member.options.sink = member.sink.get();
     member.options.cluster = &cluster_;
+    member.options.nodes_in_process = count;
     if (members_.size() > 1) member.options.renew_certificate = nullptr;  // all have the same one
-    cluster_.voters.emplace_back(static_cast<int32_t>(members_.size()));
+    if (members_.size() <= limits::process_voter_count(count)) cluster_.voters.push_back(id);
   }
   return {};
 }
@@ -123,9 +130,15 @@ Result<void, StartError> LocalNodes::start(size_t number) {
     member.links = std::make_unique<LocalLinks>(network_, *member.sink);
     member.options.links = member.links.get();
   }
+  member.options.registry = registry_.get();
   OTTLA_TRY(member.node, Node::start(loop_, member.options));
   member.options.admin.reset();  // or a restart would bring the first password back
   return {};
+}
+
+Result<std::string, StartError> LocalNodes::open_registry() {
+  OTTLA_TRY_DONE(registry_->open());
+  return registry_->url();
 }
 
 Node* LocalNodes::node(size_t number) const { return members_.at(number - 1)->node.get(); }
@@ -149,20 +162,31 @@ std::vector<Node*> LocalNodes::nodes() const {
   return nodes;
 }
 
+bool LocalNodes::is_active(size_t number) const { return node(number) != nullptr && !node(number)->paused(); }
+
 bool LocalNodes::ready() const {
-  std::vector<Node*> all = nodes();
-  std::erase_if(all, [](const Node* node) { return node->paused(); });
-  const auto knows = [](const MetadataImage& image, const Node* other) {
-    const auto& registered = image.brokers();
-    return std::any_of(registered.begin(), registered.end(), [&](const auto& each) {
-      return each.second->incarnation == other->broker().incarnation() && !each.second->fenced;
-    });
-  };
-  return std::all_of(all.begin(), all.end(), [&](const Node* node) {
-    return node->ready() && std::all_of(all.begin(), all.end(), [&](const Node* other) {
-             return other == node || knows(*node->broker().image(), other);
-           });
-  });
+  std::vector<size_t> active;
+  for (size_t number = 1; number <= count(); ++number) {
+    if (!is_active(number)) continue;
+    if (!node(number)->ready()) return false;
+    active.push_back(number);
+  }
+  for (const size_t one : active) {
+    const MetadataImage& image = *node(one)->broker().image();
+    for (const size_t other : active) {
+      if (other == one) continue;
+      const BrokerImage* known = image.find_broker(BrokerId(static_cast<int32_t>(other)));
+      if (known == nullptr || known->fenced || known->incarnation != node(other)->broker().incarnation()) return false;
+    }
+  }
+  return true;
+}
+
+bool LocalNodes::has_majority() const {
+  const size_t voter_count = limits::process_voter_count(count());
+  size_t active_count = 0;
+  for (size_t number = 1; number <= voter_count; ++number) active_count += is_active(number) ? 1 : 0;
+  return active_count * 2 > voter_count;
 }
 
 std::optional<StartError> LocalNodes::failed() const {

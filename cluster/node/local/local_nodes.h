@@ -14,6 +14,11 @@
 
 namespace ottla {
 
+// Creates the directories of log.dirs, and checks that they have the data of at most this many nodes, each in a folder.
+Result<void, StartError> check_node_directories(const SettingValues& all, const OpenDisk& open, size_t node_count);
+// Checks that the process may have enough descriptors for this many nodes.
+Result<void, StartError> check_descriptor_limit(size_t node_count, size_t for_each);
+
 class LocalNodes {
  public:
   // The loop and everything in the options must outlive the nodes. Several nodes divide the settings
@@ -27,6 +32,8 @@ class LocalNodes {
   // Whether the nodes that run serve clients, and each has all the others in its metadata. Those that are paused do not
   // count.
   [[nodiscard]] bool ready() const;
+  // Whether most of the nodes that bootstrap the cluster run, and are not paused (limits::process_voter_count).
+  [[nodiscard]] bool has_majority() const;
   // Set when a node has failed.
   [[nodiscard]] std::optional<StartError> failed() const;
   // Stops all nodes, the paused ones included. Each may complete requests in progress for at most `drain`.
@@ -45,6 +52,9 @@ class LocalNodes {
   // Starts a node that has ended. It takes the same ports and directories as before.
   Result<void, StartError> start(size_t number);
 
+  // The URL of the schema registry, whose port this opens if it is not open yet. Empty if it is off.
+  Result<std::string, StartError> open_registry();
+
   // The links between the nodes.
   [[nodiscard]] LocalNetwork& network() { return network_; }
   [[nodiscard]] const LocalNetwork& network() const { return network_; }
@@ -52,10 +62,12 @@ class LocalNodes {
  private:
   struct Member;
   explicit LocalNodes(Loop& loop);
+  [[nodiscard]] bool is_active(size_t number) const;
   Result<void, StartError> divide(const NodeOptions& options, size_t count);
   Result<void, StartError> find_cluster_id(Entropy& entropy);
 
   Loop& loop_;
+  std::unique_ptr<RegistryPort> registry_;  // null if a node on another thread has it
   // Used only with several nodes:
   SharedCluster cluster_;
   LocalNetwork network_;

@@ -6,6 +6,11 @@
 #include "cluster/node/membership/cluster_discovery.h"
 
 namespace ottla {
+namespace {
+
+constexpr const char* kNotController = "this node is not the controller";
+
+}  // namespace
 
 ClusterJoiner::ClusterJoiner(Loop& loop, Links& links, Options options)
     : loop_(loop), links_(links), options_(std::move(options)), is_member_(!options_.self.cluster.empty()) {
@@ -28,7 +33,12 @@ void ClusterJoiner::turn(Instant now) {
   now_ = now;
   poll_at_ = now + kPollInterval;
   if (is_member_ && now >= member_deadline_ && duplicate_id_deadline_ == Instant::never()) return finish_discovery();
-  for (size_t contact = 0; contact < contacts_.size() && !outcome_.has_value(); ++contact) query(contact);
+  // Only so many requests can be in flight, and the controller may be any contact of a large cluster.
+  constexpr size_t kQueriesMax = 16;
+  const size_t count = contacts_.size();
+  if (count <= kQueriesMax) next_contact_ = 0;
+  for (size_t left = std::min(count, kQueriesMax); left > 0 && !outcome_.has_value(); --left)
+    query(next_contact_++ % count);
   if (now >= log_at_ && !outcome_.has_value()) log_waiting();
 }
 
@@ -57,8 +67,10 @@ void ClusterJoiner::query(size_t contact) {
         if (me.outcome_.has_value()) return;
         if (response.ok()) {
           me.on_description(me.contacts_[contact], *response);
-          if (!me.outcome_.has_value() && me.found_.id == kNoBroker && !me.found_.cluster_id.empty())
-            me.allocate_id(contact);
+          if (me.outcome_.has_value() || me.found_.id != kNoBroker || response->node.cluster.empty()) return;
+          // Any other node would refuse, and could keep the controller from being asked, round after round.
+          if (response->leader == response->node.id) return me.allocate_id(contact);
+          me.contacts_[contact].error = kNotController;
         } else {
           me.contacts_[contact].error = response.error();
           const auto is_lost = [](const Contact& one) { return !one.error.empty(); };
@@ -126,7 +138,7 @@ void ClusterJoiner::allocate_id(size_t contact) {
 void ClusterJoiner::on_registered(Contact& contact, const ControllerResponse& response) {
   const auto* registered = std::get_if<BrokerRegistered>(&response.what);
   if (registered == nullptr || registered->id == kNoBroker) {
-    contact.error = response.error == ErrorCode::not_controller ? "this node is not the controller" : response.message;
+    contact.error = response.error == ErrorCode::not_controller ? kNotController : response.message;
     return;
   }
   found_.id = registered->id;

@@ -72,6 +72,7 @@ class ClusterJoiner final : private EventHandler {
   bool is_requesting_id_ = false;
   std::optional<Result<DiscoveredCluster, StartError>> outcome_;
   Instant now_;
+  size_t next_contact_ = 0;
   Instant poll_at_;
   Instant log_at_;
   Instant member_deadline_;

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "cluster/node/config/divide_settings.h"
 #include "cluster/node/security/client_config_file.h"
 #include "core/model/data_directory.h"
 #include "core/model/limits.h"
@@ -51,6 +52,11 @@ Result<void, std::string> SecretsDirectory::make(const Files& files) const {
   for (const auto& [file, text] : files) OTTLA_TRY_DONE(write_secret(next + "/" + std::string(file), text));
   if (std::rename(next.c_str(), directory_.c_str()) != 0 || !fsync_directory(path(".."))) return failure();
   return {};
+}
+
+std::string secure_node_directory(const std::string& log_directory) {
+  const std::string first = log_directory + "/" + node_directory_name(1);
+  return SecretsDirectory(first).exists() ? first : log_directory;
 }
 
 }  // namespace ottla

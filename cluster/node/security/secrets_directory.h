@@ -51,4 +51,8 @@ class SecretsDirectory {
   std::string directory_;
 };
 
+// For commands that are given log.dirs: the directory of the first node if several secure ones have their data there
+// (ottla node --nodes), and otherwise `log_directory` itself.
+std::string secure_node_directory(const std::string& log_directory);
+
 }  // namespace ottla

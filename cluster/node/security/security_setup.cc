@@ -112,7 +112,7 @@ Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node,
     std::istringstream lines(*before);
     for (std::string name; lines >> name;) names.push_back(name);
   }
-  for (const std::string& name : names) files.given_names_ += name + "\n";
+  files.given_names_ = names;
   OTTLA_TRY_DONE(set_default(node, settings::kSecure.name, "true"));
   OTTLA_TRY_DONE(set_listeners(node, files.directory_, names));
   OTTLA_TRY_DONE(set_default(node, settings::kSaslEnabledMechanisms.name, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"));
@@ -156,8 +156,10 @@ Result<void, std::string> SecuritySetup::make(Entropy& entropy) {
   // Once the node has its certificate, new CAs would only lock the others out.
   if (!directory_.has(secure_file::kNode)) OTTLA_TRY_DONE(make_bootstrap_files(entropy));
   OTTLA_TRY(sasl_secret_, directory_.read(secure_file::kSaslSecret));
+  std::string names;
+  for (const std::string& name : given_names_) names += name + "\n";
   const auto before = directory_.read(secure_file::kNames);
-  if (!before.ok() || *before != given_names_) OTTLA_TRY_DONE(directory_.write(secure_file::kNames, given_names_));
+  if (!before.ok() || *before != names) OTTLA_TRY_DONE(directory_.write(secure_file::kNames, names));
   return renew_certificate();
 }
 
@@ -177,6 +179,7 @@ void SecuritySetup::apply_to(NodeOptions& options) const {
   }
   if (!password_.empty()) options.admin = make_admin_credentials(password_, *options.entropy);
   options.sasl_secret = sasl_secret_;
+  options.certificate_names = names_;
   options.renew_certificate = [this] {
     const auto renewed = renew_certificate();
     return renewed.ok() ? std::string() : renewed.error();

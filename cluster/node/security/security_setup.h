@@ -43,6 +43,8 @@ class SecuritySetup {
 
   [[nodiscard]] const SecretsDirectory& secrets() const { return directory_; }
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
+  // Those of the names that the user has given, at this start or an earlier one.
+  [[nodiscard]] const std::vector<std::string>& given_names() const { return given_names_; }
   [[nodiscard]] const std::string& sasl_secret() const { return sasl_secret_; }
   // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
   [[nodiscard]] std::string server_file(const std::string& certificate, const std::string& key) const;
@@ -56,7 +58,7 @@ class SecuritySetup {
 
   SecretsDirectory directory_;
   std::vector<std::string> directories_;  // of log.dirs
-  std::string given_names_;               // as their file has them
+  std::vector<std::string> given_names_;
   std::vector<std::string> names_;
   bool created_directory_ = false;
   bool has_own_certificate_ = false;

@@ -159,7 +159,7 @@ TEST(Node, explains_why_it_does_not_start) {
 
 TEST(Node, serves_metrics_over_http) {
   const TemporaryDirectory directory;
-  TestNode node(directory / "data", {"ottla.metrics.listener=127.0.0.1:0"});
+  TestNode node(directory / "data", {"ottla.metrics.listener=127.0.0.1:0", "ottla.metrics.partitions.max=10"});
   ASSERT_EQ(node.failure(), "");
   NodeClient client(node.port());
   EXPECT_EQ(client.create("orders", 3), ErrorCode::none);
@@ -169,7 +169,7 @@ TEST(Node, serves_metrics_over_http) {
   ASSERT_THAT(address, testing::EndsWith("/metrics"));
   const size_t colon = address.rfind(':');
   TestClient scraper(static_cast<uint16_t>(std::stoi(address.substr(colon + 1))));
-  scraper.send("GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  scraper.send("GET /metrics?reset=turn HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
   const std::string page = scraper.receive_all();
   EXPECT_THAT(page, testing::StartsWith("HTTP/1.1 200 OK\r\n"));
   for (const char* line :
@@ -180,6 +180,7 @@ TEST(Node, serves_metrics_over_http) {
     EXPECT_THAT(page, HasSubstr("\n" + std::string(line) + "\n"));
   }
   EXPECT_THAT(page, HasSubstr("\nprocess_resident_memory_bytes "));
+  EXPECT_THAT(page, testing::Not(HasSubstr("\nottla_turn_longest_seconds 0\n")));
 }
 
 // A consumer that waits for records gets an empty response, not a closed connection.

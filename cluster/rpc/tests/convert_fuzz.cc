@@ -45,5 +45,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (words.size() != 0) std::memcpy(words.begin(), data, words.asBytes().size());
   decode_as<peer::Message>(words);
   decode_as<peer::Node>(words);
+  (void)read_one_way(Bytes::copy_of({data, size}));
   return 0;
 }

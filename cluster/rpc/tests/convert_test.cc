@@ -165,6 +165,27 @@ TEST(Convert, refuses_lists_that_no_node_sends) {
   EXPECT_FALSE(read(message.asReader()).has_value());
 }
 
+TEST(Convert, refuses_a_one_way_message_whose_batches_are_too_few_or_too_many) {
+  ReplicationBatches data;
+  data.partitions.resize(2);
+  data.partitions[0].batches = Bytes::copy_of(BytesView::of("first"));
+  data.partitions[1].batches = Bytes::copy_of(BytesView::of("the second"));
+  capnp::MallocMessageBuilder builder;
+  std::vector<Bytes> batches;
+  write(PeerMessage{.what = ReplicationMessage(data)}, builder.initRoot<peer::OneWayMessage>(), batches);
+  const kj::Array<capnp::word> words = capnp::messageToFlatArray(builder);
+  const auto read_with = [&](const std::string& rest) {
+    return read_one_way(
+        Bytes::copy_of(BytesView::of(std::string(words.asChars().begin(), words.asChars().end()) + rest)));
+  };
+  const auto whole = read_with("firstthe second.");
+  ASSERT_TRUE(whole.has_value());
+  const auto& partitions = std::get<ReplicationBatches>(std::get<ReplicationMessage>(whole->what)).partitions;
+  EXPECT_EQ(partitions.at(1).batches.view().text(), "the second");
+  EXPECT_FALSE(read_with("firstthe").has_value());
+  EXPECT_FALSE(read_with("firstthe second.and more").has_value());
+}
+
 // Flips each bit of a message, and truncates it at each word. Whatever it means then, it is read or refused.
 TEST(Convert, survives_damaged_messages) {
   Prng prng(3);

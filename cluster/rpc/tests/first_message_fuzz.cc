@@ -32,8 +32,8 @@ class Callee final : public PeerConnection::Owner, private EventHandler {
     has_ended_ = false;
     caller_ = caller.number();
     rest_ = input;
-    connection_ =
-        std::make_unique<PeerConnection>(1, *this, std::move(socket), loop_.port(), PeerStream::Side::callee, nullptr);
+    connection_ = std::make_unique<PeerConnection>(1, *this, std::move(socket), loop_.port(), PeerStream::Side::callee,
+                                                   nullptr, blocks_);
     loop_.run_until([this] { return has_ended_; });
     connection_.reset();
   }
@@ -69,8 +69,10 @@ class Callee final : public PeerConnection::Owner, private EventHandler {
     KJ_REQUIRE(message.has_value());
     auto delivery = connection.begin_delivery(number);
     delivery.setMessage(input);
-    connection.send(kj::mv(delivery), 0, {});
+    connection.send(kj::mv(delivery), 0);
   }
+  void on_one_way_message(PeerConnection&, const Bytes& input) override { KJ_REQUIRE(read_one_way(input).has_value()); }
+  void on_work(PeerConnection&) override {}
   void on_ack(Duration) override {}
   void on_closed(PeerConnection&) override { has_ended_ = true; }
 
@@ -81,10 +83,12 @@ class Callee final : public PeerConnection::Owner, private EventHandler {
       rest_ = rest_.from(piece.size());
       if (rest_.empty()) ::shutdown(std::exchange(caller_, -1), SHUT_WR);
     }
-    if (connection_ != nullptr) connection_->stream().flush(now);
+    if (connection_ == nullptr) return;
+    connection_->stream().read_input();
+    connection_->stream().flush(now);
   }
   [[nodiscard]] bool wants_turn() const override {
-    return caller_ >= 0 || (connection_ != nullptr && connection_->stream().wants_flush());
+    return caller_ >= 0 || (connection_ != nullptr && connection_->stream().wants_turn());
   }
   [[nodiscard]] Instant next_deadline() const override {
     return connection_ == nullptr ? Instant::never() : connection_->stream().next_deadline();
@@ -93,6 +97,7 @@ class Callee final : public PeerConnection::Owner, private EventHandler {
   static constexpr size_t kChunkSize = 256;
 
   Loop& loop_;
+  BlockPool blocks_;
   int caller_ = -1;  // -1: it has left
   BytesView rest_;
   std::unique_ptr<PeerConnection> connection_;

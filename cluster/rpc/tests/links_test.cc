@@ -78,7 +78,7 @@ TEST_F(LinksTest, take_no_promise_from_an_unauthenticated_client) {
       loop_.run_until([&] { return has_ended(foreign_node); }, Duration::from_s(3)));  // the timeout is five seconds
 }
 
-// Large batches are sent from where they lie, if they begin at a word, and are slices of the message at the other end.
+// Large batches are sent from where they lie, and are slices of the message at the other end.
 TEST_F(LinksTest, carry_batches_unchanged) {
   const auto one = node(1);
   const auto two = node(2);
@@ -103,6 +103,60 @@ TEST_F(LinksTest, carry_batches_unchanged) {
   for (size_t i = 0; i < sent.size(); ++i) {
     EXPECT_TRUE(two->recorder.batches[i].view() == sent[i].view()) << i << ": " << sent[i].size() << " bytes";
   }
+}
+
+// The sockets' buffers take only a part of the batches, so the last ones are still to be sent when the vote is.
+TEST_F(LinksTest, let_votes_and_heartbeats_overtake_batches_and_large_requests) {
+  const auto one = node(1);
+  const auto two = node(2);
+  one->add_peer(*two);
+  one->send(2, 1);
+  expect([&] { return two->recorder.numbers.size() == 1; });
+  constexpr uint64_t kLastBatches = 50;
+  const Bytes batches = Bytes::copy_of(BytesView::of(std::string(1'000'000, 'x')));
+  for (uint64_t number = 2; number <= kLastBatches; ++number) one->send_batches(2, number, {batches});
+  one->send(2, 100, 1'000'000);
+  one->send(2, 101);
+  ControllerResponse heartbeat_result;
+  heartbeat_result.what = HeartbeatResult();
+  one->send(2, PeerMessage{.correlation_id = 200, .what = QuorumMessage(VoteRequest())});
+  one->send(2, PeerMessage{.correlation_id = 201, .what = ControllerRequest{BrokerHeartbeat()}});
+  one->send(2, PeerMessage{.correlation_id = 202, .what = heartbeat_result});
+  expect([&] { return two->recorder.numbers.size() == kLastBatches + 5; });
+  ASSERT_EQ(two->recorder.numbers.size(), kLastBatches + 5);
+  std::vector<uint64_t> numbers = two->recorder.numbers;
+  EXPECT_THAT(std::vector(numbers.end() - 3, numbers.end()), testing::ElementsAre(kLastBatches, 100, 101));
+  std::erase_if(numbers, [](uint64_t number) { return number > kLastBatches; });
+  EXPECT_EQ(numbers, numbers_to(kLastBatches));
+}
+
+// The callee's batches are under way before the caller knows that the link is open.
+TEST_F(LinksTest, deliver_batches_that_waited_at_both_nodes_after_the_link_has_opened) {
+  const auto one = node(1);
+  const auto two = node(2);
+  one->add_peer(*two);
+  two->add_peer(*one);
+  const Bytes batches = Bytes::copy_of(BytesView::of("batches"));
+  for (uint64_t number = 1; number <= 5; ++number) {
+    one->send_batches(2, number, {batches});
+    two->send_batches(1, number, {batches});
+  }
+  expect([&] { return one->recorder.numbers.size() == 5 && two->recorder.numbers.size() == 5; });
+  EXPECT_EQ(one->recorder.numbers, numbers_to(5));
+  EXPECT_EQ(two->recorder.numbers, numbers_to(5));
+  EXPECT_EQ(one->recorder.lines, std::vector<std::string>{"opened 2 process 1"});
+}
+
+// Nothing acknowledges one-way messages, so what waits for the socket counts.
+TEST_F(LinksTest, end_when_too_many_batches_wait) {
+  const auto one = node(1);
+  const auto two = node(2);
+  one->add_peer(*two);
+  one->send(2, 1);
+  expect_line(*one, "opened 2 process 1");
+  const Bytes batches = Bytes::copy_of(BytesView::of(std::string(limits::kMiB, 'x')));
+  for (size_t i = 0; i < 2 * limits::kPeerInFlightSizeMax / batches.size(); ++i) one->send_batches(2, 2, {batches});
+  expect_line(*one, "lost the link to 2");
 }
 
 TEST_F(LinksTest, count_what_they_carry) {
@@ -418,7 +472,8 @@ std::string words(std::initializer_list<uint32_t> numbers) {
 TEST_F(HostileLinks, survive_malformed_frames) {
   const std::string frames[] = {
       words({0, 0xffffffff}),  // a segment of 32 GiB
-      words({0xffffffff, 1}),  // four billion segments
+      words({0xfffffffe, 1}),  // four billion segments
+      words({0xffffffff, 1}),  // a one-way message
       words({511, 0xffffffff}) + std::string(4096, '\xff'),
       words({0, 1, 0, 0}),                    // an empty message
       words({0, 1, 0xffffffff, 0xffffffff}),  // pointers into nowhere

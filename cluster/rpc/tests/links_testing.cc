@@ -62,14 +62,16 @@ LinkedNode::~LinkedNode() {
   links_.reset();
 }
 
-void LinkedNode::send(int32_t to, uint64_t number, size_t size) {
-  AppendEntriesRequest request;
-  const std::string filling(size, 'x');
-  request.batches = Bytes::copy_of(BytesView::of(filling));
+void LinkedNode::send(int32_t to, PeerMessage message) {
   std::vector<PeerEnvelope> messages;
-  messages.push_back(
-      {.to = BrokerId(to), .message = {.correlation_id = number, .what = QuorumMessage(std::move(request))}});
+  messages.push_back({.to = BrokerId(to), .message = std::move(message)});
   links_->send(messages);
+}
+
+void LinkedNode::send(int32_t to, uint64_t number, size_t size) {
+  ForwardedRequest request;
+  request.body = Bytes::copy_of(BytesView::of(std::string(size, 'x')));
+  send(to, PeerMessage{.correlation_id = number, .what = ControllerRequest{std::move(request)}});
 }
 
 void LinkedNode::send_batches(int32_t to, uint64_t number, const std::vector<Bytes>& batches) {
@@ -79,10 +81,7 @@ void LinkedNode::send_batches(int32_t to, uint64_t number, const std::vector<Byt
     partition.batches = one;
     message.partitions.push_back(std::move(partition));
   }
-  std::vector<PeerEnvelope> messages;
-  messages.push_back(
-      {.to = BrokerId(to), .message = {.correlation_id = number, .what = ReplicationMessage(std::move(message))}});
-  links_->send(messages);
+  send(to, PeerMessage{.correlation_id = number, .what = ReplicationMessage(std::move(message))});
 }
 
 bool TestLoop::run_until(const std::function<bool()>& done, Duration limit) {

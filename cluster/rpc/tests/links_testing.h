@@ -57,7 +57,8 @@ class LinkedNode {
 
   void add_peer(const LinkedNode& other) { links_->add(BrokerId(other.id_), other.address()); }
   void add_peer(int32_t id, uint16_t port) { links_->add(BrokerId(id), "127.0.0.1:" + std::to_string(port)); }
-  // A message of about that size, which is recognised by its number.
+  void send(int32_t to, PeerMessage message);
+  // A request of about that size, which is recognised by its number.
   void send(int32_t to, uint64_t number, size_t size = 0);
   // Batches of partitions, in one message.
   void send_batches(int32_t to, uint64_t number, const std::vector<Bytes>& batches);

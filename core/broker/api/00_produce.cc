@@ -6,7 +6,13 @@
 // of it. A batch that is sent again is not stored again: the response has its original offsets.
 //
 // A partition whose log is still being recovered makes the request wait, and no later request of the same connection
-// begins before this one is appended. So a producer's batches keep their order, whatever they wait for.
+// begins before this one is appended. So a producer's batches keep their order, whatever they wait for. The same
+// holds when the request pauses because the turn's budget is used up.
+//
+// Small batches wait until the end of the turn, and share one write for each log (produce/append_queue.h).
+//
+// A topic may require that its records name registered schemas (produce/schema_check.h). A batch with a schema that
+// this broker has not seen waits in the same way, until the broker has looked it up.
 //
 // A transaction's first batch in a partition is checked with the transaction coordinator (transaction_check.h):
 // up to version 11 the producer has added the partition there, from version 12 on the broker adds it (KIP-890).
@@ -27,8 +33,10 @@
 #include "core/broker/metrics.h"
 #include "core/broker/parking.h"
 #include "core/broker/partition_access.h"
+#include "core/broker/produce/append_queue.h"
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/produce/rejected_batches.h"
+#include "core/broker/produce/schema_lookup.h"
 #include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
 #include "core/model/limits.h"
@@ -41,9 +49,11 @@
 namespace ottla::api::produce {
 namespace {
 
+class ProduceQueue;
+
 // A Produce request in progress. Each of its partitions goes through the stages below, and the response is sent when
-// all are done. A partition may wait for its log, for the transaction's coordinator, for a job that checks its batch,
-// and for the disk or the ISR.
+// all are done. A partition may wait for its log, for the transaction's coordinator, for schemas, for a job that checks
+// its batch, and for the disk or the ISR.
 class ProduceOperation {
  public:
   static constexpr int16_t kAcksAll = -1;
@@ -59,24 +69,38 @@ class ProduceOperation {
   void fail_remaining(ErrorCode error);
   // Takes the results of the job that checked the large batches.
   void on_batches_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results);
-  // Whether the request has to be parked again: because a job must start, or because a check was sent to the
-  // coordinator and its response has no parked request to wake yet. Never while a job runs.
+  // Whether the request has to be parked again: because a job must start, or because a check or a lookup was sent
+  // and its response has no parked request to wake yet, or because it has paused and may have missed a
+  // log's notice. Never while a job runs, or during a pause.
   [[nodiscard]] bool needs_repark() const {
-    return !has(Stage::validating) &&
-           (has(Stage::needs_validation_job) || (check_ != nullptr && !check_->waiting.has_value()));
+    return !has(Stage::validating) && !is_paused_ &&
+           (has_paused_ || has(Stage::needs_validation_job) || (check_ != nullptr && !check_->waiting.has_value()) ||
+            (has(Stage::awaiting_schemas) && !lookup_->waiting.has_value()));
+  }
+  // If it has paused, the parked request is woken in a later turn.
+  void resume_later(ParkedId id) const {
+    if (is_paused_) services_->parking->wake_later(id);
   }
 
  private:
+  friend class ProduceQueue;
+
   enum class Stage : uint8_t {
     needs_append,          // its log may still be loading
     needs_verification,    // the transaction's coordinator has to agree first
     verifying,             // the check was sent to the coordinator
+    verified,              // the coordinator has responded
     needs_validation_job,  // the batch is too large to be validated on the event loop
     validating,
+    validated,      // the job has ended
+    needs_schemas,  // it cannot be validated with the cached ones
+    awaiting_schemas,
+    queued,         // in the AppendQueue
     awaiting_acks,  // appended, and not yet as safe as `acks` requires
     done,
   };
-  static constexpr size_t kStageCount = 7;
+  static constexpr size_t kStageCount = static_cast<size_t>(Stage::done) + 1;
+  static constexpr int64_t kCostOfAppend = 5;  // in units of TurnBudget, for a small batch
   static constexpr int64_t kNoOffset = -1;
   static constexpr wire::Version kZstdMinVersion = 7;
   static constexpr wire::Version kTopicIdsMinVersion = 13;
@@ -85,12 +109,14 @@ class ProduceOperation {
   struct PartitionStatus {
     const wire::ProduceRequest::Partition* request = nullptr;
     wire::ProduceResponse::Partition* response = nullptr;
-    uint32_t topic = 0;  // index into the topics of the request and of the response
+    uint32_t topic = 0;   // index into the topics of the request and of the response
+    uint32_t result = 0;  // verified, validated: index into the results of the check or of the job
     Stage stage = Stage::needs_append;
     LogNumber log{0};
     VerificationGuard guard{0};          // of a transaction that begins here
     bool checked = false;                // the coordinator has agreed
     bool unchecked = false;              // verification is disabled
+    bool has_schemas = false;            // the lookup has been answered
     LeaderEpoch epoch = kNoLeaderEpoch;  // in which the batch was appended
     Offset end{0};                       // after its last record; 0: not appended
   };
@@ -102,6 +128,13 @@ class ProduceOperation {
   // The check with the coordinator. Its response is dropped if the request has completed meanwhile.
   struct PendingVerification {
     std::optional<TransactionCheckResult> result;  // on the parts verifying, in their order
+    std::optional<ParkedId> waiting;
+  };
+  // The query only grows, so each answer serves the partitions of the earlier ones, too.
+  struct PendingLookup {
+    SchemaLookup::Query query;
+    SchemaLookup::Answer answer;
+    bool is_answered = false;  // and the partitions that await it have not been told yet
     std::optional<ParkedId> waiting;
   };
 
@@ -117,23 +150,40 @@ class ProduceOperation {
     part.stage = stage;
   }
 
+  bool append_all();
   bool finish();
+  void append_verified(PartitionStatus& part);
+  void append_validated(PartitionStatus& part);
   void append(PartitionStatus& part);
   void append(PartitionStatus& part, Replica& replica, const TopicImage& topic, LeaderAppend batch);
+  void append_now(PartitionStatus& part, Replica& replica, const TopicImage& topic, const LeaderAppend& batch);
+  void on_appended(PartitionStatus& part, const Replica& replica, const TopicImage& topic, const LeaderAppend& batch,
+                   const AppendedBatch& appended);
   void check_committed(PartitionStatus& part);
   [[nodiscard]] static bool committed(int16_t acks, const Replica& replica, Offset end);
 
   bool check_transaction_start(PartitionStatus& part, Replica& replica);
   void send_check();
-  void apply_verification_result();
+  [[nodiscard]] bool has_verification_result() const { return check_ != nullptr && check_->result.has_value(); }
+  void take_verification_result();
   void fail_verification(PartitionStatus& part, ErrorCode error);
   void drop_guard(const PartitionStatus& part);
 
+  [[nodiscard]] BatchToValidate to_validate(const PartitionStatus& part, const TopicImage* topic) const;
+  void on_not_validated(PartitionStatus& part, const TopicImage& topic, const BatchValidationError& why);
+  [[nodiscard]] bool may_look_up() const { return has(Stage::needs_schemas) && !has(Stage::awaiting_schemas); }
+  void look_up_schemas();
+  [[nodiscard]] bool has_lookup_result() const { return lookup_ != nullptr && lookup_->is_answered; }
+  void take_lookup_result();
+
   std::vector<BatchToValidate> take_batches_for_job();
   std::span<const LogNumber> watch_logs();
+  [[nodiscard]] std::vector<LogNumber> logs_loaded_meanwhile() const;
 
   void fail(PartitionStatus& part, ErrorCode error, std::string_view message = {});
   void fail(PartitionStatus& part, const BatchValidationError& validation_error);
+  void fail(PartitionStatus& part, std::span<const SchemaViolation> violations);
+  std::span<wire::ProduceResponse::RecordError> list_record_errors(PartitionStatus& part, size_t count);
   void record_rejected_batch(const PartitionStatus& part, ErrorCode why);
   void respond();
   void add_leader_hints();
@@ -147,8 +197,50 @@ class ProduceOperation {
   std::span<WatchedLog> watched_;             // while parked: which part waits for which log, ordered by log
   wire::ProduceResponse response_;
   std::shared_ptr<PendingVerification> check_;  // while the check is in flight
+  std::shared_ptr<PendingLookup> lookup_;       // from the first partition that needs schemas
   size_t record_errors_ = 0;                    // listed so far, of all partitions
   bool failed_ = false;
+  TransactionCheckResult verified_;                                    // for the parts in that stage
+  std::vector<Result<LeaderAppend, BatchValidationError>> validated_;  // the same
+  size_t next_part_ = 0;                                               // where append_all() continues
+  bool is_paused_ = false;                                             // append_all() has not reached the last part
+  bool has_paused_ = false;                                            // since the request began to watch its logs
+  bool may_queue_ = false;  // the request has just arrived, and lies in the ProduceQueue
+};
+
+class ProduceQueue final : public AppendQueue {
+ public:
+  explicit ProduceQueue(Services& services) : services_(services) { operations_.reserve(limits::kQueuedRequestsMax); }
+  static ProduceQueue& of(const Services& services) { return static_cast<ProduceQueue&>(*services.append_queue); }
+
+  // Runs a new request, and keeps it until flush() if it has queued a batch.
+  void begin(ProduceOperation&& operation);
+  // Returns false if the batch has to be appended at once. All earlier batches are appended then.
+  bool add(ProduceOperation& operation, ProduceOperation::PartitionStatus& part, Replica& replica,
+           const TopicImage& topic, LeaderAppend& batch);
+  // Appends the queued batches. Their requests continue in flush().
+  void write();
+  bool flush() override;
+
+ private:
+  struct Entry {
+    ProduceOperation* operation;
+    ProduceOperation::PartitionStatus* part;
+    const TopicImage* topic;  // the image does not change while a batch is queued
+    size_t batch;             // in batches_, which are in the order of their arrival
+  };
+
+  // Appends some of the first entries, which are all of one log. Returns how many are done.
+  size_t write_first(std::span<const Entry> entries);
+
+  Services& services_;
+  std::vector<ProduceOperation> operations_;  // never grows, because the entries point into it
+  std::vector<Entry> entries_;
+  std::vector<LeaderAppend> batches_;
+  size_t size_ = 0;  // of the batches
+  bool is_writing_ = false;
+  std::vector<LeaderAppend> together_;  // the batches of one write, and their offsets
+  std::array<AppendedBatch, limits::kBatchesInWriteMax> appended_;
 };
 
 ProduceOperation::ProduceOperation(Services& services, RequestContextPtr context, const wire::ProduceRequest& request)
@@ -193,12 +285,37 @@ ErrorCode ProduceOperation::lookup_error(const TopicLookup& topic, ErrorCode err
   return topic.image == nullptr && context_->version() >= kTopicIdsMinVersion ? ErrorCode::unknown_topic_id : error;
 }
 
-bool ProduceOperation::advance() {
-  apply_verification_result();
-  for (PartitionStatus& part : parts_) {
-    if (part.stage == Stage::needs_append) append(part);
+// False: it has paused.
+bool ProduceOperation::append_all() {
+  for (; next_part_ < parts_.size(); ++next_part_) {
+    PartitionStatus& part = parts_[next_part_];
+    if (part.stage != Stage::needs_append && part.stage != Stage::verified && part.stage != Stage::validated) continue;
+    if (!services_->budget.has_left()) {
+      is_paused_ = has_paused_ = true;
+      return false;
+    }
+    services_->budget.spend(1);
+    if (part.stage == Stage::verified) {
+      append_verified(part);
+    } else if (part.stage == Stage::validated) {
+      append_validated(part);
+    } else {
+      append(part);
+    }
   }
-  if (check_ == nullptr && has(Stage::needs_verification)) send_check();
+  next_part_ = 0;
+  is_paused_ = false;
+  return true;
+}
+
+bool ProduceOperation::advance() {
+  do {
+    take_verification_result();
+    take_lookup_result();
+    if (!append_all()) return finish();
+    if (check_ == nullptr && has(Stage::needs_verification)) send_check();
+    if (may_look_up()) look_up_schemas();
+  } while (has_verification_result() || has_lookup_result());  // a coordinator on this node may respond at once
   for (PartitionStatus& part : parts_) {
     if (part.stage == Stage::awaiting_acks) check_committed(part);
   }
@@ -206,12 +323,14 @@ bool ProduceOperation::advance() {
 }
 
 bool ProduceOperation::advance(LogNumber log) {
-  apply_verification_result();
+  if (is_paused_ || has_verification_result() || has_lookup_result()) return advance();
   const auto first = std::lower_bound(watched_.begin(), watched_.end(), WatchedLog{.log = log});
   for (auto at = first; at != watched_.end() && at->log == log; ++at) {
-    if (parts_[at->part].stage == Stage::needs_append) append(parts_[at->part]);
+    if (parts_[at->part].stage != Stage::needs_append) continue;
+    if (!services_->budget.has_left()) return advance();
+    append(parts_[at->part]);
   }
-  if (check_ == nullptr && has(Stage::needs_verification)) send_check();
+  if ((check_ == nullptr && has(Stage::needs_verification)) || may_look_up()) return advance();
   for (auto at = first; at != watched_.end() && at->log == log; ++at) {
     if (parts_[at->part].stage == Stage::awaiting_acks) check_committed(parts_[at->part]);
   }
@@ -220,7 +339,7 @@ bool ProduceOperation::advance(LogNumber log) {
 
 bool ProduceOperation::finish() {
   const size_t done = count(Stage::done);
-  if (done + count(Stage::awaiting_acks) == parts_.size()) {
+  if (done + count(Stage::queued) + count(Stage::awaiting_acks) == parts_.size()) {
     context_->unmute_connection();
   } else {
     context_->mute_connection();
@@ -239,7 +358,7 @@ void ProduceOperation::append(PartitionStatus& part) {
   const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.request->index));
   part.log = access.number;
   if (access.error != ErrorCode::none) return fail(part, lookup_error(found, access.error));
-  if (is_internal_topic(topic->name) && context_->client_id() != kAdminClientId) {
+  if (is_internal_topic(topic->name) && (context_->client_id() != kAdminClientId || topic->name == kSchemasTopic)) {
     return fail(part, ErrorCode::invalid_topic_exception, "Cannot append to an internal topic.");
   }
   if (request_->acks == kAcksAll && !access.replica->has_min_isr()) {
@@ -251,44 +370,192 @@ void ProduceOperation::append(PartitionStatus& part) {
   }
 
   if (!check_transaction_start(part, *access.replica)) return;
-  const BytesView records = part.request->records->view();
-  const auto validated = services_->validator->validate({.batch = context_->frame().slice_of(records),
-                                                         .rules = services_->topic_log_config(*topic),
-                                                         .now = services_->wall,
-                                                         .zstd_allowed = context_->version() >= kZstdMinVersion},
-                                                        BatchValidator::Where::event_loop);
+  const auto validated = services_->validator->validate(to_validate(part, topic), BatchValidator::Where::event_loop);
+  services_->budget.spend(services_->validator->last_work());
   if (validated.ok()) return append(part, *access.replica, *topic, *validated);
-  if (validated.error().too_large_for_event_loop) return set_stage(part, Stage::needs_validation_job);
-  fail(part, validated.error());
+  on_not_validated(part, *topic, validated.error());
+}
+
+BatchToValidate ProduceOperation::to_validate(const PartitionStatus& part, const TopicImage* topic) const {
+  BatchToValidate input{.batch = context_->frame().slice_of(part.request->records->view()),
+                        .rules = topic != nullptr ? services_->topic_log_config(*topic) : TopicLogConfig(),
+                        .now = services_->wall,
+                        .zstd_allowed = context_->version() >= kZstdMinVersion};
+  if (!input.rules.schemas.is_on()) return input;
+  input.topic = topic->name;
+  input.image = services_->image;
+  input.schemas = part.has_schemas ? lookup_->answer.schemas : services_->schema_lookup->cached();
+  input.are_schemas_current = part.has_schemas && lookup_->answer.is_current &&
+                              (lookup_->answer.are_parsed || !input.rules.schemas.needs_parsed_schemas());
+  return input;
+}
+
+void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage& topic,
+                                        const BatchValidationError& why) {
+  if (why.too_large_for_event_loop) return set_stage(part, Stage::needs_validation_job);
+  const std::vector<SchemaKey>& needed = why.schemas.needed;
+  if (needed.empty()) return why.schemas.violations.empty() ? fail(part, why) : fail(part, why.schemas.violations);
+
+  // Every producer retries this error. Kafka also returns it when a transaction's coordinator is not available.
+  constexpr ErrorCode kRetry = ErrorCode::not_enough_replicas;
+  if (part.has_schemas)
+    return fail(part, kRetry, "The batch cannot be validated while the schema registry has no leader.");
+  if (lookup_ == nullptr) lookup_ = std::make_shared<PendingLookup>();
+  SchemaLookup::Query& query = lookup_->query;
+  if (query.keys.size() >= limits::kSchemaLookupMax)
+    return fail(part, kRetry, "The request names too many new schemas.");
+  query.keys.insert(needed.begin(), needed.end());
+  query.subjects.insert({topic.name + "-key", topic.name + "-value"});
+  query.parses |= services_->topic_log_config(topic).schemas.needs_parsed_schemas();
+  set_stage(part, Stage::needs_schemas);
+}
+
+void ProduceOperation::look_up_schemas() {
+  for (PartitionStatus& part : parts_) {
+    if (part.stage == Stage::needs_schemas) set_stage(part, Stage::awaiting_schemas);
+  }
+  services_->schema_lookup->look_up(
+      lookup_->query, lookup_, [&services = *services_, out = std::weak_ptr(lookup_)](SchemaLookup::Answer answer) {
+        const std::shared_ptr<PendingLookup> pending = out.lock();
+        if (pending == nullptr) return;  // the request was answered meanwhile
+        pending->answer = std::move(answer);
+        pending->is_answered = true;
+        if (pending->waiting) services.parking->wake(*pending->waiting, Parked::Wake::completed);
+      });
+}
+
+void ProduceOperation::take_lookup_result() {
+  if (!has_lookup_result()) return;
+  lookup_->is_answered = false;
+  lookup_->waiting.reset();  // the next answer may come at once, while this request is awake
+  for (PartitionStatus& part : parts_) {
+    if (part.stage != Stage::awaiting_schemas) continue;
+    part.has_schemas = true;
+    set_stage(part, Stage::needs_append);
+  }
+  next_part_ = 0;
 }
 
 // --- Append
 
 void ProduceOperation::append(PartitionStatus& part, Replica& replica, const TopicImage& topic, LeaderAppend batch) {
-  const TimestampType type = batch.timestamp_type;
-  const size_t size = batch.batch.size();
-  const Bytes kept = batch.batch;
+  services_->budget.spend(kCostOfAppend + static_cast<int64_t>(batch.batch.size() / 2048));
   batch.guard = part.guard;
   batch.verification_required &= !part.unchecked;
-  const auto view = BatchView::only(kept);
-  OTTLA_ASSERT(view.ok());
-  RejectedBatches& refused = *services_->rejected_batches;
-  if (const auto why = refused.pending_error(replica.log(), *view)) return fail(part, *why);
-  const auto appended = replica.append(std::move(batch));
-  if (!appended.ok()) return fail(part, error_code(appended.error()), text(appended.error().code()));
-  refused.appended(replica.log(), *view);
-  TopicMetrics& counts = services_->metrics->topic(topic.name);
-  counts.bytes_in += size;
-  counts.records_in += static_cast<uint64_t>(view->record_count());
+  if (ProduceQueue::of(*services_).add(*this, part, replica, topic, batch)) return set_stage(part, Stage::queued);
+  append_now(part, replica, topic, batch);
+}
 
-  part.response->base_offset = appended->first_offset.value();
+void ProduceOperation::append_now(PartitionStatus& part, Replica& replica, const TopicImage& topic,
+                                  const LeaderAppend& batch) {
+  const BatchView view = BatchView::only(batch.batch).value();
+  if (const auto why = services_->rejected_batches->pending_error(replica.log(), view)) return fail(part, *why);
+  const auto appended = replica.append(batch);
+  if (appended.ok()) return on_appended(part, replica, topic, batch, *appended);
+  if (appended.error() != LogError::not_ready) {
+    return fail(part, error_code(appended.error()), text(appended.error().code()));
+  }
+  set_stage(part, Stage::needs_append);  // the log's notice wakes the request
+}
+
+void ProduceOperation::on_appended(PartitionStatus& part, const Replica& replica, const TopicImage& topic,
+                                   const LeaderAppend& batch, const AppendedBatch& appended) {
+  const BatchView view = BatchView::only(batch.batch).value();
+  services_->rejected_batches->appended(replica.log(), view);
+  TopicMetrics& counts = services_->metrics->topic(topic.name);
+  counts.bytes_in += view.size();
+  counts.records_in += static_cast<uint64_t>(view.record_count());
+
+  part.response->base_offset = appended.first_offset.value();
   part.response->log_start_offset = replica.log_start().value();
-  if (appended->duplicate || type == TimestampType::log_append_time) {
-    part.response->log_append_time_ms = appended->timestamp.ms();
+  if (appended.duplicate || batch.timestamp_type == TimestampType::log_append_time) {
+    part.response->log_append_time_ms = appended.timestamp.ms();
   }
   part.epoch = replica.leader_epoch();
-  part.end = appended->last_offset + 1;
+  part.end = appended.last_offset + 1;
   set_stage(part, request_->acks == 0 ? Stage::done : Stage::awaiting_acks);
+}
+
+// --- One write for each log and turn
+
+void ProduceQueue::begin(ProduceOperation&& operation) {
+  if (operations_.size() == limits::kQueuedRequestsMax) flush();
+  ProduceOperation& begun = operations_.emplace_back(std::move(operation));
+  // A producer with acks=0 may close its connection at once. Requests that wait behind queued ones would be lost.
+  begun.may_queue_ = begun.request_->acks != 0;
+  const bool is_answered = begun.advance();
+  begun.may_queue_ = false;
+  if (begun.has(ProduceOperation::Stage::queued)) return;
+  if (!is_answered) ProduceOperation::wait(std::move(begun));
+  operations_.pop_back();
+}
+
+// The first batch of a transaction is not queued, because the next one has to find the transaction open.
+bool ProduceQueue::add(ProduceOperation& operation, ProduceOperation::PartitionStatus& part, Replica& replica,
+                       const TopicImage& topic, LeaderAppend& batch) {
+  const size_t size = batch.batch.size();
+  if (size_ + size > limits::kQueuedBatchesSizeMax) write();
+  if (!operation.may_queue_ || size > limits::kQueuedBatchSizeMax || batch.guard != VerificationGuard(0) ||
+      !replica.log().has_room(static_cast<int64_t>(size_ + size), batch)) {
+    write();
+    return false;
+  }
+  entries_.push_back({&operation, &part, &topic, batches_.size()});
+  batches_.push_back(std::move(batch));
+  size_ += size;
+  return true;
+}
+
+void ProduceQueue::write() {
+  if (entries_.empty() || std::exchange(is_writing_, true)) return;
+  std::ranges::sort(entries_, {}, [](const Entry& entry) { return std::pair(entry.part->log, entry.batch); });
+  for (std::span<const Entry> rest = entries_; !rest.empty();) {
+    size_t count = 1;
+    const size_t count_max = std::min(rest.size(), limits::kBatchesInWriteMax);
+    while (count < count_max && rest[count].part->log == rest.front().part->log) ++count;
+    rest = rest.subspan(write_first(rest.first(count)));
+  }
+  entries_.clear();
+  batches_.clear();
+  size_ = 0;
+  is_writing_ = false;
+}
+
+size_t ProduceQueue::write_first(std::span<const Entry> entries) {
+  const Entry& first = entries.front();
+  Replica* const found = services_.replicas->find(first.part->log);
+  if (found == nullptr) {
+    first.operation->fail(*first.part, ErrorCode::not_leader_or_follower);
+    return 1;
+  }
+  Replica& replica = *found;
+  size_t count = 0;
+  if (entries.size() > 1) {
+    for (const Entry& entry : entries) {
+      const LeaderAppend& batch = batches_[entry.batch];
+      if (services_.rejected_batches->pending_error(replica.log(), BatchView::only(batch.batch).value())) break;
+      together_.push_back(batch);
+    }
+    count = replica.append_together(together_, appended_);
+    together_.clear();
+  }
+  for (size_t at = 0; at < count; ++at) {
+    const Entry& entry = entries[at];
+    entry.operation->on_appended(*entry.part, replica, *entry.topic, batches_[entry.batch], appended_[at]);
+  }
+  if (count > 0) return count;
+  first.operation->append_now(*first.part, replica, *first.topic, batches_[first.batch]);
+  return 1;
+}
+
+bool ProduceQueue::flush() {
+  if (operations_.empty()) return false;
+  write();
+  for (ProduceOperation& operation : operations_) {
+    if (!operation.advance()) ProduceOperation::wait(std::move(operation));
+  }
+  operations_.clear();
+  return true;
 }
 
 // --- Commit
@@ -386,34 +653,35 @@ void ProduceOperation::send_check() {
                       pending->result = result;
                       if (pending->waiting) services.parking->wake(*pending->waiting, Parked::Wake::completed);
                     });
-  apply_verification_result();
 }
 
-void ProduceOperation::apply_verification_result() {
-  if (check_ == nullptr || !check_->result) return;
-  const TransactionCheckResult result = *std::exchange(check_, nullptr)->result;
-  size_t at = 0;
+void ProduceOperation::take_verification_result() {
+  if (!has_verification_result()) return;
+  verified_ = std::move(*std::exchange(check_, nullptr)->result);
+  uint32_t at = 0;
   for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::verifying) continue;
-    Replica* replica = services_->replicas->find(part.log);
-    const BatchView batch = batch_of(*part.request);
-    const ErrorCode error = replica == nullptr
-                                ? result.errors[at]
-                                : effective_error(result, at, replica->log().producers(), batch.producer_id());
-    ++at;
-    if (error != ErrorCode::none) {
-      fail_verification(part, error);
-      continue;
-    }
-    part.checked = true;
-    set_stage(part, Stage::needs_append);
-    // The marker of the previous transaction may have come meanwhile and ended the guard. A new one is as good: this
-    // transaction cannot have ended too, since its marker would have raised the epoch.
-    if (replica != nullptr && context_->version() >= kTransactionV2MinVersion) {
-      part.guard = replica->log().start_verification(batch.producer_id(), batch.producer_epoch());
-    }
-    append(part);
+    part.result = at++;
+    set_stage(part, Stage::verified);
   }
+  next_part_ = 0;
+}
+
+void ProduceOperation::append_verified(PartitionStatus& part) {
+  Replica* replica = services_->replicas->find(part.log);
+  const BatchView batch = batch_of(*part.request);
+  const ErrorCode error =
+      replica == nullptr ? verified_.errors[part.result]
+                         : effective_error(verified_, part.result, replica->log().producers(), batch.producer_id());
+  if (error != ErrorCode::none) return fail_verification(part, error);
+  part.checked = true;
+  set_stage(part, Stage::needs_append);
+  // The marker of the previous transaction may have come meanwhile and ended the guard. A new one is as good: this
+  // transaction cannot have ended too, since its marker would have raised the epoch.
+  if (replica != nullptr && context_->version() >= kTransactionV2MinVersion) {
+    part.guard = replica->log().start_verification(batch.producer_id(), batch.producer_epoch());
+  }
+  append(part);
 }
 
 void ProduceOperation::fail_verification(PartitionStatus& part, ErrorCode error) {
@@ -434,6 +702,10 @@ void ProduceOperation::drop_guard(const PartitionStatus& part) {
 class DelayedProduce final : public Parked {
  public:
   explicit DelayedProduce(ProduceOperation&& operation) : operation_(std::move(operation)) {}
+  void set_parked_id(ParkedId id) {
+    id_ = id;
+    operation_.resume_later(id);
+  }
 
   bool wake(Wake why, LogNumber log) override {
     switch (why) {
@@ -452,46 +724,71 @@ class DelayedProduce final : public Parked {
 
  private:
   bool repark_if_needed() {
+    operation_.resume_later(id_);
     if (!operation_.needs_repark()) return false;
     ProduceOperation::wait(std::move(operation_));
     return true;
   }
 
   ProduceOperation operation_;
+  ParkedId id_{0};
 };
 
 void ProduceOperation::wait(ProduceOperation&& operation) {
   Services& services = *operation.services_;
   // The request's timeout is meant for replication. With other acks the client always gets the outcome of its batch.
+  // Nor does it end a pause.
   const Duration requested_wait = Duration::from_ms(std::max<int64_t>(operation.request_->timeout_ms, 0));
-  const Duration wait_max =
-      operation.request_->acks == kAcksAll ? requested_wait : std::max(requested_wait, kReadyWaitMax);
+  const Duration wait_max = operation.request_->acks == kAcksAll && !operation.is_paused_
+                                ? requested_wait
+                                : std::max(requested_wait, kReadyWaitMax);
   const Instant deadline = operation.context_->received() + wait_max;
   const std::shared_ptr<PendingVerification> check = operation.check_;
-  ParkedId id{0};
-  if (std::vector<BatchToValidate> batches = operation.take_batches_for_job(); !batches.empty()) {
-    auto parked = std::make_unique<DelayedProduce>(std::move(operation));
-    const JobId job = services.jobs->start(std::make_unique<BatchValidationJob>(std::move(batches)));
-    id = services.parking->await_job(job, std::move(parked), deadline);
-  } else {
-    const std::span<const LogNumber> logs = operation.watch_logs();
-    std::unique_ptr<Parked> parked(new (services.parking->memory()) DelayedProduce(std::move(operation)));
-    id = services.parking->park(std::move(parked), deadline, logs);
+  const std::shared_ptr<PendingLookup> lookup = operation.has(Stage::awaiting_schemas) ? operation.lookup_ : nullptr;
+  std::vector<BatchToValidate> batches = operation.take_batches_for_job();
+  std::span<const LogNumber> logs;
+  std::vector<LogNumber> loaded;
+  if (batches.empty() && !operation.is_paused_) {
+    logs = operation.watch_logs();
+    if (std::exchange(operation.has_paused_, false)) loaded = operation.logs_loaded_meanwhile();
   }
+  auto* delayed = new (services.parking->memory()) DelayedProduce(std::move(operation));
+  std::unique_ptr<Parked> parked(delayed);
+  ParkedId id{0};
+  if (batches.empty()) {
+    id = services.parking->park(std::move(parked), deadline, logs);
+  } else {
+    const bool is_long = std::ranges::any_of(batches, [](const auto& batch) { return batch.rules.schemas.decodes; });
+    auto validation = std::make_unique<BatchValidationJob>(std::move(batches));
+    const JobId job =
+        is_long ? services.jobs->start_long(std::move(validation)) : services.jobs->start(std::move(validation));
+    id = services.parking->await_job(job, std::move(parked), deadline);
+  }
+  delayed->set_parked_id(id);
+  for (const LogNumber log : loaded) services.parking->wake_later(id, log);
   if (check != nullptr) check->waiting = id;
+  if (lookup != nullptr) lookup->waiting = id;
+}
+
+// A request does not watch its logs during a pause.
+std::vector<LogNumber> ProduceOperation::logs_loaded_meanwhile() const {
+  std::vector<LogNumber> loaded;
+  for (const PartitionStatus& part : parts_) {
+    if (part.stage != Stage::needs_append) continue;
+    const Replica* replica = services_->replicas->find(part.log);
+    if (replica == nullptr || !replica->is_leader() || replica->state() != ReplicaState::loading)
+      loaded.push_back(part.log);
+  }
+  return loaded;
 }
 
 std::vector<BatchToValidate> ProduceOperation::take_batches_for_job() {
   std::vector<BatchToValidate> batches;
-  if (!has(Stage::needs_validation_job)) return batches;
+  if (is_paused_ || !has(Stage::needs_validation_job)) return batches;
   for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::needs_validation_job) continue;
     set_stage(part, Stage::validating);
-    const TopicImage* topic = refresh_topic(part).image;
-    batches.push_back({.batch = context_->frame().slice_of(part.request->records->view()),
-                       .rules = topic != nullptr ? services_->topic_log_config(*topic) : TopicLogConfig(),
-                       .now = services_->wall,
-                       .zstd_allowed = context_->version() >= kZstdMinVersion});
+    batches.push_back(to_validate(part, refresh_topic(part).image));
   }
   return batches;
 }
@@ -514,21 +811,28 @@ std::span<const LogNumber> ProduceOperation::watch_logs() {
 }
 
 void ProduceOperation::on_batches_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results) {
-  size_t at = 0;
+  validated_ = std::vector(results.begin(), results.end());
+  uint32_t at = 0;
   for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::validating) continue;
-    const auto& result = results[at++];
-    const TopicLookup topic = refresh_topic(part);
-    const PartitionAccess access = access_leader(*services_, topic.image, PartitionIndex(part.request->index));
-    if (access.error != ErrorCode::none) {
-      fail(part, lookup_error(topic, access.error));
-    } else if (!result.ok()) {
-      fail(part, result.error());
-    } else if (!access.replica->ready()) {
-      fail(part, ErrorCode::not_leader_or_follower);  // the log was ready when the job began, and is being repaired now
-    } else {
-      append(part, *access.replica, *topic.image, *result);
-    }
+    part.result = at++;
+    set_stage(part, Stage::validated);
+  }
+  next_part_ = 0;
+}
+
+void ProduceOperation::append_validated(PartitionStatus& part) {
+  const auto& result = validated_[part.result];
+  const TopicLookup topic = refresh_topic(part);
+  const PartitionAccess access = access_leader(*services_, topic.image, PartitionIndex(part.request->index));
+  if (access.error != ErrorCode::none) {
+    fail(part, lookup_error(topic, access.error));
+  } else if (!result.ok()) {
+    on_not_validated(part, *topic.image, result.error());
+  } else if (!access.replica->ready()) {
+    fail(part, ErrorCode::not_leader_or_follower);  // the log was ready when the job began, and is being repaired now
+  } else {
+    append(part, *access.replica, *topic.image, *result);
   }
 }
 
@@ -553,26 +857,48 @@ void ProduceOperation::fail(PartitionStatus& part, ErrorCode error, std::string_
 // Clients fail the records that are listed, and may send the others again.
 void ProduceOperation::fail(PartitionStatus& part, const BatchValidationError& validation_error) {
   fail(part, validation_error.code, validation_error.message);
-  const size_t count = std::min(validation_error.records.size(), limits::kRecordErrorsMax - record_errors_);
-  if (count == 0) return;
-  record_errors_ += count;
+  const auto errors = list_record_errors(part, validation_error.records.size());
+  if (errors.empty()) return;
   wire::Arena& arena = context_->arena();
   // Kafka's own message, which users search for.
   std::string no_key = "Compacted topic cannot accept message without key in topic partition ";
   if (const TopicImage* topic = refresh_topic(part).image) no_key += topic->name;
   const wire::String no_key_text = arena.copy(no_key + "-" + std::to_string(part.request->index));
-  const auto errors = arena.array<wire::ProduceResponse::RecordError>(count);
-  for (size_t i = 0; i < count; ++i) {
+  for (size_t i = 0; i < errors.size(); ++i) {
     const BatchError& record = validation_error.records[i];
     errors[i].batch_index = record.record_index;
     errors[i].batch_index_error_message =
         record.kind == BatchErrorKind::key_missing ? no_key_text : wire::String(batch_error_message(record.kind));
   }
+}
+
+// Some clients show only the partition's message.
+void ProduceOperation::fail(PartitionStatus& part, std::span<const SchemaViolation> violations) {
+  wire::Arena& arena = context_->arena();
+  const SchemaViolation& first = violations.front();
+  fail(
+      part, ErrorCode::invalid_record,
+      arena.copy("Record " + std::to_string(first.record_index) + " of the batch is invalid. " + first.message).view());
+  const auto errors = list_record_errors(part, violations.size());
+  for (size_t i = 0; i < errors.size(); ++i) {
+    errors[i].batch_index = violations[i].record_index;
+    errors[i].batch_index_error_message = arena.copy(violations[i].message);
+  }
+}
+
+// Makes room in the response for up to `count` errors.
+std::span<wire::ProduceResponse::RecordError> ProduceOperation::list_record_errors(PartitionStatus& part,
+                                                                                   size_t count) {
+  const auto errors = context_->arena().array<wire::ProduceResponse::RecordError>(
+      std::min(count, limits::kRecordErrorsMax - record_errors_));
+  record_errors_ += errors.size();
   part.response->record_errors = errors;
+  return errors;
 }
 
 // The producer sends this batch again, and the ones behind it must not begin in its place.
 void ProduceOperation::record_rejected_batch(const PartitionStatus& part, ErrorCode why) {
+  ProduceQueue::of(*services_).write();  // an earlier batch that is appended later would clear the record
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr || part.request->records.is_null()) return;
   const auto batch = BatchView::only(part.request->records->view());
@@ -581,7 +907,7 @@ void ProduceOperation::record_rejected_batch(const PartitionStatus& part, ErrorC
 
 void ProduceOperation::fail_remaining(ErrorCode error) {
   for (PartitionStatus& part : parts_) {
-    if (part.stage == Stage::verifying) drop_guard(part);
+    if (part.stage == Stage::verifying || part.stage == Stage::verified) drop_guard(part);
     if (part.stage != Stage::done) fail(part, error);
   }
   respond();
@@ -624,7 +950,11 @@ void handle(Services& services, RequestContextPtr context, const wire::ProduceRe
   if (request.acks < ProduceOperation::kAcksAll || request.acks > 1)
     return operation.fail_remaining(ErrorCode::invalid_required_acks);
   if (!allowed) return operation.fail_remaining(ErrorCode::transactional_id_authorization_failed);
-  if (!operation.advance()) ProduceOperation::wait(std::move(operation));
+  ProduceQueue::of(services).begin(std::move(operation));
 }
 
 }  // namespace ottla::api::produce
+
+std::unique_ptr<ottla::AppendQueue> ottla::AppendQueue::make(Services& services) {
+  return std::make_unique<api::produce::ProduceQueue>(services);
+}

@@ -2,7 +2,8 @@
 //
 // Records are sent as slices of their files. A fetch that finds fewer bytes than min_bytes is parked until there
 // are as many, or until max_wait_ms has passed. Reading and parking happen in one turn, so no record can slip in
-// between. When a log advances, only its partition is checked again, however many the fetch names.
+// between. A fetch of many partitions may take several turns, and then checks for such records when it is parked.
+// When a log advances, only its partition is checked again, however many the fetch names.
 //
 // The first partition that has records returns at least one batch, however large. Partitions are served in the order of
 // the request; in a session those that returned records last time come last. Records that have to be read from the disk
@@ -17,7 +18,9 @@
 // Not supported: fetching as a follower (replica_id >= 0 gets NOT_LEADER_OR_FOLLOWER), and quotas.
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -50,7 +53,8 @@ class FetchOperation {
   // Reads the requested partitions and the session. False: the request was answered with an error.
   bool read_request();
   // Reads the partitions, and responds if they have enough or if it may not wait. True: it has responded.
-  bool attempt(WaitPolicy wait_policy);
+  // Otherwise it has to wait(). It pauses when the turn's budget is used up, and the next call continues it.
+  bool attempt(WaitPolicy wait_policy, bool may_pause = true);
   // Checks only the partition whose log has advanced. True: an attempt would respond now.
   bool recheck(LogNumber log, WaitPolicy wait_policy);
   // Parks the request until there is more to find. In `past_max_wait` the client's time no longer counts: the request
@@ -59,6 +63,9 @@ class FetchOperation {
 
   // --- For the request while it is parked
   [[nodiscard]] bool awaits_confirmation() const { return unconfirmed_count_ > 0; }
+  [[nodiscard]] bool is_paused() const { return paused_.has_value(); }
+  bool resume() { return attempt(paused_->wait_policy); }
+  [[nodiscard]] Parking& parking() const { return *services_->parking; }
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
   [[nodiscard]] bool is_past_deadline() const { return services_->now >= deadline(); }
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
@@ -75,6 +82,11 @@ class FetchOperation {
     LogNumber log{0};
     uint32_t item = 0;
   };
+  struct PausedAttempt {
+    WaitPolicy wait_policy;
+    FetchLimits limits;
+  };
+  static constexpr size_t kPartitionsPerStep = 16;
 
   [[nodiscard]] bool by_id() const { return context_->version() >= kFetchTopicIdsMinVersion; }
   [[nodiscard]] Instant deadline() const;
@@ -86,6 +98,9 @@ class FetchOperation {
 
   [[nodiscard]] FetchLimits request_limits() const;
   [[nodiscard]] bool can_complete(WaitPolicy wait_policy) const;
+  void begin_attempt(FetchSession* fetch_session);
+  void take_from_scratch();
+  [[nodiscard]] std::vector<LogNumber> logs_changed_since_read() const;
   FetchRead read_partition(FetchPartition& item, FetchLimits& limits);
   bool add(FetchPartition& item, FetchLimits& limits, bool always);
   void recheck(FetchPartition& item);
@@ -111,6 +126,12 @@ class FetchOperation {
   // The attempt's parts of the response.
   std::span<PartitionResult> parts_;
   size_t part_count_ = 0;
+  size_t position_ = 0;      // of the attempt, in items_ or among the session's dirty items
+  size_t unread_count_ = 0;  // items that it has yet to read
+  std::optional<PausedAttempt> paused_;
+  bool has_paused_ = false;        // logs may have advanced since the attempt read them
+  size_t taken_count_ = 0;         // parts that were read before its last pause
+  std::vector<FileSlice> slices_;  // of those parts
 
   // Sums over all partitions, each as it was when it was last looked at (FetchTotals).
   int64_t accumulated_bytes_ = 0;
@@ -236,29 +257,74 @@ bool FetchOperation::can_complete(WaitPolicy wait_policy) const {
   return wait_policy == WaitPolicy::no_wait || (wait_policy == WaitPolicy::for_disk && !only_cold);
 }
 
-bool FetchOperation::attempt(WaitPolicy wait_policy) {
+void FetchOperation::begin_attempt(FetchSession* fetch_session) {
+  part_count_ = position_ = taken_count_ = 0;
+  refused_ = has_paused_ = false;
+  slices_.clear();
+  unread_count_ = fetch_session != nullptr ? fetch_session->dirty_count() : items_.size();
+  if (fetch_session != nullptr) fetch_session->advanced.clear();  // they are dirty, and so are read
+  // Taken once for all attempts: the arena gives nothing back.
+  if (!parts_.empty()) return;
+  const size_t count = fetch_session != nullptr ? fetch_session->size() : items_.size();
+  parts_ = std::span(static_cast<PartitionResult*>(context_->arena().allocate(count * sizeof(PartitionResult))), count);
+}
+
+// Other fetches use the scratch during a pause.
+void FetchOperation::take_from_scratch() {
+  const std::span<PartitionResult> parts = parts_.subspan(taken_count_, part_count_ - taken_count_);
+  taken_count_ = part_count_;
+  copy_small_slices(parts);
+  std::ranges::move(services_->fetch_scratch->slices, std::back_inserter(slices_));
+  for (PartitionResult& part : parts) {
+    auto& aborted = part.response.aborted_transactions;
+    if (aborted.is_null() || aborted->empty()) continue;
+    const auto kept = context_->arena().array<wire::FetchResponse::AbortedTransaction>(aborted->size());
+    std::copy(aborted->begin(), aborted->end(), kept.begin());
+    aborted = wire::Array<wire::FetchResponse::AbortedTransaction>(kept);
+  }
+  services_->fetch_scratch->clear();
+}
+
+// Without a session nobody watches the logs during a pause. A part with an error has no high watermark, so it counts.
+std::vector<LogNumber> FetchOperation::logs_changed_since_read() const {
+  std::vector<LogNumber> changed;
+  for (const PartitionResult& part : parts_.first(part_count_)) {
+    if (part.item->log == LogNumber(0)) continue;
+    const Replica* replica = services_->replicas->find(part.item->log);
+    if (replica == nullptr || !replica->is_leader() || part.item->totals.cold ||
+        replica->high_watermark().value() != part.response.high_watermark) {
+      changed.push_back(part.item->log);
+    }
+  }
+  return changed;
+}
+
+bool FetchOperation::attempt(WaitPolicy wait_policy, bool may_pause) {
   FetchSession* fetch_session = session();
   if (session_id_ != 0 && fetch_session == nullptr) {
     respond_with_error(ErrorCode::fetch_session_id_not_found);
     return true;
   }
   services_->fetch_scratch->clear();
-  part_count_ = 0;
-  refused_ = false;
-  FetchLimits limits = request_limits();
-  // Taken once for all attempts: the arena gives nothing back.
-  if (parts_.empty()) {
-    const size_t count = fetch_session != nullptr ? fetch_session->size() : items_.size();
-    parts_ =
-        std::span(static_cast<PartitionResult*>(context_->arena().allocate(count * sizeof(PartitionResult))), count);
-  }
-  if (fetch_session != nullptr) {
-    fetch_session->keep_dirty([&](FetchPartition& item) {
-      const bool in_response = add(item, limits, false);
-      return in_response || item.totals.cold || item.more;
-    });
-  } else {
-    for (FetchPartition& item : items_) add(item, limits, true);
+  FetchLimits limits = paused_.has_value() ? paused_->limits : request_limits();
+  if (!std::exchange(paused_, std::nullopt).has_value()) begin_attempt(fetch_session);
+  while (unread_count_ > 0) {
+    const size_t count = std::min(unread_count_, kPartitionsPerStep);
+    unread_count_ -= count;
+    if (fetch_session != nullptr) {
+      position_ = fetch_session->keep_dirty(position_, count, [&](FetchPartition& item) {
+        const bool in_response = add(item, limits, false);
+        return in_response || item.totals.cold || item.more;
+      });
+    } else {
+      for (FetchPartition& item : items_.subspan(position_, count)) add(item, limits, true);
+      position_ += count;
+    }
+    if (unread_count_ == 0 || !may_pause || services_->budget.has_left()) continue;
+    take_from_scratch();
+    paused_ = {.wait_policy = wait_policy, .limits = limits};
+    has_paused_ = true;
+    return false;
   }
   // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never learn that its offset in
   // another one is out of range.
@@ -271,6 +337,8 @@ bool FetchOperation::attempt(WaitPolicy wait_policy) {
 FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limits) {
   services_->metrics->fetch_read();
   FetchRead read = read_for_fetch(*services_, item, limits);
+  // Records cost a search, and a system call that copies or sends them.
+  services_->budget.spend(read.records.size == 0 && !read.cold ? 1 : 8 + read.records.size / 4096);
   if (FetchSession* fetch_session = session()) {
     services_->fetch_sessions->watch(*fetch_session, item, read.log);
   } else {
@@ -308,10 +376,12 @@ bool FetchOperation::recheck(LogNumber log, WaitPolicy wait_policy) {
   if (session_id_ != 0) {
     FetchSession* fetch_session = session();
     if (fetch_session == nullptr) return true;
-    for (const uint32_t slot : fetch_session->advanced) {
-      if (fetch_session->items[slot].used) recheck(fetch_session->items[slot]);
+    std::vector<uint32_t>& advanced = fetch_session->advanced;
+    while (!advanced.empty() && services_->budget.has_left()) {
+      FetchPartition& item = fetch_session->items[advanced.back()];
+      advanced.pop_back();
+      if (item.used) recheck(item);
     }
-    fetch_session->advanced.clear();
   } else {
     const auto at = std::lower_bound(watched_.begin(), watched_.end(), log,
                                      [](const WatchedLog& one, LogNumber number) { return one.log < number; });
@@ -346,7 +416,7 @@ class DelayedFetch final : public Parked {
 
   void set_parked_id(ParkedId id) {
     id_ = id;
-    enter_session();
+    keep_waiting();
   }
 
   bool wake(Wake why, LogNumber log) override {
@@ -354,16 +424,21 @@ class DelayedFetch final : public Parked {
     switch (why) {
       case Wake::advanced: {
         if (operation_.abandoned()) return true;
+        if (operation_.is_paused()) return resume();
         const WaitPolicy wait_policy = operation_.is_past_deadline() ? WaitPolicy::for_disk : WaitPolicy::for_records;
         const bool awaited_confirmation = operation_.awaits_confirmation();
         // The sums say that there is enough, so the attempt responds even if it finds a little less: partitions return
         // whole batches, and together they may fit worse than one by one.
         if (operation_.recheck(log, wait_policy) && operation_.attempt(WaitPolicy::for_disk)) return true;
+        if (operation_.is_paused()) {
+          FetchOperation::wait(std::move(operation_), past_max_wait_);
+          return true;
+        }
         if (operation_.awaits_confirmation() && !awaited_confirmation) {
           FetchOperation::wait(std::move(operation_), true);  // with another deadline
           return true;
         }
-        enter_session();
+        keep_waiting();
         return false;
       }
       case Wake::deadline:
@@ -372,7 +447,7 @@ class DelayedFetch final : public Parked {
         }
         return true;
       case Wake::completed:  // the next fetch of the session is here
-      case Wake::stopping: operation_.attempt(WaitPolicy::no_wait); return true;
+      case Wake::stopping: operation_.attempt(WaitPolicy::no_wait, false); return true;
     }
     OTTLA_UNREACHABLE("a reason to wake");
   }
@@ -380,8 +455,20 @@ class DelayedFetch final : public Parked {
   [[nodiscard]] bool abandoned() const override { return operation_.abandoned(); }
 
  private:
-  void enter_session() {
-    if (FetchSession* session = operation_.session(); session != nullptr) session->parked = id_;
+  bool resume() {
+    if (operation_.resume()) return true;
+    if (operation_.is_paused()) {
+      keep_waiting();
+      return false;
+    }
+    FetchOperation::wait(std::move(operation_), past_max_wait_);
+    return true;
+  }
+  void keep_waiting() {
+    FetchSession* session = operation_.session();
+    if (session != nullptr) session->parked = id_;
+    if (operation_.is_paused() || (session != nullptr && !session->advanced.empty()))
+      operation_.parking().wake_later(id_);
   }
   void leave_session() {
     if (FetchSession* session = operation_.session(); session != nullptr && session->parked == id_) {
@@ -402,17 +489,24 @@ void FetchOperation::wait(FetchOperation&& operation, bool past_max_wait) {
   constexpr Duration kDiskWaitMax = Duration::from_s(30);
   // Short, because a replica that has to confirm may be down for long, and the consumer's other partitions wait, too.
   constexpr Duration kConfirmationWaitMax = Duration::from_ms(250);
-  past_max_wait |= operation.awaits_confirmation();
   std::span<LogNumber> logs;
-  if (operation.session_id_ == 0 && !operation.watch_logs(logs)) {
-    operation.attempt(WaitPolicy::no_wait);
-    return;
+  std::vector<LogNumber> changed;
+  if (operation.session_id_ == 0 && !operation.is_paused()) {
+    if (!operation.watch_logs(logs)) {
+      if (!operation.attempt(WaitPolicy::no_wait)) wait(std::move(operation), true);
+      return;
+    }
+    if (std::exchange(operation.has_paused_, false)) changed = operation.logs_changed_since_read();
   }
+  past_max_wait |= operation.awaits_confirmation() && !operation.is_paused();
   Instant until = past_max_wait ? operation.context_->received() + kDiskWaitMax : operation.deadline();
   if (operation.awaits_confirmation()) until = operation.services_->now + kConfirmationWaitMax;
-  Parking& parking = *operation.services_->parking;
+  if (operation.is_paused()) until = Instant::never();
+  Parking& parking = operation.parking();
   auto* waiting = new (parking.memory()) DelayedFetch(std::move(operation), past_max_wait);
-  waiting->set_parked_id(parking.park(std::unique_ptr<Parked>(waiting), until, logs));
+  const ParkedId id = parking.park(std::unique_ptr<Parked>(waiting), until, logs);
+  waiting->set_parked_id(id);
+  for (const LogNumber log : changed) parking.wake_later(id, log);
 }
 
 // Lists the logs that a parked request watches; a session watches its logs by itself. Returns false if the request
@@ -442,13 +536,15 @@ void FetchOperation::respond_with_error(ErrorCode error) {
 void FetchOperation::respond() {
   constexpr wire::Version kLeaderHintsMinVersion = 16;
   const std::span<PartitionResult> parts = parts_.first(part_count_);
-  copy_small_slices(parts);
+  copy_small_slices(parts.subspan(taken_count_));
+  std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
+  slices.insert(slices.begin(), std::make_move_iterator(slices_.begin()), std::make_move_iterator(slices_.end()));
   count_metrics(parts);
   wire::FetchResponse response;
   response.session_id = update_session(parts);
   if (refused_ && context_->version() >= kLeaderHintsMinVersion) response.node_endpoints = add_leader_hints(parts);
   response.responses = group_by_topic(parts);
-  context_->respond(response, services_->fetch_scratch->slices);
+  context_->respond(response, slices);
   services_->fetch_scratch->clear();
 }
 
@@ -477,14 +573,23 @@ const TopicImage* FetchOperation::refresh_topic(const PartitionResult& part) con
   return find_fetched_topic(limits, *part.item).image;
 }
 
+bool has_same_topic(const FetchPartition& a, const FetchPartition& b) {
+  return a.name == b.name && a.topic_id == b.topic_id;
+}
+
 void FetchOperation::count_metrics(std::span<const PartitionResult> parts) {
+  const FetchPartition* looked_up = nullptr;
+  TopicMetrics* counts = nullptr;  // of its topic
   for (const PartitionResult& part : parts) {
     if (part.size == 0 && part.response.error_code == 0) continue;
-    const TopicImage* topic = refresh_topic(part);
-    if (topic == nullptr) continue;
-    TopicMetrics& counts = services_->metrics->topic(topic->name);
-    counts.bytes_out += static_cast<uint64_t>(part.size);
-    if (part.response.error_code != 0) ++counts.failed_fetches;
+    if (looked_up == nullptr || !has_same_topic(*looked_up, *part.item)) {
+      const TopicImage* topic = refresh_topic(part);
+      counts = topic == nullptr ? nullptr : &services_->metrics->topic(topic->name);
+      looked_up = part.item;
+    }
+    if (counts == nullptr) continue;
+    counts->bytes_out += static_cast<uint64_t>(part.size);
+    if (part.response.error_code != 0) ++counts->failed_fetches;
   }
 }
 
@@ -497,6 +602,7 @@ int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
     item.sent_log_start = part.response.log_start_offset;
     item.returned_records = part.size > 0;
     item.failed = part.response.error_code != 0;
+    item.more |= begins_session_ && has_paused_;  // nobody has watched its log during the pause
   }
   FetchSession* fetch_session =
       begins_session_ ? services_->fetch_sessions->create(items_, by_id(), services_->now) : session();
@@ -513,8 +619,7 @@ std::span<wire::FetchResponse::Topic> FetchOperation::group_by_topic(std::span<c
   size_t begin = 0;
   for (size_t i = 0; i < parts.size(); ++i) {
     partitions[i] = parts[i].response;
-    const bool last = i + 1 == parts.size() || parts[i + 1].item->name != parts[i].item->name ||
-                      parts[i + 1].item->topic_id != parts[i].item->topic_id;
+    const bool last = i + 1 == parts.size() || !has_same_topic(*parts[i + 1].item, *parts[i].item);
     if (!last) continue;
     topics[count].topic = parts[i].item->name;
     topics[count].topic_id = parts[i].item->topic_id;

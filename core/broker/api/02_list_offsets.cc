@@ -25,6 +25,7 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
+#include "core/broker/request_steps.h"
 #include "core/broker/services.h"
 #include "core/io/job.h"
 #include "core/log/read/offset_for_time.h"
@@ -66,6 +67,7 @@ struct Search {
   LogNumber log;
   std::optional<Timestamp> timestamp;  // nothing: the record with the largest timestamp
   Offset end;                          // a record at or above it counts as not found
+  bool has_failed = false;             // once
 };
 
 struct Operation {
@@ -92,7 +94,10 @@ class DelayedSearch final : public Parked {
     const auto& search = finished<OffsetForTime>(job);
     // If the log was truncated meanwhile, the record that was found may be gone. The search is repeated then.
     const Replica* replica = operation_.services->replicas->find(operation_.searches[0].log);
-    if (replica != nullptr && replica->log().generation() == search.generation()) {
+    // A job that had to open the segment itself may find it deleted or compacted. That search is repeated once.
+    const bool may_be_stale = search.damage().has_value() || (search.error() && *search.error() == IoError::not_found);
+    const bool is_repeated = may_be_stale && !std::exchange(operation_.searches[0].has_failed, true);
+    if (replica != nullptr && replica->log().generation() == search.generation() && !is_repeated) {
       take(search);
       operation_.searches = operation_.searches.subspan(1);
     }
@@ -230,58 +235,84 @@ bool named_twice(const Request& request, const Request::Topic& topic, const Requ
   return count > 1;
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  wire::Arena& arena = context->arena();
+size_t partition_count(const Request& request) {
   size_t count = 0;
   for (const Request::Topic& topic : request.topics) count += topic.partitions.size();
-  const std::span<Search> searches(static_cast<Search*>(arena.allocate(count * sizeof(Search))), count);
-  const std::span<LogNumber> waits(static_cast<LogNumber*>(arena.allocate(count * sizeof(LogNumber))), count);
-  size_t search_count = 0;
-  size_t wait_count = 0;
-  OffsetLookup lookup(request, *context);
-  const RequestAuthorizer auth(services, *context);
-  const bool check_twice = count <= 1000;  // the time for it grows with the square of the count
+  return count;
+}
 
-  const auto topics = arena.array<Response::Topic>(request.topics.size());
-  for (size_t i = 0; i < topics.size(); ++i) {
-    const Request::Topic& topic = request.topics[i];
-    const auto results = arena.array<Response::Partition>(topic.partitions.size());
-    topics[i].name = topic.name;
-    topics[i].partitions = results;
-    const auto [allowed, image] = auth.find_topic(AclOperation::describe, topic.name.view());
-    for (size_t j = 0; j < results.size(); ++j) {
-      const Request::Partition& partition = topic.partitions[j];
-      Response::Partition& result = results[j];
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt);
+
+class OffsetListing : public PartitionSteps<Request> {
+ public:
+  using PartitionSteps::PartitionSteps;
+
+  int64_t step() {
+    const Request::Topic& topic = current_topic();
+    const Run run = take_run(topic.partitions.size());
+    if (run.begin == 0) {
+      results_ = context_->arena().array<Response::Partition>(topic.partitions.size());
+      topics_[run.topic].name = topic.name;
+      topics_[run.topic].partitions = results_;
+    }
+    const auto [allowed, image] = authorizer_for(run).find_topic(AclOperation::describe, topic.name.view());
+    const bool check_twice = count_ <= 1000;  // the time for it grows with the square of the count
+    for (size_t at = run.begin; at < run.end; ++at) {
+      const Request::Partition& partition = topic.partitions[at];
+      Response::Partition& result = results_[at];
       result.partition_index = partition.partition_index;
       if (!allowed) {
         OffsetLookup::fail(result, ErrorCode::topic_authorization_failed);
-        continue;
-      }
-      if (check_twice && named_twice(request, topic, partition)) {
+      } else if (check_twice && named_twice(request_, topic, partition)) {
         OffsetLookup::fail(result, ErrorCode::invalid_request);
-        continue;
-      }
-      const auto find = request.replica_id == kDebuggingReplica ? access_replica : access_leader;
-      const PartitionAccess access =
-          find(services, image, PartitionIndex(partition.partition_index), LeaderEpoch(partition.current_leader_epoch));
-      if (access.error != ErrorCode::none) {
-        OffsetLookup::fail(result, access.error);
-      } else if (request.replica_id >= 0 || (!access.replica->ready() && last_attempt)) {
-        OffsetLookup::fail(result, ErrorCode::not_leader_or_follower);
-      } else if (!access.replica->ready()) {
-        waits[wait_count++] = access.number;
-      } else if (const auto search = lookup.find(partition, *access.replica, result)) {
-        searches[search_count++] = *search;
+      } else {
+        look_up(image, partition, result);
       }
     }
+    return 1 + run.size() * (check_twice ? 2 : 1);
   }
-  if (wait_count > 0) {
-    return wait_until_ready(services, std::move(context), request, waits.first(wait_count), &try_handle);
+
+  void finish(bool is_stopping) {
+    if (!waits_.empty() && !last_attempt_ && !is_stopping) {
+      return wait_until_ready(services_, std::move(context_), request_, waits_, &try_handle);
+    }
+    Operation operation{.services = &services_,
+                        .context = std::move(context_),
+                        .response = {},
+                        .searches = searches_.first(search_count_)};
+    operation.response.topics = topics_;
+    if (is_stopping) {
+      DelayedSearch(std::move(operation)).wake(Parked::Wake::stopping, LogNumber(0));
+    } else {
+      continue_search(std::move(operation));
+    }
   }
-  Operation operation{
-      .services = &services, .context = std::move(context), .response = {}, .searches = searches.first(search_count)};
-  operation.response.topics = topics;
-  continue_search(std::move(operation));
+
+ private:
+  void look_up(const TopicImage* topic, const Request::Partition& partition, Response::Partition& result) {
+    const auto find = request_.replica_id == kDebuggingReplica ? access_replica : access_leader;
+    const PartitionAccess access =
+        find(services_, topic, PartitionIndex(partition.partition_index), LeaderEpoch(partition.current_leader_epoch));
+    if (access.error != ErrorCode::none) {
+      OffsetLookup::fail(result, access.error);
+    } else if (request_.replica_id >= 0 || !access.replica->ready()) {
+      OffsetLookup::fail(result, ErrorCode::not_leader_or_follower);
+      if (request_.replica_id < 0) waits_.push_back(access.number);
+    } else if (const auto search = OffsetLookup(request_, *context_).find(partition, *access.replica, result)) {
+      searches_[search_count_++] = *search;
+    }
+  }
+
+  std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
+  std::span<Response::Partition> results_;  // of the current topic
+  std::vector<LogNumber> waits_;            // logs that are loading
+  size_t count_ = partition_count(request_);
+  std::span<Search> searches_{static_cast<Search*>(context_->arena().allocate(count_ * sizeof(Search))), count_};
+  size_t search_count_ = 0;
+};
+
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  DelayedSteps<OffsetListing>::run(services, {services, std::move(context), request, last_attempt});
 }
 
 }  // namespace

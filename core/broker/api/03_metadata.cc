@@ -13,12 +13,18 @@
 // A leader that cannot be reached by the client's listener is -1, with an error that says why. Version 0 knows neither
 // listeners nor offline replicas: there a partition with an unreachable replica is REPLICA_NOT_AVAILABLE.
 //
+// Large topics come from the MetadataCache. A response that needs more work than a turn has is built over several
+// turns, and has each topic as it was in its turn.
+//
 // Topics that the client may not describe are left out of a list of all, and refused by name. Not supported: quotas.
 #include <optional>
 
+#include "core/base/endian.h"
+#include "core/base/varint.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/broker/metadata_cache.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
@@ -34,6 +40,9 @@ using Created = wire::CreateTopicsResponse;
 
 constexpr wire::Version kTopicIdsMinVersion = 12;
 constexpr wire::Version kListenerNotFoundMinVersion = 6;
+constexpr size_t kCachedPartitionsMin = 128;  // a smaller topic would be copied into the response anyway
+constexpr size_t kDescribedPerWork = 4;       // partitions
+constexpr int64_t kOwnWork = 16;              // that a response may do in each turn, whatever the others have done
 constexpr Duration kCreationWait = Duration::from_s(5);
 constexpr wire::Version kCreateVersion = Created::kApi.versions.last;
 
@@ -66,33 +75,114 @@ struct RequestedTopics {
   }
 };
 
+// What a response keeps from one turn to the next.
+struct Draft {
+  Bytes created_body{};
+  std::optional<Created> created{};  // the controller's response for the topics that were missing, if any were
+  std::optional<RequestedTopics> wanted{};
+  size_t next_wanted = 0;
+  std::string next_name{};      // of all topics
+  std::vector<Bytes> pieces{};  // encoded topics
+  size_t topic_count = 0;       // in the pieces
+};
+
+// The codec writes whole messages. These two know what surrounds the topics of a response, to cut and to join them.
+void append_topic_count(size_t count, wire::Version version, BytesBuffer& out) {
+  if (!Response::kApi.flexible.contains(version))
+    return store_be(out.extend(sizeof(int32_t)), static_cast<int32_t>(count));
+  const auto value = static_cast<uint32_t>(count + 1);
+  write_unsigned_varint(out.extend(unsigned_varint_size(value)), value);
+}
+
+size_t size_after_topics(wire::Version version) {
+  const size_t operations = version >= 8 && version <= 10 ? sizeof(int32_t) : 0;
+  const size_t error = version >= 13 ? sizeof(int16_t) : 0;
+  return operations + error + (Response::kApi.flexible.contains(version) ? 1 : 0);
+}
+static_assert(Response::kApi.versions.last == 13, "a new version may have more after the topics");
+
+size_t topic_count_size(size_t count, wire::Version version) {
+  return Response::kApi.flexible.contains(version) ? unsigned_varint_size(static_cast<uint32_t>(count + 1))
+                                                   : sizeof(int32_t);
+}
+
+Bytes encode_topics(std::span<const Response::Topic> topics, wire::Version version) {
+  Response response;
+  const size_t start = wire::encoded_size(response, version) - size_after_topics(version) -
+                       topic_count_size(0, version) + topic_count_size(topics.size(), version);
+  response.topics = topics;
+  BytesBuffer out;
+  const auto encoded = wire::encode(response, version, out);
+  OTTLA_ASSERT(encoded.ok(), "names are from the image, or from a request of this version");
+  return Bytes::copy_of(out.view().slice(start, out.size() - start - size_after_topics(version)));
+}
+
+// Does one turn's part of a response.
 class ResponseBuilder {
  public:
-  // `created`: the controller's response for the topics that were missing; null if none were.
-  ResponseBuilder(Services& services, RequestContext& context, const Request& request, const Created* created)
+  ResponseBuilder(Services& services, RequestContext& context, const Request& request, Draft& draft)
       : services_(services),
         context_(context),
         request_(request),
-        created_(created),
+        draft_(draft),
         view_(ClusterView::of(services, context)),
         auth_(services, context),
-        arena_(context.arena()) {}
+        cache_(*services.metadata_cache) {}
 
-  void send() {
-    add_brokers();
-    if (wants_all_topics(request_, context_.version())) {
-      add_all();
-    } else {
-      add_requested();
+  // Returns true when it has responded.
+  bool step(bool must_finish) {
+    must_finish_ = must_finish;
+    if (!(wants_all_topics(request_, context_.version()) ? add_all() : add_requested())) {
+      encode_pending_topics();
+      return false;
     }
+    add_brokers();
     response_.cluster_id = std::string_view(services_.cluster_id);
     response_.controller_id = view_.controller(services_.self).value();
     if (request_.include_cluster_authorized_operations)
       response_.cluster_authorized_operations = cluster_operations(auth_);
-    context_.respond(response_);
+    if (draft_.pieces.empty()) {
+      response_.topics = topics_;
+      context_.respond(response_);
+    } else {
+      send_pieces();
+    }
+    return true;
   }
 
  private:
+  [[nodiscard]] bool has_work_left() const { return must_finish_ || work_ < kOwnWork || cache_.budget.has_left(); }
+
+  void spend(size_t work) {
+    work_ += static_cast<int64_t>(work);
+    cache_.budget.spend(static_cast<int64_t>(work));
+  }
+
+  void encode_pending_topics() {
+    if (topics_.empty()) return;
+    draft_.pieces.push_back(encode_topics(topics_, context_.version()));
+    draft_.topic_count += topics_.size();
+    topics_.clear();
+  }
+
+  void send_pieces() {
+    encode_pending_topics();
+    const wire::Version version = context_.version();
+    std::vector<Bytes>& pieces = draft_.pieces;
+    size_t size = 0;
+    for (const Bytes& piece : pieces) size += piece.size();
+    BytesBuffer head;
+    if (!wire::encode(response_, version, head).ok() || head.size() + size > limits::kMessageSizeMax) {
+      return context_.close_connection("a response that is too large, or that the request's version cannot express");
+    }
+    const size_t topics_end = head.size() - size_after_topics(version);
+    pieces.push_back(Bytes::copy_of(head.view().from(topics_end)));
+    head.resize(topics_end - topic_count_size(0, version));
+    append_topic_count(draft_.topic_count, version, head);
+    pieces.insert(pieces.begin(), head.freeze());
+    context_.respond_with_body(pieces);
+  }
+
   void add_brokers() {
     const auto brokers = arena_.array<Response::Broker>(view_.image().brokers().size());
     size_t count = 0;
@@ -106,45 +196,70 @@ class ResponseBuilder {
     response_.brokers = brokers.first(count);
   }
 
-  void add_all() {
-    const auto topics = arena_.array<Response::Topic>(view_.image().topic_count());
-    size_t count = 0;
-    auth_.for_each_topic(AclOperation::describe, [&](const TopicImage& topic) {
-      describe(topic, topics[count++]);
-      return true;
-    });
-    response_.topics = topics.first(count);
+  // These two return false if topics are left for the next turn.
+  bool add_all() {
+    bool is_done = true;
+    const std::string from = draft_.next_name;
+    const auto visit = [&](const TopicImage& topic) {
+      is_done = has_work_left();
+      is_done ? add(topic) : void(draft_.next_name = topic.name);
+      return is_done;
+    };
+    auth_.for_each_topic(AclOperation::describe, visit, from);
+    return is_done;
   }
 
-  void add_requested() {
-    const RequestedTopics wanted(request_, arena_);
-    if (!wanted.ids.empty()) {
-      const auto topics = arena_.array<Response::Topic>(wanted.ids.size());
-      for (size_t i = 0; i < topics.size(); ++i) describe(wanted.ids[i], topics[i]);
-      response_.topics = topics;
+  bool add_requested() {
+    if (!draft_.wanted) draft_.wanted.emplace(request_, context_.arena());
+    const RequestedTopics& wanted = *draft_.wanted;
+    const bool by_id = !wanted.ids.empty();
+    for (size_t& at = draft_.next_wanted; at < (by_id ? wanted.ids.size() : wanted.names.size()); ++at) {
+      if (!has_work_left()) return false;
+      spend(1);
+      by_id ? add(wanted.ids[at]) : add(wanted.names[at].view());
+    }
+    if (wanted.has_unnamed && !by_id) {
+      topics_.emplace_back().name = wire::null;
+      topics_.back().error_code = static_cast<int16_t>(ErrorCode::invalid_request);
+    }
+    return true;
+  }
+
+  // The authorized operations are those of one client, so a topic that has them is not cached.
+  void add(const TopicImage& topic) {
+    spend(1);
+    if (topic.partitions.size() < kCachedPartitionsMin || request_.include_topic_authorized_operations) {
+      return describe(topic, topics_.emplace_back());
+    }
+    encode_pending_topics();
+    if (cached_ == nullptr) {
+      cached_ =
+          &cache_.view(context_.version(), context_.listener(), view_.image(), *services_.node_liveness, services_.now);
+    }
+    if (const Bytes* known = cached_->find(topic)) {
+      draft_.pieces.push_back(*known);
+      ++draft_.topic_count;
       return;
     }
-    const auto topics = arena_.array<Response::Topic>(wanted.names.size() + (wanted.has_unnamed ? 1 : 0));
-    for (size_t i = 0; i < wanted.names.size(); ++i) describe(wanted.names[i].view(), topics[i]);
-    if (wanted.has_unnamed) {
-      topics.back().name = wire::null;
-      topics.back().error_code = static_cast<int16_t>(ErrorCode::invalid_request);
-    }
-    response_.topics = topics;
+    describe(topic, topics_.emplace_back());
+    encode_pending_topics();
+    cache_.put(*cached_, topic, draft_.pieces.back());
   }
 
-  void describe(const Uuid& id, Response::Topic& result) {
+  void add(const Uuid& id) {
     const auto [allowed, topic] = auth_.find_topic(AclOperation::describe, id);
-    if (topic != nullptr) return describe(*topic, result);
+    if (topic != nullptr) return add(*topic);
+    Response::Topic& result = topics_.emplace_back();
     result.topic_id = id;
     result.name = wire::null;
     result.error_code =
         static_cast<int16_t>(allowed ? ErrorCode::unknown_topic_id : ErrorCode::topic_authorization_failed);
   }
 
-  void describe(std::string_view name, Response::Topic& result) {
+  void add(std::string_view name) {
     const auto [allowed, topic] = auth_.find_topic(AclOperation::describe, name);
-    if (topic != nullptr) return describe(*topic, result);
+    if (topic != nullptr) return add(*topic);
+    Response::Topic& result = topics_.emplace_back();
     result.name = name;
     result.is_internal = is_internal_topic(name);
     const ErrorCode error = allowed ? missing_topic_error(name) : ErrorCode::topic_authorization_failed;
@@ -154,8 +269,8 @@ class ResponseBuilder {
 
   ErrorCode missing_topic_error(std::string_view name) const {
     if (validate_topic_name(name)) return ErrorCode::invalid_topic_exception;
-    if (created_ != nullptr) {
-      for (const Created::Topic& topic : created_->topics) {
+    if (draft_.created) {
+      for (const Created::Topic& topic : draft_.created->topics) {
         if (topic.name != wire::String(name)) continue;
         const ErrorCode error = error_from_wire(topic.error_code);
         // The topic exists, created for this client or another one, and the broker's image does not have it yet.
@@ -176,6 +291,7 @@ class ResponseBuilder {
       describe(topic.partitions[i], partitions[i]);
     }
     result.partitions = partitions;
+    spend(partitions.size() / kDescribedPerWork);
     add_operations(topic.name, result);
   }
 
@@ -208,11 +324,42 @@ class ResponseBuilder {
   Services& services_;
   RequestContext& context_;
   const Request& request_;
-  const Created* created_;
+  Draft& draft_;
   ClusterView view_;
   RequestAuthorizer auth_;
-  wire::Arena& arena_;
+  MetadataCache& cache_;
+  MetadataCache::View* cached_ = nullptr;  // null until a large topic needs it
+  bool must_finish_ = false;
+  int64_t work_ = 0;
+  wire::Arena arena_;
+  std::vector<Response::Topic> topics_;  // that follow the draft's pieces
   Response response_;
+};
+
+// Continues a response in the next turn.
+class UnfinishedMetadata final : public Parked {
+ public:
+  UnfinishedMetadata(Services& services, RequestContextPtr context, const Request& request, Draft draft)
+      : services_(services), context_(std::move(context)), request_(request), draft_(std::move(draft)) {}
+
+  static void respond(Services& services, RequestContextPtr context, const Request& request, Draft draft,
+                      bool must_finish) {
+    if (ResponseBuilder(services, *context, request, draft).step(must_finish)) return;
+    services.parking->park(
+        std::make_unique<UnfinishedMetadata>(services, std::move(context), request, std::move(draft)),
+        services.now + Duration::from_ns(1), {});
+  }
+
+  bool wake(Wake why, LogNumber) override {
+    if (context_->open()) respond(services_, std::move(context_), request_, std::move(draft_), why == Wake::stopping);
+    return true;
+  }
+
+ private:
+  Services& services_;
+  RequestContextPtr context_;
+  const Request& request_;  // in the request's arena
+  Draft draft_;
 };
 
 // Waits until the controller has created the missing topics, and responds as if they had been there. Or waits until a
@@ -225,7 +372,7 @@ class DelayedMetadata final : public Parked {
   bool wake(Wake why, LogNumber) override {
     if (why == Wake::advanced && services_.node_liveness->awaits_new_leaders(*services_.image, services_.now))
       return false;
-    ResponseBuilder(services_, *context_, request_, nullptr).send();
+    UnfinishedMetadata::respond(services_, std::move(context_), request_, {}, why == Wake::stopping);
     return true;
   }
 
@@ -233,7 +380,8 @@ class DelayedMetadata final : public Parked {
     Created created;
     const bool readable =
         reply.error == ErrorCode::none && wire::decode(reply.body, kCreateVersion, context_->arena(), created).ok();
-    ResponseBuilder(services_, *context_, request_, readable ? &created : nullptr).send();
+    Draft draft{.created_body = reply.body, .created = readable ? std::optional(created) : std::nullopt};
+    UnfinishedMetadata::respond(services_, std::move(context_), request_, std::move(draft), false);
     return true;
   }
 
@@ -316,7 +464,7 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
                            services.now + NodeLiveness::kDetectionMax, {&kMetadataChangeKey, 1});
     return;
   }
-  ResponseBuilder(services, *context, request, nullptr).send();
+  UnfinishedMetadata::respond(services, std::move(context), request, {}, false);
 }
 
 }  // namespace ottla::api::metadata

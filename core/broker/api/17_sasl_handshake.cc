@@ -4,37 +4,15 @@
 
 #include <algorithm>
 
-#include "core/access/bearer.h"
-#include "core/access/credentials.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/auth/sasl_servers.h"
 #include "core/broker/services.h"
 
 namespace ottla::api::sasl_handshake {
 namespace {
 
 constexpr wire::Version kSaslAuthenticateMinVersion = 1;
-
-// The settings allow no mechanism but these.
-std::unique_ptr<SaslServer> make_sasl_server(Services& services, const BrokerListener& listener,
-                                             std::string_view mechanism) {
-  const auto find = [&services](ScramMechanism kind, std::string_view user) {
-    return find_credential(*services.image, kind, user);
-  };
-  if (mechanism == kPlainMechanism)
-    return std::make_unique<PlainServer>(find, services.sasl_secret, services.password_checks->known);
-  if (mechanism == kBearerMechanism) {
-    const auto is_local_user = [&services](std::string_view user) {
-      // As "CN=billing", and not as base64, which may end with "=".
-      const bool is_of_certificate = user.find_first_not_of('=', user.find('=')) != user.npos;
-      return is_of_certificate || user == kAdmin || user == Principal::anonymous().name ||
-             has_password(*services.image, user);
-    };
-    return std::make_unique<BearerServer>(*listener.tokens, services.wall, is_local_user);
-  }
-  const ScramMechanism kind = *find_scram_mechanism(mechanism);
-  return std::make_unique<ScramServer>(kind, std::bind_front(find, kind), services.sasl_secret, *services.entropy);
-}
 
 }  // namespace
 

@@ -19,6 +19,7 @@
 #include "core/broker/confirmation_wait.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
+#include "core/broker/request_steps.h"
 #include "core/broker/services.h"
 #include "core/broker/topic_log_config.h"
 #include "core/model/topic_name.h"
@@ -39,64 +40,80 @@ ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& r
   return deleted.error() == LogError::not_ready ? ErrorCode::offset_not_available : error_code(deleted.error());
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  wire::Arena& arena = context->arena();
-  const RequestAuthorizer auth(services, *context);
-  std::vector<LogNumber> waits;
-  for (const Request::Topic& topic : request.topics) {
-    const TopicImage* image = auth.quiet().find_topic(AclOperation::remove, topic.name.view()).image;
-    for (const Request::Partition& partition : topic.partitions) {
-      const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition_index));
-      if (access.replica != nullptr && !access.replica->ready()) waits.push_back(access.number);
-    }
-  }
-  if (!waits.empty() && !last_attempt)
-    return wait_until_ready(services, std::move(context), request, waits, &try_handle);
+// If a log is loading, the request begins again later. The deletions in the other partitions are repeated then.
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt);
 
-  Response response;
-  // A follower that acknowledges a probe has the new log start offset, which travels with the probe.
-  std::vector<LeadershipProbe> probes;
-  std::vector<Response::Partition*> unconfirmed;  // in the request's arena, one for each probe
-  const auto topics = arena.array<Response::Topic>(request.topics.size());
-  for (size_t i = 0; i < topics.size(); ++i) {
-    const Request::Topic& topic = request.topics[i];
-    const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
-    topics[i].name = topic.name;
-    topics[i].partitions = partitions;
-    const auto [allowed, image] = auth.find_topic(AclOperation::remove, topic.name.view());
-    for (size_t j = 0; j < partitions.size(); ++j) {
-      const Request::Partition& partition = topic.partitions[j];
-      const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition_index));
+class RecordDeletion : public PartitionSteps<Request> {
+ public:
+  using PartitionSteps::PartitionSteps;
+
+  int64_t step() {
+    const Request::Topic& topic = current_topic();
+    const Run run = take_run(topic.partitions.size());
+    if (run.begin == 0) {
+      results_ = context_->arena().array<Response::Partition>(topic.partitions.size());
+      topics_[run.topic].name = topic.name;
+      topics_[run.topic].partitions = results_;
+    }
+    const auto [allowed, image] = authorizer_for(run).find_topic(AclOperation::remove, topic.name.view());
+    for (size_t at = run.begin; at < run.end; ++at) {
+      const Request::Partition& partition = topic.partitions[at];
+      Response::Partition& result = results_[at];
+      const PartitionAccess access = access_leader(services_, image, PartitionIndex(partition.partition_index));
       ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
-      if (error == ErrorCode::none) {
-        error = access.replica->ready() ? delete_records(services, *image, *access.replica, Offset(partition.offset))
-                                        : ErrorCode::not_leader_or_follower;
+      if (error == ErrorCode::none && !access.replica->ready()) {
+        waits_.push_back(access.number);
+        error = ErrorCode::not_leader_or_follower;
       }
-      partitions[j].partition_index = partition.partition_index;
-      partitions[j].error_code = static_cast<int16_t>(error);
-      partitions[j].low_watermark = error == ErrorCode::none ? access.replica->log_start().value() : -1;
+      if (error == ErrorCode::none)
+        error = delete_records(services_, *image, *access.replica, Offset(partition.offset));
+      result.partition_index = partition.partition_index;
+      result.error_code = static_cast<int16_t>(error);
+      result.low_watermark = error == ErrorCode::none ? access.replica->log_start().value() : -1;
       const bool depends = error == ErrorCode::none || error == ErrorCode::offset_out_of_range;
       const uint64_t probe_number = depends ? access.replica->request_leadership_check() : 0;
       if (probe_number == 0) continue;
-      probes.push_back({access.number, access.replica->leader_epoch(), probe_number});
-      unconfirmed.push_back(&partitions[j]);
+      probes_.push_back({access.number, access.replica->leader_epoch(), probe_number});
+      unconfirmed_.push_back(&result);
     }
+    return 1 + 3 * run.size();
   }
-  response.topics = topics;
-  const Duration timeout = Duration::from_ms(std::max(request.timeout_ms, 0));
-  const ErrorCode timeout_error =
-      timeout > kConfirmationWait ? ErrorCode::not_leader_or_follower : ErrorCode::request_timed_out;
-  const auto finish = [timeout_error](Response::Partition& result, LeadershipStatus outcome) {
-    if (outcome == LeadershipStatus::confirmed) return;
-    result.error_code =
-        static_cast<int16_t>(outcome == LeadershipStatus::lost ? ErrorCode::not_leader_or_follower : timeout_error);
-    result.low_watermark = -1;
-  };
-  respond_when_confirmed(services, std::move(probes), std::min(timeout, kConfirmationWait), false,
-                         [=, context = std::move(context)](std::span<const LeadershipStatus> outcomes) {
-                           for (size_t i = 0; i < outcomes.size(); ++i) finish(*unconfirmed[i], outcomes[i]);
-                           context->respond(response);
-                         });
+
+  void finish(bool is_stopping) {
+    if (!waits_.empty() && !last_attempt_ && !is_stopping) {
+      return wait_until_ready(services_, std::move(context_), request_, waits_, &try_handle);
+    }
+    Response response;
+    response.topics = topics_;
+    const Duration timeout = Duration::from_ms(std::max(request_.timeout_ms, 0));
+    const ErrorCode timeout_error =
+        timeout > kConfirmationWait ? ErrorCode::not_leader_or_follower : ErrorCode::request_timed_out;
+    auto respond = [response, timeout_error, unconfirmed = std::move(unconfirmed_),
+                    context = std::move(context_)](std::span<const LeadershipStatus> outcomes) {
+      for (size_t i = 0; i < outcomes.size(); ++i) {
+        if (outcomes[i] == LeadershipStatus::confirmed) continue;
+        unconfirmed[i]->error_code = static_cast<int16_t>(
+            outcomes[i] == LeadershipStatus::lost ? ErrorCode::not_leader_or_follower : timeout_error);
+        unconfirmed[i]->low_watermark = -1;
+      }
+      context->respond(response);
+    };
+    if (is_stopping) return respond(std::vector(probes_.size(), LeadershipStatus::lost));
+    respond_when_confirmed(services_, std::move(probes_), std::min(timeout, kConfirmationWait), false,
+                           std::move(respond));
+  }
+
+ private:
+  std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
+  std::span<Response::Partition> results_;  // of the current topic
+  std::vector<LogNumber> waits_;            // logs that are loading
+  // A follower that acknowledges a probe has the new log start offset, which travels with the probe.
+  std::vector<LeadershipProbe> probes_;
+  std::vector<Response::Partition*> unconfirmed_;  // in the request's arena, one for each probe
+};
+
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  DelayedSteps<RecordDeletion>::run(services, {services, std::move(context), request, last_attempt});
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
+#include "core/broker/request_steps.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/23_offset_for_leader_epoch.h"
 
@@ -18,43 +19,63 @@ namespace {
 using Request = wire::OffsetForLeaderEpochRequest;
 using Response = wire::OffsetForLeaderEpochResponse;
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  wire::Arena& arena = context->arena();
-  std::vector<LogNumber> waits;
-  const RequestAuthorizer auth(services, *context);
-  const bool is_cluster_authorized =
-      auth.is_allowed(AclOperation::cluster_action, ResourceType::cluster, kClusterResourceName);
-  const Permission permission =
-      is_cluster_authorized ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::describe;
-  Response response;
-  const auto topics = arena.array<Response::Topic>(request.topics.size());
-  for (size_t i = 0; i < topics.size(); ++i) {
-    const Request::Topic& topic = request.topics[i];
-    const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
-    topics[i].topic = topic.topic;
-    topics[i].partitions = partitions;
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt);
+
+class EpochLookup : public PartitionSteps<Request> {
+ public:
+  using PartitionSteps::PartitionSteps;
+
+  int64_t step() {
+    const Request::Topic& topic = current_topic();
+    const Run run = take_run(topic.partitions.size());
+    if (run.begin == 0) {
+      results_ = context_->arena().array<Response::Partition>(topic.partitions.size());
+      topics_[run.topic].topic = topic.topic;
+      topics_[run.topic].partitions = results_;
+    }
+    const RequestAuthorizer auth = authorizer_for(run);
+    const bool is_cluster_authorized =
+        auth.is_allowed(AclOperation::cluster_action, ResourceType::cluster, kClusterResourceName);
+    const Permission permission =
+        is_cluster_authorized ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::describe;
     const auto [allowed, image] = auth.find_topic(permission, topic.topic.view());
-    for (size_t j = 0; j < partitions.size(); ++j) {
-      const Request::Partition& partition = topic.partitions[j];
-      const PartitionAccess access = access_leader(services, image, PartitionIndex(partition.partition),
+    for (size_t at = run.begin; at < run.end; ++at) {
+      const Request::Partition& partition = topic.partitions[at];
+      Response::Partition& result = results_[at];
+      const PartitionAccess access = access_leader(services_, image, PartitionIndex(partition.partition),
                                                    LeaderEpoch(partition.current_leader_epoch));
-      partitions[j].partition = partition.partition;
+      result.partition = partition.partition;
       ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none && !access.replica->ready()) {
-        waits.push_back(access.number);
+        waits_.push_back(access.number);
         error = ErrorCode::not_leader_or_follower;
       }
-      partitions[j].error_code = static_cast<int16_t>(error);
+      result.error_code = static_cast<int16_t>(error);
       if (error != ErrorCode::none) continue;
       const EpochEnd end = access.replica->log().epoch_end(LeaderEpoch(partition.leader_epoch));
-      partitions[j].leader_epoch = end.epoch.value();
-      partitions[j].end_offset = end.end_offset.value();
+      result.leader_epoch = end.epoch.value();
+      result.end_offset = end.end_offset.value();
     }
+    return 1 + run.size();
   }
-  if (!waits.empty() && !last_attempt)
-    return wait_until_ready(services, std::move(context), request, waits, &try_handle);
-  response.topics = topics;
-  context->respond(response);
+
+  void finish(bool is_stopping) {
+    if (!waits_.empty() && !last_attempt_ && !is_stopping) {
+      return wait_until_ready(services_, std::move(context_), request_, waits_, &try_handle);
+    }
+    Response response;
+    response.topics = topics_;
+    context_->respond(response);
+  }
+
+ private:
+  std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
+  std::span<Response::Partition> results_;  // of the current topic
+  std::vector<LogNumber> waits_;            // logs that are loading
+};
+
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  DelayedSteps<EpochLookup>::run(services, {services, std::move(context), request, last_attempt});
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/32_describe_configs.h"
@@ -227,6 +228,9 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
 
   const auto results = arena.array<Response::Resource>(resources.size());
   ConfigDescriber describer(services, *context, request);
+  if (resources.size() > limits::kConfigResourcesDescribedMax) {
+    report_limit(*services.sink, Limit::described_configs, context->client_host());
+  }
   for (size_t i = 0; i < resources.size(); ++i) {
     if (i < limits::kConfigResourcesDescribedMax) {
       describer.describe(*resources[i].request, results[i]);

@@ -5,10 +5,12 @@
 // KAFKA_STORAGE_ERROR. After an unclean stop the size of a log that was not used yet is the one in its checkpoint.
 // Replicas do not move between directories yet, so none of them is a future replica or lags.
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/request_steps.h"
 #include "core/model/topic_name.h"
 #include "core/replica/replica_manager.h"
 #include "core/wire/messages/35_describe_log_dirs.h"
@@ -55,26 +57,74 @@ class PartitionFilter {
   std::span<Topic> topics_;
 };
 
-wire::Array<Response::Topic> topics_in(LogDirectory& directory, const PartitionFilter& wanted, wire::Arena& arena) {
-  const std::vector<TopicPartition> all = directory.partitions();  // sorted, so those of a topic follow each other
-  std::vector<Response::Topic> topics;
-  std::vector<Response::Partition> partitions;
-  for (size_t i = 0; i < all.size();) {
-    const std::string& name = all[i].topic;
-    partitions.clear();
-    for (; i < all.size() && all[i].topic == name; ++i) {
-      if (name == kMetadataTopic || !wanted.has(all[i])) continue;
-      partitions.push_back({all[i].partition.value(), directory.find(all[i])->size(), 0, false});
+// Each step looks at one log. A directory gives its logs in order, so those of a topic follow each other.
+class DirectoryListing {
+ public:
+  DirectoryListing(Services& services, RequestContextPtr context, const Request& request)
+      : directories_(services.replicas->directories()),
+        context_(std::move(context)),
+        wanted_(request, context_->arena()),
+        results_(context_->arena().array<Response::LogDir>(directories_.size())) {}
+
+  [[nodiscard]] bool done() const { return directory_ == directories_.size(); }
+
+  int64_t step() {
+    const Log* log = directories_[directory_].logs->next_after(last_);
+    if (log == nullptr || log->partition().topic != last_.topic) end_topic();
+    if (log == nullptr) {
+      end_directory();
+      return 1;
     }
-    if (partitions.empty()) continue;
-    const auto kept = arena.array<Response::Partition>(partitions.size());
-    std::copy(partitions.begin(), partitions.end(), kept.begin());
-    topics.push_back({arena.copy(name), kept});
+    last_ = log->partition();
+    if (last_.topic != kMetadataTopic && wanted_.has(last_))
+      partitions_.push_back({last_.partition.value(), log->size(), 0, false});
+    return 1;
   }
-  const auto kept = arena.array<Response::Topic>(topics.size());
-  std::copy(topics.begin(), topics.end(), kept.begin());
-  return kept;
-}
+
+  void finish(bool) {
+    Response response;
+    response.results = results_;
+    context_->respond(response);
+  }
+
+ private:
+  template <class T>
+  std::span<T> move_to_arena(std::vector<T>& values) {
+    const std::span<T> kept = context_->arena().array<T>(values.size());
+    std::copy(values.begin(), values.end(), kept.begin());
+    values.clear();
+    return kept;
+  }
+
+  void end_topic() {
+    if (!partitions_.empty()) topics_.push_back({context_->arena().copy(last_.topic), move_to_arena(partitions_)});
+  }
+
+  void end_directory() {
+    Disk& disk = directories_[directory_].logs->disk;
+    Response::LogDir& result = results_[directory_++];
+    const std::span<Response::Topic> topics = move_to_arena(topics_);
+    last_ = {};
+    result.log_dir = disk.name();
+    const IoResult<DiskSpace> space = disk.space();
+    if (!space.ok()) {
+      result.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
+      return;
+    }
+    result.total_bytes = space->capacity;
+    result.usable_bytes = space->available;
+    result.topics = topics;
+  }
+
+  std::span<const ReplicaManager::Directory> directories_;
+  RequestContextPtr context_;
+  PartitionFilter wanted_;
+  std::span<Response::LogDir> results_;
+  size_t directory_ = 0;
+  TopicPartition last_{};
+  std::vector<Response::Topic> topics_;          // of that directory
+  std::vector<Response::Partition> partitions_;  // of that topic
+};
 
 }  // namespace
 
@@ -84,25 +134,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeL
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
     return context->respond(refusal);
   }
-  wire::Arena& arena = context->arena();
-  const PartitionFilter wanted(request, arena);
-  const auto directories = services.replicas->directories();
-  const auto results = arena.array<Response::LogDir>(directories.size());
-  for (size_t i = 0; i < results.size(); ++i) {
-    LogDirectory& directory = *directories[i].logs;
-    results[i].log_dir = directory.disk.name();
-    const IoResult<DiskSpace> space = directory.disk.space();
-    if (!space.ok()) {
-      results[i].error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
-      continue;
-    }
-    results[i].total_bytes = space->capacity;
-    results[i].usable_bytes = space->available;
-    results[i].topics = topics_in(directory, wanted, arena);
-  }
-  Response response;
-  response.results = results;
-  context->respond(response);
+  DelayedSteps<DirectoryListing>::run(services, {services, std::move(context), request});
 }
 
 }  // namespace ottla::api::describe_log_dirs

@@ -13,10 +13,6 @@ namespace {
 
 using Response = wire::ListPartitionReassignmentsResponse;
 
-bool is_reassigning(const PartitionImage& partition) {
-  return !partition.adding().empty() || !partition.removing().empty();
-}
-
 void add(const TopicImage& topic, std::vector<Response::Partition> partitions, wire::Arena& arena,
          std::vector<Response::Topic>& into) {
   if (partitions.empty()) return;
@@ -28,7 +24,7 @@ void add(const TopicImage& topic, std::vector<Response::Partition> partitions, w
 void add_if_reassigning(const TopicImage& topic, size_t index, wire::Arena& arena,
                         std::vector<Response::Partition>& into) {
   const PartitionImage& partition = topic.partitions[index];
-  if (!is_reassigning(partition)) return;
+  if (!partition.is_reassigning()) return;
   into.push_back({static_cast<int32_t>(index), to_broker_ids(partition.replicas(), arena),
                   to_broker_ids(partition.adding(), arena), to_broker_ids(partition.removing(), arena)});
 }
@@ -43,7 +39,9 @@ void handle(Services& services, RequestContextPtr context, const wire::ListParti
   wire::Arena& arena = context->arena();
   std::vector<Response::Topic> topics;
   if (request.topics.is_null()) {
+    const bool has_any = services.image->counts().partitions().reassigning > 0;
     auth.for_each_topic(kPermission, [&](const TopicImage& topic) {
+      if (topic.counts.reassigning == 0) return has_any;
       std::vector<Response::Partition> reassigning;
       for (size_t i = 0; i < topic.partitions.size(); ++i) add_if_reassigning(topic, i, arena, reassigning);
       add(topic, std::move(reassigning), arena, topics);

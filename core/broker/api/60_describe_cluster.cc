@@ -6,10 +6,15 @@
 #include "core/wire/messages/60_describe_cluster.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
+#include <utility>
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/internal_topics.h"
+#include "core/broker/registry/registry_times.h"
+#include "core/model/topic_name.h"
 
 namespace ottla::api::describe_cluster {
 namespace {
@@ -37,9 +42,8 @@ void refuse_mismatch(const Services& services, RequestContext& context, int8_t w
   refuse(context, ErrorCode::mismatched_endpoint_type, why);
 }
 
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::DescribeClusterRequest& request) {
+void describe(Services& services, RequestContextPtr context, const wire::DescribeClusterRequest& request,
+              bool last_attempt) {
   if (request.endpoint_type != kBrokers && request.endpoint_type != kControllers) {
     return refuse(*context, ErrorCode::unsupported_endpoint_type,
                   "Endpoint types are 1 (brokers) and 2 (controllers).");
@@ -47,6 +51,18 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   const BrokerListener& listener = services.listener_of(*context);
   if (listener.is_controller_listener != (request.endpoint_type == kControllers)) {
     return refuse_mismatch(services, *context, request.endpoint_type);
+  }
+
+  const bool has_schemas = find_internal_topic(services, kSchemasTopic) != nullptr;
+  if (request.ottla_confirm_no_schemas && !has_schemas && !last_attempt && !listener.is_controller_listener) {
+    // This node's image may lag behind the first registration. The request changes nothing, and its response waits for
+    // the controller's image. Without a controller this image has to do, because topics must stay writable.
+    services.parking->send_to_controller(
+        {make_internal_topic_request(services, "schema-registry", kSchemasTopic, true)},
+        std::make_unique<DelayedTopicCreation<wire::DescribeClusterRequest>>(services, std::move(context), request,
+                                                                             describe),
+        services.now + kRegistryStaleAfter);
+    return;
   }
 
   const ClusterView view = ClusterView::of(services, *context);
@@ -62,6 +78,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
     result.host = std::string_view(endpoint->host);
     result.port = endpoint->port;
     if (broker->rack) result.rack = std::string_view(*broker->rack);
+    result.ottla_machine = std::string_view(broker->machine);
     result.is_fenced = broker->fenced && !listener.is_controller_listener;
   }
 
@@ -73,7 +90,18 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   response.brokers = nodes.first(count);
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = cluster_operations(RequestAuthorizer(services, *context));
+  std::string registry_url;
+  if (request.ottla_include_schema_registry_url && services.registry_url && !listener.is_controller_listener)
+    registry_url = services.registry_url(context->listener(), std::string(context->client_host()));
+  response.ottla_schema_registry_url = std::string_view(registry_url);
+  response.ottla_has_schemas = has_schemas;
   context->respond(response);
+}
+
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::DescribeClusterRequest& request) {
+  describe(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::describe_cluster

@@ -9,6 +9,7 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
+#include "core/broker/request_steps.h"
 #include "core/broker/services.h"
 #include "core/wire/messages/61_describe_producers.h"
 
@@ -34,38 +35,58 @@ wire::Array<Response::ActiveProducer> describe(const ProducerState& producers, w
   return described;
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  wire::Arena& arena = context->arena();
-  std::vector<LogNumber> waits;
-  std::set<std::pair<std::string_view, int32_t>> named;
-  Response response;
-  const auto topics = arena.array<Response::Topic>(request.topics.size());
-  for (size_t i = 0; i < topics.size(); ++i) {
-    const Request::Topic& topic = request.topics[i];
-    const auto partitions = arena.array<Response::Partition>(topic.partition_indexes.size());
-    size_t count = 0;
-    const auto [allowed, image] =
-        RequestAuthorizer(services, *context).find_topic(AclOperation::read, topic.name.view());
-    for (const int32_t index : topic.partition_indexes) {
-      if (!named.emplace(topic.name.view(), index).second) continue;
-      Response::Partition& result = partitions[count++];
-      result.partition_index = index;
-      const PartitionAccess access = access_leader(services, image, PartitionIndex(index));
-      ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
-      if (error == ErrorCode::none && !access.replica->ready()) {
-        waits.push_back(access.number);
-        error = ErrorCode::not_leader_or_follower;
-      }
-      result.error_code = static_cast<int16_t>(error);
-      if (error == ErrorCode::none) result.active_producers = describe(access.replica->log().producers(), arena);
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt);
+
+class ProducerLookup : public PartitionSteps<Request> {
+ public:
+  using PartitionSteps::PartitionSteps;
+
+  // One partition may have very many producers, so each is a step.
+  int64_t step() {
+    const Request::Topic& topic = current_topic();
+    const Run run = take_run(topic.partition_indexes.size(), 1);
+    Response::Topic& described = topics_[run.topic];
+    if (run.begin == 0) {
+      results_ = context_->arena().array<Response::Partition>(topic.partition_indexes.size());
+      described.name = topic.name;
     }
-    topics[i].name = topic.name;
-    topics[i].partitions = partitions.first(count);
+    const auto [allowed, image] = authorizer_for(run).find_topic(AclOperation::read, topic.name.view());
+    if (run.size() == 0) return 1;
+    const int32_t index = topic.partition_indexes[run.begin];
+    if (!named_.emplace(topic.name.view(), index).second) return 1;
+    Response::Partition& result = results_[described.partitions.size()];
+    described.partitions = results_.first(described.partitions.size() + 1);
+    result.partition_index = index;
+    const PartitionAccess access = access_leader(services_, image, PartitionIndex(index));
+    ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
+    if (error == ErrorCode::none && !access.replica->ready()) {
+      waits_.push_back(access.number);
+      error = ErrorCode::not_leader_or_follower;
+    }
+    result.error_code = static_cast<int16_t>(error);
+    if (error == ErrorCode::none)
+      result.active_producers = describe(access.replica->log().producers(), context_->arena());
+    return 2 + static_cast<int64_t>(result.active_producers.size() / 4);
   }
-  if (!waits.empty() && !last_attempt)
-    return wait_until_ready(services, std::move(context), request, waits, &try_handle);
-  response.topics = topics;
-  context->respond(response);
+
+  void finish(bool is_stopping) {
+    if (!waits_.empty() && !last_attempt_ && !is_stopping) {
+      return wait_until_ready(services_, std::move(context_), request_, waits_, &try_handle);
+    }
+    Response response;
+    response.topics = topics_;
+    context_->respond(response);
+  }
+
+ private:
+  std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
+  std::span<Response::Partition> results_;  // of the current topic
+  std::vector<LogNumber> waits_;            // logs that are loading
+  std::set<std::pair<std::string_view, int32_t>> named_;
+};
+
+void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  DelayedSteps<ProducerLookup>::run(services, {services, std::move(context), request, last_attempt});
 }
 
 }  // namespace

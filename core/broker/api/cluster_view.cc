@@ -17,10 +17,15 @@ ClusterView ClusterView::of(const Services& services, const RequestContext& cont
   return {*services.image, services.listener_of(context).name, *services.node_liveness, services.now};
 }
 
-const ListenerImage* ClusterView::endpoint(BrokerId broker) const {
-  const BrokerImage* known = image_.find_broker(broker);
-  return known != nullptr && lost_.is_up(*known, now_) ? known->listener(listener_) : nullptr;
+ClusterView::KnownBroker ClusterView::look_up(BrokerId broker) const {
+  KnownBroker& known = known_[static_cast<uint32_t>(broker.value()) % known_.size()];
+  if (known.image != nullptr && known.image->id == broker) return known;
+  const BrokerImage* found = image_.find_broker(broker);
+  if (found == nullptr) return {};
+  return known = {.image = found, .endpoint = lost_.is_up(*found, now_) ? found->listener(listener_) : nullptr};
 }
+
+const ListenerImage* ClusterView::endpoint(BrokerId broker) const { return look_up(broker).endpoint; }
 
 BrokerId ClusterView::controller(BrokerId self) const {
   if (endpoint(self) != nullptr) return self;
@@ -45,7 +50,7 @@ wire::Array<int32_t> ClusterView::offline_replicas(const PartitionImage& partiti
   const auto directories = partition.directories();
   const auto is_offline = [&](size_t at) {
     if (endpoint(replicas[at]) == nullptr) return true;
-    return at < directories.size() && !directory_is_online(*image_.find_broker(replicas[at]), directories[at]);
+    return at < directories.size() && !directory_is_online(*look_up(replicas[at]).image, directories[at]);
   };
   size_t count = 0;
   for (size_t i = 0; i < replicas.size(); ++i) count += is_offline(i) ? 1 : 0;

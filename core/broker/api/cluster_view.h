@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -56,6 +57,14 @@ class ClusterView {
   [[nodiscard]] wire::Array<int32_t> reachable(std::span<const BrokerId> brokers, wire::Arena& arena) const;
 
  private:
+  // A response asks for the same few brokers many times.
+  struct KnownBroker {
+    const BrokerImage* image = nullptr;
+    const ListenerImage* endpoint = nullptr;
+  };
+  [[nodiscard]] KnownBroker look_up(BrokerId broker) const;
+
+  mutable std::array<KnownBroker, 128> known_{};  // by the low bits of the id
   const MetadataImage& image_;
   std::string_view listener_;
   const NodeLiveness& lost_;

@@ -30,6 +30,15 @@ Plan internal_topic_spec(const SettingValues& node, std::string_view topic, int6
              {"compression.type", "producer"},
              {"segment.bytes", std::to_string(node.get(settings::kOffsetsTopicSegmentBytes))}}};
   }
+  if (topic == kSchemasTopic) {
+    // If an acknowledged schema were lost, another one would get its id.
+    return {1,
+            capped(settings::kOffsetsTopicReplicationFactor),
+            {{"cleanup.policy", "compact"},
+             {"ottla.durability", "persisted"},
+             {"segment.bytes", std::to_string(node.get(settings::kOffsetsTopicSegmentBytes))},
+             {"unclean.leader.election.enable", "false"}}};
+  }
   OTTLA_ASSERT(topic == kTransactionStateTopic);
   const int64_t replication_factor = capped(settings::kTransactionStateLogReplicationFactor);
   return {node.get(settings::kTransactionStateLogNumPartitions),
@@ -54,8 +63,8 @@ bool can_create_internal_topic(const Services& services, std::string_view name) 
   return count >= internal_topic_spec(*services.settings, name, services.internal_replicas_max).replica_count;
 }
 
-ForwardedRequest make_internal_topic_request(const Services& services, const RequestContext& context,
-                                             std::string_view name) {
+ForwardedRequest make_internal_topic_request(const Services& services, std::string_view client_id,
+                                             std::string_view name, bool validate_only) {
   const Plan plan = internal_topic_spec(*services.settings, name, services.internal_replicas_max);
   std::vector<Creation::Config> configs;
   for (const auto& [key, value] : plan.configs) {
@@ -70,6 +79,7 @@ ForwardedRequest make_internal_topic_request(const Services& services, const Req
   topic.configs = configs;
   Creation request;
   request.topics = std::span(&topic, 1);
+  request.validate_only = validate_only;
   request.timeout_ms = static_cast<int32_t>(kInternalTopicWait.ms());
   constexpr wire::Version kVersion = Creation::kApi.versions.last;
   BytesBuffer body;
@@ -80,7 +90,7 @@ ForwardedRequest make_internal_topic_request(const Services& services, const Req
   forwarded.api_version = kVersion;
   forwarded.body = body.freeze();
   forwarded.is_internal = true;  // the topic is the cluster's, whoever needs it first
-  forwarded.client_id = context.client_id();
+  forwarded.client_id = client_id;
   forwarded.timeout_ms = kInternalTopicWait.ms();
   return forwarded;
 }

@@ -21,10 +21,10 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
 // that still starts would leave it with too few replicas for ever.
 bool can_create_internal_topic(const Services& services, std::string_view topic);
 
-// The request that creates `topic`, which is kOffsetsTopic or kTransactionStateTopic. Its replication factor is that of
-// its setting, capped at the number of voters.
-ForwardedRequest make_internal_topic_request(const Services& services, const RequestContext& context,
-                                             std::string_view topic);
+// The request that creates `topic`, which is kOffsetsTopic, kTransactionStateTopic or kSchemasTopic. Its replication
+// factor is that of its setting, capped at the number of voters.
+ForwardedRequest make_internal_topic_request(const Services& services, std::string_view client_id,
+                                             std::string_view topic, bool validate_only = false);
 
 template <class M>
 class DelayedTopicCreation final : public Parked {
@@ -48,7 +48,7 @@ template <class M>
 void create_internal_topic(Services& services, std::string_view topic, RequestContextPtr context, const M& request,
                            RetryHandler<M> again) {
   if (!can_create_internal_topic(services, topic)) return again(services, std::move(context), request, true);
-  ForwardedRequest creation = make_internal_topic_request(services, *context, topic);
+  ForwardedRequest creation = make_internal_topic_request(services, context->client_id(), topic);
   services.parking->send_to_controller(
       {std::move(creation)}, std::make_unique<DelayedTopicCreation<M>>(services, std::move(context), request, again),
       services.now + kInternalTopicWait);

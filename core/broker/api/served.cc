@@ -4,6 +4,8 @@
 #include <array>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/services.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -11,7 +13,7 @@ namespace {
 
 template <class M, void (*handler)(Services&, RequestContextPtr, const M&)>
 void decode_and_handle(Services& services, RequestContextPtr context) {
-  const void* body = decode_body(*context);
+  const void* body = decode_body(*context, *services.sink);
   if (body != nullptr) handler(services, std::move(context), *static_cast<const M*>(body));
 }
 
@@ -68,13 +70,15 @@ bool is_controller_api(int16_t key) {
   return std::binary_search(std::begin(kForControllers), std::end(kForControllers), key);
 }
 
-const void* decode_body(RequestContext& context) {
+const void* decode_body(RequestContext& context, LogSink& sink) {
   const wire::Message& message = context.api().request();
   void* body = context.arena().allocate(message.schema->size);
   message.schema->set_defaults(body);
   const auto size = wire::decode_prefix(message, context.body(), context.version(), context.arena(), body,
                                         limits::kRequestElementsMax);
   if (!size.ok()) {
+    if (size.error().code == wire::Error::Code::elements)
+      report_limit(sink, Limit::request_elements, context.client_host());
     context.close_connection("a request that cannot be read");
     return nullptr;
   }

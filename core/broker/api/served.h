@@ -6,6 +6,7 @@
 #include <span>
 #include <string_view>
 
+#include "core/base/log_sink.h"
 #include "core/broker/connection/request_context.h"
 #include "core/wire/registry.h"
 
@@ -40,6 +41,6 @@ bool is_controller_api(int16_t key);
 
 // Decodes the request's body into its arena and returns the message. Null if it is malformed; the connection is closed
 // then.
-const void* decode_body(RequestContext& context);
+const void* decode_body(RequestContext& context, LogSink& sink);
 
 }  // namespace ottla

@@ -30,6 +30,8 @@ class PendingAuthentications {
     return entries_.empty() ? Instant::never() : entries_.front().deadline;
   }
 
+  [[nodiscard]] size_t size() const { return entries_.size(); }
+
  private:
   using Counts = std::map<std::string, size_t>;
   struct Entry {

@@ -7,6 +7,7 @@
 #include "core/base/endian.h"
 #include "core/broker/connection/connections.h"
 #include "core/broker/metrics.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/wire/frame.h"
 
@@ -14,6 +15,14 @@ namespace ottla {
 namespace {
 
 constexpr size_t kKeyAndVersion = sizeof(int16_t) + sizeof(wire::Version);
+
+// Work in units of TurnBudget. Large requests and responses are decoded and encoded in one piece, and their size
+// stands for that. Most bytes of a Produce request are records, which its handler counts.
+constexpr int64_t kCostOfRequest = 4;
+constexpr int64_t kCostOfResponse = 3;
+constexpr size_t kDecodedPerUnit = 64;
+constexpr size_t kEncodedPerUnit = 256;
+constexpr int16_t kProduceKey = 0;
 
 }  // namespace
 
@@ -94,6 +103,7 @@ bool Connection::begin_next() {
   }
   const auto size = wire::frame_size(receive_.view(), frame_size_max());
   if (!size.ok()) {
+    if (load_be<int32_t>(receive_.view().data()) > 0) report_limit(all_.sink_, Limit::request_size, host_);
     fail("a frame of a size that is not allowed");
     return false;
   }
@@ -125,7 +135,7 @@ bool Connection::begin_next() {
     fail("a request before authentication");
     return false;
   }
-  if (!may_begin(*served)) {
+  if (!may_begin(*served) || !all_.admit(*this)) {
     blocked_ = true;
     return false;
   }
@@ -154,6 +164,7 @@ bool Connection::begin_next() {
   order_in_flight_ = served->order;
   if (all_.metrics_ != nullptr) all_.metrics_->request(key, last_frame_size_);
   all_.requests_.begin(*served, all_.request_pool_.take(std::move(start)));
+  all_.budget_.spend(kCostOfRequest + static_cast<int64_t>(key == kProduceKey ? 0 : **size / kDecodedPerUnit));
   return true;
 }
 
@@ -250,6 +261,7 @@ bool Connection::encode(RequestContext& context, const OutgoingResponse& respons
     return false;
   }
   size_t size = out.size() - size_before;
+  all_.budget_.spend(kCostOfResponse + static_cast<int64_t>(size / kEncodedPerUnit));
   for (size_t i = gaps_before; i < gaps.size(); ++i) size += gaps[i].size();
   if (&out == &out_) gap_bytes_ += size - (out.size() - size_before);
   if (all_.metrics_ != nullptr) all_.metrics_->responded(context.header().api_key, context.received(), size);
@@ -318,10 +330,13 @@ void Connection::sent(size_t size) {
 // --- Stopping, resuming, closing
 
 // While requests can begin at once, everything is received. While a request is blocked, only half a small buffer is.
+// Nothing is while the broker itself holds the request back: a producer with acks=0 may have closed its socket already,
+// and the host would drop the connection with its requests when it reads the end.
 void Connection::update_reading() {
   if (!open()) return;
   const bool output_full = output_size() > limits::kOutputUnsentMax;
-  const bool pauses = output_full || (blocked_ && receive_.size() >= limits::kReceiveBufferMin / 2);
+  const bool is_held_back = waits_for_budget_ || mute_count_ > 0;
+  const bool pauses = output_full || (blocked_ && (is_held_back || receive_.size() >= limits::kReceiveBufferMin / 2));
   if (pauses == is_paused()) return;
   if (pauses) {
     reading_ = reading_ == Reading::active ? Reading::pausing : Reading::paused;

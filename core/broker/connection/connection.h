@@ -8,7 +8,8 @@
 // frames are copied out of the buffer, so that a request that waits does not keep it; large ones are slices of it.
 //
 // Overload. The broker stops reading a connection, and begins no more of its requests, while kRequestsInFlightMax of
-// them are in flight, or while more than limits::kOutputUnsentMax bytes of responses are not sent.
+// them are in flight, or while more than limits::kOutputUnsentMax bytes of responses are not sent. The same holds while
+// the connection waits for its share of a turn's budget.
 #pragma once
 
 #include <cstdint>
@@ -122,9 +123,10 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   Header header_ = Header::first_unchecked;
   ApiOrder order_in_flight_ = ApiOrder::pipelined;  // `exclusive`: the request in flight lets no other begin
   int16_t last_api_key_ = -1;
-  bool blocked_ = false;     // a whole frame waits for the requests in flight
-  bool processing_ = false;  // process() is on the stack
-  bool touched_ = false;     // listed in Connections::touched_
+  bool blocked_ = false;           // a whole frame waits for the requests in flight
+  bool waits_for_budget_ = false;  // listed in Connections::waiting_
+  bool processing_ = false;        // process() is on the stack
+  bool touched_ = false;           // listed in Connections::touched_
 
   ReceiveBuffer receive_;
   size_t last_frame_size_ = 0;

@@ -5,6 +5,7 @@
 
 #include "core/base/assert.h"
 #include "core/broker/metrics.h"
+#include "core/model/limit_report.h"
 
 namespace ottla {
 namespace {
@@ -44,6 +45,7 @@ void Connections::authentication_ended(const Connection& connection, const SaslA
 }
 
 void Connections::evict_unauthenticated(Effects& effects) {
+  if (pending_.size() > limits::kPendingAuthenticationsMax) report_limit(sink_, Limit::pending_authentications);
   while (const auto id = pending_.evict_one(now_)) {
     if (const auto* found = connections_.find(*id)) {
       (*found)->close("it did not authenticate in time");
@@ -101,6 +103,27 @@ bool Connections::run() {
   return begun;
 }
 
+bool Connections::admit(Connection& connection) {
+  if (connection.waits_for_budget_) return false;
+  if (std::exchange(admitted_, nullptr) == &connection || (waiting_.empty() && budget_.has_left())) return true;
+  connection.waits_for_budget_ = true;
+  waiting_.push_back(connection.id_);
+  return false;
+}
+
+void Connections::admit_waiting() {
+  while (!waiting_.empty() && budget_.has_left()) {
+    const auto* found = connections_.find(waiting_.front());
+    waiting_.pop_front();
+    if (found == nullptr) continue;
+    const std::shared_ptr<Connection> connection = *found;
+    connection->waits_for_budget_ = false;
+    admitted_ = connection.get();
+    connection->process();
+    admitted_ = nullptr;
+  }
+}
+
 void Connections::collect(Effects& effects) {
   evict_unauthenticated(effects);
   for (size_t i = 0; i < touched_.size(); ++i) {
@@ -156,6 +179,7 @@ Instant Connections::next_idle_deadline() const {
 }
 
 Instant Connections::next_deadline() const {
+  if (!waiting_.empty()) return now_;
   const Instant delay_end = failed_authentications_.empty() ? Instant::never() : failed_authentications_.front().first;
   return std::min(
       {next_idle_deadline(), delay_end, pending_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});

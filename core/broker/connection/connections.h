@@ -13,6 +13,7 @@
 #include "core/base/hash_map.h"
 #include "core/base/log_rate_limiter.h"
 #include "core/base/log_sink.h"
+#include "core/base/turn_budget.h"
 #include "core/broker/auth/pending_authentications.h"
 #include "core/broker/connection/block_pool.h"
 #include "core/broker/connection/connection.h"
@@ -40,8 +41,14 @@ class Connections {
     Duration failed_authentication_delay{};  // until the client gets the response, and its connection is closed
   };
 
-  Connections(const Options& options, RequestSink& requests, LogSink& sink, Metrics* metrics)
-      : options_(options), requests_(requests), sink_(sink), metrics_(metrics) {}
+  // Without a budget every request begins as soon as its connection allows.
+  Connections(const Options& options, RequestSink& requests, LogSink& sink, Metrics* metrics,
+              TurnBudget* budget = nullptr)
+      : options_(options),
+        requests_(requests),
+        sink_(sink),
+        metrics_(metrics),
+        budget_(budget != nullptr ? *budget : unlimited_) {}
   ~Connections();
   Connections(const Connections&) = delete;
   Connections& operator=(const Connections&) = delete;
@@ -62,6 +69,8 @@ class Connections {
   void set_running(bool running);
   // Goes on with connections that were blocked by earlier requests. True if a request was begun.
   bool run();
+  // Goes on with connections that found the budget used up: one request of each in turn, until it is used up again.
+  void admit_waiting();
   // The turn's outputs, closes and changes of reading.
   void collect(Effects& effects);
   void close_all(std::string_view reason);
@@ -84,6 +93,8 @@ class Connections {
 
   void authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator, const SaslStep& step);
   void evict_unauthenticated(Effects& effects);
+  // Whether the connection's next request may begin. If not, the connection waits behind the others.
+  bool admit(Connection& connection);
   [[nodiscard]] Instant next_idle_deadline() const;
   void append_newest(Connection& connection);
   void unlink(Connection& connection);
@@ -95,6 +106,10 @@ class Connections {
   RequestSink& requests_;
   LogSink& sink_;
   Metrics* metrics_;
+  TurnBudget unlimited_{INT64_MAX};
+  TurnBudget& budget_;
+  std::deque<ConnectionId> waiting_;      // for the budget; some may have closed
+  const Connection* admitted_ = nullptr;  // it has left that queue, and may begin one request
   bool running_ = false;
   Instant now_;
   BlockPool blocks_;

@@ -14,10 +14,10 @@ void RequestContext::respond(const wire::Message& message, const void* response,
   start_.owner->respond(*this, {.message = &message, .response = response, .slices = slices});
 }
 
-void RequestContext::respond_with_body(const Bytes& body) {
+void RequestContext::respond_with_body(std::span<const Bytes> pieces) {
   OTTLA_ASSERT(!responded_);
   responded_ = true;
-  start_.owner->respond(*this, {.slices = {}, .body = &body});
+  start_.owner->respond(*this, {.slices = {}, .body = pieces});
 }
 
 void RequestContext::finish_without_response() {
@@ -96,16 +96,19 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
   const int32_t correlation_id = context.header().correlation_id;
   const int16_t key = context.header().api_key;
   const wire::Version version = context.response_version();
-  if (response.body != nullptr) {
+  if (!response.body.empty()) {
     const size_t begin = wire::begin_frame(out);
     wire::encode_response_header(key, version, correlation_id, out);
-    const bool apart = response.body->size() >= limits::kSliceSizeMin;
-    if (apart) {
-      gaps.push_back({.position = out.size(), .bytes = *response.body, .slice = {}});
-    } else {
-      out.append(*response.body);
+    size_t gap_size = 0;
+    for (const Bytes& piece : response.body) {
+      if (piece.size() < limits::kSliceSizeMin) {
+        out.append(piece);
+        continue;
+      }
+      gaps.push_back({.position = out.size(), .bytes = piece, .slice = {}});
+      gap_size += piece.size();
     }
-    wire::end_frame(out, begin, apart ? response.body->size() : 0);
+    wire::end_frame(out, begin, gap_size);
     return true;
   }
   if (response.message == nullptr) return true;

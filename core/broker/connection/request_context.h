@@ -34,7 +34,7 @@ struct OutgoingResponse {
   const wire::Message* message = nullptr;  // the type of `response`
   const void* response = nullptr;
   std::span<const FileSlice> slices = {};  // the response's records that are in files
-  const Bytes* body = nullptr;             // encoded already
+  std::span<const Bytes> body = {};        // encoded already, in pieces
 };
 
 // Sends the requests and gets the responses: a connection, or a test in its place.
@@ -88,7 +88,8 @@ class RequestContext {
   }
   void respond(const wire::Message& message, const void* response, std::span<const FileSlice> slices);
   // For a body that is encoded already in this request's version.
-  void respond_with_body(const Bytes& body);
+  void respond_with_body(const Bytes& body) { respond_with_body(std::span(&body, 1)); }
+  void respond_with_body(std::span<const Bytes> pieces);
   // Sends nothing. Only Produce with acks=0 may do that.
   void finish_without_response();
   // Closes the connection, as Kafka does where a request cannot be answered. The reason is logged at debug.

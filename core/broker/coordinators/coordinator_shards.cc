@@ -37,12 +37,9 @@ PartitionIndex coordinating_partition(std::string_view key, size_t partition_cou
 }
 
 CoordinatorShards::CoordinatorShards(const Options& options, Instant now, Timestamp wall)
-    : options_(options), image_(MetadataImage::empty()), now_(now), wall_(wall) {}
+    : options_(options), budget_(options.turn_work_max), image_(MetadataImage::empty()), now_(now), wall_(wall) {}
 
-CoordinatorShards::~CoordinatorShards() {
-  drop_gone();
-  stop();
-}
+CoordinatorShards::~CoordinatorShards() { stop(); }
 
 // --- Metadata changes
 
@@ -56,10 +53,13 @@ void CoordinatorShards::apply(const ImagePtr& image, const MetadataDelta& delta)
   const TopicImage& topic = *image->find_topic(options_.topic);
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const PartitionIndex index(static_cast<int32_t>(i));
+    // The lookup makes the replica catch up with the image, so a coordinator learns of a new leader at once.
+    const bool has_left = shards_.contains(index) && options_.replicas->find(topic, index) == nullptr;
     if (topic.partitions[i].leader != options_.self) {
       // Requests that wait for this coordinator must be rejected now. Their clients go on at the new leader, so in a
       // later leadership of this broker an old commit would overwrite newer ones.
       load_ended_ |= shards_.contains(index);
+      if (has_left && find_shard(index) != nullptr) shards_.extract(index).mapped().runtime.reset();
     } else if (!is_empty(topic, index)) {
       (void)shard(topic, index);
     }
@@ -72,21 +72,25 @@ bool CoordinatorShards::is_empty(const TopicImage& topic, PartitionIndex index) 
 }
 
 // A coordinator cannot outlive its replica, which owns the log that it is built on.
+CoordinatorShards::Shard* CoordinatorShards::find_shard(PartitionIndex index) {
+  const auto found = shards_.find(index);
+  if (found == shards_.end()) return nullptr;
+  if (options_.replicas->find(found->second.number) != nullptr) return &found->second;
+  load_ended_ |= found->second.was_loading;
+  shards_.extract(found).mapped().runtime->abandon();
+  return nullptr;
+}
+
 void CoordinatorShards::drop_gone() {
   for (auto at = shards_.begin(); at != shards_.end();) {
-    if (options_.replicas->find(at->second.number) != nullptr) {
-      ++at;
-      continue;
-    }
-    at->second.runtime->abandon();
-    load_ended_ |= at->second.was_loading;
-    at = shards_.erase(at);
+    const PartitionIndex index = at->first;
+    (void)find_shard(index);
+    at = shards_.upper_bound(index);
   }
 }
 
 CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, PartitionIndex index) {
-  const auto found = shards_.find(index);
-  if (found != shards_.end()) return &found->second;
+  if (Shard* found = find_shard(index)) return found;
   Replica* replica = options_.replicas->find(topic, index);
   if (replica == nullptr) return nullptr;
   CoordinatorRuntime::Options runtime{.name = replica->partition().text(),
@@ -95,10 +99,13 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
                                       .sink = options_.sink,
                                       .batch_size_max = limits::kMaxMessageBytesDefault,
                                       .compression = options_.compression,
-                                      .commit_timeout = options_.commit_timeout};
+                                      .commit_timeout = options_.commit_timeout,
+                                      .budget = &budget_,
+                                      .on_activity = [this, index] { activate(index, shards_.at(index)); }};
   Shard& made = shards_[index];
   made.number = replica->number();
   made.runtime = std::make_unique<CoordinatorRuntime>(std::move(runtime), now_, wall_);
+  activate(index, made);
   return &made;
 }
 
@@ -111,21 +118,19 @@ CoordinatorShards::Access CoordinatorShards::find(std::string_view key) {
 }
 
 CoordinatorShards::Access CoordinatorShards::find(PartitionIndex index) {
-  drop_gone();
   const TopicImage* topic = image_->find_topic(options_.topic);
   if (topic == nullptr || topic->find(index) == nullptr) return {ErrorCode::coordinator_not_available};
   return access(*topic, index);
 }
 
 std::vector<CoordinatorShards::Access> CoordinatorShards::all() {
-  drop_gone();
   std::vector<Access> found;
   const TopicImage* topic = image_->find_topic(options_.topic);
   if (topic == nullptr) return found;
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const PartitionIndex index(static_cast<int32_t>(i));
     if (topic->partitions[i].leader != options_.self) continue;
-    if (!shards_.contains(index) && is_empty(*topic, index)) continue;  // it was never used
+    if (find_shard(index) == nullptr && is_empty(*topic, index)) continue;  // it was never used
     found.push_back(access(*topic, index));
   }
   return found;
@@ -135,6 +140,8 @@ std::vector<CoordinatorShard*> CoordinatorShards::serving() {
   drop_gone();
   std::vector<CoordinatorShard*> found;
   for (auto& [index, shard] : shards_) {
+    activate(index, shard);
+    tick_once(shard);
     if (shard.runtime->check() == ErrorCode::none) found.push_back(&shard.runtime->shard());
   }
   return found;
@@ -152,6 +159,8 @@ CoordinatorShards::Access CoordinatorShards::access(const TopicImage& topic, Par
   if (stopped_ || topic.find(index)->leader != options_.self) return {ErrorCode::not_coordinator};
   Shard* found = shard(topic, index);
   if (found == nullptr) return {ErrorCode::coordinator_not_available};
+  activate(index, *found);
+  tick_once(*found);
   const ErrorCode error = found->runtime->check();
   if (error == ErrorCode::none) return {error, &found->runtime->shard(), false, found->number, index};
   const bool later = will_load(*found->runtime);
@@ -160,7 +169,6 @@ CoordinatorShards::Access CoordinatorShards::access(const TopicImage& topic, Par
 
 void CoordinatorShards::end_transaction(PartitionIndex partition, const TransactionEnd& end,
                                         int16_t transaction_version, ReplyPtr reply) {
-  drop_gone();
   const TopicImage* topic = image_->find_topic(options_.topic);
   if (topic == nullptr || topic->find(partition) == nullptr) {
     return reply->refuse(ErrorCode::unknown_topic_or_partition);
@@ -174,25 +182,69 @@ void CoordinatorShards::end_transaction(PartitionIndex partition, const Transact
 
 // --- Turns
 
+void CoordinatorShards::activate(PartitionIndex index, Shard& shard) {
+  if (!std::exchange(shard.is_active, true)) active_.push_back(index);
+  if (shard.runtime != nullptr) shard.runtime->set_time(now_, wall_);  // null: its constructor runs
+}
+
+// A coordinator has the time of its last tick, so each operation needs one in the same turn.
+void CoordinatorShards::tick_once(Shard& shard) {
+  if (std::exchange(shard.last_tick, tick_count_) != tick_count_) shard.runtime->tick(now_, wall_);
+}
+
+void CoordinatorShards::deactivate_idle() {
+  std::erase_if(active_, [&](PartitionIndex index) {
+    const auto found = shards_.find(index);
+    if (found == shards_.end()) return true;
+    Shard& shard = found->second;
+    if (shard.runtime->is_busy() || shard.was_loading != will_load(*shard.runtime)) return false;
+    shard.is_active = false;
+    shard.deadline = shard.runtime->next_deadline();
+    inactive_deadline_ = std::min(inactive_deadline_, shard.deadline);
+    return true;
+  });
+}
+
+// What one coordinator does may activate another one, so the list may grow during a loop over it.
 void CoordinatorShards::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  drop_gone();
-  for (auto& [index, shard] : shards_) shard.runtime->tick(now, wall);
+  ++tick_count_;
+  budget_.renew();
+  if (now >= inactive_deadline_) {
+    inactive_deadline_ = Instant::never();
+    for (auto& [index, shard] : shards_) {
+      if (shard.deadline <= now) activate(index, shard);
+      if (!shard.is_active) inactive_deadline_ = std::min(inactive_deadline_, shard.deadline);
+    }
+  }
+  // Loads come last, because they use up the budget, and the others' markers and timeouts must not wait for them.
+  for (size_t at = 0; at < active_.size(); ++at) {
+    if (Shard* shard = find_shard(active_[at]); shard != nullptr && !will_load(*shard->runtime)) tick_once(*shard);
+  }
+  for (size_t at = 0; at < active_.size(); ++at) {
+    if (Shard* shard = find_shard(active_[at])) tick_once(*shard);
+  }
 }
 
 Instant CoordinatorShards::next_deadline() const {
-  Instant next = Instant::never();
-  for (const auto& [index, shard] : shards_) next = std::min(next, shard.runtime->next_deadline());
+  Instant next = inactive_deadline_;
+  for (const PartitionIndex index : active_) {
+    const auto found = shards_.find(index);
+    if (found != shards_.end()) next = std::min(next, found->second.runtime->next_deadline());
+  }
   return next;
 }
 
 bool CoordinatorShards::turn() {
   bool moved = false;
-  for (auto& [index, shard] : shards_) {
-    moved |= shard.runtime->flush();
-    load_ended_ |= std::exchange(shard.was_loading, will_load(*shard.runtime)) && !shard.was_loading;
+  for (size_t at = 0; at < active_.size(); ++at) {
+    Shard* shard = find_shard(active_[at]);
+    if (shard == nullptr) continue;
+    moved |= shard->runtime->flush();
+    load_ended_ |= std::exchange(shard->was_loading, will_load(*shard->runtime)) && !shard->was_loading;
   }
+  deactivate_idle();
   if (!std::exchange(load_ended_, false) || waiting_.empty()) return moved;
   for (const ParkedId waiting : std::exchange(waiting_, {})) {
     options_.parking->wake(waiting, Parked::Wake::completed);
@@ -206,6 +258,7 @@ void CoordinatorShards::stop_waiting() {
 
 void CoordinatorShards::stop() {
   stopped_ = true;
+  drop_gone();
   for (auto& [index, shard] : shards_) shard.runtime->stop(ErrorCode::not_coordinator);
 }
 

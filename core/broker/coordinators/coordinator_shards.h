@@ -3,6 +3,8 @@
 // A coordinator is loaded when the broker begins to lead its partition, or at first use if the partition is empty: one
 // that was never used costs nothing. Requests for a coordinator that is still loading wait for it (wake_after_load).
 //
+// A turn visits only the active coordinators: those that were used in it, are busy, or have reached their deadline.
+//
 // Turn: apply() with the image, after ReplicaManager::apply(); tick(); requests; turn() when there is nothing left to
 // do at once.
 #pragma once
@@ -34,6 +36,7 @@ class CoordinatorShards {
     LogSink* sink = nullptr;
     CompressionType compression = CompressionType::none;
     Duration commit_timeout = Duration::from_s(5);
+    int64_t turn_work_max = kTurnWorkDefault;  // for loads, timers and expiration, in all coordinators together
   };
   // The coordinator of a key, or the error for its request.
   struct Access {
@@ -55,6 +58,7 @@ class CoordinatorShards {
   // Appends what the coordinators have written, and wakes requests when a coordinator has loaded. True if anything
   // happened.
   bool turn();
+  [[nodiscard]] int64_t turn_work() const { return budget_.spent(); }
 
   // Begins to load the coordinator if it is not loaded.
   Access find(std::string_view key);
@@ -80,17 +84,29 @@ class CoordinatorShards {
   struct Shard {
     LogNumber number{0};
     std::unique_ptr<CoordinatorRuntime> runtime;
-    bool was_loading = true;  // when turn() last looked
+    bool was_loading = true;              // when turn() last looked
+    bool is_active = false;               // listed in active_
+    uint64_t last_tick = 0;               // the value of tick_count_ then
+    Instant deadline = Instant::never();  // of its runtime, while it is not active
   };
 
   Access access(const TopicImage& topic, PartitionIndex index);
   Shard* shard(const TopicImage& topic, PartitionIndex index);
   [[nodiscard]] bool is_empty(const TopicImage& topic, PartitionIndex index) const;
+  // Null if there is none, or if its replica has gone. It is dropped then.
+  Shard* find_shard(PartitionIndex index);
   void drop_gone();
+  void activate(PartitionIndex index, Shard& shard);
+  void tick_once(Shard& shard);
+  void deactivate_idle();
 
   const Options options_;
+  TurnBudget budget_;
   ImagePtr image_;
   std::map<PartitionIndex, Shard> shards_;
+  std::vector<PartitionIndex> active_;            // some may have been dropped
+  Instant inactive_deadline_ = Instant::never();  // no later than the first deadline of the others
+  uint64_t tick_count_ = 1;
   std::vector<ParkedId> waiting_;
   bool load_ended_ = false;  // a coordinator was dropped or lost its leadership, so waiting requests start again
   bool stopped_ = false;

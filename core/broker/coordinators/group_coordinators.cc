@@ -20,7 +20,8 @@ GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timest
                .parking = options.parking,
                .sink = options.sink,
                .compression = static_cast<CompressionType>(options.node->get(settings::kOffsetsTopicCompressionCodec)),
-               .commit_timeout = Duration::from_ms(options.node->get(settings::kOffsetsCommitTimeoutMs))},
+               .commit_timeout = Duration::from_ms(options.node->get(settings::kOffsetsCommitTimeoutMs)),
+               .turn_work_max = options.turn_work_max},
               now, wall) {}
 
 std::unique_ptr<CoordinatorShard> GroupCoordinators::make(Timeline& timeline, CoordinatorWriter& writer) {
@@ -30,14 +31,10 @@ std::unique_ptr<CoordinatorShard> GroupCoordinators::make(Timeline& timeline, Co
 void GroupCoordinators::reconfigure() { context_.settings = GroupSettings(*options_.node); }
 
 void GroupCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta) {
-  context_.image = image;
+  context_.apply(delta);
   std::set<std::string, std::less<>> gone;
   for (const TopicChange& change : delta.topics()) {
     if (change.after == nullptr) gone.insert(change.before->name);
-    if (change.before == nullptr || change.after == nullptr ||
-        change.before->partitions.size() != change.after->partitions.size()) {
-      context_.topics_changed = image->end();
-    }
   }
   if (!gone.empty()) {
     for (CoordinatorShard* coordinator : shards_.serving())

@@ -23,6 +23,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
     Parking* parking = nullptr;
     Entropy* entropy = nullptr;
     LogSink* sink = nullptr;
+    int64_t turn_work_max = kTurnWorkDefault;
   };
   // The coordinator of a group, or the error for its request.
   struct Access {
@@ -41,6 +42,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   void tick(Instant now, Timestamp wall) { shards_.tick(now, wall); }
   [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
   bool turn() { return shards_.turn(); }
+  [[nodiscard]] int64_t turn_work() const { return shards_.turn_work(); }
 
   Access find(std::string_view group) { return access(shards_.find(group)); }
   void end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,

@@ -29,7 +29,8 @@ TransactionCoordinators::TransactionCoordinators(const Options& options, Instant
                .factory = this,
                .replicas = options.replicas,
                .parking = options.parking,
-               .sink = options.sink},
+               .sink = options.sink,
+               .turn_work_max = options.turn_work_max},
               now, wall) {}
 
 std::unique_ptr<CoordinatorShard> TransactionCoordinators::make(Timeline& timeline, CoordinatorWriter& writer) {

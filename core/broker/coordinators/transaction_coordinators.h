@@ -24,6 +24,7 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
     Parking* parking = nullptr;
     MarkerChannel* markers = nullptr;
     LogSink* sink = nullptr;
+    int64_t turn_work_max = kTurnWorkDefault;
   };
   // The coordinator of a transactional id, or the error for its request.
   struct Access {
@@ -41,6 +42,7 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
   void tick(Instant now, Timestamp wall) { shards_.tick(now, wall); }
   [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
   bool turn() { return shards_.turn(); }
+  [[nodiscard]] int64_t turn_work() const { return shards_.turn_work(); }
 
   Access find(std::string_view transactional_id) { return access(shards_.find(transactional_id)); }
   // One for each partition that this broker leads; those that cannot serve now have an error.

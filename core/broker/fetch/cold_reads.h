@@ -2,10 +2,10 @@
 // readers of the same place share it. The notice of the log wakes them when it has ended, and they read again.
 #pragma once
 
-#include <algorithm>
+#include <set>
 #include <utility>
-#include <vector>
 
+#include "core/base/hash_map.h"
 #include "core/io/job.h"
 #include "core/log/log.h"
 
@@ -18,24 +18,23 @@ class ColdReads {
     if (pending(log.number(), request.offset)) return true;
     const auto job = log.start_cold_read(request);
     if (!job.ok()) return false;
-    running_.push_back({.log = log.number(), .offset = request.offset, .job = *job});
+    running_.emplace(log.number(), request.offset);
+    by_job_[*job] = {log.number(), request.offset};
     return true;
   }
-  [[nodiscard]] bool pending(LogNumber log, Offset offset) const {
-    return std::any_of(running_.begin(), running_.end(),
-                       [&](const Running& one) { return one.log == log && one.offset == offset; });
-  }
+  [[nodiscard]] bool pending(LogNumber log, Offset offset) const { return running_.contains({log, offset}); }
+
   void ended(JobId job) {
-    std::erase_if(running_, [&](const Running& one) { return one.job == job; });
+    const Place* place = by_job_.find(job);
+    if (place == nullptr) return;
+    running_.erase(*place);
+    by_job_.erase(job);
   }
 
  private:
-  struct Running {
-    LogNumber log{0};
-    Offset offset;
-    JobId job;
-  };
-  std::vector<Running> running_;
+  using Place = std::pair<LogNumber, Offset>;
+  std::set<Place> running_;
+  HashMap<JobId, Place> by_job_;
 };
 
 }  // namespace ottla

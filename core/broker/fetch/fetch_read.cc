@@ -80,7 +80,8 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
                             .end = end,
                             .size_max = std::min<int64_t>(std::max(item.size_max, 0), limits.size_left),
                             .at_least_one = limits.at_least_one,
-                            .may_block = waited};
+                            .may_block = waited,
+                            .is_kept = true};
   auto found = log.read(request);
   if (!found.ok()) return refuse(read, error_code(found.error()), limits);
   if (found->needs_cold_read) {

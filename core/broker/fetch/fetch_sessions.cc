@@ -5,6 +5,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/endian.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -38,10 +39,18 @@ void FetchSession::responded() {
     }
   }
   dirty_.erase(dirty_.begin() + static_cast<ptrdiff_t>(kept), dirty_.begin() + static_cast<ptrdiff_t>(count));
+  // A fetch that took several turns has not seen what came after it had read the partition.
+  for (const uint32_t slot : advanced) mark_dirty(slot);
+  advanced.clear();
 }
 
 FetchSession* FetchSessions::create(std::span<const FetchPartition> items, bool by_id, Instant now) {
-  if (sessions_max_ == 0 || !evict_for(items.size(), now)) return nullptr;
+  if (sessions_max_ == 0) return nullptr;
+  while (sessions_.size() >= sessions_max_ || partition_count_ + items.size() > limits::kFetchSessionPartitionsMax) {
+    if (evict_one(items.size(), now)) continue;
+    report_limit(sink_, Limit::fetch_sessions);
+    return nullptr;
+  }
   auto made = std::make_unique<FetchSession>();
   FetchSession& session = *made;
   session.id = new_id();
@@ -67,9 +76,7 @@ int32_t FetchSessions::new_id() {
   }
 }
 
-bool FetchSessions::evict_for(size_t size, Instant now) {
-  if (partition_count_ + size > limits::kFetchSessionPartitionsMax) return false;
-  if (sessions_.size() < sessions_max_) return true;
+bool FetchSessions::evict_one(size_t size, Instant now) {
   const FetchSession* unused = nullptr;
   const FetchSession* smallest = nullptr;
   for (const auto& [id, session] : sessions_) {
@@ -83,7 +90,8 @@ bool FetchSessions::evict_for(size_t size, Instant now) {
     remove(unused->id);
     return true;
   }
-  if (smallest == nullptr || smallest->size() >= size) return false;
+  // A session in use gives up its slot to a larger one, but not its share of the partitions.
+  if (sessions_.size() < sessions_max_ || smallest == nullptr || smallest->size() >= size) return false;
   remove(smallest->id);
   return true;
 }
@@ -120,7 +128,10 @@ bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
     session.mark_dirty(*slot);
     return true;
   }
-  if (partition_count_ >= limits::kFetchSessionPartitionsMax) return false;
+  if (partition_count_ >= limits::kFetchSessionPartitionsMax) {
+    report_limit(sink_, Limit::fetch_sessions);
+    return false;
+  }
   uint32_t slot = 0;
   if (session.free_.empty()) {
     slot = static_cast<uint32_t>(session.items.size());
@@ -195,16 +206,16 @@ void FetchSessions::on_log_advanced(LogNumber log) {
   waking_ = std::move(waking);
 }
 
-// A fetch that waits looks for the missing partitions again, and watches their logs if they are there.
-void FetchSessions::image_changed() {
+// A fetch that waits looks for the missing partitions again, and watches their logs if they are there. A missing
+// partition has an error, and so is dirty: the session's next fetch looks for it anyway.
+void FetchSessions::partitions_added() {
   std::vector<ParkedId> waking;
   for (const auto& [id, session] : sessions_) {
+    if (session->parked.value() == 0) continue;
     const size_t advanced = session->advanced.size();
-    for (uint32_t slot = 0; slot < session->items.size(); ++slot) {
+    for (const uint32_t slot : session->dirty_) {
       const FetchPartition& item = session->items[slot];
-      if (!item.used || item.log != LogNumber(0)) continue;
-      session->mark_dirty(slot);
-      if (session->parked.value() != 0) session->advanced.push_back(slot);
+      if (item.used && item.log == LogNumber(0)) session->advanced.push_back(slot);
     }
     if (session->advanced.size() > advanced) waking.push_back(session->parked);
   }

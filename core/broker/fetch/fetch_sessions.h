@@ -20,6 +20,7 @@
 
 #include "core/base/entropy.h"
 #include "core/base/hash_map.h"
+#include "core/base/log_sink.h"
 #include "core/base/time.h"
 #include "core/broker/parking.h"
 #include "core/model/ids.h"
@@ -87,11 +88,12 @@ class FetchSession {
 
   // The next request of the session is here.
   void begin_fetch(Instant now);
-  // Calls `stays` with each dirty item, in the order in which partitions have their turn. An item for which it returns
-  // false is no longer dirty.
+  [[nodiscard]] size_t dirty_count() const { return dirty_.size(); }
+  // Calls `stays` with `count` dirty items from position `from` on, in the order in which partitions have their turn.
+  // An item for which it returns false is no longer dirty. Returns the position of the next one.
   template <class Stays>
-  void keep_dirty(Stays&& stays);
-  // A response was sent. Items that returned records move behind the others.
+  size_t keep_dirty(size_t from, size_t count, Stays&& stays);
+  // A response was sent. Items that returned records move behind the others. Those in `advanced` stay dirty.
   void responded();
 
  private:
@@ -108,23 +110,24 @@ class FetchSession {
 };
 
 template <class Stays>
-void FetchSession::keep_dirty(Stays&& stays) {
-  size_t kept = 0;
-  for (size_t at = 0; at < dirty_.size(); ++at) {
+size_t FetchSession::keep_dirty(size_t from, size_t count, Stays&& stays) {
+  size_t kept = from;
+  for (size_t at = from; at < from + count; ++at) {
     const uint32_t slot = dirty_[at];
     FetchPartition& item = items[slot];
     item.dirty = item.used && stays(item);
     if (item.dirty) dirty_[kept++] = slot;
   }
-  dirty_.resize(kept);
+  dirty_.erase(dirty_.begin() + static_cast<ptrdiff_t>(kept), dirty_.begin() + static_cast<ptrdiff_t>(from + count));
+  return kept;
 }
 
 class FetchSessions {
  public:
   static constexpr Duration kEvictableAfter = Duration::from_s(120);
 
-  FetchSessions(size_t sessions_max, Parking& parking, Entropy& entropy)
-      : sessions_max_(sessions_max), parking_(parking), entropy_(entropy) {}
+  FetchSessions(size_t sessions_max, Parking& parking, Entropy& entropy, LogSink& sink)
+      : sessions_max_(sessions_max), parking_(parking), entropy_(entropy), sink_(sink) {}
 
   // With all the items, as the first response left them. Null: the cache is full.
   FetchSession* create(std::span<const FetchPartition> items, bool by_id, Instant now);
@@ -138,8 +141,8 @@ class FetchSessions {
   void watch(FetchSession& session, FetchPartition& item, LogNumber log);
 
   void on_log_advanced(LogNumber log);
-  // Topics came or went: partitions that were found nowhere may be there now.
-  void image_changed();
+  // Partitions that were found nowhere may be there now.
+  void partitions_added();
 
   [[nodiscard]] size_t count() const { return sessions_.size(); }
   [[nodiscard]] size_t partition_count() const { return partition_count_; }
@@ -150,13 +153,14 @@ class FetchSessions {
     uint32_t item;
   };
 
-  bool evict_for(size_t size, Instant now);
+  bool evict_one(size_t size, Instant now);
   void unwatch(const FetchSession& session, uint32_t slot);
   [[nodiscard]] int32_t new_id();
 
   size_t sessions_max_;
   Parking& parking_;
   Entropy& entropy_;
+  LogSink& sink_;
   std::map<int32_t, std::unique_ptr<FetchSession>> sessions_;
   HashMap<LogNumber, std::vector<Watcher>> watchers_;
   size_t partition_count_ = 0;

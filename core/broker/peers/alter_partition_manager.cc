@@ -1,10 +1,16 @@
 #include "core/broker/peers/alter_partition_manager.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace ottla {
 
 namespace {
+
+// A broker that returns joins the ISRs of all its partitions at once.
+constexpr size_t kAlteredPerRequestMax = 500;
+constexpr size_t kAlterRequestsInFlightMax = 4;
 
 // An error for the whole request says nothing about a partition: its change may have been committed.
 AlterIsrResult result_of(ErrorCode error) {
@@ -23,8 +29,11 @@ AlterIsrResult result_of(ErrorCode error) {
 }  // namespace
 
 void AlterPartitionManager::turn(int64_t broker_epoch) {
-  std::vector<AlterIsrRequest> proposals = replicas_.take_alter_isr_requests();
-  if (proposals.empty()) return;
+  for (AlterIsrRequest& one : replicas_.take_alter_isr_requests()) waiting_.push_back(std::move(one));
+  if (waiting_.empty() || in_flight_.size() == kAlterRequestsInFlightMax) return;
+  const auto end = waiting_.begin() + static_cast<ptrdiff_t>(std::min(waiting_.size(), kAlteredPerRequestMax));
+  std::vector<AlterIsrRequest> proposals(std::move_iterator(waiting_.begin()), std::move_iterator(end));
+  waiting_.erase(waiting_.begin(), end);
   AlterPartition request{.id = self_, .epoch = broker_epoch, .partitions = {}};
   for (const AlterIsrRequest& one : proposals) {
     std::vector<AlterPartition::Replica> members;

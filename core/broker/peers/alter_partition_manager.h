@@ -2,6 +2,7 @@
 // back.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <vector>
 
@@ -15,7 +16,8 @@ class AlterPartitionManager {
   AlterPartitionManager(BrokerId self, ReplicaManager& replicas, ControllerChannel& controller)
       : self_(self), replicas_(replicas), controller_(controller) {}
 
-  // Sends all pending proposals as one request. `broker_epoch`: this broker's registration.
+  // Sends pending proposals, in requests of bounded size and a few at a time. `broker_epoch`: this broker's
+  // registration.
   void turn(int64_t broker_epoch);
   // False: the response is for another sender.
   bool on_response(const ControllerReply& reply);
@@ -25,6 +27,7 @@ class AlterPartitionManager {
   ReplicaManager& replicas_;
   ControllerChannel& controller_;
   std::map<ControllerRequestId, std::vector<AlterIsrRequest>> in_flight_;
+  std::deque<AlterIsrRequest> waiting_;  // at most one for each partition and leader epoch
 };
 
 }  // namespace ottla

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -62,6 +63,7 @@ ControllerRequestId ControllerRouter::send(ControllerRequest request) {
   if (options_.single_node) return options_.controller->send(std::move(request));
   const uint64_t correlation_id = ++last_correlation_id_;
   if (pending_.size() >= limits::kControllerRequestsMax) {
+    if (options_.sink != nullptr) report_limit(*options_.sink, Limit::controller_requests);
     replies_.push_back({ControllerRequestId(correlation_id),
                         refusal(ErrorCode::request_timed_out, "Too many requests wait for the controller.")});
   } else {

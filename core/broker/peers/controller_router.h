@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/log_sink.h"
 #include "core/broker/peers/peer_message.h"
 #include "core/controller/channel.h"
 
@@ -40,6 +41,7 @@ class ControllerRouter final : public ControllerChannel {
     BrokerId self = kNoBroker;
     bool single_node = true;                // no other node can ever be the controller
     LocalController* controller = nullptr;  // outlives the route
+    LogSink* sink = nullptr;                // the same; null: nothing is logged
   };
   ControllerRouter(const Options& options, Instant now) : options_(options), now_(now) {}
 

@@ -6,8 +6,8 @@
 // retry by themselves. Requests about a transaction are split if it has many partitions, so that votes need not wait
 // behind them.
 //
-// The host carries messages over a link between two processes: in order, or not at all. When a link ends, everything in
-// flight is lost, and nothing of it may arrive after the next link has opened.
+// The host carries messages over a link between two processes. Those of one channel arrive in order, or not at all.
+// When a link ends, everything in flight is lost, and nothing of it may arrive after the next link has opened.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,7 @@
 
 #include "core/base/time.h"
 #include "core/broker/coordinators/transaction_check.h"
+#include "core/broker/registry/registry_messages.h"
 #include "core/controller/channel.h"
 #include "core/raft/messages.h"
 #include "core/replica/replication_messages.h"
@@ -37,9 +38,26 @@ struct PeerMessage {
   LeaderEpoch quorum_epoch = kNoLeaderEpoch;
   // A TransactionCheckResult is the response to both a TransactionCheck and WriteMarkersRequest.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, WriteMarkersRequest,
-               TransactionCheckResult, ReplicationMessage>
+               TransactionCheckResult, ReplicationMessage, RegistryRequest, RegistryResponse>
       what;
 };
+
+// A message may overtake those of another channel. So votes and heartbeats never wait behind batches or large requests.
+enum class PeerChannel : uint8_t {
+  quorum,  // and the heartbeats of brokers, with their responses
+  requests,
+  replication,
+};
+
+inline PeerChannel channel_of(const PeerMessage& message) {
+  if (std::holds_alternative<ReplicationMessage>(message.what)) return PeerChannel::replication;
+  const auto* request = std::get_if<ControllerRequest>(&message.what);
+  const auto* response = std::get_if<ControllerResponse>(&message.what);
+  const bool is_heartbeat = (request != nullptr && std::holds_alternative<BrokerHeartbeat>(request->what)) ||
+                            (response != nullptr && std::holds_alternative<HeartbeatResult>(response->what));
+  return is_heartbeat || std::holds_alternative<QuorumMessage>(message.what) ? PeerChannel::quorum
+                                                                             : PeerChannel::requests;
+}
 
 struct PeerEnvelope {
   BrokerId to = kNoBroker;

@@ -116,6 +116,10 @@ BrokerId QuorumRequestHandler::free_id(const Incarnation& incarnation) const {
     if (broker->incarnation == incarnation) return id;
     taken.push_back(id);
   }
+  for (const RegisterBroker* queued : options_.controller->queued_registrations()) {
+    if (queued->incarnation == incarnation) return queued->id;
+    taken.push_back(queued->id);
+  }
   int32_t id = 1;
   while (std::find(taken.begin(), taken.end(), BrokerId(id)) != taken.end()) ++id;
   return BrokerId(id);
@@ -253,6 +257,10 @@ std::string QuorumRequestHandler::reason(const Change& change, VoterChange why) 
       return change.adds ? capitalize(name) + " votes already."
                          : capitalize(name) + " does not vote. Voters are " + voters() + ".";
     case VoterChange::awaits_third_voter:
+      if (const BrokerImage* node = options_.controller->image()->find_broker(change.voter.id);
+          node != nullptr && !node->machine.empty()) {
+        return id + " is noted. One node of each machine votes as soon as the cluster has three machines.";
+      }
       return id +
              " is noted, and votes as soon as a third node can. A cluster with two voters would stop when either "
              "of them does.";

@@ -46,6 +46,7 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
 
 Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where) {
   const bool event_loop = where == Where::event_loop;
+  last_work_ = 0;
   const auto batch = BatchView::only(input.batch);
   if (!batch.ok()) return Failure(to_error(batch.error()));
   const TopicLogConfig& topic = input.rules;
@@ -58,8 +59,29 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   if (topic.timestamp_type == TimestampType::create_time) {
     rules.bound_timestamps(input.now, topic.timestamp_before_max_ms, topic.timestamp_after_max_ms);
   }
+  std::optional<SchemaCheck> schemas;
+  if (topic.schemas.is_on()) {
+    if (event_loop && topic.schemas.decodes) return Failure(needs_job());
+    rules.observer = &schemas.emplace(topic.schemas, input.topic, *input.schemas);
+  }
   const auto facts = check_append(*batch, rules, scratch_);
-  if (!facts.ok()) return Failure(find_error(*batch, rules, facts.error(), where));
+  const bool is_compressed = batch->attributes().compression() != CompressionType::none;
+  if (!facts.ok()) {
+    // Nobody knows how far the check has come, and the search for the error reads the records again.
+    last_work_ = (batch->size() + (is_compressed ? limits::kInlineUncompressedMax : 0)) / 128;
+    return Failure(find_error(*batch, rules, facts.error(), where));
+  }
+  last_work_ = batch->size() / 4096 + static_cast<size_t>(facts->record_count) / 32;
+  if (is_compressed) last_work_ += 10 + facts->records_size / 256;
+  if (schemas.has_value() && !schemas->has_accepted_all()) {
+    last_work_ *= 4;
+    auto found = schemas->inspect(*batch, scratch_, input.are_schemas_current);
+    if (!found.ok()) return Failure(to_error(found.error()));
+    if (!found->violations.empty()) {
+      return Failure(BatchValidationError{
+          .code = ErrorCode::invalid_record, .message = {}, .records = {}, .schemas = std::move(*found)});
+    }
+  }
 
   LeaderAppend append;
   append.batch = input.batch;
@@ -72,6 +94,7 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
     const bool cheap =
         *topic.compression == CompressionType::none || facts->records_size <= limits::kInlineConvertedMax;
     if (event_loop && !cheap) return Failure(needs_job());
+    last_work_ += 50 + facts->records_size / 32;
     OTTLA_TRY(append.batch, convert(*batch, topic));
   }
   return append;

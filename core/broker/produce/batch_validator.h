@@ -2,7 +2,8 @@
 // it if compression.type requires that. That takes one pass over the bytes for the checksum and one over the records.
 //
 // The event loop does this only for small batches. One that decompresses to more than limits::kInlineUncompressedMax,
-// or has more than kInlineConvertedMax to be recompressed, goes to a job, which has a validator of its own.
+// or has more than kInlineConvertedMax to be recompressed, goes to a job, which has a validator of its own. So does
+// every batch whose payloads have to be decoded, because a schema can make that slow.
 #pragma once
 
 #include <optional>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "core/base/bytes.h"
+#include "core/broker/produce/schema_check.h"
 #include "core/broker/topic_log_config.h"
 #include "core/io/job.h"
 #include "core/log/log.h"
@@ -25,6 +27,11 @@ struct BatchToValidate {
   TopicLogConfig rules;
   Timestamp now;
   bool zstd_allowed = true;  // not with Produce below version 7
+  // Only with rules.schemas (schema_check.h).
+  std::shared_ptr<const KnownSchemas> schemas{};
+  std::string_view topic{};
+  ImagePtr image{};  // it owns the topic's name
+  bool are_schemas_current = false;
 };
 
 // Why a batch is refused, as the response reports it.
@@ -33,6 +40,7 @@ struct BatchValidationError {
   std::string_view message;
   std::vector<BatchError> records;        // the records at fault; empty where the batch as a whole is
   bool too_large_for_event_loop = false;  // not refused: a job has to validate the batch
+  SchemaCheck::Findings schemas{};        // if it needs schemas, the batch is not refused either
 };
 
 class BatchValidator {
@@ -41,6 +49,8 @@ class BatchValidator {
 
   // The batch as it may be appended. The caller adds the guard of its transaction.
   Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where);
+  // Of the last call on the event loop, in units of TurnBudget.
+  [[nodiscard]] int64_t last_work() const { return static_cast<int64_t>(last_work_); }
 
  private:
   BatchValidationError find_error(const BatchView& batch, const AppendConstraints& rules, BatchError refusal,
@@ -50,6 +60,7 @@ class BatchValidator {
   DecompressionScratch scratch_;
   BatchBuilder builder_;
   BytesBuffer converted_;
+  size_t last_work_ = 0;
 };
 
 // Validates one batch in each step.

@@ -10,18 +10,20 @@
 //   new epoch, and sends records again that are stored.
 //
 // So they are refused for the same reason, until the refused batch comes again. This is kept in memory only, and
-// bounded: when there are too many producers, all are forgotten.
+// bounded: when there are too many producers, the older half is forgotten. Most of those went to a new leader long ago.
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <utility>
 
 #include "core/base/hash_map.h"
 #include "core/log/log.h"
 #include "core/log/log_host.h"
 #include "core/model/errors.h"
 #include "core/model/ids.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/record/batch_view.h"
 
@@ -29,26 +31,38 @@ namespace ottla {
 
 class RejectedBatches {
  public:
+  explicit RejectedBatches(LogSink& sink) : sink_(sink) {}
+
   void refused(const Log& log, const BatchView& batch, ErrorCode why) {
     if (batch.producer_id() == kNoProducer || batch.base_sequence() == kNoSequence) return;
-    if (batches_.size() >= limits::kRejectedBatchesMax) batches_.clear();
+    if (batches_.size() >= limits::kRejectedBatchesMax) {
+      if (!older_.empty()) report_limit(sink_, Limit::rejected_batches);
+      older_ = std::exchange(batches_, {});
+    }
+    const Key key = key_of(log, batch);
+    if (const Refused* older = older_.find(key)) {
+      batches_[key] = *older;
+      older_.erase(key);
+    }
     const Refused now{.sequence = batch.base_sequence(), .why = why};
-    const auto [known, is_new] = batches_.try_emplace(key_of(log, batch), now);
+    const auto [known, is_new] = batches_.try_emplace(key, now);
     if (!is_new && !is_next(log, batch, *known)) *known = now;
   }
   // Why the batch has to wait for one that was refused. Nothing: it is checked on its own.
   [[nodiscard]] std::optional<ErrorCode> pending_error(const Log& log, const BatchView& batch) const {
-    if (batches_.empty() || batch.producer_id() == kNoProducer) return std::nullopt;
+    if (count() == 0 || batch.producer_id() == kNoProducer) return std::nullopt;
     const Refused* known = batches_.find(key_of(log, batch));
+    if (known == nullptr) known = older_.find(key_of(log, batch));
     if (known == nullptr || !is_next(log, batch, *known)) return std::nullopt;
     const int32_t behind = (batch.base_sequence().value() - known->sequence.value()) & INT32_MAX;
     const bool is_behind = behind > 0 && behind < INT32_MAX / 2;
     return is_behind ? std::optional(known->why) : std::nullopt;
   }
   void appended(const Log& log, const BatchView& batch) {
-    if (!batches_.empty() && batch.producer_id() != kNoProducer) batches_.erase(key_of(log, batch));
+    if (count() == 0 || batch.producer_id() == kNoProducer) return;
+    if (!batches_.erase(key_of(log, batch))) older_.erase(key_of(log, batch));
   }
-  [[nodiscard]] size_t count() const { return batches_.size(); }
+  [[nodiscard]] size_t count() const { return batches_.size() + older_.size(); }
 
  private:
   struct Refused {
@@ -78,7 +92,9 @@ class RejectedBatches {
     return sequence_after(known->last_sequence, 1) == refused.sequence;
   }
 
+  LogSink& sink_;
   HashMap<Key, Refused, KeyHash> batches_;
+  HashMap<Key, Refused, KeyHash> older_;  // from before batches_ was last full
 };
 
 }  // namespace ottla

@@ -4,6 +4,7 @@
 
 #include "core/base/endian.h"
 #include "core/record/record_iterator.h"
+#include "core/registry/toy_format.h"
 #include "core/wire/messages/19_create_topics.h"
 #include "core/wire/messages/20_delete_topics.h"
 
@@ -45,9 +46,12 @@ void BrokerHost::start() {
   options.entropy = &entropy_;
   options.voters = voters_;
   options.admin = admin;
+  options.schema_parser = &toy_parser();
+  options.turn_work_max = turn_work_max;
   auto started = Broker::start(options, now_, wall_);
   if (!started.ok()) give_up(started.error().text);
   broker_ = std::move(started).value();
+  if (on_start) on_start();
   for (int i = 0; i < 1000 && !broker_->ready(); ++i) turn();
   if (!broker_->ready()) give_up("not ready:\n" + log_.text());
 }
@@ -104,6 +108,10 @@ bool BrokerHost::take_effects() {
     if (const auto found = clients_.find(id); found != clients_.end()) found->second.closed = true;
   }
   for (PeerEnvelope& message : effects_.messages) messages.push_back(std::move(message));
+  for (auto& [id, response] : effects_.http_responses) {
+    if (!http_responses.emplace(id, std::move(response)).second) give_up("an HTTP request has two responses");
+    if (on_response) on_response();
+  }
   for (auto& job : effects_.jobs) jobs_.push_back(std::move(job));
   effects_.clear();
   if (jobs_run) run_jobs();

@@ -40,10 +40,11 @@ class BrokerHost {
   ~BrokerHost();
 
   // --- Lifecycle
-  void start();                           // until ready
-  void stop();                            // cleanly
-  void cut_power();                       // the broker is gone, and everything that was not synced may be lost
-  std::optional<AdminCredentials> admin;  // makes the cluster secure at the next start
+  void start();                              // until ready
+  void stop();                               // cleanly
+  void cut_power();                          // the broker is gone, and everything that was not synced may be lost
+  std::optional<AdminCredentials> admin;     // makes the cluster secure at the next start
+  int64_t turn_work_max = kTurnWorkDefault;  // from the next start on
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
   Broker& broker() { return *broker_; }
   sim::SimDisk& disk() { return disk_; }
@@ -97,6 +98,9 @@ class BrokerHost {
   [[nodiscard]] size_t sliced_bytes() const { return sliced_; }
 
   std::vector<PeerEnvelope> messages;  // to other nodes, until the test takes them
+  std::map<HttpCallId, HttpResponse> http_responses;
+  std::function<void()> on_start;     // before the broker's first turn
+  std::function<void()> on_response;  // to an HTTP request
 
   // --- Short forms
   void create_topic(std::string_view name, int32_t partitions, const Settings& configs = {});

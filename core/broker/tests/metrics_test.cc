@@ -97,6 +97,55 @@ TEST(MetricsPage, shows_the_counters) {
   EXPECT_EQ(page.find("gone"), std::string::npos);
 }
 
+TEST(MetricsPage, lists_only_as_many_partitions_as_the_setting_says) {
+  for (const bool listed : {false, true}) {
+    BrokerHost host(listed ? BrokerHost::Settings{{"ottla.metrics.partitions.max", "2"}} : BrokerHost::Settings());
+    host.create_topic("gone", 2);
+    host.create_topic("t", 3);
+    host.delete_topic("gone");
+    std::string page;
+    host.broker().write_metrics(page);
+    EXPECT_TRUE(has_line(page, "ottla_logs 3"));
+    EXPECT_TRUE(has_line(page, "ottla_logs_offline 0"));
+    EXPECT_TRUE(has_line(page, "ottla_jobs{priority=\"request\"} 0"));
+    EXPECT_EQ(has_line(page, "ottla_log_end_offset{topic=\"t\",partition=\"1\"} 0"), listed);
+    EXPECT_EQ(page.find("partition=\"2\""), std::string::npos);
+  }
+}
+
+TEST(MetricsPage, sums_the_topics_beyond_the_limit) {
+  Metrics metrics;
+  for (size_t at = 0; at < limits::kTopicsWithMetricsMax + 5; ++at) ++metrics.topic(std::to_string(at)).bytes_in;
+  EXPECT_EQ(metrics.topics().size(), limits::kTopicsWithMetricsMax + 1);
+  EXPECT_TRUE(has_line(page_of(metrics), "ottla_topic_bytes_in_total{topic=\"(other)\"} 5"));
+}
+
+TEST(MetricsPage, has_the_longest_turn_until_it_is_reset) {
+  BrokerHost host;
+  for (const int64_t ms : {500, 3}) host.broker().turn_ended(host.now() + Duration::from_ms(ms));
+  std::string page;
+  host.broker().write_metrics(page);
+  EXPECT_TRUE(has_line(page, "ottla_turn_longest_seconds 0.5"));
+  EXPECT_TRUE(has_line(page, "ottla_turn_duration_seconds_bucket{le=\"0.005\"} 1"));
+  host.broker().reset_longest_turn();
+  EXPECT_EQ(host.broker().metrics().longest_turn(), Duration());
+}
+
+TEST(MetricsPage, counts_each_time_that_a_limit_is_reached_and_few_are_logged) {
+  BrokerHost host(BrokerHost::Settings{{"socket.request.max.bytes", "1000"}});
+  const auto send_too_much = [&] { host.send_raw(host.connect(), BytesView::of("\x01\x01\x01\x01")); };
+  for (int i = 0; i < 3; ++i) send_too_much();
+  host.jump_clock(LimitMonitor::kLogInterval);
+  send_too_much();
+  std::string page;
+  host.broker().write_metrics(page);
+  EXPECT_TRUE(has_line(page, "ottla_limit_reached_total{limit=\"request_size\"} 4"));
+  const std::string log = host.log().text();
+  size_t lines = 0;
+  for (size_t at = log.find(kLimitReached); at != std::string::npos; at = log.find(kLimitReached, at + 1)) ++lines;
+  EXPECT_EQ(lines, 2U) << log;
+}
+
 TEST(MetricsPage, includes_the_quorum) {
   BrokerHost host;
   std::string page;

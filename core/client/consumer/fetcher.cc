@@ -62,14 +62,29 @@ std::optional<Offset> Fetcher::position(const TopicPartition& partition) const {
   return found == fetch_states_.end() ? std::nullopt : found->second.position;
 }
 
+std::optional<Offset> Fetcher::end_offset(const TopicPartition& partition) const {
+  const auto found = end_offsets_.find(partition);
+  return found == end_offsets_.end() ? std::nullopt : std::optional(found->second);
+}
+
+bool Fetcher::is_held(const TopicPartition& partition, Offset position) const {
+  const auto found = held_from_.find(partition);
+  return found != held_from_.end() && position >= found->second;
+}
+
+bool Fetcher::has_buffered() const {
+  return std::ranges::any_of(buffer_, [&](const auto& one) { return !is_held(one.partition, one.position); });
+}
+
 bool Fetcher::awaits_response() const {
   return pending_resets_ > 0 || std::ranges::any_of(sessions_, [](const auto& one) { return one.second.in_flight; });
 }
 
 bool Fetcher::take(CompletedFetch& fetched) {
-  if (buffer_.empty()) return false;
-  fetched = std::move(buffer_.front());
-  buffer_.pop_front();
+  const auto at = std::ranges::find_if(buffer_, [&](const auto& one) { return !is_held(one.partition, one.position); });
+  if (at == buffer_.end()) return false;
+  fetched = std::move(*at);
+  buffer_.erase(at);
   buffer_size_ -= fetched.records.size();
   return true;
 }
@@ -100,7 +115,8 @@ void Fetcher::tick() {
       reset_position(partition, fetch_state);
     if (known != nullptr) sessions_.try_emplace(source_of(fetch_state, *known));
   }
-  if (buffer_size_ >= options_.buffer_size_max) return;
+  // If held records fill the buffer, the other partitions still get one fetch at a time.
+  if (buffer_size_ >= options_.buffer_size_max && has_buffered()) return;
   for (auto& [broker, session] : sessions_) {
     if (!session.in_flight && session.not_before <= network_.now() && network_.ready(broker)) fetch(broker, session);
   }
@@ -152,15 +168,18 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   std::map<TopicPartition, SessionPartition> wanted;
   bool waits = false;    // for records that are still to come
   bool has_end = false;  // a follower cannot tell whether there is anything left before an end
-  for (const auto& [partition, fetch_state] : fetch_states_) {
+  bool has_new = false;
+  for (auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
     if (known == nullptr || source_of(fetch_state, *known) != broker || !fetch_state.position || fetch_state.has_failed)
       continue;
     if (fetch_state.not_before > network_.now() || (fetch_state.end && *fetch_state.position >= *fetch_state.end))
       continue;
+    if (buffer_size_ >= options_.buffer_size_max && is_held(partition, *fetch_state.position)) continue;
     const TopicId id = metadata_.find(partition.topic)->id;
     if (*version >= 13 && id.is_zero()) continue;
     waits |= !fetch_state.end;
+    has_new |= !std::exchange(fetch_state.was_requested, true);
     has_end |= fetch_state.end.has_value();
     requested[partition] = {*fetch_state.position, fetch_state.generation};
     wanted[partition] = {*fetch_state.position, known->leader_epoch, id};
@@ -201,6 +220,7 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
     topic.partitions = std::span(&gone.back(), 1);
   }
   wire::FetchRequest request;
+  if (has_new && options_.first_fetch_at_once) waits = false;
   request.max_wait_ms = waits ? static_cast<int32_t>(options_.wait_max.ms()) : 0;
   request.min_bytes = options_.bytes_min;
   request.max_bytes = options_.bytes_max;
@@ -273,6 +293,9 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
         fetch_state->second.preferred_replica = kNoBroker;  // the error may come from the follower's lag
         continue;
       }
+      const int64_t end = options_.read_committed ? data.last_stable_offset : data.high_watermark;
+      if (fetched.error == ErrorCode::none && end >= 0 && requested.contains(partition))
+        end_offsets_[partition] = Offset(end);
       fetched.is_drained = is_empty && fetched.error == ErrorCode::none && !is_preferred_replica;
       on_partition_data(partition, std::move(fetched), requested);
     }

@@ -39,6 +39,8 @@ struct FetcherOptions {
   std::string rack{};
   // Where a position that is out of range is reset to. Without this the caller gets offset_out_of_range.
   std::optional<Timestamp> reset = kOffsetEarliest;
+  // The first fetch after assign() does not wait for records, so that end_offset() is known soon.
+  bool first_fetch_at_once = false;
 };
 
 // An aborted transaction among the fetched records: the producer's records from `first` on, up to its marker.
@@ -89,13 +91,17 @@ class Fetcher {
   void assign(const TopicPartition& partition, std::optional<Offset> from, std::optional<Offset> end = std::nullopt);
   void remove(const TopicPartition& partition);
   [[nodiscard]] std::optional<Offset> position(const TopicPartition& partition) const;
+  // As the last response had it: the last stable offset with read_committed, otherwise the high watermark.
+  [[nodiscard]] std::optional<Offset> end_offset(const TopicPartition& partition) const;
+  // take() leaves in the buffer what was fetched from these offsets on, until the next call replaces them.
+  void hold_from(std::map<TopicPartition, Offset> offsets) { held_from_ = std::move(offsets); }
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
   bool take(CompletedFetch& fetched);
   // The next take() returns this.
   void put_back(CompletedFetch fetched);
-  [[nodiscard]] bool has_buffered() const { return !buffer_.empty(); }
+  [[nodiscard]] bool has_buffered() const;  // that take() would return
   // Whether a request is still in flight.
   [[nodiscard]] bool awaits_response() const;
   // The number of errors in responses, of partitions and of whole requests.
@@ -106,6 +112,7 @@ class Fetcher {
     std::optional<Offset> position;  // none while it is being reset
     std::optional<Offset> end;
     bool resetting = false;
+    bool was_requested = false;
     bool has_failed = false;  // it has stopped with an error; the caller must assign or remove the partition
     uint64_t generation = 0;
     Instant not_before;
@@ -133,6 +140,7 @@ class Fetcher {
   using RequestedPositions = std::map<TopicPartition, RequestedPosition>;
 
   [[nodiscard]] BrokerId source_of(const FetchState& fetch_state, const ClientPartition& known) const;
+  [[nodiscard]] bool is_held(const TopicPartition& partition, Offset position) const;
   void reset_position(const TopicPartition& partition, FetchState& fetch_state);
   void fetch(BrokerId broker, Session& session);
   void on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested);
@@ -146,6 +154,8 @@ class Fetcher {
   ClientAdmin& admin_;
   FetcherOptions options_;
   std::map<TopicPartition, FetchState> fetch_states_;
+  std::map<TopicPartition, Offset> end_offsets_;  // they outlive remove(): a fetch session does not repeat them
+  std::map<TopicPartition, Offset> held_from_;
   std::map<BrokerId, Session> sessions_;
   std::deque<CompletedFetch> buffer_;
   size_t buffer_size_ = 0;

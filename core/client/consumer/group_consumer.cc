@@ -163,7 +163,11 @@ bool GroupConsumer::deliver(std::span<const int64_t> offsets, bool all) {
 }
 
 bool GroupConsumer::deliver_first(std::span<const int64_t> offsets, CompletedFetch fetched) {
-  fetched.position = polled_.next = Offset(offsets.back()) + 1;
+  return deliver_below(Offset(offsets.back()) + 1, offsets, std::move(fetched));
+}
+
+bool GroupConsumer::deliver_below(Offset next, std::span<const int64_t> offsets, CompletedFetch fetched) {
+  fetched.position = polled_.next = next;
   polled_.is_drained = false;
   if (!deliver(offsets)) return false;
   fetcher_.put_back(std::move(fetched));
@@ -531,7 +535,7 @@ void GroupConsumer::assign(MemberPartitions partitions) {
   for (auto& [partition, state] : partitions_) {
     if (!partitions.contains(partition)) state.unacked.seek(state.unacked.committable());
   }
-  delivery_pending_ = false;
+  if (delivery_pending_) rewind();  // the partition may stay, and then those records are fetched again
   member_.assign(std::move(partitions));
   reconcile_assignment();
 }
@@ -540,6 +544,11 @@ void GroupConsumer::assign(MemberPartitions partitions) {
 GroupConsumer::TopicPartitionState* GroupConsumer::invalidate_fetches(const TopicPartition& partition) {
   const auto at = partitions_.find(partition);
   if (at == partitions_.end()) return nullptr;
+  // The caller may seek in place of auto.offset.reset. A partition that still has no offset fails again.
+  if (error_.code == ErrorCode::offset_out_of_range) {
+    error_ = {};
+    resume_requests();
+  }
   at->second.assignment_id = next_assignment_id_++;
   fetcher_.remove(partition);
   return &at->second;
@@ -576,6 +585,15 @@ std::optional<Offset> GroupConsumer::position(const TopicPartition& partition) {
     fetch_committed_offsets();
   }
   return at->second.step == Step::fetching ? std::optional(at->second.unacked.next()) : std::nullopt;
+}
+
+std::vector<GroupConsumer::Progress> GroupConsumer::progress() const {
+  std::vector<Progress> all;
+  for (const auto& [partition, state] : partitions_) {
+    all.push_back({partition, state.step == Step::fetching ? std::optional(state.unacked.next()) : std::nullopt,
+                   fetcher_.end_offset(partition)});
+  }
+  return all;
 }
 
 // --- Commits of explicit offsets

@@ -71,6 +71,11 @@ class GroupConsumer {
   bool deliver(std::span<const int64_t> offsets, bool all = true);
   // The same for the first few of them. The next poll() returns the rest without another fetch.
   bool deliver_first(std::span<const int64_t> offsets, CompletedFetch fetched);
+  // The same for those below `next`, which becomes the position. There may be none.
+  bool deliver_below(Offset next, std::span<const int64_t> offsets, CompletedFetch fetched);
+  // poll() returns nothing that begins at or beyond these offsets, until the next call replaces them. Unlike pause()
+  // this keeps what was fetched.
+  void hold_from(std::map<TopicPartition, Offset> offsets) { fetcher_.hold_from(std::move(offsets)); }
   // The caller could not decode the last poll(), so those records are fetched again.
   void rewind();
   // While the caller waits for is_readable(), max.poll.interval.ms does not expire.
@@ -139,6 +144,13 @@ class GroupConsumer {
   [[nodiscard]] bool owns(const TopicPartition& partition) const { return partitions_.contains(partition); }
   // The offset of the next record; nothing while it is being looked up.
   std::optional<Offset> position(const TopicPartition& partition);
+  struct Progress {
+    TopicPartition partition;
+    std::optional<Offset> position;
+    std::optional<Offset> end;  // see Fetcher::end_offset()
+  };
+  // Of each assigned partition, as far as it is known. This sends no request.
+  [[nodiscard]] std::vector<Progress> progress() const;
   // Commits these offsets, whatever was acknowledged.
   void commit(const MemberOffsets& offsets, Duration timeout, std::function<void(ErrorCode)> done);
 

@@ -56,6 +56,21 @@ bool is_authorization_error(ErrorCode error) {
   return error == ErrorCode::topic_authorization_failed || error == ErrorCode::transactional_id_authorization_failed;
 }
 
+// The deliveries begin with those of the refused batch. The rest are of a transaction that has failed with it.
+void add_reasons(std::span<Delivery> deliveries, const wire::ProduceResponse::Partition& response) {
+  const auto keep = [](const auto& text) {
+    return std::make_shared<const std::string>(text.or_empty().view().substr(0, limits::kRecordErrorSizeMax));
+  };
+  const auto of_batch = keep(response.error_message);
+  for (Delivery& delivery : deliveries) {
+    if (delivery.error == ErrorCode::invalid_record) delivery.reason = of_batch;
+  }
+  for (const auto& record : response.record_errors) {
+    const auto index = static_cast<size_t>(record.batch_index);
+    if (index < deliveries.size()) deliveries[index].reason = keep(record.batch_index_error_message);
+  }
+}
+
 }  // namespace
 
 Producer::Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, ProducerOptions options)
@@ -77,8 +92,8 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   if (transactions_ != nullptr) {
     if (!in_transaction_ || pending_end_) return ErrorCode::invalid_state;
     const ErrorCode abortable_error = transactions_->abortable_error();
-    if (abortable_error != ErrorCode::none)
-      return is_authorization_error(abortable_error) ? abortable_error : ErrorCode::transaction_abortable;
+    if (is_authorization_error(abortable_error) || is_fatal(abortable_error)) return abortable_error;
+    if (abortable_error != ErrorCode::none) return ErrorCode::transaction_abortable;
   }
   if (!has_buffer_space()) return ErrorCode::queue_full;
   if (recent_ == nullptr || recent_->partition != partition) {
@@ -143,8 +158,8 @@ void Producer::tick() {
   if (transactions_ != nullptr) {
     transactions_->tick();
     // The coordinator has refused to add a partition, so its records would wait until delivery.timeout.ms.
-    if (buffered_size_ > 0 && is_authorization_error(transactions_->abortable_error()))
-      abort_batches(transactions_->abortable_error());
+    const ErrorCode error = transactions_->abortable_error();
+    if (buffered_size_ > 0 && (is_authorization_error(error) || is_fatal(error))) abort_batches(error);
   }
   std::vector<BrokerId> brokers;
   bool needs_producer_id = false;
@@ -442,6 +457,7 @@ void Producer::on_response(const ClientResponse& raw_response, const Sent& sent)
   for (const auto& [queue, number, topic_id] : sent) {
     ErrorCode error = raw_response.error == ErrorCode::none ? ErrorCode::malformed : raw_response.error;
     Offset offset(-1);
+    const wire::ProduceResponse::Partition* found = nullptr;
     for (const auto& topic : response.responses) {
       if (!read) break;
       if (raw_response.version >= 13 ? topic.topic_id != topic_id : topic.name.view() != queue->partition.topic)
@@ -450,9 +466,13 @@ void Producer::on_response(const ClientResponse& raw_response, const Sent& sent)
         if (partition.index != queue->partition.partition.value()) continue;
         error = error_from_wire(partition.error_code);
         offset = Offset(partition.base_offset);
+        found = &partition;
       }
     }
+    const size_t first = deliveries_.size();
     on_response(*queue, number, error, offset);
+    if (found != nullptr && error == ErrorCode::invalid_record)
+      add_reasons(std::span(deliveries_).subspan(first), *found);
   }
 }
 

@@ -28,6 +28,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "core/client/network/metadata.h"
@@ -43,6 +44,7 @@ struct Delivery {
   ErrorCode error = ErrorCode::none;
   PartitionIndex partition{-1};
   Offset offset{-1};  // -1 without an error: the record is stored, but the broker does not know its offset any more
+  std::shared_ptr<const std::string> reason{};  // what the broker has said about an invalid record, or about its batch
 };
 
 struct ProducerOptions {
@@ -95,6 +97,7 @@ class Producer {
   // Whether InitProducerId has fenced older producers, so that a transaction can begin; and the fatal error, if any.
   [[nodiscard]] bool is_ready() const { return transactions_->identity().id != kNoProducer; }
   [[nodiscard]] ErrorCode fatal_error() const { return transactions_->fatal_error(); }
+  [[nodiscard]] bool is_in_transaction() const { return in_transaction_ && !pending_end_; }
   // Returns invalid_state if a transaction is open.
   ErrorCode begin_transaction();
   // Sends the records that wait and commits, or drops them and aborts. After a commit that failed the transaction is

@@ -1,6 +1,7 @@
 #include "core/client/producer/transaction_manager.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "core/client/partitions_by_topic.h"
@@ -14,6 +15,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kRequestTimeout = Duration::from_s(10);
+constexpr Duration kConcurrentBackoffMin = Duration::from_ms(1);
 
 // For each request, the highest version for transactions v1, and for v2.
 constexpr wire::Version kProduceMaxVersions[] = {11, wire::kVersionLast};
@@ -33,7 +35,7 @@ wire::Version TransactionManager::produce_version() const { return kProduceMaxVe
 template <class Request, class Response>
 void TransactionManager::send(ClientTarget to, wire::Version highest, Instant deadline,
                               std::function<void(Request&, wire::Arena&)> fill,
-                              std::function<ErrorCode(const Response&)> read, Done done) {
+                              std::function<ErrorCode(const Response&)> read, Done done, Duration last_backoff) {
   ++pending_responses_;
   admin_.call<Request, Response>(
       kRequestTimeout, [fill](Request& request, wire::Arena& arena, wire::Version) { fill(request, arena); },
@@ -42,12 +44,18 @@ void TransactionManager::send(ClientTarget to, wire::Version highest, Instant de
         if (error == ErrorCode::none) error = read(response);
         // The member learns its new epoch with its next heartbeat.
         if (!is_retriable(error) && error != ErrorCode::stale_member_epoch) return done(error);
-        admin_.refresh_metadata();
-        if (network_.now() + options_.retry_backoff >= deadline) return done(ErrorCode::timed_out);
+        Duration backoff = options_.retry_backoff;
+        if (error == ErrorCode::concurrent_transactions && !std::is_same_v<Request, wire::InitProducerIdRequest>) {
+          // The coordinator still writes the markers of this producer's last transaction, in about one round trip.
+          backoff = std::min(backoff, std::max(kConcurrentBackoffMin, last_backoff + last_backoff));
+        } else {
+          admin_.refresh_metadata();
+        }
+        if (network_.now() + backoff >= deadline) return done(ErrorCode::timed_out);
         ++pending_responses_;
-        retries_.push_back({network_.now() + options_.retry_backoff, [=, this] {
+        retries_.push_back({network_.now() + backoff, [=, this] {
                               --pending_responses_;
-                              send<Request, Response>(to, highest, deadline, fill, read, done);
+                              send<Request, Response>(to, highest, deadline, fill, read, done, backoff);
                             }});
       },
       highest, to);

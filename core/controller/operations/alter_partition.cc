@@ -16,10 +16,9 @@ bool may_join(const MetadataImage& image, const AlterPartition::Replica& replica
 }
 
 // The leader's log has failed. It may lack anything, so it counts as lost until it has caught up.
-ErrorCode replace_leader(Operation& operation, const TopicImage& topic, PartitionIndex index) {
+ErrorCode replace_leader(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  PartitionChangeBuilder builder(partition, live_brokers(operation),
-                                 policy_of(operation, topic, partition).min_isr_size);
+  PartitionChangeBuilder builder(partition, live, policy_of(operation, topic, partition).min_isr_size);
   find_replica(builder.now(), partition.leader)->available = false;
   on_broker_restart(builder.now(), partition.leader, ShutdownKind::disk_lost);
   builder.elect(false);
@@ -28,7 +27,8 @@ ErrorCode replace_leader(Operation& operation, const TopicImage& topic, Partitio
   return ErrorCode::none;
 }
 
-ErrorCode alter_isr(Operation& operation, BrokerId leader, const AlterPartition::Partition& requested) {
+ErrorCode alter_isr(Operation& operation, const LiveBrokers& live, BrokerId leader,
+                    const AlterPartition::Partition& requested) {
   const TopicImage* topic = operation.image.find_topic(requested.topic);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(requested.index);
   if (partition == nullptr) return ErrorCode::unknown_topic_or_partition;
@@ -44,7 +44,7 @@ ErrorCode alter_isr(Operation& operation, BrokerId leader, const AlterPartition:
     if (!is_in_isr && !may_join(operation.image, replica)) return ErrorCode::ineligible_replica;
     members.push_back(replica.id);
   }
-  if (!contains(members, leader)) return replace_leader(operation, *topic, requested.index);
+  if (!contains(members, leader)) return replace_leader(operation, live, *topic, requested.index);
   PartitionChangeBuilder builder(*partition, {}, policy_of(operation, *topic, *partition).min_isr_size);
   set_isr(builder.now(), members);
   builder.now().on_disk |= requested.on_disk && operation.policy_of(*topic).persisted;
@@ -62,11 +62,15 @@ void alter_partition(Operation& operation, const AlterPartition& request, Contro
     response.error = broker == nullptr ? ErrorCode::broker_id_not_registered : ErrorCode::stale_broker_epoch;
     return;
   }
-  AlterPartitionResult result;
-  for (const AlterPartition::Partition& one : request.partitions) {
-    result.errors.push_back(alter_isr(operation, request.id, one));
+  const LiveBrokers live = live_brokers(operation);
+  std::vector<ErrorCode>& errors = operation.progress.errors;
+  while (errors.size() < request.partitions.size()) {
+    errors.push_back(alter_isr(operation, live, request.id, request.partitions[errors.size()]));
+    operation.look_count += Operation::kLooksPerWork;
+    operation.is_unfinished = errors.size() < request.partitions.size() && !operation.has_work_left();
+    if (operation.is_unfinished) return;
   }
-  response.what = std::move(result);
+  response.what = AlterPartitionResult{.errors = std::move(errors)};
 }
 
 }  // namespace ottla::operations

@@ -36,10 +36,13 @@ ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage*
                                                          ", but the request forbids another number."};
     }
   } else {
-    if (!is_reassigning(*partition)) return {ErrorCode::no_reassignment_in_progress, {}};
+    if (!partition->is_reassigning()) return {ErrorCode::no_reassignment_in_progress, {}};
     wanted = replicas_without(partition->adding());
   }
-  const bool changes = is_reassigning(*partition) || !std::ranges::equal(wanted, partition->replicas());
+  std::vector<BrokerId> added = wanted;
+  std::erase_if(added, [&](BrokerId id) { return partition->has_replica(id); });
+  if (ApiError error = placer.check_replica_limit(added)) return error;
+  const bool changes = partition->is_reassigning() || !std::ranges::equal(wanted, partition->replicas());
   if (changes) start_reassignment(operation, placer, *topic, index, wanted);
   return {};
 }

@@ -35,9 +35,13 @@ bool may_unfence(const Operation& operation, const BrokerImage& broker) {
 void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult& result) {
   result.may_shut_down = broker.fenced;
   if (broker.fenced) return;
-  change_partitions(operation, {PartitionEvent::What::controlled_shutdown, {broker.id}});
-  result.may_shut_down =
-      operation.records.empty() && operation.sessions.is_leadership_transferred(operation.image, broker.id);
+  if (!operation.progress.is_fencing) {
+    const bool is_done = change_partitions(operation, {PartitionEvent::What::controlled_shutdown, {broker.id}});
+    const bool has_changed = !operation.records.empty() || operation.progress.has_written;
+    result.may_shut_down =
+        is_done && !has_changed && operation.sessions.is_leadership_transferred(operation.image, broker.id);
+  }
+  result.may_shut_down |= operation.progress.is_fencing;
   const bool is_alone = std::ranges::none_of(operation.image.brokers(), [&](const auto& other) {
     return other.first != broker.id && is_active(operation.image, other.first);
   });
@@ -47,6 +51,7 @@ void shut_down(Operation& operation, const BrokerImage& broker, HeartbeatResult&
     operation.records.add(change);
   }
   if (result.may_shut_down && !is_alone) {
+    if (!operation.progress.is_fencing) operation.progress = {.is_fencing = true};
     fence_broker(operation, broker.id);
     result.fenced = true;
   }
@@ -76,13 +81,15 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
     fence_broker(operation, request.id);
     result.fenced = true;
   } else if (!request.wants_fence && broker->fenced && result.caught_up && may_unfence(operation, *broker)) {
-    change_partitions(operation, {PartitionEvent::What::active, {request.id, broker->directories}});
     wire::BrokerRegistrationChangeRecord change = change_of(*broker);
     change.fenced = kUnfence;
     operation.records.add(change);
     result.fenced = false;
-  } else if (!broker->fenced && !operation.sessions.has_session(request.id, request.epoch)) {
-    change_partitions(operation, {PartitionEvent::What::active, {request.id, broker->directories}});
+  }
+  const bool is_back =
+      broker->fenced || operation.progress.is_continued || !operation.sessions.has_session(request.id, request.epoch);
+  if (is_back && !result.fenced && !request.wants_shutdown) {
+    (void)change_partitions(operation, {PartitionEvent::What::active, {request.id, broker->directories}});
   }
   response.what = result;
 }
@@ -90,7 +97,7 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
 void fence_broker(Operation& operation, BrokerId id) {
   const BrokerImage* broker = operation.image.find_broker(id);
   if (broker == nullptr || broker->fenced) return;
-  change_partitions(operation, {PartitionEvent::What::unavailable, {id}});
+  if (!change_partitions(operation, {PartitionEvent::What::unavailable, {id}})) return;
   wire::BrokerRegistrationChangeRecord change = change_of(*broker);
   change.fenced = kFence;
   operation.records.add(change);

@@ -5,6 +5,7 @@
 #include "core/controller/partition_change.h"
 #include "core/controller/replica_placer.h"
 #include "core/metadata/snapshot.h"
+#include "core/model/topic_name.h"
 
 namespace ottla::operations {
 
@@ -24,6 +25,8 @@ class PartitionCreator {
       return refuse(ErrorCode::topic_authorization_failed, "This needs permission to ALTER the topic.");
     const TopicImage* topic = operation_.image.find_topic(requested.name.view());
     if (topic == nullptr) return refuse(ErrorCode::unknown_topic_or_partition, "No topic has this name.");
+    if (topic->name == kSchemasTopic)
+      return refuse(ErrorCode::invalid_partitions, "The topic holds the schema registry, which has one partition.");
     const size_t existing = topic->partitions.size();
     if (requested.count < 0 || static_cast<size_t>(requested.count) < existing) {
       return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(existing) + " partition(s), and " +
@@ -39,7 +42,7 @@ class PartitionCreator {
                     "The topic is to get " + std::to_string(more) + " more partition(s), and " +
                         std::to_string(requested.assignments->size()) + " assignment(s) are given.");
     }
-    if (ApiError error = placer_.check_partition_limit(more)) return error;
+    if (ApiError error = placer_.check_partition_limit(more, existing)) return error;
     if (existing == 0) return refuse(ErrorCode::invalid_partitions, "The topic has no partitions.");
     const size_t replica_count = topic->partitions.front().replicas().size();
     for (size_t index = 0; index < more; ++index) {
@@ -50,6 +53,7 @@ class PartitionCreator {
       } else if (ApiError error = placer_.place(static_cast<int>(replica_count), replicas)) {
         return error;
       }
+      if (ApiError error = placer_.check_replica_limit(replicas)) return error;
       auto partition = placer_.new_partition(replicas);
       if (!partition) {
         return refuse(ErrorCode::invalid_replica_assignment, "Every broker that partition " +

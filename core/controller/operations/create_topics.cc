@@ -107,7 +107,9 @@ class TopicCreator {
     ConfigMap configs;
     for (const auto& [name, value] : changes) configs.emplace(name, *value);
     const DurabilityPolicy policy = operation_.policies.of(&configs);
-    for (PartitionImage& partition : topic.partitions) apply_policy_to_new_partition(partition, policy);
+    for (size_t index = 0; index < topic.partitions.size(); ++index) {
+      apply_policy_to_new_partition(topic.partitions.edit(index), policy);
+    }
     record(topic, changes);
     if (operation_.records.byte_size() > limits::kMetadataBatchSizeMax) {
       return {ErrorCode::policy_violation, "The request asks for more than fits one batch of the metadata log."};
@@ -129,7 +131,7 @@ class TopicCreator {
         !operation_.authorize(AclOperation::create, ResourceType::topic, name)) {
       return {ErrorCode::topic_authorization_failed, "This needs permission to CREATE the topic."};
     }
-    if (name == kMetadataTopic) {
+    if (name == kMetadataTopic || (name == kSchemasTopic && !operation_.client->is_internal)) {
       return {ErrorCode::invalid_request, "The topic " + std::string(name) + " is the cluster's own."};
     }
     if (const auto fault = validate_topic_name(name)) {
@@ -189,6 +191,7 @@ class TopicCreator {
       for (const int32_t id : assignment.broker_ids) replicas.emplace_back(id);
       if (ApiError error = check_assignment(operation_, replicas, replica_count)) return error;
       replica_count = replicas.size();
+      if (ApiError error = placer_.check_replica_limit(replicas)) return error;
       auto partition = placer_.new_partition(replicas);
       if (!partition) {
         return refuse("Every broker that partition " + number + " is assigned to is fenced or shutting down.");
@@ -220,6 +223,7 @@ class TopicCreator {
     std::vector<BrokerId> replicas;
     for (int64_t index = 0; index < count; ++index) {
       if (ApiError error = placer_.place(factor, replicas)) return error;
+      if (ApiError error = placer_.check_replica_limit(replicas)) return error;
       auto partition = placer_.new_partition(replicas);
       OTTLA_ASSERT(partition.has_value());  // the first replica of a placement is unfenced
       topic.partitions.push_back(std::move(*partition));

@@ -1,9 +1,11 @@
 // DeleteTopics: deletes topics by name or by id. Brokers delete the files when they see the records.
+#include <algorithm>
 #include <map>
 #include <set>
 
 #include "core/controller/operations/operations.h"
 #include "core/model/settings_handles.h"
+#include "core/model/topic_name.h"
 #include "core/wire/records/metadata_topics.h"
 
 namespace ottla::operations {
@@ -64,9 +66,9 @@ class TopicDeleter {
       if (!may_delete(topic->name)) return forbidden();
     }
     result.topic_id = topic->id;
-    wire::RemoveTopicRecord record;
-    record.topic_id = topic->id;
-    operation_.records.add(record);
+    // New schemas would get the ids that old records carry.
+    if (topic->name == kSchemasTopic) return invalid("The topic holds the schema registry, and cannot be deleted.");
+    operation_.progress.deletions.push_back(topic->id);
     return {};
   }
 
@@ -108,9 +110,24 @@ wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::Delet
                                                                            : ErrorCode::topic_deletion_disabled;
     ApiError{code, "Topics cannot be deleted: delete.topic.enable is false."}.write_to(result, operation);
   }
+  std::ranges::reverse(operation.progress.deletions);
   wire::DeleteTopicsResponse response;
   response.responses = results;
   return response;
+}
+
+void remove_topics(Operation& operation) {
+  constexpr int64_t kLooksPerRemoval = 8;  // every node takes each partition out of its counts, and frees it
+  std::vector<TopicId>& left = operation.progress.deletions;
+  while (!left.empty() && (operation.records.empty() || operation.has_work_left())) {
+    wire::RemoveTopicRecord record;
+    record.topic_id = left.back();
+    left.pop_back();
+    operation.records.add(record);
+    operation.look_count +=
+        kLooksPerRemoval * static_cast<int64_t>(operation.image.find_topic(record.topic_id)->partitions.size());
+  }
+  operation.is_unfinished = !left.empty();
 }
 
 }  // namespace ottla::operations

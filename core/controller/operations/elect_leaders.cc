@@ -6,6 +6,7 @@
 
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
+#include "core/controller/partition_walk.h"
 
 namespace ottla::operations {
 
@@ -14,6 +15,11 @@ namespace {
 using PartitionResult = wire::ElectLeadersResponse::PartitionResult;
 using ElectionResult = wire::ElectLeadersResponse::ReplicaElectionResult;
 constexpr int8_t kPreferred = 0;
+
+ApiError not_available(int8_t type) {
+  if (type != kPreferred) return {ErrorCode::eligible_leaders_not_available, "No replica that could lead is up."};
+  return {ErrorCode::preferred_leader_not_available, "The preferred leader is not up, or not in sync."};
+}
 
 ApiError elect(Operation& operation, const LiveBrokers& live, const TopicImage* topic, int32_t index, int8_t type) {
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(PartitionIndex(index));
@@ -27,13 +33,8 @@ ApiError elect(Operation& operation, const LiveBrokers& live, const TopicImage* 
   policy.allow_unclean |= type != kPreferred;
   policy.best = operation.sessions.recovery().best(operation.image, topic->id, PartitionIndex(index));
   const auto elected = change(*partition, live, policy, {what});
-  if (elected) {
-    add_change(topic->id, PartitionIndex(index), *elected, operation.records);
-  } else if (type == kPreferred) {
-    return {ErrorCode::preferred_leader_not_available, "The preferred leader is not up, or not in sync."};
-  } else {
-    return {ErrorCode::eligible_leaders_not_available, "No replica that could lead is up."};
-  }
+  if (!elected) return not_available(type);
+  add_change(topic->id, PartitionIndex(index), *elected, operation.records);
   return {};
 }
 
@@ -41,9 +42,30 @@ class Election {
  public:
   Election(Operation& operation, int8_t type) : operation_(operation), live_(live_brokers(operation)), type_(type) {}
 
-  void one(std::string_view name, int32_t index, bool report_not_needed) {
-    const ApiError error = elect(operation_, live_, operation_.image.find_topic(name), index, type_);
-    if (error.code == ErrorCode::election_not_needed && !report_not_needed) return;
+  void one(std::string_view name, int32_t index) {
+    add_result(name, index, elect(operation_, live_, operation_.image.find_topic(name), index, type_));
+  }
+
+  // Partitions that need no election are left out of the response.
+  void all() {
+    const auto wants = [&](const TopicImage& topic) {
+      return (type_ == kPreferred ? topic.counts.unsettled : topic.counts.leaderless) > 0;
+    };
+    std::vector<OperationProgress::Election>& done = operation_.progress.elections;
+    const auto visit = [&](const TopicImage& topic, PartitionIndex index, const PartitionImage&) {
+      const ErrorCode error = elect(operation_, live_, &topic, index.value(), type_).code;
+      if (error == ErrorCode::election_not_needed) return;
+      done.push_back({.topic = topic.name, .index = index.value(), .error = error});
+      operation_.look_count += Operation::kLooksPerWork;
+    };
+    if (!walk_partitions(operation_, wants, visit)) return;
+    for (const auto& [topic, index, error] : done) {
+      add_result(topic, index, error == ErrorCode::none ? ApiError() : not_available(type_));
+    }
+  }
+
+  void add_result(std::string_view name, int32_t index, const ApiError& error) {
+    operation_.look_count += Operation::kLooksPerWork / 4;
     PartitionResult result;
     result.partition_id = index;
     error.write_to(result, operation_);
@@ -80,15 +102,10 @@ wire::ElectLeadersResponse elect_leaders(Operation& operation, const wire::Elect
   Election election(operation, request.election_type);
   if (request.topic_partitions) {
     for (const auto& topic : *request.topic_partitions) {
-      for (const int32_t index : topic.partitions) election.one(topic.topic, index, true);
+      for (const int32_t index : topic.partitions) election.one(topic.topic, index);
     }
   } else {
-    operation.image.for_each_topic([&](const TopicImage& topic) {
-      for (size_t index = 0; index < topic.partitions.size(); ++index) {
-        election.one(topic.name, static_cast<int32_t>(index), false);
-      }
-      return true;
-    });
+    election.all();
   }
   response.replica_election_results = election.results();
   return response;

@@ -41,6 +41,8 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
 void alter_partition(Operation& operation, const AlterPartition& request, ControllerResponse& response);
 void allocate_producer_ids(Operation& operation, const AllocateProducerIds& request, ControllerResponse& response);
 
+// Adds the records for the topics that delete_topics() has chosen, as many as a step may.
+void remove_topics(Operation& operation);
 // Adds the records that fence a broker, unless it is fenced already.
 void fence_broker(Operation& operation, BrokerId broker);
 // The periodic work on the partitions of a cluster with several brokers. `rebalance`: preferred replicas become

@@ -1,5 +1,6 @@
 // The controller's periodic work on partitions.
 //
+//   clean election      a replica of the ISR or the ELR leads, if its broker's heartbeat could not make it the leader
 //   unclean election    where it is enabled, any live replica leads rather than none
 //   replaced disks      a replica whose directory is lost gets another one, if the partition has a leader
 //   unclean recovery    where the ISR and the ELR are empty, the most complete replica leads (unclean_recovery.h)
@@ -10,6 +11,7 @@
 #include <algorithm>
 
 #include "core/controller/operations/operations.h"
+#include "core/controller/partition_walk.h"
 #include "core/controller/reassignment.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
@@ -22,13 +24,14 @@ namespace {
 // Partitions that get new replicas at a time, so that a cluster that grows goes on with its other work.
 constexpr size_t kExpansionsPerRoundMax = 500;
 
-size_t target_replication_factor(const Operation& operation, const ReplicaPlacer& placer, const TopicImage& topic) {
+size_t target_replication_factor(const Operation& operation, size_t default_factor, const TopicImage& topic) {
   const auto setting = [&](const settings::IntegerSetting& one) {
     return static_cast<size_t>(operation.node.get(one));
   };
-  if (topic.name == kOffsetsTopic) return setting(settings::kOffsetsTopicReplicationFactor);
+  if (topic.name == kOffsetsTopic || topic.name == kSchemasTopic)
+    return setting(settings::kOffsetsTopicReplicationFactor);
   if (topic.name == kTransactionStateTopic) return setting(settings::kTransactionStateLogReplicationFactor);
-  return topic.default_replication_factor ? static_cast<size_t>(placer.effective_default_factor(operation.node)) : 0;
+  return topic.default_replication_factor ? default_factor : 0;
 }
 
 void add_replicas(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
@@ -37,7 +40,7 @@ void add_replicas(Operation& operation, ReplicaPlacer& placer, const TopicImage&
   std::vector<BrokerId> wanted(partition.replicas().begin(), partition.replicas().end());
   while (wanted.size() < factor) {
     const BrokerId another = placer.place_additional_replica(wanted);
-    if (another == kNoBroker) break;
+    if (another == kNoBroker || placer.check_replica_limit({&another, 1})) break;
     wanted.push_back(another);
   }
   if (wanted.size() == partition.replicas().size()) return;
@@ -51,10 +54,9 @@ void add_replicas(Operation& operation, ReplicaPlacer& placer, const TopicImage&
 bool elect(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   const ElectionPolicy policy = policy_of(operation, topic, partition);
-  if (!policy.allow_unclean) return false;
   const auto elected = change(partition, live, policy, {PartitionEvent::What::election});
   if (elected) add_change(topic.id, index, *elected, operation.records);
-  return true;
+  return policy.allow_unclean;
 }
 
 // If all acknowledged records were on disks, those disks are lost, and an operator may get one back. So the operator
@@ -77,6 +79,11 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
                          PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
   if (partition.isr().size() == partition.replicas().size()) return false;
+  const auto has_directory = [&](BrokerId id) {
+    const auto found = std::ranges::lower_bound(live, id, {}, &LiveBroker::id);
+    return found == live.end() || found->id != id || has_replica_directory(partition, *found);
+  };
+  if (std::ranges::all_of(partition.replicas(), has_directory)) return false;
   const auto list = [](std::span<const BrokerId> ids) { return std::vector<BrokerId>(ids.begin(), ids.end()); };
   Assignment now{.replicas = list(partition.replicas()),
                  .adding = list(partition.adding()),
@@ -101,29 +108,33 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
 void reconcile_partitions(Operation& operation, bool rebalance) {
   const LiveBrokers live = live_brokers(operation);
   ReplicaPlacer placer(operation);
-  size_t expansion_count = 0;
-  operation.image.for_each_topic([&](const TopicImage& topic) {
-    const size_t factor = target_replication_factor(operation, placer, topic);
-    for (size_t at = 0; at < topic.partitions.size(); ++at) {
-      const PartitionIndex index(static_cast<int32_t>(at));
-      const PartitionImage& partition = topic.partitions[at];
-      if (partition.leader == kNoBroker) {
-        if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition))
-          recover(operation, live, topic, index);
-      } else if (replace_directories(operation, placer, live, topic, index)) {
-        // Other changes of this partition wait for the next round.
-      } else if (is_reassigning(partition)) {
-        maybe_complete_reassignment(operation, live, topic, index);
-      } else if (partition.replicas().size() < factor) {
-        if (expansion_count++ < kExpansionsPerRoundMax) add_replicas(operation, placer, topic, index, factor);
-      } else if (rebalance && partition.leader != partition.replicas().front()) {
-        const auto elected =
-            change(partition, live, policy_of(operation, topic, partition), {PartitionEvent::What::preferred_election});
-        if (elected) add_change(topic.id, index, *elected, operation.records);
-      }
+  const auto default_factor = static_cast<size_t>(placer.effective_default_factor(operation.node));
+  size_t factor = 0;  // of the topic that is being visited
+  const auto wants = [&](const TopicImage& topic) {
+    factor = target_replication_factor(operation, default_factor, topic);
+    const bool may_grow = factor > PartitionCounts::kUsualReplicaCount || (factor > 1 && topic.counts.few_replicas > 0);
+    return may_grow || topic.counts.unsettled > 0;
+  };
+  const auto visit = [&](const TopicImage& topic, PartitionIndex index, const PartitionImage& partition) {
+    if (partition.is_settled() && partition.replicas().size() >= factor) return;
+    operation.look_count += Operation::kLooksPerWork;
+    if (partition.leader == kNoBroker) {
+      if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition))
+        recover(operation, live, topic, index);
+    } else if (replace_directories(operation, placer, live, topic, index)) {
+      // Other changes of this partition wait for the next round.
+    } else if (partition.is_reassigning()) {
+      maybe_complete_reassignment(operation, live, topic, index);
+    } else if (partition.replicas().size() < factor) {
+      if (operation.progress.expansion_count++ < kExpansionsPerRoundMax)
+        add_replicas(operation, placer, topic, index, factor);
+    } else if (rebalance && partition.leader != partition.replicas().front()) {
+      const auto elected =
+          change(partition, live, policy_of(operation, topic, partition), {PartitionEvent::What::preferred_election});
+      if (elected) add_change(topic.id, index, *elected, operation.records);
     }
-    return operation.records.byte_size() < limits::kMetadataBatchSizeMax / 2;  // the rest waits for the next round
-  });
+  };
+  (void)walk_partitions(operation, wants, visit);
 }
 
 }  // namespace ottla::operations

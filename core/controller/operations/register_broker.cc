@@ -94,6 +94,7 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
   broker.id = request.id;
   broker.incarnation = request.incarnation;
   broker.rack = request.rack;
+  broker.machine = request.machine;
   broker.listeners = request.listeners;
   const BrokerImage* before = operation.image.find_broker(request.id);
   if (ApiError error = check_id(operation, before, broker)) {
@@ -107,8 +108,9 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
     broker.shutting_down = before->shutting_down;
     broker.cordoned = before->cordoned;
   } else {
-    change_partitions(operation,
-                      {PartitionEvent::What::restarted, {request.id, broker.directories}, request.last_shutdown});
+    const PartitionEvent restart{
+        PartitionEvent::What::restarted, {request.id, broker.directories}, request.last_shutdown};
+    if (!change_partitions(operation, restart)) return;
     broker.epoch = operation.next_offset.value() + static_cast<int64_t>(operation.records.size());
   }
   // A node that registers again after it was removed gets a number that its certificate does not have.

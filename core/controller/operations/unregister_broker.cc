@@ -14,8 +14,7 @@ wire::UnregisterBrokerResponse unregister_broker(Operation& operation, const wir
   if (broker == nullptr) {
     error = {ErrorCode::broker_id_not_registered,
              "No broker with the id " + std::to_string(request.broker_id) + " is registered."};
-  } else {
-    change_partitions(operation, {PartitionEvent::What::unavailable, {broker->id}});
+  } else if (change_partitions(operation, {PartitionEvent::What::unavailable, {broker->id}})) {
     wire::UnregisterBrokerRecord record;
     record.broker_id = broker->id.value();
     record.broker_epoch = broker->epoch;

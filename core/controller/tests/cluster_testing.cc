@@ -5,7 +5,7 @@
 
 namespace ottla::controller_testing {
 
-TestCluster::TestCluster(int brokers) {
+TestCluster::TestCluster(int brokers, int64_t work_max) : turn_work_max(work_max) {
   make_runtime();
   log.lead(LeaderEpoch(1));
   turn();
@@ -14,7 +14,8 @@ TestCluster::TestCluster(int brokers) {
 
 void TestCluster::make_runtime() {
   runtime = std::make_unique<ControllerRuntime>(
-      ControllerRuntime::Options{incarnation, &node, &entropy, &sink, &log, &log}, now, Timestamp::from_ms(1));
+      ControllerRuntime::Options{incarnation, &node, &entropy, &sink, &log, &log, std::nullopt, nullptr, turn_work_max},
+      now, Timestamp::from_ms(1));
 }
 
 void TestCluster::restart(LeaderEpoch epoch) {
@@ -48,6 +49,18 @@ void TestCluster::turn() {
   publish();
 }
 
+void TestCluster::tick_and_turn() {
+  runtime->tick(now, Timestamp::from_ms(1));
+  turn();
+  longest_turn_work = std::max(longest_turn_work, runtime->turn_work());
+}
+
+void TestCluster::settle() {
+  do {
+    tick_and_turn();
+  } while (runtime->next_deadline() <= now);
+}
+
 void TestCluster::pass(Duration time) {
   const Instant end = now + time;
   while (now < end) {
@@ -68,6 +81,7 @@ const ControllerResponse* TestCluster::response_to(ControllerRequestId id) const
 ControllerResponse TestCluster::request_and_wait(ControllerRequest request) {
   const ControllerRequestId id = send(std::move(request));
   turn();
+  if (turn_work_max != kUnlimited) settle();
   const ControllerResponse* found = response_to(id);
   EXPECT_NE(found, nullptr);
   const ControllerResponse response = found == nullptr ? ControllerResponse() : *found;

@@ -22,12 +22,17 @@ class QuietSink final : public LogSink {
 
 class TestCluster {
  public:
-  explicit TestCluster(int brokers = 1);
+  // Without a limit on the work of a turn, every operation ends in the call that begins it.
+  static constexpr int64_t kUnlimited = INT64_MAX;
+  explicit TestCluster(int brokers = 1, int64_t work_max = kUnlimited);
 
   // Commits records, publishes changes and collects responses.
   void turn();
   // The same without a commit.
   void publish();
+  // The same with a new budget; and as many of those as there is work for now.
+  void tick_and_turn();
+  void settle();
   // Lets time pass, in steps as short as a busy node's.
   void pass(Duration time);
 
@@ -77,6 +82,8 @@ class TestCluster {
   void make_runtime();
 
   Incarnation incarnation{};  // of the runtime's own broker; zero: it has none
+  int64_t turn_work_max;
+  int64_t longest_turn_work = 0;  // of tick_and_turn()
   QuietSink sink;
   SettingValues node{SettingScope::node, SettingProfile::node};
   sim::SeededEntropy entropy{7};

@@ -71,9 +71,8 @@ void replay(TestCluster& cluster) {
   const ImagePtr image = *delta.finish();
   std::printf("replay of %lld records in as many batches as topics: %.1f ms\n",
               static_cast<long long>(image->end().value()), watch.us() / 1000);
-  BatchBuilder builder;
   const Stopwatch writing;
-  const Bytes snapshot = snapshot_batches(*image, builder, Timestamp::from_ms(1));
+  const Bytes snapshot = snapshot_batches(*image, Timestamp::from_ms(1));
   std::printf("write a snapshot of it: %.1f ms, %.0f bytes a topic\n", writing.us() / 1000,
               static_cast<double>(snapshot.size()) / kTopics);
   const Stopwatch reading;

@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/model/limits.h"
@@ -301,6 +303,86 @@ TEST(ReplicaPlacer, spreads_leaders_and_racks_evenly) {
   for (int id = 1; id <= 6; ++id) {
     EXPECT_EQ(leaders[BrokerId(id)], 10) << id;
     EXPECT_EQ(replicas[BrokerId(id)], 20) << id;
+  }
+}
+
+// Machine m has the brokers 10 * m + 1, 10 * m + 2, ...
+class Machines : public testing::Test {
+ protected:
+  void add_machine(int number, int broker_count, const std::optional<std::string>& rack = {}, bool is_fenced = false) {
+    for (int id = 10 * number + 1; id <= 10 * number + broker_count; ++id) {
+      RegisterBroker request = TestCluster::registration(id, 1, rack);
+      request.machine = "machine " + std::to_string(number);
+      const ControllerResponse registered = cluster.request_and_wait({request});
+      const int64_t epoch = std::get<BrokerRegistered>(registered.what).epoch;
+      if (!is_fenced) (void)cluster.request_and_wait({BrokerHeartbeat{BrokerId(id), epoch, cluster.image().end()}});
+    }
+  }
+  const TopicImage& create(const char* name, int32_t partitions, int16_t factor) {
+    Request::Topic topic = topic_of(name, partitions, factor);
+    Request request;
+    request.topics = std::span(&topic, 1);
+    EXPECT_EQ(cluster.call<Response>(request, 7).topics[0].error_code, 0);
+    return *cluster.image().find_topic(name);
+  }
+  // How many replicas each machine has.
+  static std::map<int, int> by_machine(const PartitionImage& partition) {
+    std::map<int, int> counts;
+    for (const BrokerId broker : partition.replicas()) ++counts[broker.value() / 10];
+    return counts;
+  }
+
+  TestCluster cluster{0};
+};
+
+TEST_F(Machines, get_one_replica_of_a_partition_each_and_even_shares) {
+  for (int machine = 1; machine <= 4; ++machine) add_machine(machine, 4);
+  std::map<BrokerId, int> leaders;
+  std::map<BrokerId, int> replicas;
+  for (const PartitionImage& partition : create("spread", 1600, 3).partitions) {
+    EXPECT_EQ(by_machine(partition).size(), 3U);
+    ++leaders[partition.leader];
+    for (const BrokerId broker : partition.replicas()) ++replicas[broker];
+  }
+  ASSERT_EQ(leaders.size(), 16U);
+  for (const auto& [broker, count] : leaders) EXPECT_EQ(count, 100) << broker.value();
+  for (const auto& [broker, count] : replicas) EXPECT_NEAR(count, 300, 15) << broker.value();
+  std::set<int> leading;
+  for (const PartitionImage& partition : create("small", 4, 1).partitions)
+    leading.insert(partition.leader.value() / 10);
+  EXPECT_EQ(leading.size(), 4U) << "even a small topic uses all machines";
+  EXPECT_EQ(cluster.replayed(), cluster.image().dump());
+}
+
+TEST_F(Machines, share_a_partition_evenly_if_they_are_too_few) {
+  add_machine(1, 4);
+  add_machine(2, 2);
+  for (const PartitionImage& partition : create("wide", 12, 4).partitions) {
+    EXPECT_EQ(by_machine(partition), (std::map<int, int>{{1, 2}, {2, 2}}));
+  }
+}
+
+TEST_F(Machines, are_spread_within_racks_too) {
+  add_machine(1, 3, "left");
+  add_machine(2, 3, "right");
+  add_machine(3, 3, "right");
+  for (const PartitionImage& partition : create("two", 18, 2).partitions) EXPECT_EQ(by_machine(partition)[1], 1);
+  for (const PartitionImage& partition : create("three", 18, 3).partitions) EXPECT_EQ(by_machine(partition).size(), 3U);
+}
+
+TEST_F(Machines, get_their_replica_while_they_are_fenced) {
+  add_machine(1, 2);
+  add_machine(2, 2, {}, true);
+  for (const PartitionImage& partition : create("waits", 4, 2).partitions) EXPECT_EQ(by_machine(partition).size(), 2U);
+}
+
+TEST_F(Machines, decide_the_default_replication_factor_as_they_join) {
+  add_machine(1, 3);
+  for (const PartitionImage& partition : create("grows", 6, -1).partitions) EXPECT_EQ(partition.replicas().size(), 1U);
+  add_machine(2, 3);
+  cluster.pass(Duration::from_ms(1100));
+  for (const PartitionImage& partition : cluster.image().find_topic("grows")->partitions) {
+    EXPECT_EQ(by_machine(partition), (std::map<int, int>{{1, 1}, {2, 1}}));
   }
 }
 

@@ -153,8 +153,7 @@ TEST(ControllerHistory, image_log_and_snapshot_agree_after_random_requests) {
     EXPECT_EQ(cluster.replayed(), cluster.image().dump());
     MetadataDelta delta(MetadataImage::empty());
     DecompressionScratch scratch;
-    BatchBuilder builder;
-    ASSERT_TRUE(delta.apply_snapshot(snapshot_batches(cluster.image(), builder, Timestamp::from_ms(0)), scratch).ok());
+    ASSERT_TRUE(delta.apply_snapshot(snapshot_batches(cluster.image(), Timestamp::from_ms(0)), scratch).ok());
     delta.advance_to(cluster.image().end(), cluster.image().epoch());
     const std::string again = (*delta.finish())->dump();
     EXPECT_EQ(again.substr(again.find('\n')), cluster.image().dump().substr(cluster.image().dump().find('\n')));

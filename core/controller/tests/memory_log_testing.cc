@@ -53,6 +53,14 @@ LogResult<> MemoryLog::drop_prefix(Offset end) {
 LogResult<> MemoryLog::save_snapshot(Snapshot snapshot) {
   OTTLA_ASSERT(snapshot.end <= committed_);
   wants_snapshot_ = false;
+  BytesBuffer all;
+  all.append(snapshot.batches);
+  while (snapshot.next_batch != nullptr) {
+    const Bytes batch = snapshot.next_batch();
+    all.append(batch);
+    if (batch.empty()) snapshot.next_batch = nullptr;
+  }
+  snapshot.batches = all.freeze();
   snapshot_ = std::move(snapshot);
   return {};
 }

@@ -83,7 +83,7 @@ PartitionImage partition_of(const Row& row) {
   add(row.last_leader, ReplicaSets::last_known_elr);
   PartitionImage partition;
   partition.leader = BrokerId(row.leader);
-  partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+  partition.sets = SharedReplicaSets(sets);
   return partition;
 }
 
@@ -139,9 +139,9 @@ TEST(PartitionChange, elects_no_broker_without_the_directory_that_has_its_replic
   const auto directory = [](uint8_t number) { return Uuid{{number}}; };
   const auto partition = [&](const Ids& in_sync, int32_t leader) {
     PartitionImage made = partition_of({"", in_sync, leader, {}, What::unavailable, kNone, ""});
-    ReplicaSets sets = *made.sets;
+    ReplicaSets sets = made.sets.unpack();
     for (uint8_t number = 11; number <= 13; ++number) sets.directories.push_back(directory(number));
-    made.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+    made.sets = SharedReplicaSets(sets);
     return made;
   };
   const Uuid first[] = {directory(1), directory(11)};
@@ -162,9 +162,9 @@ TEST(PartitionChange, elects_no_broker_without_the_directory_that_has_its_replic
 TEST(PartitionChange, keeps_a_replica_in_the_elr_after_a_power_loss_if_it_is_on_disk) {
   const auto becomes = [](bool on_disk, ShutdownKind last_shutdown, uint8_t has) {
     PartitionImage partition = partition_of({"", {1, 2}, 1, {}, What::restarted, kNone, ""});
-    ReplicaSets sets = *partition.sets;
+    ReplicaSets sets = partition.sets.unpack();
     for (uint8_t number = 11; number <= 13; ++number) sets.directories.push_back(Uuid{{number}});
-    partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+    partition.sets = SharedReplicaSets(sets);
     partition.on_disk = on_disk;
     const Uuid directories[] = {Uuid{{has}}};
     const Uuid leaders[] = {Uuid{{11}}};
@@ -195,7 +195,7 @@ TEST(PartitionChange, keeps_a_single_replica_in_the_isr) {
     }
     PartitionImage partition;
     partition.leader = BrokerId(leader);
-    partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+    partition.sets = SharedReplicaSets(sets);
     const Uuid directories[] = {directory(has)};
     return text(change(partition, {}, {.min_isr_size = 1}, {what, {BrokerId(1), directories}}));
   };

@@ -140,33 +140,25 @@ TEST_F(Partitions, their_number_can_only_grow) {
   EXPECT_EQ(cluster.image().find_topic("a")->partitions[4].leader, BrokerId(1));
 }
 
-TEST_F(Partitions, many_requests_together_stay_within_the_limit) {
-  // As after very many requests.
-  constexpr int32_t most = limits::kPartitionsMax;
-  create("a");
-  const TopicImage topic = *cluster.image().find_topic("a");
-  for (int32_t first = 1; first < most; first += limits::kPartitionsPerRequestMax) {
-    const int32_t end = std::min<int32_t>(most, first + static_cast<int32_t>(limits::kPartitionsPerRequestMax));
-    RecordList records;
-    for (int32_t index = first; index < end; ++index) {
-      add_partition(topic.id, PartitionIndex(index), topic.partitions[0], records);
-    }
-    BatchBuilder builder;
-    ASSERT_TRUE(cluster.log.append(LeaderEpoch(1), records.batch(builder, {})).ok());
+TEST_F(Partitions, many_requests_together_stay_within_the_limits_of_a_topic_and_of_a_broker) {
+  constexpr auto kStep = static_cast<int32_t>(limits::kPartitionsPerRequestMax);
+  constexpr auto kMost = static_cast<int32_t>(limits::kPartitionsPerTopicMax);
+  static_assert(2 * limits::kPartitionsPerTopicMax == limits::kReplicasPerBrokerMax);
+  for (const char* name : {"a", "b"}) {
+    create(name);
+    for (int32_t count = kStep; count <= kMost; count += kStep) ASSERT_EQ(add_partitions(name, count), ErrorCode::none);
+    EXPECT_EQ(add_partitions(name, kMost + 1), ErrorCode::policy_violation);
   }
-  cluster.log.commit();
-  cluster.restart(LeaderEpoch(2));
-  ASSERT_EQ(cluster.image().partition_count(), static_cast<size_t>(most));
-  EXPECT_EQ(add_partitions("a", most + 1), ErrorCode::policy_violation);
   wire::CreateTopicsRequest::Topic one;
-  one.name = "b";
+  one.name = "c";
   one.num_partitions = 1;
   one.replication_factor = 1;
   wire::CreateTopicsRequest request;
   request.topics = std::span<const wire::CreateTopicsRequest::Topic>(&one, 1);
   const auto refused = cluster.call<wire::CreateTopicsResponse>(request, 7);
   EXPECT_EQ(static_cast<ErrorCode>(refused.topics[0].error_code), ErrorCode::policy_violation);
-  EXPECT_EQ(refused.topics[0].error_message->view(), "The cluster has 200000 partitions and may have at most 200000.");
+  EXPECT_EQ(refused.topics[0].error_message->view(),
+            "Broker 1 has 200000 replicas and may have at most 200000. Add brokers, and reassign partitions to them.");
 }
 
 TEST_F(Partitions, manual_assignments_need_as_many_replicas_as_the_first_partition) {

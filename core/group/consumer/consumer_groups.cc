@@ -1,6 +1,7 @@
 #include "core/group/consumer/consumer_groups.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/group/state/group_records.h"
 #include "core/model/limits.h"
@@ -233,7 +234,7 @@ void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
     }
   }
   const bool topics_changed = changes.topics_changed != context_.topics_changed;
-  const bool patterns_changed = resolve_patterns(update, topics_changed);
+  const bool patterns_changed = resolve_patterns(update, topics_changed, changes.matches);
   const bool changed =
       update.old_member == nullptr || patterns_changed || update.old_member->topics != update.member.topics ||
       update.old_member->pattern != update.member.pattern || update.old_member->assignor != update.member.assignor ||
@@ -304,9 +305,11 @@ void ConsumerGroups::refuse(GroupReplyPtr reply, const HeartbeatError& failure) 
 
 // Resolves the group's regular expressions, the requesting member's included. True when the topics differ from what was
 // written. Topics that the requesting member is not authorized to describe are left out, also for the others.
-bool ConsumerGroups::resolve_patterns(MemberUpdate& update, bool topics_changed) const {
+bool ConsumerGroups::resolve_patterns(MemberUpdate& update, bool topics_changed,
+                                      std::map<std::string, Matches>& matches) const {
   std::set<std::string> used = patterns_in_use(update.group, update.stored_id());
   if (update.member.pattern) used.insert(*update.member.pattern);
+  std::erase_if(matches, [&](const auto& one) { return !used.contains(one.first); });
   bool changed = false;
   for (const std::string& pattern : used) {
     const PatternKeyView key(update.group, pattern);
@@ -315,8 +318,11 @@ bool ConsumerGroups::resolve_patterns(MemberUpdate& update, bool topics_changed)
       update.patterns[pattern] = known->topics;
       continue;
     }
-    ConsumerPattern found{
-        .topics = matching_topics(pattern, *update.client), .image_end = context_.image->end(), .at = wall_};
+    update_matches(pattern, matches[pattern]);
+    ConsumerPattern found{.topics = matches[pattern].topics, .image_end = context_.image->end(), .at = wall_};
+    std::erase_if(found.topics, [&](const std::string& topic) {
+      return !update.client->is_topic_authorized(GroupReply::TopicUse::pattern, topic);
+    });
     if (known == nullptr || known->topics != found.topics) {
       add_consumer_pattern(update.records, key, found);
       changed = true;
@@ -327,17 +333,28 @@ bool ConsumerGroups::resolve_patterns(MemberUpdate& update, bool topics_changed)
   return changed;
 }
 
-// Another coordinator may have accepted an expression that we cannot read: it matches no topic.
-std::vector<std::string> ConsumerGroups::matching_topics(std::string_view text, const GroupReply& client) const {
-  std::vector<std::string> topics;
+// Only the topics that were created since the last time are matched, if they are all still listed.
+void ConsumerGroups::update_matches(std::string_view text, Matches& matches) const {
+  const std::optional<Offset> since = std::exchange(matches.topics_changed, context_.topics_changed);
+  std::vector<std::string>& topics = matches.topics;
+  // Another coordinator may have accepted an expression that we cannot read: it matches no topic.
   const auto pattern = Pattern::compile(text, kPatternBounds);
-  if (!pattern.ok()) return topics;
-  context_.image->for_each_topic([&](const TopicImage& topic) {
-    if (pattern->matches(topic.name) && client.is_topic_authorized(GroupReply::TopicUse::pattern, topic.name))
-      topics.push_back(topic.name);
-    return true;
-  });
-  return topics;
+  if (!pattern.ok()) return;
+  if (!since.has_value() || *since < context_.created_after) {
+    topics.clear();
+    context_.image->for_each_topic([&](const TopicImage& topic) {
+      if (pattern->matches(topic.name)) topics.push_back(topic.name);
+      return true;
+    });
+    return;
+  }
+  const auto& created = context_.created_topics;
+  for (auto at = created.rbegin(); at != created.rend() && at->first > *since; ++at) {
+    if (pattern->matches(at->second)) topics.push_back(at->second);
+  }
+  std::erase_if(topics, [&](const std::string& name) { return context_.image->find_topic(name) == nullptr; });
+  std::sort(topics.begin(), topics.end());
+  topics.erase(std::unique(topics.begin(), topics.end()), topics.end());
 }
 
 std::set<std::string> ConsumerGroups::patterns_in_use(std::string_view group, std::string_view except) const {

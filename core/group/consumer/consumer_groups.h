@@ -96,6 +96,11 @@ class ConsumerGroups {
     Instant expires;
     Instant rebalance_deadline = Instant::never();  // to revoke partitions; for a classic member: to join, or to sync
   };
+  // The names of the topics that an expression matches, sorted. They do not depend on a member's permissions.
+  struct Matches {
+    std::optional<Offset> topics_changed;  // GroupContext::topics_changed when they were found
+    std::vector<std::string> topics;
+  };
   struct SoftState {
     std::map<MemberKey, Session, MemberKeyLess> sessions;
     // For each group: the topics that its subscriptions were last compared with, and when its epoch last changed.
@@ -103,6 +108,7 @@ class ConsumerGroups {
       std::optional<Offset> topics_changed;
       Instant changed = Instant();
       bool epoch_bumped = false;
+      std::map<std::string, Matches> matches;  // by expression
     };
     std::map<std::string, GroupChanges, std::less<>> groups;
   };
@@ -148,8 +154,8 @@ class ConsumerGroups {
   [[nodiscard]] Duration heartbeat_interval_for(const MemberUpdate& update) const;
 
   // Subscriptions
-  bool resolve_patterns(MemberUpdate& update, bool topics_changed) const;
-  [[nodiscard]] std::vector<std::string> matching_topics(std::string_view pattern, const GroupReply& client) const;
+  bool resolve_patterns(MemberUpdate& update, bool topics_changed, std::map<std::string, Matches>& matches) const;
+  void update_matches(std::string_view pattern, Matches& matches) const;
   [[nodiscard]] std::set<std::string> patterns_in_use(std::string_view group, std::string_view except) const;
   void drop_unused_patterns(CoordinatorRecords& records, std::string_view group,
                             const std::set<std::string>& used) const;

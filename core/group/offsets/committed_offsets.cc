@@ -1,6 +1,7 @@
 #include "core/group/offsets/committed_offsets.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/group/offsets/offset_commit_response.h"
 #include "core/group/state/group_records.h"
@@ -204,26 +205,33 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
 }
 
 bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& topics) {
-  std::vector<OffsetKey> keys_to_delete = hard_state_.offset_keys(std::nullopt);
-  std::erase_if(keys_to_delete, [&](const OffsetKey& key) { return !topics.contains(key.topic); });
-  return remove_all(keys_to_delete);
+  return remove_all(hard_state_.offset_keys_in(topics));
 }
 
 // Kafka's rule. An offset in a subscribed topic does not expire. The age of any other counts from the moment when the
 // group became empty, or from the commit where the group never had members or still has some.
-bool CommittedOffsets::expire(std::string_view group, const OffsetUsage& use, Timestamp wall) {
+bool CommittedOffsets::expire(OffsetKey& from, const OffsetUsage& use, Timestamp wall) {
+  constexpr size_t kOffsetsPerStep = 500;
+  const OffsetKey first = std::exchange(from, first_key_after(from.group));
+  const std::string& group = first.group;
   if (!use.may_expire) return true;
   std::vector<OffsetKey> keys_to_delete;
-  const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
+  size_t count = 0;
   hard_state_.offsets.for_each_from(first, [&](const OffsetKey& key, const CommittedOffset& committed) {
     if (key.group != group) return false;
-    const Timestamp from = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
+    if (count == kOffsetsPerStep) {
+      from = key;
+      return false;
+    }
+    ++count;
+    const Timestamp since = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
     const bool is_expired =
-        committed.expires_at ? wall >= *committed.expires_at : wall - from >= context_.settings.offset_retention;
+        committed.expires_at ? wall >= *committed.expires_at : wall - since >= context_.settings.offset_retention;
     if (is_expired && !use.is_subscribed_to(key.topic) && hard_state_.unstable.find(key) == nullptr)
       keys_to_delete.push_back(key);
     return true;
   });
+  writer_.budget().spend(static_cast<int64_t>(count / 4 + 2 * keys_to_delete.size()));
   if (keys_to_delete.empty()) return true;
   context_.sink->debug("removes expired offsets", {{"group", group}, {"count", keys_to_delete.size()}});
   return remove_all(keys_to_delete);

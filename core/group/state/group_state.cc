@@ -162,20 +162,56 @@ bool GroupState::has_pending(std::string_view group) const {
   return found;
 }
 
-std::vector<OffsetKey> GroupState::offset_keys(std::optional<std::string_view> group) const {
+std::vector<OffsetKey> GroupState::offset_keys(std::string_view group) const {
   std::vector<OffsetKey> keys;
-  const OffsetKeyView first(group.value_or(std::string_view()), {}, PartitionIndex(INT32_MIN));
+  const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
   offsets.for_each_from(first, [&](const OffsetKey& key, const auto&) {
-    if (group && key.group != *group) return false;
+    if (key.group != group) return false;
     keys.push_back(key);
     return true;
   });
   unstable.for_each_from(first, [&](const OffsetKey& key, const auto&) {
-    if (group && key.group != *group) return false;
+    if (key.group != group) return false;
     if (offsets.find(key) == nullptr) keys.push_back(key);
     return true;
   });
   return keys;
+}
+
+// The search jumps over the offsets in other topics.
+std::vector<OffsetKey> GroupState::offset_keys_in(const std::set<std::string, std::less<>>& topics) const {
+  std::vector<OffsetKey> keys;
+  for (std::optional<OffsetKey> from = first_key_of({}); from.has_value();) {
+    offsets.for_each_from(*std::exchange(from, std::nullopt), [&](const OffsetKey& key, const auto&) {
+      const auto next = topics.lower_bound(key.topic);
+      if (next == topics.end()) {
+        from = first_key_after(key.group);
+      } else if (*next != key.topic) {
+        from = OffsetKey{key.group, *next, PartitionIndex(INT32_MIN)};
+      } else {
+        keys.push_back(key);
+      }
+      return !from.has_value();
+    });
+  }
+  unstable.for_each([&](const OffsetKey& key, const auto&) {
+    if (topics.contains(key.topic) && offsets.find(key) == nullptr) keys.push_back(key);
+    return true;
+  });
+  return keys;
+}
+
+std::optional<std::string> GroupState::first_group_from(const std::string& from) const {
+  std::optional<std::string> first;
+  const auto take = [&](const std::string& id, const auto&) {
+    if (!first.has_value() || id < *first) first = id;
+    return false;
+  };
+  offsets.for_each_from(first_key_of(from),
+                        [&](const OffsetKey& key, const auto& value) { return take(key.group, value); });
+  classic.for_each_from(from, take);
+  consumer_groups.for_each_from(from, take);
+  return first;
 }
 
 // --- The six record types of a consumer group

@@ -17,9 +17,11 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "core/group/state/consumer_state.h"
@@ -35,6 +37,11 @@ struct OffsetKey {
   std::string topic;
   PartitionIndex partition;
 };
+// Sorts before all keys of the group, and after those of the groups before it.
+inline OffsetKey first_key_of(std::string group) { return {std::move(group), {}, PartitionIndex(INT32_MIN)}; }
+// The same for the next possible id of a group.
+inline OffsetKey first_key_after(const std::string& group) { return first_key_of(group + '\0'); }
+
 struct OffsetKeyView {
   std::string_view group;
   std::string_view topic;
@@ -118,8 +125,12 @@ struct GroupState {
   // Whether the group has any offset, pending ones included. `committed`: considers only committed records.
   [[nodiscard]] bool has_offsets(std::string_view group, bool committed = false) const;
   [[nodiscard]] bool has_pending(std::string_view group) const;
-  // Every key with a committed or a pending offset, of one group or of all: a tombstone would change something there.
-  [[nodiscard]] std::vector<OffsetKey> offset_keys(std::optional<std::string_view> group) const;
+  // Every key with a committed or a pending offset, of one group or in some topics: a tombstone would change something
+  // there.
+  [[nodiscard]] std::vector<OffsetKey> offset_keys(std::string_view group) const;
+  [[nodiscard]] std::vector<OffsetKey> offset_keys_in(const std::set<std::string, std::less<>>& topics) const;
+  // The first group at or after `from` that has a committed offset or a record of its own.
+  [[nodiscard]] std::optional<std::string> first_group_from(const std::string& from) const;
   // Equal states give equal texts.
   [[nodiscard]] std::string dump() const;
 

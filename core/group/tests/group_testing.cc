@@ -20,6 +20,7 @@ GroupFixture::GroupFixture(uint64_t seed) : CoordinatorFixture(Duration::from_ms
 void GroupFixture::set_image(ImagePtr image) {
   context.image = std::move(image);
   context.topics_changed = context.topics_changed + 1;
+  context.created_after = context.topics_changed;  // nobody lists the new topics
 }
 
 std::unique_ptr<CoordinatorShard> GroupFixture::make(Timeline& timeline, CoordinatorWriter& writer) {

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "core/group/tests/group_testing.h"
+#include "core/metadata/tests/image_testing.h"
 #include "core/record/control_records.h"
 
 namespace ottla::group_testing {
@@ -129,14 +130,44 @@ TEST(GroupOffsets, are_deleted_with_their_group_which_must_be_empty) {
   fixture.expect_replay_matches_at_every_batch();
 }
 
+TEST(GroupOffsets, expire_over_several_turns) {
+  constexpr int32_t kPartitions = 2200;
+  GroupFixture fixture;
+  fixture.set_image(metadata_testing::cluster_of(1, kPartitions));
+  for (const char* group : {"g", "h"}) {
+    for (int32_t index = 0; index < kPartitions; ++index)
+      fixture.commit_offset({.group = group, .id = ""}, kTopicA, index, 5);
+  }
+  fixture.commit();
+  fixture.now = fixture.now + fixture.context.settings.offset_check_interval;
+  fixture.wall = fixture.wall + fixture.context.settings.offset_retention;
+  int turns = 0;
+  for (; turns < 100 && fixture.runtime->next_deadline() <= fixture.now; ++turns) {
+    fixture.runtime->tick(fixture.now, fixture.wall);
+    fixture.commit();
+  }
+  EXPECT_GT(turns, 1);
+  EXPECT_TRUE(fixture.groups().hard_state().offsets.empty());
+}
+
 TEST(GroupOffsets, are_deleted_with_their_topic) {
   GroupFixture fixture;
   fixture.commit_offset(kStandalone, kTopicA, 0, 5);
   fixture.commit_offset(kStandalone, kTopicB, 0, 6);
+  for (const int32_t index : {0, 1}) {
+    for (const std::string& topic : {kTopicA, kTopicB})
+      fixture.commit_offset({.group = "h", .id = ""}, topic, index, 7);
+  }
   fixture.groups().on_topics_deleted({kTopicA});
   fixture.commit();
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicB, 0), 6);
+  EXPECT_EQ(fixture.groups().hard_state().offsets.size(), 3U);
+  fixture.commit_offset({.group = "h", .id = ""}, kTopicA, 0, 8);
+  fixture.groups().on_topics_deleted({kTopicB});
+  fixture.commit();
+  EXPECT_EQ(fixture.fetch_offset("h", kTopicA, 0), 8);
+  EXPECT_EQ(fixture.groups().hard_state().offsets.size(), 1U);
 }
 
 // Writes the marker that ends the transaction.

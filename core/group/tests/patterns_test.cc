@@ -52,6 +52,23 @@ TEST(ConsumerPattern, a_member_follows_topics_that_are_created_and_deleted) {
   fixture.expect_replay_matches_at_every_batch();
 }
 
+TEST(ConsumerPattern, only_new_topics_are_matched) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {}, {}, "topic-.*");
+  a.join();
+  // The image has three more topics, and the list admits only to one.
+  GroupContext& context = fixture.context;
+  context.image = cluster_of(5, 4);
+  context.topics_changed = context.topics_changed + 1;
+  context.created_topics.emplace_back(context.topics_changed, metadata_testing::topic_name(3));
+  context.created_topics.emplace_back(context.topics_changed, "topic-that-was-deleted-again");
+  EXPECT_EQ(a.heartbeat(), ErrorCode::none);
+  EXPECT_EQ(topics_of(a).size(), 3U);
+  fixture.set_image(context.image);
+  EXPECT_EQ(a.heartbeat(), ErrorCode::none);
+  EXPECT_EQ(topics_of(a).size(), 5U) << "a group that has missed a part of the list matches all topics";
+}
+
 TEST(ConsumerPattern, the_matching_topics_are_hard_state) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {}, {}, ".*-0*1");

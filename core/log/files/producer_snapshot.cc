@@ -1,5 +1,7 @@
 // Producer state as bytes: Kafka's snapshot, and the windows, for which that has no room.
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "core/base/crc32c.h"
 #include "core/log/files/framed_file.h"
@@ -22,7 +24,7 @@ void ProducerState::encode_snapshot(BytesBuffer& out) const {
   append_be(out, kSnapshotVersion);
   append_be(out, uint32_t{0});
   append_be(out, static_cast<uint32_t>(count()));
-  for (const ProducerId id : producers_.sorted_keys()) {
+  const auto append_entry = [&](ProducerId id) {
     const Producer& producer = *producers_.find(id);
     const Window& window = producer.window;
     const Batch last = window.count == 0 ? Batch{} : window.batches[window.count - 1];
@@ -34,7 +36,10 @@ void ProducerState::encode_snapshot(BytesBuffer& out) const {
     append_be(out, producer.last_timestamp.ms());
     append_be(out, producer.coordinator_epoch);
     append_be(out, producer.transaction_first_offset.value());
-  }
+    return producer.newer;
+  };
+  for (ProducerId id = oldest_idle_; id != kNoProducer;) id = append_entry(id);
+  for (const OpenTransaction& open : open_) append_entry(open.producer_id);
   store_be(out.data() + start + kSnapshotCrcAt, crc32c(out.view().from(start + kSnapshotCrcEnd)));
 }
 
@@ -53,6 +58,7 @@ FormatResult<ProducerState> ProducerState::decode_snapshot(Offset snapshot_offse
   ProducerState state(producers_max);
   state.map_end_ = snapshot_offset;
   state.producers_.reserve(count);
+  std::vector<std::pair<Timestamp, ProducerId>> idle;
   for (size_t i = 0; i < count; ++i) {
     const ProducerId id(reader.number<int64_t>());
     Producer producer;
@@ -75,10 +81,18 @@ FormatResult<ProducerState> ProducerState::decode_snapshot(Offset snapshot_offse
       if (last.first_offset() < Offset(0)) return Failure(FormatError::bad_number);
       producer.window.push(last);
     }
-    if (producer.in_transaction()) state.open_.push_back({producer.transaction_first_offset, id});
+    if (producer.in_transaction()) {
+      state.open_.push_back({producer.transaction_first_offset, id});
+    } else {
+      idle.emplace_back(producer.last_timestamp, id);
+    }
     if (!state.producers_.try_emplace(id, producer).second) return Failure(FormatError::bad_identity);
   }
-  // Kafka writes producers in any order.
+  // Kafka has no bound, and writes producers in any order. If the next batch is going to displace many of them, their
+  // timestamps are the best guess at which ones are still in use.
+  if (idle.size() > producers_max) std::sort(idle.begin(), idle.end());
+  for (const auto& [timestamp, id] : idle) state.link_newest(id, *state.producers_.find(id));
+
   const auto earlier = [](const OpenTransaction& a, const OpenTransaction& b) {
     return a.first_offset < b.first_offset;
   };

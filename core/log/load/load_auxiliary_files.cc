@@ -10,7 +10,7 @@
 
 namespace ottla {
 
-LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool stopped_clean) {
+LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool is_synced) {
   const std::string path = directory.path(kPartitionMetadataFile);
   const auto bytes = read_whole_file(directory.disk, path, limits::kPartitionMetadataSizeMax);
   if (!bytes.ok() && bytes.error() != IoError::not_found && !is_unreadable(bytes.error())) {
@@ -32,7 +32,7 @@ LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const To
     directory.marks.hit(Mark::foreign_partition_metadata);
     return Failure(Damage{path + " belongs to topic " + id->text()});
   }
-  if (!stopped_clean) {
+  if (!is_synced) {
     // A killed process may have left the file in the page cache alone. If a power loss took it and not the batches, a
     // later startup could assume that the log belongs to another topic.
     OTTLA_TRY(const FilePtr file, directory.disk.open(path, Access::read));

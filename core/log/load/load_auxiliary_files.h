@@ -13,8 +13,8 @@
 namespace ottla {
 
 // Reads partition.metadata and returns the topic's id. `wanted` is the expected one; zero: any. A file that is
-// missing or damaged is written again where the topic is known, and one of an unclean shutdown is synced.
-LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool stopped_clean);
+// missing or damaged is written again where the topic is known, and any other is synced unless `is_synced`.
+LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool is_synced);
 
 // Reads the side file. Sets `topic_id` to its topic if that is zero.
 LoadResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& directory, TopicId& topic_id);

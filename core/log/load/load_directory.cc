@@ -121,6 +121,7 @@ IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& di
   PartitionListing listing;
   for (const DirectoryEntry& entry : entries) {
     if (entry.is_directory) continue;
+    listing.has_auxiliary_files |= !entry.name.ends_with(kLogSuffix) && entry.name != kPartitionMetadataFile;
     const auto name = parse_offset_file_name(entry.name);
     if (!name.has_value()) {
       if (entry.name.ends_with(kReplacementSuffix)) listing.leftovers.push_back({OffsetFileName{}, entry.name});

@@ -34,6 +34,7 @@ struct Leftover {
 struct PartitionListing {
   PartitionFiles files;  // the segments' sizes are not known yet
   std::vector<Leftover> leftovers;
+  bool has_auxiliary_files = false;  // any but segments and partition.metadata
 };
 
 IoResult<PartitionListing> list_partition_directory(const PartitionDirectory& directory);

@@ -48,10 +48,14 @@ Job::Step LoadJob::step() {
 // not synced yet.
 LoadJob::Next LoadJob::prepare() {
   if (!input_.known.has_value()) {
-    OTTLA_TRY(read_.log.topic_id, identify_topic(directory_, input_.topic_id, input_.exact.has_value()));
+    OTTLA_TRY(read_.log.topic_id,
+              identify_topic(directory_, input_.topic_id, input_.exact.has_value() || input_.is_synced));
   } else if (auto& files = input_.known->unsynced; !files.empty()) {
     OTTLA_TRY_DONE(files.back()->sync());
     files.pop_back();
+    return Phase::prepare;
+  } else if (!input_.known->closed.paths.empty()) {
+    OTTLA_TRY_DONE(std::exchange(input_.known->closed, {}).sync(directory_.disk));
     return Phase::prepare;
   }
   OTTLA_TRY(listing_, list_partition_directory(directory_));
@@ -164,6 +168,16 @@ LoadJob::Next LoadJob::replay() {
 
 LoadJob::Next LoadJob::begin_changes(FileOperations changes) {
   changes_ = std::move(changes);
+  using Kind = FileOperation::Kind;
+  const auto is_sync = [](const FileOperation& change) {
+    return change.kind == Kind::sync_file || change.kind == Kind::sync_partition_directory ||
+           change.kind == Kind::sync_data_directory;
+  };
+  const auto needs_no_sync = [&](const FileOperation& change) {
+    return is_sync(change) || change.kind == Kind::unlink_note ||
+           change.kind == Kind::write_side_file;  // they sync themselves
+  };
+  if (input_.is_synced && std::ranges::all_of(changes_, needs_no_sync)) std::erase_if(changes_, is_sync);
   std::reverse(changes_.begin(), changes_.end());
   return Phase::change;
 }

@@ -35,6 +35,7 @@
 #include "core/log/load/load_replay.h"
 #include "core/log/log_settings.h"
 #include "core/log/marks.h"
+#include "core/log/sync/closed_files.h"
 
 namespace ottla {
 
@@ -48,6 +49,7 @@ class LoadJob final : public Job {
     std::vector<int64_t> served_ends;  // for each segment: readers may hold its file's bytes up to here
     LeaderEpochs epochs;
     std::vector<FilePtr> unsynced;  // files to be synced first
+    ClosedFiles closed;             // and these
   };
 
   struct Input {
@@ -65,6 +67,7 @@ class LoadJob final : public Job {
     std::optional<Offset> truncate_to;     // of a known log
     std::optional<Offset> restart_at;      // all segments are deleted, and the log starts empty here
     bool rewrite = false;                  // the log continues in a new file, whatever was served
+    bool is_synced = false;                // the directory was synced, and nothing has changed in it since
   };
 
   explicit LoadJob(Input input);
@@ -79,6 +82,9 @@ class LoadJob final : public Job {
 
   using Output = LoadedLog;
   [[nodiscard]] bool restarted() const { return input_.restart_at.has_value(); }
+  // The log is as a clean shutdown has described it.
+  [[nodiscard]] bool is_exact() const { return plan_.exact; }
+  [[nodiscard]] bool has_auxiliary_files() const { return listing_.has_auxiliary_files; }
   [[nodiscard]] Output& output() { return read_.log; }
 
  private:

@@ -91,6 +91,9 @@ class RecoveryPlanner {
       plan_.exact =
           found.first == written.first && found >= written && !plan_.exceeds_checkpoint && side_file_ != nullptr;
     }
+    // Without a side file, only the checkpoint can show that damage has changed the offset of the last batch.
+    if (side_file_ == nullptr && exact.active_size > 0)
+      plan_.synced = {.base = exact.active_base, .size = exact.active_size};
     plan_.trusted_end = std::max(plan_.trusted_end, exact.log_end);
     marks_.hit(plan_.exact ? Mark::clean_shutdown : Mark::size_differs_from_checkpoint);
   }

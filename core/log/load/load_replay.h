@@ -64,7 +64,7 @@ struct OpenSegment {
 
 class LogReplay final : private SegmentScan::Visitor {
  public:
-  static constexpr size_t kOpenMax = 4;  // files that were read and wait for their sync
+  static constexpr size_t kOpenMax = 2;  // files that were read and wait for their sync
 
   // `plan` outlives the replay. `producers` are as they were at their map_end, where the plan has the reading begin.
   LogReplay(const PartitionDirectory& directory, const LoadPlan& plan, LogSettingsPtr settings, ProducerState producers,

@@ -55,7 +55,16 @@ class PendingLoad {
   [[nodiscard]] bool is_planned() const { return planned_; }
   [[nodiscard]] bool is_running() const { return job_.has_value(); }
 
+  // --- The wait for the host to admit the job (LogHost::admit_load())
+  [[nodiscard]] JobPriority priority() const { return priority_; }
+  void set_priority(JobPriority priority) { priority_ = priority; }
+  [[nodiscard]] bool is_queued() const { return queued_; }
+  void set_queued(bool queued) { queued_ = queued; }
+  // No LoadJob of this log has begun yet.
+  [[nodiscard]] bool is_first() const { return first_; }
+
   void begun(JobId job) {
+    first_ = false;
     planned_ = false;
     job_ = job;
   }
@@ -68,6 +77,7 @@ class PendingLoad {
   void done() {
     plan_ = {};
     recovery_point_max_.reset();
+    priority_ = JobPriority::request;
   }
   // The recovery point stays low, because a job that runs may have truncated the files already.
   void abandon() {
@@ -93,6 +103,9 @@ class PendingLoad {
  private:
   PlannedLoad plan_;
   bool planned_ = false;
+  bool queued_ = false;
+  bool first_ = true;
+  JobPriority priority_ = JobPriority::request;
   std::optional<JobId> job_;
   std::optional<Offset> recovery_point_max_;
   Offset checkpointed_;

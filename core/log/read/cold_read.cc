@@ -31,6 +31,11 @@ Job::Step ColdRead::report_damage(std::string what) {
 }
 
 Job::Step ColdRead::load_indexes() {
+  if (input_.file == nullptr) {
+    auto file = input_.disk->open(segment_file_path(input_.directory, input_.summary.base, kLogSuffix), Access::read);
+    if (!file.ok()) return fail(file.error());
+    input_.file = std::move(*file);
+  }
   checksums_ = ChunkChecksums::of(input_.summary.chunks);
   const int64_t size = input_.summary.size;
   end_ = size;

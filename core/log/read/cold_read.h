@@ -28,7 +28,7 @@ class ColdRead final : public Job {
     Disk* disk = nullptr;
     Marks* marks = nullptr;
     std::string directory;
-    FilePtr file;
+    FilePtr file;  // null: the job opens it
     uint64_t generation = 0;
     SegmentSummary summary;
     bool has_indexes = false;
@@ -43,9 +43,9 @@ class ColdRead final : public Job {
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
 
-  [[nodiscard]] Offset base() const { return input_.summary.base; }
-  [[nodiscard]] int64_t size() const { return input_.summary.size; }
-  [[nodiscard]] const std::vector<ChunkChecksum>& chunks() const { return input_.summary.chunks; }
+  [[nodiscard]] bool is_throttled() const override { return true; }
+
+  [[nodiscard]] const SegmentSummary& summary() const { return input_.summary; }
   [[nodiscard]] uint64_t generation() const { return input_.generation; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }

@@ -15,6 +15,7 @@ Job::Step OffsetForTime::step() {
   const Step step = checksums_.has_value() ? search_chunk(part) : begin_part(part);
   const bool found = found_.has_value() && wanted_ == TimestampSearch::first;
   if (step == Step::more || found || error_.has_value() || damage_.has_value()) return step;
+  part.file.reset();
   ++part_;
   checksums_.reset();
   return part_ < parts_.size() ? Step::more : Step::done;
@@ -31,6 +32,14 @@ int64_t OffsetForTime::search_start(const SegmentIndexes& indexes, Timestamp tim
 
 Job::Step OffsetForTime::begin_part(Part& part) {
   if (part.summary.largest_timestamp < timestamp_) return Step::done;
+  if (part.file == nullptr) {
+    auto file = disk_.open(segment_file_path(directory_, part.summary.base, kLogSuffix), Access::read);
+    if (!file.ok()) {
+      error_ = file.error();
+      return Step::done;
+    }
+    part.file = std::move(*file);
+  }
   checksums_ = ChunkChecksums::of(part.summary.chunks);
   if (!part.start.has_value()) {
     // Without indexes the search begins at the front, which is slower and just as right.

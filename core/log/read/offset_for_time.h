@@ -26,7 +26,7 @@ class OffsetForTime final : public Job {
   static constexpr size_t kPartsMax = 2;
   // A segment that may hold the record. No earlier one does.
   struct Part {
-    FilePtr file;
+    FilePtr file;  // null: the job opens it
     SegmentSummary summary;
     std::optional<int64_t> start;  // where to begin, if its indexes are in memory
   };
@@ -58,13 +58,14 @@ class OffsetForTime final : public Job {
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] bool is_throttled() const override { return true; }
 
   // None when no record is that late. Meaningless after an error or damage.
   [[nodiscard]] const std::optional<Found>& found() const { return found_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
   // The segment in which the search ended.
-  [[nodiscard]] Offset damaged_base() const { return parts_[part_].summary.base; }
+  [[nodiscard]] const SegmentSummary& damaged_segment() const { return parts_[part_].summary; }
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
  private:

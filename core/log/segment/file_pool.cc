@@ -1,5 +1,7 @@
 #include "core/log/segment/file_pool.h"
 
+#include <utility>
+
 #include "core/base/assert.h"
 
 namespace ottla {
@@ -9,6 +11,12 @@ void PooledFile::close() {
   if (pinned_) pool_->unpin(*this);
   pool_->unlink(*this);
   --pool_->open_count_;
+  if (lent_index_ != kNotLent) pool_->take_back(lent_index_);
+  if (file_.use_count() > 1) pool_->lend(*this);
+  if (lent_index_ != kNotLent) {
+    pool_->lent_[std::exchange(lent_index_, kNotLent)].owner = nullptr;
+    ++pool_->lingering_count_;
+  }
   pool_ = nullptr;
   file_.reset();
 }
@@ -88,7 +96,49 @@ bool FilePool::close_one() {
 
 void FilePool::shrink() {
   // The newest file stays, because it was asked for just now.
-  while (open_count_ > open_max_ && oldest_ != nullptr && oldest_ != newest_) close_one();
+  while (open_count() > open_max_ && oldest_ != nullptr && oldest_ != newest_) close_one();
+}
+
+// --- Lent files
+
+bool FilePool::can_lend(const PooledFile& file) {
+  if (file.lent_index_ != PooledFile::kNotLent || lent_.size() < lent_max()) return true;
+  if (all_lent_) return false;
+  for (size_t index = lent_.size(); index > 0; --index) take_back(index - 1);
+  all_lent_ = lent_.size() >= lent_max();
+  return !all_lent_;
+}
+
+void FilePool::lend(PooledFile& file) {
+  OTTLA_ASSERT(file.is_open());
+  if (file.lent_index_ != PooledFile::kNotLent) return;
+  file.lent_index_ = static_cast<uint32_t>(lent_.size());
+  lent_.push_back({.file = file.file_, .owner = &file});
+}
+
+void FilePool::tick() {
+  constexpr size_t kChecksMax = 16;
+  all_lent_ = false;
+  for (size_t left = std::min(kChecksMax, lingering_count_); left > 0; --left) {
+    if (next_lent_ >= lent_.size()) next_lent_ = 0;
+    if (!take_back(next_lent_)) ++next_lent_;
+  }
+}
+
+bool FilePool::take_back(size_t index) {
+  Lent& lent = lent_[index];
+  if (lent.file.use_count() > (lent.owner != nullptr ? 1 : 0)) return false;
+  if (lent.owner != nullptr) {
+    lent.owner->lent_index_ = PooledFile::kNotLent;
+  } else {
+    --lingering_count_;
+  }
+  if (index + 1 < lent_.size()) {
+    lent = std::move(lent_.back());
+    if (lent.owner != nullptr) lent.owner->lent_index_ = static_cast<uint32_t>(index);
+  }
+  lent_.pop_back();
+  return true;
 }
 
 }  // namespace ottla

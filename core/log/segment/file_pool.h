@@ -1,16 +1,22 @@
 // Limits how many segment files a data directory keeps open, however many partitions and segments it has.
 //
 // Each segment has a PooledFile, which costs no descriptor while it is closed. Opening one more file than the limit
-// closes the one that was used longest ago. Pinned files stay open: a file with unsynced bytes is pinned until they are
-// synced, because the system reports a failed write-back only to files that were open. Slices keep their files open by
-// themselves. They do not count here, and the code that serves them must limit them.
+// closes the one that was used longest ago. Two kinds of files cannot be closed that way, and each has a share:
+//
+//   pinned  The file has unsynced bytes. The system reports a failed write-back only to files that were open. A file
+//           that gets no pin is synced with the whole disk instead (closed_files.h).
+//   lent    A slice or a job holds the file. It counts until they let it go, even if the pool has closed it.
 //
 // The pool outlives its files, and is used on one loop.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "core/io/disk.h"
 
@@ -37,13 +43,15 @@ class PooledFile {
   PooledFile* newer_ = nullptr;
   PooledFile* older_ = nullptr;
   FilePtr file_;
+  static constexpr uint32_t kNotLent = UINT32_MAX;
+  uint32_t lent_index_ = kNotLent;
   bool writable_ = false;
   bool pinned_ = false;
 };
 
 class FilePool {
  public:
-  // More than `open_max` files are open only if they are pinned.
+  // More than `open_max` files are open only if they were pinned or kept without asking.
   FilePool(Disk& disk, size_t open_max) : disk_(disk), open_max_(open_max) {}
   FilePool(const FilePool&) = delete;
   FilePool& operator=(const FilePool&) = delete;
@@ -68,10 +76,18 @@ class FilePool {
   bool close_one();
 
   // A pinned file is not closed by the pool.
+  [[nodiscard]] bool can_pin() const { return pinned_count_ + std::max(lingering_count_, lent_max()) + 1 < open_max_; }
   void pin(PooledFile& file);
   void unpin(PooledFile& file);
 
-  [[nodiscard]] size_t open_count() const { return open_count_; }
+  // Whether somebody may keep this file beyond the present call. Then lend() must follow, once the file is open.
+  [[nodiscard]] bool can_lend(const PooledFile& file);
+  void lend(PooledFile& file);
+  // Notices a few lent files that were let go. Call it once in each turn.
+  void tick();
+
+  [[nodiscard]] size_t open_max() const { return open_max_; }
+  [[nodiscard]] size_t open_count() const { return open_count_ + lingering_count_; }  // at most so many are open
   [[nodiscard]] size_t pinned_count() const { return pinned_count_; }
 
  private:
@@ -82,11 +98,23 @@ class FilePool {
   void link(PooledFile& file);
   void unlink(PooledFile& file);
   void shrink();
+  [[nodiscard]] size_t lent_max() const { return std::max<size_t>(1, open_max_ / 4); }
+  // Removes the entry if only the pool has its file. The last entry takes its place.
+  bool take_back(size_t index);
+
+  struct Lent {
+    std::weak_ptr<File> file;
+    PooledFile* owner = nullptr;  // null: the pool has closed it
+  };
 
   Disk& disk_;
   size_t open_max_;
   size_t open_count_ = 0;
   size_t pinned_count_ = 0;
+  std::vector<Lent> lent_;
+  size_t lingering_count_ = 0;    // of lent_, without an owner
+  size_t next_lent_ = 0;          // where tick() continues
+  bool all_lent_ = false;         // a search for files that were let go has failed in this turn
   PooledFile* newest_ = nullptr;  // of the files that are open and not pinned
   PooledFile* oldest_ = nullptr;
 };

@@ -76,6 +76,7 @@ class Segment {
   // the round that runs.
   bool dirty = false;
   bool syncing = false;
+  [[nodiscard]] bool is_unsynced() const { return dirty || syncing; }
   // The file may have space reserved up to here (Log::preallocate_ahead); 0: none was asked for.
   int64_t reserved_end = 0;
 

@@ -122,7 +122,7 @@ Job::Step SealAllJob::step_of(SealJob& seal) {
 // sync of its own: only that reveals whether it is durable. sync_all() also fails for errors that were reported to
 // others before.
 void SealAllJob::sync() {
-  if (!disk_.sync_all().ok()) phase_ = Phase::individually;
+  if (!disk_.sync_all().ok() || disk_.sync_all_failure_count() != sync_all_failures_) phase_ = Phase::individually;
 }
 
 }  // namespace ottla

@@ -4,8 +4,8 @@
 // The order matters: the side file comes last and is durable, so every file that it lists was written before. If a
 // crash leaves one of them torn, it does not match its checksum, and is written again.
 //
-// Sealing one log takes a handful of syncs, each a wait for the device. So a shutdown with many logs in use seals them
-// all in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one
+// Sealing one log takes a handful of syncs, each a wait for the device. So many logs that need a seal get it
+// in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one
 // sync_all(), and then renames them in the same order, with a sync_all() after each kind. If that fails, it does the
 // seals one by one.
 #pragma once
@@ -43,7 +43,7 @@ class SealJob final : public Job {
     std::vector<Offset> to_unlink;        // segments that left the log, after the side file stopped listing them
     std::vector<FilePtr> to_close;        // some of their files, after they were unlinked
   };
-  explicit SealJob(Input input) : input_(std::move(input)) {}
+  explicit SealJob(Input input) : Job(JobPriority::background), input_(std::move(input)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -83,7 +83,8 @@ class SealAllJob final : public Job {
     LogNumber log{0};
     std::unique_ptr<SealJob> job;
   };
-  SealAllJob(Disk& disk, std::vector<Seal> seals) : disk_(disk), seals_(std::move(seals)) {}
+  SealAllJob(Disk& disk, std::vector<Seal> seals)
+      : Job(JobPriority::background), disk_(disk), seals_(std::move(seals)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -97,6 +98,7 @@ class SealAllJob final : public Job {
 
   Disk& disk_;
   std::vector<Seal> seals_;
+  const uint64_t sync_all_failures_ = disk_.sync_all_failure_count();
   Phase phase_ = Phase::write;
   size_t at_ = 0;
 };

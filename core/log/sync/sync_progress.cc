@@ -6,15 +6,16 @@ namespace ottla {
 
 void SyncProgress::set_end(Offset end) {
   end_ = end;
-  bytes_dirty_ = names_dirty_ = false;
+  bytes_dirty_ = names_dirty_ = flush_requested_ = false;
+  metadata_.close();
   directory_ = DirectoryState::durable;
 }
 
-void SyncProgress::on_directory_created(FilePool& files, const FilePtr& metadata) {
+void SyncProgress::on_directory_created(FilePool& files, const FilePtr& metadata, bool may_pin,
+                                        uint64_t sync_all_failures) {
   directory_ = DirectoryState::created;
-  // When many partitions are created at once, some of their files are closed, and a sync of everything covers them.
-  metadata_closed_ = files.pinned_count() >= kPinnedMetadataFilesMax;
-  if (metadata_closed_) return;
+  sync_all_failures_ = sync_all_failures;
+  if (!may_pin) return;
   files.adopt(metadata_, metadata);
   files.pin(metadata_);
 }
@@ -22,17 +23,18 @@ void SyncProgress::on_directory_created(FilePool& files, const FilePtr& metadata
 void SyncProgress::begin(FilePool& files, bool all, SyncItem& item) {
   OTTLA_ASSERT(!running_);
   running_ = true;
-  item.all = std::exchange(metadata_closed_, false);
+  item.directory_is_new = directory_ == DirectoryState::created;
+  item.closed.sync_all_failures = sync_all_failures_;
   if (metadata_.is_open()) {
     auto file = files.use(metadata_, Access::read_write, [] { return std::string(); });
     OTTLA_ASSERT(file.ok());
     item.files.push_back(std::move(*file));
-    metadata_.close();
+  } else if (item.directory_is_new) {
+    item.closed.paths.push_back(item.directory + "/" + std::string(kPartitionMetadataFile));
   }
-  item.directory_is_new = directory_ == DirectoryState::created;
   if (item.directory_is_new) directory_ = DirectoryState::syncing;
   names_dirty_ = false;
-  if (all) bytes_dirty_ = false;
+  if (all) bytes_dirty_ = flush_requested_ = false;
 }
 
 bool SyncProgress::succeeded(const SyncItem& item) {

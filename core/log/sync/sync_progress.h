@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 
 #include "core/log/log_types.h"
 #include "core/log/segment/file_pool.h"
@@ -31,16 +32,27 @@ class SyncProgress {
   [[nodiscard]] bool dirty() const { return bytes_dirty_ || names_dirty_; }
   [[nodiscard]] bool bytes_dirty() const { return bytes_dirty_; }
   [[nodiscard]] bool names_dirty() const { return names_dirty_; }
-  void bytes_changed() { bytes_dirty_ = true; }
+  // `sync_all_failures`: as in ClosedFiles.
+  void bytes_changed(uint64_t sync_all_failures) {
+    if (!bytes_dirty_ && directory_ != DirectoryState::created) sync_all_failures_ = sync_all_failures;
+    bytes_dirty_ = true;
+  }
+  [[nodiscard]] uint64_t sync_all_failures() const { return sync_all_failures_; }
+  // True once between two rounds.
+  bool take_flush() { return !std::exchange(flush_requested_, true); }
   void names_changed() { names_dirty_ = true; }
-  void on_directory_created(FilePool& files, const FilePtr& metadata);
+  // Keeps the metadata file open if `may_pin`.
+  void on_directory_created(FilePool& files, const FilePtr& metadata, bool may_pin, uint64_t sync_all_failures);
   [[nodiscard]] bool directory_is_durable() const { return directory_ == DirectoryState::durable; }
 
   // --- Rounds
   [[nodiscard]] bool is_running() const { return running_; }
   // Adds names and the metadata file to `item`. `all`: the round takes every dirty byte, not a part of them.
   void begin(FilePool& files, bool all, SyncItem& item);
-  void ended() { running_ = false; }
+  void ended() {
+    running_ = false;
+    metadata_.close();
+  }
   // The item's syncs succeeded, and the log was not truncated since. True when the synced end moved.
   bool succeeded(const SyncItem& item);
   // Whether the unsynced batches can be written again after a failed sync. `persisted`: the log keeps them.
@@ -54,7 +66,6 @@ class SyncProgress {
 
  private:
   static constexpr uint32_t kFailuresMax = 3;
-  static constexpr size_t kPinnedMetadataFilesMax = 128;
 
   enum class DirectoryState : uint8_t { created, syncing, durable };
 
@@ -63,9 +74,10 @@ class SyncProgress {
   bool names_dirty_ = false;
   bool running_ = false;
   DirectoryState directory_ = DirectoryState::durable;
-  PooledFile metadata_;           // pinned while it is unsynced
-  bool metadata_closed_ = false;  // unsynced, and not held open either: there were too many
-  uint32_t failures_ = 0;         // in a row
+  bool flush_requested_ = false;
+  PooledFile metadata_;  // pinned while it is unsynced, if it could be
+  uint64_t sync_all_failures_ = 0;
+  uint32_t failures_ = 0;  // in a row
   UnsyncedBatches batches_;
 };
 

@@ -14,7 +14,7 @@ void UnsyncedBatches::push(const std::array<uint8_t, batch_format::kHeaderSize>&
     return forget(base_offset + 1);
   }
   if (count_ == ring_.size()) {
-    std::vector<UnsyncedBatch> larger(ring_.empty() ? 16 : ring_.size() * 2);
+    std::vector<UnsyncedBatch> larger(ring_.empty() ? 1 : ring_.size() * 2);
     for (size_t i = 0; i < count_; ++i) larger[i] = std::move(ring_[(first_ + i) % ring_.size()]);
     ring_ = std::move(larger);
     first_ = 0;
@@ -38,7 +38,7 @@ void UnsyncedBatches::release(Offset durable_end) {
 }
 
 void UnsyncedBatches::clear() {
-  ring_ = {};
+  ring_ = decltype(ring_)();
   first_ = 0;
   count_ = 0;
   size_ = 0;

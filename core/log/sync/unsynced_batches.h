@@ -33,7 +33,9 @@ class UnsyncedBatches {
   }
   // Frees the ring's memory if it is empty.
   void shrink() {
-    if (count_ == 0) ring_ = {};
+    if (count_ > 0) return;
+    ring_ = decltype(ring_)();
+    first_ = 0;
   }
   // Takes out all batches, in order.
   std::vector<UnsyncedBatch> take();

@@ -102,7 +102,7 @@ TEST(SyncProgress, syncs_a_new_folder_in_the_first_round) {
   sim::SimDisk disk(1);
   FilePool files(disk, 4);
   SyncProgress sync(Offset(0));
-  sync.on_directory_created(files, files.create("a").value());
+  sync.on_directory_created(files, files.create("a").value(), true, 0);
   sync.names_changed();
   EXPECT_FALSE(sync.directory_is_durable());
   SyncItem item = up_to(Offset(3));
@@ -111,7 +111,7 @@ TEST(SyncProgress, syncs_a_new_folder_in_the_first_round) {
   EXPECT_TRUE(item.directory_is_new);
   EXPECT_EQ(item.files.size(), 1U);
   EXPECT_FALSE(sync.dirty());
-  sync.bytes_changed();
+  sync.bytes_changed(0);
   sync.ended();
   EXPECT_TRUE(sync.succeeded(item));
   EXPECT_EQ(sync.end(), Offset(3));

@@ -46,7 +46,10 @@ IoResult<> LogWorld::start() {
 void LogWorld::restart() {
   run_until_idle();
   directory_->stop();
-  for (int turn = 0; turn < 10'000 && !directory_->stopped(); ++turn) run_jobs();
+  for (int turn = 0; turn < 10'000 && !directory_->stopped(); ++turn) {
+    directory_->tick(now, wall);
+    run_jobs();
+  }
   ASSERT_TRUE(directory_->stopped());
   kill();
 }

@@ -93,7 +93,7 @@ class GoldenReplay {
         p_.state = ProducerState::decode_snapshot(Offset(number), BytesView::of(snapshot)).value();
         high_watermark_ = Offset(number);
       }
-      return hex_encode(BytesView::of(snapshot));
+      return hex_encode(BytesView::of(producer_testing::sorted_by_producer(snapshot)));
     }
     return "";
   }

@@ -1,3 +1,8 @@
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "core/base/prng.h"
 #include "core/log/producer_state.h"
 
 #include <gtest/gtest.h>
@@ -257,18 +262,75 @@ TEST(ProducerState, keeps_producers_when_the_log_start_rises) {
   EXPECT_TRUE(p.state.has_open_transaction(ProducerId(2), ProducerEpoch(0)));
 }
 
-TEST(ProducerState, rejects_only_new_clients_when_it_is_full) {
-  Partition p(2);
-  p.send(1, 0, 0, 1);
+std::vector<int64_t> ids_in(const ProducerState& state) {
+  std::vector<int64_t> ids;
+  for (const ProducerView& view : state.producers()) ids.push_back(view.producer_id.value());
+  return ids;
+}
+
+TEST(ProducerState, forgets_the_longest_idle_producer_when_it_is_full) {
+  Partition p(3);
+  p.send(1, 0, 0, 1, true);
   p.send(2, 0, 0, 1);
-  EXPECT_EQ(p.send(3, 0, 0, 1), "too many producers");
-  EXPECT_EQ(p.send(2, 0, 1, 1), "2-2") << "known producers continue";
+  p.send(3, 0, 0, 1);
+  p.send(2, 0, 1, 1);
+  EXPECT_FALSE(p.state.displaces_another(ProducerId(3)));
+  EXPECT_TRUE(p.state.displaces_another(ProducerId(4)));
+  EXPECT_EQ(p.send(4, 0, 0, 1), "4-4");
+  EXPECT_EQ(ids_in(p.state), (std::vector<int64_t>{1, 2, 4})) << "the first one has an open transaction";
+  EXPECT_EQ(p.send(2, 0, 1, 1), "again 3-3");
+  p.mark(1, 1, true);
+  p.send(5, 0, 0, 1);
+  EXPECT_EQ(ids_in(p.state), (std::vector<int64_t>{1, 4, 5})) << "a marker is a use, and a duplicate is none";
+}
+
+TEST(ProducerState, rejects_only_new_clients_when_it_is_full_of_open_transactions) {
+  Partition p(2);
+  p.send(1, 0, 0, 1, true);
+  p.send(2, 0, 0, 1, true);
+  EXPECT_EQ(p.send(3, 0, 0, 1), "too many open transactions in the partition");
+  EXPECT_EQ(error_code(LogError::too_many_producers), ErrorCode::policy_violation);
+  EXPECT_EQ(p.send(2, 0, 1, 1, true), "2-2") << "known producers continue";
   EXPECT_EQ(p.send(3, 0, 0, 1, false, BatchOrigin::replication), "3-3") << "the leader accepted it";
   EXPECT_EQ(p.mark(4, 0, true), "nothing ended") << "every transaction can be ended";
-  EXPECT_EQ(p.state.count(), 4u);
-  EXPECT_EQ(p.send(5, 0, 0, 1), "too many producers");
-  p.state.expire(Timestamp::from_ms(INT64_MAX), Duration::from_ms(0));
-  EXPECT_EQ(p.send(5, 0, 0, 1), "5-5");
+  EXPECT_EQ(ids_in(p.state), (std::vector<int64_t>{1, 2, 4}));
+  p.mark(1, 0, true);
+  EXPECT_EQ(p.send(5, 0, 0, 1), "6-6");
+}
+
+// One replica is reloaded from its snapshots, and another one expires producers at moments of its own.
+TEST(ProducerState, forgets_alike_on_all_replicas) {
+  constexpr size_t kMax = 6;
+  Prng random(1);
+  Partition plain(kMax);
+  ProducerState reloaded(kMax);
+  ProducerState expiring(kMax);
+  std::map<int64_t, Offset> last_batches;
+  for (int step = 0; step < 3000; ++step) {
+    plain.now = step + static_cast<int64_t>(random.below(40));  // the clients' clocks differ
+    const auto id = static_cast<int64_t>(random.below(20));
+    const auto epoch = static_cast<int16_t>(step);  // a marker with a new epoch leaves no offset in a snapshot
+    const bool is_open = plain.state.find(ProducerId(id)).value_or(ProducerView()).transaction_first_offset.has_value();
+    const ProducerBatch batch =
+        is_open ? plain.marker(id, epoch, true) : plain.data(id, epoch, 0, 1, random.below(5) == 0);
+    for (ProducerState* state : {&plain.state, &reloaded, &expiring}) state->apply(batch);
+    last_batches[id] = batch.last_offset;
+    if (random.below(4) == 0) {
+      BytesBuffer snapshot;
+      reloaded.encode_snapshot(snapshot);
+      reloaded = ProducerState::decode_snapshot(plain.end(), snapshot.view(), kMax).value();
+    }
+    if (random.below(4) == 0) expiring.expire(Timestamp::from_ms(step + 40), Duration::from_ms(20));
+
+    ASSERT_EQ(ids_in(reloaded), ids_in(plain.state)) << "replicas differ at step " << step;
+    ASSERT_TRUE(std::ranges::includes(ids_in(plain.state), ids_in(expiring))) << "replicas differ at step " << step;
+    for (const ProducerView& kept : plain.state.producers()) {
+      if (kept.transaction_first_offset.has_value()) continue;
+      for (const auto& [other, last] : last_batches) {
+        ASSERT_TRUE(last <= last_batches[kept.producer_id.value()] || plain.state.find(ProducerId(other))) << step;
+      }
+    }
+  }
 }
 
 TEST(ProducerState, lists_producers_by_id) {

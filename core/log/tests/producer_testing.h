@@ -1,11 +1,25 @@
 // A partition with producer state alone: it counts offsets and stores no records.
 #pragma once
 
+#include <set>
 #include <string>
 
+#include "core/base/crc32c.h"
+#include "core/base/endian.h"
 #include "core/log/producer_state.h"
 
 namespace ottla::producer_testing {
+
+// The snapshot with its entries in the order of producer ids, as Kafka's golden files have them.
+inline std::string sorted_by_producer(std::string snapshot) {
+  constexpr size_t kCrcAt = 2, kCountAt = 6, kEntriesAt = 10, kEntrySize = 46;
+  std::set<std::string> entries;  // each begins with its id, in big-endian order
+  for (size_t at = kEntriesAt; at < snapshot.size(); at += kEntrySize) entries.insert(snapshot.substr(at, kEntrySize));
+  snapshot.resize(kEntriesAt);
+  for (const std::string& entry : entries) snapshot += entry;
+  store_be(reinterpret_cast<uint8_t*>(snapshot.data()) + kCrcAt, crc32c(BytesView::of(snapshot).from(kCountAt)));
+  return snapshot;
+}
 
 struct MarkerOptions {
   int32_t coordinator_epoch = 0;

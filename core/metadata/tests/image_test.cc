@@ -203,6 +203,50 @@ TEST(MetadataImage, changing_one_of_ten_thousand_topics_copies_little) {
   EXPECT_EQ(image->find_topic("topic-05000")->partitions[0].leader_epoch, LeaderEpoch(0));
 }
 
+TEST(MetadataImage, changing_one_partition_of_a_large_topic_shares_the_others) {
+  const ImagePtr image = cluster_of(1, 10'000);
+  const ImagePtr next = applied(image, leader_change(*image, "topic-00000"));
+  const PartitionList& before = image->find_topic("topic-00000")->partitions;
+  const PartitionList& after = next->find_topic("topic-00000")->partitions;
+  size_t shared = 0;
+  for (size_t index = 0; index < before.size(); ++index) shared += &before[index] == &after[index] ? 1 : 0;
+  EXPECT_GT(shared, 9'900U);
+  EXPECT_EQ(before[0].leader_epoch, LeaderEpoch(0));
+  EXPECT_EQ(after[0].leader_epoch, LeaderEpoch(1));
+}
+
+TEST(MetadataImage, its_counts_are_those_of_its_partitions) {
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    SCOPED_TRACE(seed);
+    const ImagePtr image = random_image(seed, 300);
+    ClusterCounts expected;
+    image->for_each_topic([&](const TopicImage& topic) {
+      PartitionCounts of_topic;
+      for (const PartitionImage& partition : topic.partitions) {
+        of_topic.add(partition, 1);
+        expected.add_state(partition, 1);
+        expected.add_assignment(partition, 1);
+        for (const Uuid& directory : partition.directories()) EXPECT_EQ(image->counts().replicas_in(directory), 1);
+      }
+      EXPECT_EQ(topic.counts, of_topic);
+      return true;
+    });
+    EXPECT_EQ(image->counts().partitions(), expected.partitions());
+    for (int32_t id = 0; id < 5; ++id) EXPECT_EQ(image->counts().of(BrokerId(id)), expected.of(BrokerId(id)));
+  }
+}
+
+TEST(MetadataImage, a_snapshot_of_many_batches_restores_an_equal_image) {
+  const auto body = [](const std::string& dump) { return dump.substr(dump.find('\n')); };
+  for (const size_t partitions : {size_t{1}, size_t{1'023}, size_t{1'500}}) {
+    const ImagePtr image = cluster_of(3'100 / partitions, partitions);
+    MetadataDelta delta(MetadataImage::empty());
+    DecompressionScratch scratch;
+    ASSERT_TRUE(delta.apply_snapshot(snapshot_batches(*image, Timestamp::from_ms(0)), scratch).ok());
+    EXPECT_TRUE(body((*delta.finish())->dump()) == body(image->dump())) << partitions;
+  }
+}
+
 TEST(MetadataImage, an_idle_partition_costs_little) {
 #if defined(__GLIBC__) && !OTTLA_SANITIZED
   const auto bytes_each = [](size_t topics, size_t partitions) {

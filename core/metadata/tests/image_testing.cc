@@ -63,7 +63,7 @@ PartitionImage random_partition(Prng& prng) {
     }
   }
   PartitionImage partition;
-  partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+  partition.sets = SharedReplicaSets(sets);
   partition.leader = BrokerId(static_cast<int32_t>(prng.between(-1, 4)));
   partition.leader_epoch = LeaderEpoch(static_cast<int32_t>(prng.below(10)));
   partition.partition_epoch = static_cast<int32_t>(prng.below(10));
@@ -272,7 +272,7 @@ ImagePtr cluster_of(size_t topics, size_t partitions, std::string_view name_star
   sets.list_ends = {1, 2, 2, 2, 2, 2};
   sets.directories = {Uuid{{7}}};
   PartitionImage partition;
-  partition.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+  partition.sets = SharedReplicaSets(sets);
   partition.leader = BrokerId(1);
   Prng prng(1);
   RecordList records;

@@ -20,10 +20,9 @@ std::string body(const MetadataImage& image) {
 
 void check_snapshot(const MetadataImage& image) {
   if (image.in_transaction()) return;
-  BatchBuilder builder;
   DecompressionScratch scratch;
   MetadataDelta delta(MetadataImage::empty());
-  const auto applied = delta.apply_snapshot(snapshot_batches(image, builder, Timestamp::from_ms(0)), scratch);
+  const auto applied = delta.apply_snapshot(snapshot_batches(image, Timestamp::from_ms(0)), scratch);
   OTTLA_ASSERT(applied.ok());
   const auto again = delta.finish();
   OTTLA_ASSERT(again.ok());

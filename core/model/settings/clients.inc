@@ -46,3 +46,15 @@ producer_and_consumer("enable.metrics.push", boolean, "true", "Sends the metrics
 admin("enable.metrics.push", boolean, "false", "Sends the metrics that the cluster asks for.")
     .no_effect("the program reads the client's metrics; the client does not send them"),
 producer_and_consumer("interceptor.classes", list, "", "Classes that see every record.").refused(kNoJava),
+
+// The schema registry, by the names of Confluent's serializers.
+producer_and_consumer("schema.registry.url", string, nullptr,
+                      "URLs of the schema registry, separated by commas. Without it, the cluster names its own.").built(),
+producer_and_consumer("basic.auth.user.info", password, nullptr, "USER:PASSWORD for the schema registry.").built(),
+producer_and_consumer("basic.auth.credentials.source", string, "URL",
+                      "With SASL_INHERIT, any schema registry gets the credentials of sasl.jaas.config. Otherwise only the "
+                      "cluster's own does.").one_of("URL USER_INFO SASL_INHERIT").built(),
+producer_and_consumer("bearer.auth.token", password, nullptr, "A bearer token for the schema registry.").built(),
+producer_and_consumer("schema.registry.ssl.truststore.location", string, nullptr,
+                      "A PEM file with the certificates that vouch for the schema registry. Without it, those that vouch "
+                      "for the brokers do.").built(),

@@ -6,6 +6,9 @@ node("ottla.default.durability", string, "replicated",
     .cluster_wide()
     .on_node("persisted",
              "records on a node survive a power failure; those of an embedded cluster usually end with it"),
+node("ottla.http.host.names", list, "",
+     "Further names by which HTTP clients may call this node, or * for any. IP addresses, localhost, the machine's name "
+     "and the advertised names always work. Others are refused, because a web page could use them to reach the node."),
 node("ottla.insecure.listeners", boolean, "false",
      "Allows listeners without TLS or authentication on addresses other than loopback. Everyone who can reach them can read and write."),
 node("ottla.join", list, "",
@@ -18,9 +21,28 @@ node("ottla.log.idle.ms", int64, "300000",
     .at_least(1),
 node("ottla.log.level", string, "info", "Lowest level of log lines that the program writes.")
     .one_of("debug info warn error"),
+node("ottla.machine", string, nullptr,
+     "The machine that this node shares with others. Replicas and voters are spread over machines. Without a name, a "
+     "node counts as a machine of its own. With ottla node --nodes, the default is the host name."),
 node("ottla.metrics.listener", string, nullptr,
      "Address for metrics over HTTP, as host:port. The page /metrics has the format of Prometheus and needs no authentication.")
     .follows(setting_validators::kLoopbackEndpoint),
+node("ottla.metrics.partitions.max", int32, "0",
+     "Number of partitions whose size and offsets are listed in the metrics. They are taken in the order of their names.")
+    .between(0, 10000),
+node("ottla.replication.catch.up.bytes.per.second", int64, kNever,
+     "Maximum rate at which a node sends batches to all followers that are not in the ISR. A follower never catches up "
+     "if producers write faster than this.")
+    .at_least(1024)
+    .cluster_wide(),
+node("ottla.replication.window.bytes", int32, "4194304",
+     "Bytes that a leader sends to a follower before it waits for progress. A follower gets at most one window in each "
+     "round trip, and may hold two windows of each leader in memory.")
+    .between(65536, 67108864),
+node("ottla.schema.registry.listener", string, nullptr,
+     "Address of the schema registry, as host:port, or off. By default it has port 8081, or a free one if that is taken: "
+     "at the first client listener's address if that has TLS and authentication, and otherwise on loopback.")
+    .follows(setting_validators::kEndpointOrOff),
 node("ottla.secure", boolean, "false",
      "Makes the cluster secure, for good: TLS, authentication and ACLs. The first start makes certificates, and the file "
      "ottla.secure/admin.properties in the data directory, with which the admin authenticates."),
@@ -29,3 +51,20 @@ topic("ottla.durability", string, "replicated",
       "When a record counts as written. replicated: it is in the memory of all in-sync replicas; persisted: it is "
       "on their disks.").one_of("replicated persisted").falls_back_to("ottla.default.durability")
     .on_node("persisted", "as ottla.default.durability"),
+topic("confluent.key.schema.validation", boolean, "false",
+      "Refuses a record whose key names no schema of the topic's subject in the schema registry. Null passes."),
+topic("confluent.key.subject.name.strategy", string, "io.confluent.kafka.serializers.subject.TopicNameStrategy",
+      "The subject for confluent.key.schema.validation: TOPIC-key, the name of the record, or TOPIC-RECORD.")
+    .one_of("io.confluent.kafka.serializers.subject.TopicNameStrategy "
+            "io.confluent.kafka.serializers.subject.RecordNameStrategy "
+            "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy"),
+topic("confluent.value.schema.validation", boolean, "false",
+      "Refuses a record whose value names no schema of the topic's subject in the schema registry. Null passes."),
+topic("confluent.value.subject.name.strategy", string, "io.confluent.kafka.serializers.subject.TopicNameStrategy",
+      "The subject for confluent.value.schema.validation: TOPIC-value, the name of the record, or TOPIC-RECORD.")
+    .one_of("io.confluent.kafka.serializers.subject.TopicNameStrategy "
+            "io.confluent.kafka.serializers.subject.RecordNameStrategy "
+            "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy"),
+topic("ottla.schema.validation.payload", boolean, "false",
+      "Validates the value's schema, and refuses a value that its schema cannot decode. With "
+      "confluent.key.schema.validation it decodes the key, too."),

@@ -145,6 +145,8 @@ bool is_loopback_endpoint(std::string_view value) {
   return endpoint && is_loopback(endpoint->host);
 }
 
+bool is_endpoint_or_off(std::string_view value) { return value == "off" || read_endpoint(value).has_value(); }
+
 bool are_voters(std::string_view value) {
   return each(value, [](std::string_view part) { return read_voter(part).has_value(); });
 }

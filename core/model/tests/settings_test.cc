@@ -76,6 +76,17 @@ TEST(Settings, rows_that_kafka_does_not_define_are_known) {
   for (const KafkaSetting& fact : expected) {
     for (const SettingScope scope : scopes_of(fact)) known.emplace(scope, fact.name);
   }
+  for (const SettingScope scope : {SettingScope::producer, SettingScope::consumer}) {  // Confluent's serializers
+    for (const char* name : {"basic.auth.credentials.source", "basic.auth.user.info", "bearer.auth.token",
+                             "schema.registry.ssl.truststore.location", "schema.registry.url"}) {
+      known.emplace(scope, name);
+    }
+  }
+  for (const char* name :
+       {"confluent.key.schema.validation", "confluent.key.subject.name.strategy", "confluent.value.schema.validation",
+        "confluent.value.subject.name.strategy"}) {  // Confluent's broker
+    known.emplace(SettingScope::topic, name);
+  }
   std::set<std::string> beyond;
   for (const Setting& setting : all_settings()) {
     for (const SettingScope scope : kSettingScopes) {

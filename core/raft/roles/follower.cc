@@ -35,7 +35,8 @@ void Follower::request_stream() {
   context_.send(leader_, StreamRequest{.epoch = epoch_,
                                        .node = context_.self,
                                        .may_vote = context_.options.may_vote,
-                                       .log = context_.log.position()});
+                                       .log = context_.log.position(),
+                                       .machine = context_.options.machine});
 }
 
 void Follower::on_stream_response(const StreamResponse& response) {

@@ -154,10 +154,12 @@ void Leader::on_peer_exited(BrokerId peer) {
 void Leader::poll() {
   OTTLA_ASSERT(epoch_ == context_.epoch(), epoch_, context_.epoch());
   counters_.is_check_unsent = false;
+  has_unsent_ = false;
   if (replicas_.empty()) return;
   OTTLA_ASSERT(has_begun());
   const bool is_heartbeat_due = context_.now >= heartbeat_at_;
   if (is_heartbeat_due) {
+    ++heartbeat_count_;
     heartbeat_at_ = context_.now + context_.options.election_timeout / kHeartbeatsPerTimeout;
     // An observer that stays away for long is forgotten. When it comes back, it looks for the leader itself.
     std::erase_if(replicas_, [&](const ReplicaState& replica) {
@@ -169,11 +171,25 @@ void Leader::poll() {
   transfer_leadership();
   for (ReplicaState& replica : replicas_) {
     if (replica.stream != 0) {
-      replicate(replica, is_heartbeat_due);
+      const bool gets_this_one = heartbeat_count_ % kHeartbeatsPerObserver == 0 || voters().has(replica.node);
+      replicate(replica, is_heartbeat_due && gets_this_one);
     } else if (is_heartbeat_due) {  // it may not know who leads
       context_.send(replica.node.id, BeginQuorumEpoch{.epoch = epoch_});
     }
   }
+  read_.clear();
+}
+
+const Leader::ReadBatches* Leader::read_batches(Log& log, Offset start, Offset end) {
+  const auto known = std::ranges::find(read_, start, &ReadBatches::start);
+  if (known != read_.end()) return &*known;
+  auto records = context_.log.reader().read(log, start, end, context_.options.append_size_max);
+  if (!records.ok() || !records->has_value() || (*records)->batches.empty()) return nullptr;
+  // After a failed sync the page cache may hold other bytes, until the log has written its last batches again.
+  const std::optional<Offset> next = next_offset_after((*records)->batches);
+  if (!next.has_value()) return nullptr;
+  read_.push_back({.start = start, .end = *next, .batches = std::move((*records)->batches)});
+  return &read_.back();
 }
 
 void Leader::replicate(ReplicaState& replica, bool is_heartbeat_due) {
@@ -199,16 +215,22 @@ void Leader::replicate(ReplicaState& replica, bool is_heartbeat_due) {
   // end, it requests a new stream, and gets a snapshot.
   if (log != nullptr && replica.sent_end < log->log_start()) return send({}, log->log_start());
   const Offset end = sendable_end(leadership());
+  const bool votes = voters().has(replica.node);
   while (log != nullptr && replica.sent_end < end && replica.in_flight_size < kInFlightSizeMax) {
-    auto records = context_.log.reader().read(*log, replica.sent_end, end, context_.options.append_size_max);
-    if (!records.ok() || !records->has_value() || (*records)->batches.empty()) break;
-    // After a failed sync the page cache may hold other bytes, until the log has written its last batches again.
-    const std::optional<Offset> next = next_offset_after((*records)->batches);
-    if (!next.has_value()) break;
-    send(std::move((*records)->batches), *next);
+    // Commits wait for the voters, which are few. Observers may wait for the next turn.
+    if (!votes && !context_.budget.has_left()) {
+      has_unsent_ = true;
+      if (!is_heartbeat_due) return;
+      break;
+    }
+    const ReadBatches* read = read_batches(*log, replica.sent_end, end);
+    if (read == nullptr) break;
+    context_.budget.spend(static_cast<int64_t>(1 + read->batches.size() / kBytesPerWork));
+    send(read->batches, read->end);
   }
+  // Each heartbeat of a broker starts a leadership check. Only voters can confirm it.
   const bool is_up_to_date =
-      replica.sent_high_watermark == high_watermark && replica.sent_check == counters_.leadership_check;
+      replica.sent_high_watermark == high_watermark && (!votes || replica.sent_check == counters_.leadership_check);
   if (is_heartbeat_due || !is_up_to_date) send({}, replica.sent_end);
 }
 
@@ -236,6 +258,7 @@ void Leader::on_stream_request(BrokerId from, const StreamRequest& request) {
   ReplicaState& replica = replica_of(request.node);
   record_contact(replica);
   replica.may_vote = request.may_vote;
+  replica.machine = request.machine;
   replica.stream = matches ? ++counters_.last_stream : 0;
   replica.catch_up_end = log->log_end();
   replica.last_caught_up = context_.now;
@@ -275,6 +298,30 @@ bool Leader::is_promotable(const ReplicaState& replica) const {
          !members().removed.has(replica.node);
 }
 
+std::string_view Leader::machine_of(BrokerId node) const {
+  if (node == context_.self.id) return context_.options.machine;
+  const auto found = std::ranges::lower_bound(replicas_, node, {}, [](const auto& replica) { return replica.node.id; });
+  return found == replicas_.end() || found->node.id != node ? std::string_view() : found->machine;
+}
+
+// The nodes of a machine fail together, so a second voter there would add no safety. It would also take the place of a
+// machine that joins later.
+VoterSet Leader::one_for_each_machine(std::span<const Voter> promotable) const {
+  VoterSet chosen;
+  for (const Voter& node : promotable) {
+    if (voters().find(node.id) != nullptr) chosen.put(node);  // a voter with a new disk
+  }
+  for (const Voter& node : promotable) {
+    if (chosen.is_full()) break;
+    const std::string_view machine = machine_of(node.id);
+    const auto is_beside = [&](const Voter& other) { return machine_of(other.id) == machine; };
+    if (machine.empty() || (std::ranges::none_of(voters(), is_beside) && std::ranges::none_of(chosen, is_beside))) {
+      chosen.put(node);
+    }
+  }
+  return chosen;
+}
+
 // The next change that the leader makes for these observers; the latest members if there is none.
 QuorumMembers Leader::planned_members(std::span<const Voter> promotable) const {
   const QuorumMembers& current = members();
@@ -285,7 +332,8 @@ QuorumMembers Leader::planned_members(std::span<const Voter> promotable) const {
     next.voters = next_voters(current.voters, std::span(&node, 1), current.voters.count() + 1);
     if (next.voters != current.voters) return next;
   }
-  next.voters = next_voters(current.voters, promotable, context_.options.target_voter_count);
+  const VoterSet spread = one_for_each_machine(promotable);
+  next.voters = next_voters(current.voters, {spread.begin(), spread.end()}, context_.options.target_voter_count);
   if (next.voters.count() > current.voters.count()) next.replaced = {};  // others have taken their places
   for (const Voter& voter : current.voters) {
     if (next.voters.find(voter.id) == nullptr && !next.replaced.is_full()) next.replaced.put(voter);

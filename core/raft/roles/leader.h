@@ -44,7 +44,10 @@ class Leader {
   void on_high_watermark();
   // Sends batches and heartbeats, and changes the voters if it is time. Called in each turn.
   void poll();
-  [[nodiscard]] Instant next_deadline() const { return replicas_.empty() ? Instant::never() : heartbeat_at_; }
+  [[nodiscard]] Instant next_deadline() const {
+    if (has_unsent_) return context_.now;
+    return replicas_.empty() ? Instant::never() : heartbeat_at_;
+  }
 
   // Check quorum: false if a majority has not responded within the election timeout.
   [[nodiscard]] bool has_quorum() const;
@@ -77,6 +80,7 @@ class Leader {
   struct ReplicaState {
     Voter node;
     bool may_vote = false;
+    std::string machine{};
     uint64_t stream = 0;  // 0: none
     Offset sent_end{0};
     size_t in_flight_size = 0;  // sent since it last had everything
@@ -93,6 +97,13 @@ class Leader {
     Timestamp last_caught_up_wall_time{};
   };
 
+  // Most followers need the same batches, so one poll() reads them once.
+  struct ReadBatches {
+    Offset start;
+    Offset end;
+    Bytes batches;
+  };
+
   [[nodiscard]] const VoterSet& voters() const { return context_.voters(); }
   [[nodiscard]] const QuorumMembers& members() const { return context_.log.history().latest().members; }
   [[nodiscard]] Leadership leadership() const;
@@ -102,8 +113,12 @@ class Leader {
   void record_contact(ReplicaState& replica) const;
   LogResult<AppendedBatch> append_control_batch(Log& log, Bytes batch);
   void replicate(ReplicaState& replica, bool is_heartbeat_due);
+  // Null if the log cannot give them now. Valid until the next call.
+  const ReadBatches* read_batches(Log& log, Offset start, Offset end);
 
   [[nodiscard]] bool is_promotable(const ReplicaState& replica) const;
+  [[nodiscard]] std::string_view machine_of(BrokerId node) const;
+  [[nodiscard]] VoterSet one_for_each_machine(std::span<const Voter> promotable) const;
   [[nodiscard]] QuorumMembers planned_members(std::span<const Voter> promotable) const;
   [[nodiscard]] bool may_change_to(const VoterSet& next) const;
   void promote_observers();
@@ -120,6 +135,9 @@ class Leader {
   bool is_established_ = false;
   std::vector<ReplicaState> replicas_;  // in the order of their ids
   Instant heartbeat_at_;
+  uint64_t heartbeat_count_ = 0;
+  bool has_unsent_ = false;  // the turn's budget has ended before all observers had their batches
+  std::vector<ReadBatches> read_;
   Instant resigning_until_;
   std::vector<Voter> promotable_;  // memory for promote_observers()
   BatchBuilder builder_;

@@ -38,6 +38,38 @@ class Administration : public testing::Test {
   static size_t voter_count(QuorumCluster& cluster) { return leader(cluster).voters().count(); }
 };
 
+TEST_F(Administration, is_not_needed_to_spread_the_voters_over_machines) {
+  QuorumCluster cluster(1, 9, 1);
+  for (size_t node = 0; node < 9; ++node) {
+    cluster.kill(node);
+    cluster[node].name = "machine " + std::to_string(node / 3);
+  }
+  for (size_t node = 0; node < 6; ++node) cluster.start(node);
+  cluster.run(Duration::from_s(3));
+  ASSERT_EQ(leader(cluster).nodes().size(), 6U);
+  EXPECT_EQ(voter_count(cluster), 1U) << "with two machines, one would have the majority";
+  for (size_t node = 1; node < 6; ++node) EXPECT_FALSE(leader(cluster).is_becoming_voter(cluster[node].voter.id));
+
+  for (size_t node = 6; node < 9; ++node) cluster.start(node);
+  cluster.run(Duration::from_s(3));
+  std::multiset<std::string> voting;
+  for (size_t node = 0; node < 9; ++node) {
+    if (leader(cluster).voters().has(cluster[node].voter)) voting.insert(cluster[node].name);
+  }
+  EXPECT_EQ(voting, (std::multiset<std::string>{"machine 0", "machine 1", "machine 2"}));
+  EXPECT_EQ(cluster.check(), "");
+}
+
+TEST_F(Administration, an_observer_knows_that_the_only_voter_has_exited) {
+  QuorumCluster cluster(1, 2, 1);
+  ASSERT_TRUE(cluster.run_until_leader());
+  cluster.run(Duration::from_s(1));
+  EXPECT_FALSE(cluster[1].quorum->has_lost_majority());
+  cluster.kill(0);
+  cluster.run(Duration::from_ms(100));
+  EXPECT_TRUE(cluster[1].quorum->has_lost_majority()) << "so it need not wait for a controller before it stops";
+}
+
 // Of three voters two are removed. The request to add one of them again survives a power loss, and waits for the other.
 TEST_F(Administration, remembers_a_requested_voter_until_a_third_node_can_vote) {
   QuorumCluster cluster(1, 3, 1);

@@ -57,6 +57,7 @@ void QuorumCluster::start(size_t node) {
   options.self = machine.voter.id;
   options.directory = machine.voter.directory;
   options.target_voter_count = std::max<size_t>(3, voters_);
+  options.machine = machine.name;
   options.segment_size_max = 2000;
   options.voters.emplace();
   // A node that bootstrapped alone is restarted as a joining node once others have joined, as an operator has to do it.

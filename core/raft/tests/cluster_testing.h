@@ -35,6 +35,7 @@ class QuorumCluster {
     Machine(uint64_t seed, const Voter& itself) : voter(itself), disk(seed), entropy(seed) {}
 
     Voter voter;
+    std::string name;  // QuorumOptions::machine, from the next start on
     sim::SimDisk disk;
     sim::SeededEntropy entropy;
     Marks marks;

@@ -107,12 +107,12 @@ TEST(IdleLogs, is_interrupted_by_retention_and_resumed) {
 }
 
 TEST(ReplicaManager, creates_thousands_of_partitions_step_by_step_and_requested_ones_at_once) {
-  ReplicaWorld world(8, {.disk = {.files_open_max = 1'000}});
+  ReplicaWorld world(8, {.disk = {.files_open_max = 1'000}, .turn_work_max = kTurnWorkDefault});
   world.create_topic("t", 3'000);
   EXPECT_LT(world.directory().partition_count(), 3'000U);
   EXPECT_TRUE(world.ready("t", 2'999).ready()) << "usable at once";
   EXPECT_TRUE(world.append("t", 2'999, {"a"}).ok());
-  for (int i = 0; i < 100 && world.directory().partition_count() < 3'000; ++i) {
+  for (int i = 0; i < 300 && world.directory().partition_count() < 3'000; ++i) {
     EXPECT_LE(world.replicas().next_deadline(), world.now + Duration::from_ms(5));
     world.pass(Duration::from_ms(5));
     world.settle();

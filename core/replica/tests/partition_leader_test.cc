@@ -37,7 +37,7 @@ class PartitionLeaderTest : public testing::Test {
     image.leader = BrokerId(1);
     image.leader_epoch = kEpoch;
     image.partition_epoch = partition_epoch;
-    image.sets = std::make_shared<const ReplicaSets>(std::move(sets));
+    image.sets = SharedReplicaSets(sets);
     leader_.apply_image(image, 2);
   }
   Log& log() { return world_.ready("t").log(); }
@@ -79,7 +79,8 @@ class PartitionLeaderTest : public testing::Test {
   Offset high_watermark_;
   bool persisted_ = false;
   bool reported_on_disk_ = false;  // by its last request
-  PartitionLeader leader_{BrokerId(1), TopicId(), PartitionIndex(0)};
+  size_t tails_size_ = 0;
+  PartitionLeader leader_{BrokerId(1), TopicId(), PartitionIndex(0), tails_size_};
 };
 
 TEST_F(PartitionLeaderTest, waits_for_all_that_are_in_sync) {

@@ -63,17 +63,6 @@ TEST(Replica, syncs_a_replicated_topic_only_with_a_checkpoint) {
   EXPECT_EQ(world.find("t")->high_watermark(), Offset(2));
 }
 
-TEST(ReplicaManager, syncs_replicated_topics_before_too_many_files_are_open) {
-  ReplicaWorld world(22);
-  world.create_topic("t", 400, {{"ottla.durability", "replicated"}});
-  const size_t most = LogDirectoryOptions().unsynced_files_max + 2;
-  for (int32_t partition = 0; partition < 400; ++partition) {
-    ASSERT_TRUE(world.append("t", partition, {"a"}).ok());
-    world.settle();
-    EXPECT_LE(world.directory().files.pinned_count(), most);
-  }
-}
-
 TEST(Replica, persists_a_topic_with_flush_messages_1) {
   ReplicaWorld world(4);
   world.create_topic("t", 1, {{"ottla.durability", "replicated"}, {"flush.messages", "1"}});

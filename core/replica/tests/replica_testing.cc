@@ -56,6 +56,7 @@ bool ReplicaWorld::start() {
   DataDirectoryOptions directories;
   for (const auto& one : disks) directories.disks.push_back(one.get());
   directories.node = options_.id;
+  directories.logs.turn_work_max = options_.turn_work_max;
   auto opened = open_data_directories(directories, jobs, lines, marks, entropy_, now);
   if (!opened.ok()) {
     refused_ = opened.error().text;
@@ -68,7 +69,8 @@ bool ReplicaWorld::start() {
       ReplicaManager::Options{.self = options_.id,
                               .node = &node,
                               .ephemeral = options_.ephemeral,
-                              .replication_window_size = options_.replication_window_size},
+                              .replication_window_size = options_.replication_window_size,
+                              .turn_work_max = options_.turn_work_max},
       std::move(owned), jobs, entropy_, lines, now);
   noticed.clear();
   replicas_->tick(now, wall);

@@ -35,6 +35,7 @@ class ReplicaWorld {
     sim::SimDiskOptions disk = {};
     Configs node = {};
     size_t replication_window_size = ReplicaManager::Options().replication_window_size;
+    int64_t turn_work_max = int64_t{1} << 40;  // with less, the test must begin turns: pass()
   };
   explicit ReplicaWorld(uint64_t seed) : ReplicaWorld(seed, Options()) {}
   ReplicaWorld(uint64_t seed, const Options& options);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "core/log/files/framed_file.h"
+#include "core/model/limits.h"
 #include "core/replica/tests/replica_testing.h"
 
 namespace ottla::replica_testing {
@@ -13,6 +14,18 @@ constexpr BrokerId kOther{2};
 
 class ReplicationTrafficTest : public testing::Test {
  protected:
+  explicit ReplicationTrafficTest(const ReplicaWorld::Options& options = {}) : world(1, options) {}
+
+  // A topic whose partitions this broker leads, and the other one follows.
+  void create_followed(int32_t partitions, const std::vector<int32_t>& isr) {
+    world.create_topic("t", partitions);
+    for (int32_t index = 0; index < partitions; ++index) world.assign("t", index, {1, 2}, isr);
+    world.settle();
+    follow(partitions);
+    turn();
+  }
+  [[nodiscard]] uint64_t bytes_read() { return world.disk().counters().bytes_read; }
+
   // The messages that this broker sends in a turn.
   std::vector<ReplicationMessage> turn() {
     world.take_change_events();
@@ -58,7 +71,7 @@ class ReplicationTrafficTest : public testing::Test {
     world.take_change_events();
   }
 
-  ReplicaWorld world{1};
+  ReplicaWorld world;
 };
 
 // It is catching up with a partition when it joins its ISR. The window for others that catch up is full.
@@ -249,6 +262,159 @@ TEST_F(ReplicationTrafficTest, keeps_what_its_leader_keeps) {
     world.settle();
   }
   EXPECT_GT(world.ready("t").log_start(), Offset(0));
+}
+
+TEST_F(ReplicationTrafficTest, sends_new_batches_from_memory_as_they_are_in_the_log) {
+  create_followed(1, {1, 2});
+  for (const char* value : {"a", "b", "c"}) ASSERT_TRUE(world.append("t", 0, {value}).ok());
+  const uint64_t before = bytes_read();
+  const auto chunks = sent<ReplicationBatches>();
+  EXPECT_EQ(bytes_read(), before);
+  ASSERT_EQ(chunks.size(), 1U);
+  const auto stored = RecordsReader().read(world.ready("t").log(), Offset(0), Offset(3), 1 << 20);
+  ASSERT_TRUE(stored.ok() && stored->has_value());
+  EXPECT_TRUE(chunks.front().batches.view() == (*stored)->batches.view());
+}
+
+TEST_F(ReplicationTrafficTest, reads_what_exceeds_the_tails_from_the_log_and_frees_what_is_sent) {
+  create_followed(1, {1, 2});
+  const std::string big(1'000'000, 'x');
+  const auto count = static_cast<int64_t>(limits::kLeaderTailsSizeMax / big.size()) + 2;
+  for (int64_t i = 0; i < count; ++i) ASSERT_TRUE(world.append("t", 0, {big}).ok());
+  const uint64_t before = bytes_read();
+  ReplicationProgress progress;
+  Offset end;
+  for (int round = 0; round < 100 && end < Offset(count); ++round) {
+    world.pass({});
+    for (const auto& chunk : sent<ReplicationBatches>()) {
+      ASSERT_EQ(BatchView::only(chunk.batches)->base_offset(), end);
+      end = end + 1;
+      progress.received[0] += chunk.batches.size();
+    }
+    world.replicas().receive(kOther, progress);
+  }
+  EXPECT_EQ(end, Offset(count));
+  EXPECT_EQ((bytes_read() - before) / big.size(), 2U);
+
+  const uint64_t after = bytes_read();
+  world.pass({});
+  ASSERT_TRUE(world.append("t", 0, {big}).ok());
+  EXPECT_EQ(sent<ReplicationBatches>().size(), 1U);
+  EXPECT_EQ(bytes_read(), after);
+}
+
+TEST(LeaderTail, serves_whole_batches_from_any_of_its_batches_and_never_across_a_gap) {
+  size_t size_of_all = 0;
+  const LeaderAppend two{.batch = batch_of({"a", "b"}, {}, Timestamp::from_ms(1)), .epoch = LeaderEpoch(1)};
+  const size_t size = two.batch.size();
+  const auto at = [](int64_t first) { return AppendedBatch{Offset(first), Offset(first + 1)}; };
+  {
+    LeaderTail tail(size_of_all);
+    tail.add(std::vector{two, two, two}, std::vector{at(0), at(2), at(4)});
+    tail.add(std::vector{two}, std::vector{at(6)});
+    tail.add(std::vector{two}, std::vector{at(10)});
+    const auto end_from = [&](int64_t start, size_t size_max) -> int64_t {
+      const auto found = tail.read(Offset(start), size_max);
+      if (!found.has_value()) return -1;
+      EXPECT_EQ(BatchView::first_of(found->bytes)->base_offset(), Offset(start));
+      EXPECT_EQ(found->bytes.size(), static_cast<size_t>(found->end - Offset(start)) / 2 * size);
+      return found->end.value();
+    };
+    EXPECT_EQ(end_from(0, 1), 2);
+    EXPECT_EQ(end_from(0, 2 * size), 4);
+    EXPECT_EQ(end_from(2, 100 * size), 8);
+    EXPECT_EQ(end_from(1, 100 * size), -1);
+    EXPECT_EQ(end_from(8, 100 * size), -1);
+    EXPECT_EQ(end_from(12, 100 * size), -1);
+    tail.drop_below(Offset(7));
+    EXPECT_EQ(end_from(4, size), -1);
+    EXPECT_EQ(end_from(6, size), 8);
+  }
+  EXPECT_EQ(size_of_all, 0U);
+}
+
+TEST_F(ReplicationTrafficTest, limits_the_rate_for_catching_up_but_not_for_the_isr) {
+  ASSERT_TRUE(
+      world.node.set("ottla.replication.catch.up.bytes.per.second", "400000", ConfigSource::static_broker).ok());
+  create_followed(2, {1});
+  world.assign("t", 1, {1, 2}, {1, 2});
+  const std::string big(200'000, 'x');
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(world.append("t", 0, {big}).ok());
+  world.settle();
+  size_t count = sent<ReplicationBatches>().size();
+  ASSERT_TRUE(world.append("t", 1, {"a"}).ok());
+  EXPECT_EQ(sent<ReplicationBatches>().size(), 1U);
+  EXPECT_LE(world.replicas().next_deadline(), world.now + Duration::from_ms(501));
+  for (int step = 0; step < 22; ++step) {
+    world.pass(Duration::from_ms(100));
+    count += sent<ReplicationBatches>().size();
+  }
+  EXPECT_EQ(count, 5U);  // one at once, and two in each second
+}
+
+TEST_F(ReplicationTrafficTest, splits_messages_with_many_partitions) {
+  world.create_topic("t", 1);
+  ReplicationRequest request;
+  request.partitions.resize(limits::kReplicationPartitionsMax + 1);
+  world.replicas().receive(kOther, request);
+  const auto messages = turn();
+  ASSERT_EQ(messages.size(), 2U);
+  EXPECT_EQ(std::get<ReplicationResponse>(messages[0]).partitions.size(), limits::kReplicationPartitionsMax);
+  EXPECT_EQ(std::get<ReplicationResponse>(messages[1]).partitions.size(), 1U);
+}
+
+class ShortTurns : public ReplicationTrafficTest {
+ protected:
+  static constexpr int32_t kPartitions = 100;
+  static constexpr size_t kPartitionsInTurnMax = 10;
+  ShortTurns() : ReplicationTrafficTest({.turn_work_max = 20}) {
+    world.create_topic("t", kPartitions);
+    for (int turns = 0; turns < kPartitions; ++turns) next_turn();
+  }
+  void next_turn() {
+    world.pass({});
+    world.settle();
+  }
+  // The number of partitions in messages of this kind, until no turn is due any more.
+  template <class Message>
+  size_t count_until_idle() {
+    size_t count = 0;
+    for (int turns = 0; turns < 10 * kPartitions; ++turns) {
+      auto in_turn = sent<Message>();
+      EXPECT_LE(in_turn.size(), kPartitionsInTurnMax);
+      if constexpr (std::is_same_v<Message, ReplicationBatches>) {
+        std::erase_if(in_turn, [](const auto& one) { return one.batches.empty(); });  // only a high watermark
+      }
+      count += in_turn.size();
+      if (world.replicas().next_deadline() > world.now) return count;
+      next_turn();
+    }
+    ADD_FAILURE() << "does not become idle";
+    return count;
+  }
+};
+
+TEST_F(ShortTurns, respond_to_a_follower_that_reconnects_and_send_its_batches) {
+  for (int32_t index = 0; index < kPartitions; ++index) {
+    world.assign("t", index, {1, 2}, {1});
+    next_turn();
+  }
+  follow(kPartitions);
+  EXPECT_EQ(count_until_idle<ReplicationResponse>(), size_t{kPartitions});
+  for (int32_t index = 0; index < kPartitions; ++index) ASSERT_TRUE(world.append("t", index, {"a"}).ok());
+  EXPECT_EQ(count_until_idle<ReplicationBatches>(), size_t{kPartitions});
+}
+
+TEST_F(ShortTurns, send_the_requests_to_a_new_leader) {
+  for (int32_t index = 0; index < kPartitions; ++index) world.assign("t", index, {1, 2}, {1, 2}, 2);
+  EXPECT_EQ(count_until_idle<ReplicationRequest>(), size_t{kPartitions});
+}
+
+// The follower's next connection would get responses and batches for streams that it has given up.
+TEST_F(ShortTurns, drop_the_messages_of_a_closed_connection) {
+  follow(kPartitions);
+  world.replicas().peer_closed(kOther);
+  EXPECT_EQ(count_until_idle<ReplicationResponse>(), 0U);
 }
 
 }  // namespace

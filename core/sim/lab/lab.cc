@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/limits.h"
 #include "core/model/settings.h"
 #include "core/model/topic_name.h"
 #include "core/sim/lab/explain.h"
@@ -14,8 +15,6 @@
 namespace ottla::sim {
 
 namespace {
-
-constexpr size_t kNodesMax = 9;
 
 template <class Reply>
 LabResult<Reply> dispatch(Lab& lab, const auto& entries, std::string_view line) {
@@ -68,9 +67,10 @@ std::span<const Lab::Entry<Lab::TableQuery>> Lab::table_queries() {
 }
 
 LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
-  if (options.node_count < 1 || options.node_count > kNodesMax) {
-    return Failure(LabError{ErrorCode::invalid_argument, "a simulation has 1 to " + std::to_string(kNodesMax) +
-                                                             " nodes, not " + std::to_string(options.node_count)});
+  if (options.node_count < 1 || options.node_count > limits::kProcessNodesMax) {
+    return Failure(LabError{ErrorCode::invalid_argument, "a simulation has 1 to " +
+                                                             std::to_string(limits::kProcessNodesMax) + " nodes, not " +
+                                                             std::to_string(options.node_count)});
   }
   // A node warns of a setting without effect. Nobody would read that here, and an experiment with it would mislead.
   for (const auto& [name, value] : options.settings) {

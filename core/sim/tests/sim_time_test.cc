@@ -1,6 +1,7 @@
 // Tests virtual time, entropy, the log and the jobs of a simulated machine.
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -173,6 +174,40 @@ TEST(SimJobs, interleave_their_steps_and_complete_in_any_order_repeatably) {
   }
   EXPECT_GT(traces.size(), 10u);
   EXPECT_EQ(first_done.size(), 2u);
+}
+
+// With two threads, background work gets one. Each of its jobs holds that for four steps and two syncs.
+TEST(SimJobs, wait_for_a_thread_and_hold_it_while_they_sync) {
+  SimDisk disk(1);
+  SimClock clock;
+  std::string trace;
+  std::map<JobId, Instant> done;
+  const auto disk_time = [&] {
+    const SimCounters& counters = disk.counters();
+    return ms(10) * static_cast<int64_t>(counters.of(IoOperation::sync) + counters.of(IoOperation::sync_directory));
+  };
+  SimJobs jobs(
+      clock, 1, [&](JobId id, JobResult) { done[id] = clock.now(); }, 2, disk_time);
+  jobs.set_delays({.min = ms(1), .max = ms(1), .slow_one_in = 0});
+  const auto start = [&](const std::string& name, JobPriority priority) {
+    auto job = std::make_unique<FourSteps>(disk, name, trace);
+    job->set_priority(priority);
+    return jobs.start(std::move(job));
+  };
+  start("a", JobPriority::background);
+  start("b", JobPriority::background);
+  const JobId last = start("c", JobPriority::background);
+  const JobId urgent = start("d", JobPriority::sync);
+  clock.run_until(at_ms(1'000));
+  EXPECT_EQ(done.at(urgent), at_ms(24));
+  EXPECT_EQ(done.at(last), at_ms(3 * 24));
+
+  // A crash frees the threads.
+  start("e", JobPriority::background);
+  jobs.drop_all();
+  const JobId next = start("f", JobPriority::background);
+  clock.run_until(at_ms(2'000));
+  EXPECT_EQ(done.at(next), at_ms(1'024));
 }
 
 TEST(SimJobs, are_dropped_by_a_crash_between_two_steps) {

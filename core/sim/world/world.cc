@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/io/whole_file.h"
+#include "core/model/limits.h"
 #include "core/replica/data_directories.h"
 
 namespace ottla::sim {
@@ -45,8 +46,10 @@ World::World(uint64_t seed, WorldOptions options)
 
 void World::make_cluster(bool serves_closest_replica) {
   std::vector<BrokerId> voters;
-  for (size_t i = 1; i <= options_.machine_count; ++i) voters.emplace_back(static_cast<int32_t>(i));
-  for (const BrokerId node : voters) {
+  for (size_t i = 1; i <= limits::process_voter_count(options_.machine_count); ++i)
+    voters.emplace_back(static_cast<int32_t>(i));
+  for (size_t i = 1; i <= options_.machine_count; ++i) {
+    const BrokerId node(static_cast<int32_t>(i));
     SimMachine::Options machine = options_.machine;
     machine.node = node;
     machine.host += "-" + std::to_string(node.value());

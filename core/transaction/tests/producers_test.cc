@@ -136,6 +136,21 @@ TEST(TransactionalProducers, get_concurrent_transactions_while_a_transaction_is_
   EXPECT_EQ(fixture.init("t")->producer(), bumped(next));
 }
 
+TEST(TransactionalProducers, expire_over_several_turns) {
+  TransactionFixture fixture;
+  for (int id = 0; id < 3000; ++id) fixture.send_init("id-" + std::to_string(id));
+  fixture.commit();
+  fixture.now = fixture.now + fixture.context.settings.id_check_interval;
+  fixture.wall = fixture.wall + fixture.context.settings.id_retention;
+  int turns = 0;
+  for (; turns < 100 && fixture.runtime->next_deadline() <= fixture.now; ++turns) {
+    fixture.runtime->tick(fixture.now, fixture.wall);
+    fixture.commit();
+  }
+  EXPECT_GT(turns, 1);
+  EXPECT_TRUE(fixture.coordinator().hard_state().transactions.empty());
+}
+
 TEST(TransactionalProducers, expire_unless_they_have_an_open_transaction) {
   TransactionFixture fixture;
   fixture.context.settings.id_retention = Duration::from_s(100);

@@ -16,12 +16,16 @@ struct DescribeClusterRequest {
   bool include_cluster_authorized_operations = false;
   int8_t endpoint_type = 1;  // 1 brokers, 2 controllers
   bool include_fenced_brokers = false;
+  bool ottla_include_schema_registry_url = false;
+  bool ottla_confirm_no_schemas = false;  // the broker asks the controller before it says that there are none
 
   static constexpr auto fields() {
     using M = DescribeClusterRequest;
     return wire::fields(field<&M::include_cluster_authorized_operations>(),
                         field<&M::endpoint_type>(since(1)),
-                        field<&M::include_fenced_brokers>(since(2)));
+                        field<&M::include_fenced_brokers>(since(2)),
+                        field<&M::ottla_include_schema_registry_url>().tagged(kFirstOttlaTag),
+                        field<&M::ottla_confirm_no_schemas>().tagged(kFirstOttlaTag + 1));
   }
 };
 
@@ -34,6 +38,7 @@ struct DescribeClusterResponse {
     int32_t port = 0;
     Nullable<String> rack;
     bool is_fenced = false;
+    String ottla_machine;  // the setting ottla.machine
 
     static constexpr auto fields() {
       using M = Broker;
@@ -41,7 +46,8 @@ struct DescribeClusterResponse {
                           field<&M::host>(),
                           field<&M::port>(),
                           field<&M::rack>().nullable(),
-                          field<&M::is_fenced>(since(2)));
+                          field<&M::is_fenced>(since(2)),
+                          field<&M::ottla_machine>().tagged(kFirstOttlaTag));
     }
   };
 
@@ -53,6 +59,8 @@ struct DescribeClusterResponse {
   int32_t controller_id = -1;  // brokers name any live broker, because all of them forward requests; -1: none
   Array<Broker> brokers;
   int32_t cluster_authorized_operations = INT32_MIN;  // one bit for each operation; INT32_MIN: not requested
+  String ottla_schema_registry_url;                   // empty: not requested, or this client cannot reach one
+  bool ottla_has_schemas = false;                     // something was written to the cluster's registry
 
   static constexpr auto fields() {
     using M = DescribeClusterResponse;
@@ -63,7 +71,9 @@ struct DescribeClusterResponse {
                         field<&M::cluster_id>(),
                         field<&M::controller_id>(),
                         field<&M::brokers>(),
-                        field<&M::cluster_authorized_operations>());
+                        field<&M::cluster_authorized_operations>(),
+                        field<&M::ottla_schema_registry_url>().tagged(kFirstOttlaTag),
+                        field<&M::ottla_has_schemas>().tagged(kFirstOttlaTag + 1));
   }
 };
 

@@ -1,5 +1,6 @@
 #include "core/broker/tests/api/handler_testing.h"
 
+#include "core/broker/metadata_cache.h"
 #include "core/metadata/tests/image_testing.h"
 #include "core/wire/frame.h"
 #include "core/wire/records/metadata_settings.h"
@@ -129,8 +130,10 @@ void Handlers::apply(const RecordList& records) {
 }
 
 void Handlers::send(int16_t key, wire::Version version, BytesView body) {
+  services.budget.renew();
   response_.reset();
   closed_because_.clear();
+  services.metadata_cache->budget.renew();
   arena_.reset();
   api_ = wire::find_api(key);
   BytesBuffer frame;
@@ -160,6 +163,7 @@ void Handlers::controller_responds(ControllerResponse response) {
 
 void Handlers::pass(Duration time) {
   services.now = services.now + time;
+  services.metadata_cache->budget.renew();
   services.parking->tick(services.now);
 }
 

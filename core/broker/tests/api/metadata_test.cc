@@ -3,8 +3,10 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/api/cluster_view.h"
+#include "core/broker/metadata_cache.h"
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/wire/messages/03_metadata.h"
+#include "core/wire/records/metadata_topics.h"
 
 namespace ottla::metadata_test {
 namespace {
@@ -55,6 +57,69 @@ TEST(Metadata, understands_librdkafkas_request_for_all_topics) {
     broker.send(3, version, BytesView::of(std::string_view("\0\0\0\0\1\0\0", 7)));
     ASSERT_TRUE(broker.has_response());
     EXPECT_THAT(names_of(broker.response<Response>()), ElementsAre("t"));
+  }
+}
+
+TEST(Metadata, a_large_response_is_built_over_several_turns_and_then_comes_from_the_cache) {
+  Handlers broker;
+  broker.add_broker({.id = 2});
+  std::vector<std::string> names;
+  for (int number = 100; number < 230; ++number) {
+    broker.add_topic(names.emplace_back("t" + std::to_string(number)), number % 20 == 0 ? 400 : 1, {2, 1});
+  }
+  const TurnBudget& budget = broker.services.metadata_cache->budget = TurnBudget(150);
+  Request all;
+  for (wire::Version version = 0; version <= Response::kApi.versions.last; ++version) {
+    SCOPED_TRACE(version);
+    if (version > 0) all.topics = wire::null;
+    for (const bool is_cached : {false, true}) {
+      broker.send(all, version);
+      EXPECT_EQ(broker.has_response(), is_cached);
+      for (; !broker.has_response(); broker.pass(Duration::from_ms(1))) ASSERT_LE(budget.spent(), 260);
+      const auto response = broker.response<Response>();
+      ASSERT_EQ(names_of(response), names);
+      EXPECT_EQ(response.brokers.size(), 2U);
+      EXPECT_EQ(response.topics[120].partitions.size(), 400U);
+      EXPECT_EQ(response.topics[120].partitions[399].partition_index, 399);
+    }
+  }
+}
+
+TEST(Metadata, a_cached_topic_follows_its_partitions_and_the_brokers) {
+  Handlers broker;
+  broker.add_broker({.id = 2});
+  const TopicId id = broker.add_topic("t", 200, {2, 1});
+  const auto leader = [&] {
+    broker.send(Names({"t"}).request, 12);
+    return broker.response<Response>().topics[0].partitions[7].leader_id;
+  };
+  EXPECT_EQ(leader(), 2);
+  broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
+  broker.services.node_liveness->process_exited(BrokerId(2),
+                                                broker.services.image->find_broker(BrokerId(2))->incarnation);
+  broker.pass(NodeLiveness::kDetectionMax);
+  EXPECT_EQ(leader(), -1);
+  wire::PartitionChangeRecord change;
+  change.topic_id = id;
+  change.partition_id = 7;
+  change.leader = 1;
+  RecordList records;
+  records.add(change);
+  broker.apply(records);
+  EXPECT_EQ(leader(), 1);
+}
+
+TEST(Metadata, the_cache_keeps_within_its_size) {
+  Handlers broker;
+  for (const char* name : {"a", "b"}) broker.add_topic(name, 1);
+  const MetadataImage& image = *broker.services.image;
+  const Bytes bytes = Bytes::copy_of(BytesView::of("123456"));
+  MetadataCache cache(10);
+  for (const int16_t version : {int16_t{12}, int16_t{13}}) {
+    auto& view = cache.view(version, ListenerId(0), image, *broker.services.node_liveness, broker.services.now);
+    for (const char* name : {"a", "b"}) cache.put(view, *image.find_topic(name), bytes);
+    EXPECT_NE(view.find(*image.find_topic("a")), nullptr);
+    EXPECT_EQ(cache.size(), 6U);
   }
 }
 

@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/purgatory.h"
 #include "core/broker/tests/fetch/fetch_testing.h"
 
 namespace ottla::fetch_sessions_test {
@@ -48,6 +50,20 @@ TEST_F(Sessions, return_only_changes) {
   // The record comes again until the client asks for the next offset.
   EXPECT_THAT(partitions_of(next(id, 3)), ElementsAre(1));
   EXPECT_THAT(partitions_of(next(id, 4, {{1, 1}})), IsEmpty());
+}
+
+TEST(SessionCache, makes_room_for_partitions_by_dropping_unused_sessions) {
+  Purgatory parking;
+  sim::SeededEntropy entropy(1);
+  sim::SimLog log;
+  FetchSessions sessions(1000, parking, entropy, log);
+  std::vector<FetchPartition> items(limits::kFetchSessionPartitionsMax / 50);
+  for (size_t at = 0; at < items.size(); ++at) items[at].index = static_cast<int32_t>(at);
+  for (int i = 0; i < 50; ++i) ASSERT_NE(sessions.create(items, false, Instant()), nullptr);
+  EXPECT_EQ(sessions.create(items, false, Instant()), nullptr);
+  EXPECT_NE(log.text().find("fetch_sessions"), std::string::npos);
+  EXPECT_NE(sessions.create(items, false, Instant() + FetchSessions::kEvictableAfter), nullptr);
+  EXPECT_EQ(sessions.count(), 50U);
 }
 
 TEST_F(Sessions, repeat_the_records_of_a_partition_that_was_named_twice) {

@@ -310,14 +310,19 @@ TEST_F(Produce, keeps_the_order_of_batches_while_the_log_is_recovered) {
   host.start();
   client = host.connect();
   host.jobs_run = false;
-  for (int i = 0; i < 3; ++i) {
-    host.send(client, SinglePartitionProduce("t", 0, make_batch({.producer = ProducerId(99), .sequence = i})).request,
-              9);
-  }
+  const auto send = [&](int32_t sequence) {
+    const std::string batch = make_batch({.producer = ProducerId(99), .sequence = sequence});
+    host.send(client, SinglePartitionProduce("t", 0, batch).request, 9);
+  };
+  send(0);
+  send(1);
   host.turn();
   EXPECT_FALSE(host.has_response(client));
+  EXPECT_TRUE(host.broker().receive_buffer(client).empty()) << "the end of the connection would drop the second one";
   host.jobs_run = true;
   host.run_jobs();
+  host.turn();
+  send(2);
   host.settle();
   int64_t last = -1;
   for (int i = 0; i < 3; ++i) {
@@ -326,6 +331,83 @@ TEST_F(Produce, keeps_the_order_of_batches_while_the_log_is_recovered) {
     EXPECT_GT(response.base_offset, last);
     last = response.base_offset;
   }
+}
+
+// Requests that arrive together. The log has been written to before, so its file is open.
+class ProduceInOneTurn : public Produce {
+ protected:
+  ProduceInOneTurn() {
+    host.create_topic("r", 2, {{"ottla.durability", "replicated"}});
+    for (const int32_t partition : {0, 1}) {
+      send(client, {.value = "first", .producer = kProducer}, partition);
+      expect_stored(client, 0);
+    }
+    writes_before_ = writes();
+  }
+  void send(ConnectionId from, const TestBatch& batch, int32_t partition = 0) {
+    host.send(from, SinglePartitionProduce("r", partition, make_batch(batch)).request, 9);
+  }
+  const ProduceResponse::Partition& next_response(ConnectionId to) {
+    host.settle();
+    return only(host.receive<ProduceResponse>(to));
+  }
+  void expect_stored(ConnectionId to, int64_t offset) { EXPECT_EQ(next_response(to).base_offset, offset); }
+  [[nodiscard]] uint64_t writes() { return host.disk().counters().of(IoOperation::write) - writes_before_; }
+
+  static constexpr ProducerId kProducer{7};
+
+ private:
+  uint64_t writes_before_ = 0;
+};
+
+TEST_F(ProduceInOneTurn, takes_one_write_for_each_log) {
+  const ConnectionId other = host.connect();
+  for (int32_t sequence = 1; sequence <= 5; ++sequence) {
+    send(client, {.value = "a", .producer = kProducer, .sequence = sequence});
+    send(other, {.value = "b"});
+    send(other, {.value = "c"}, 1);
+  }
+  for (int64_t round = 0; round < 5; ++round) {
+    expect_stored(client, 2 * round + 1);
+    expect_stored(other, 2 * round + 2);
+    expect_stored(other, round + 1);
+  }
+  EXPECT_EQ(writes(), 2U);
+  const auto records = fetched("r");
+  ASSERT_EQ(records.size(), 11U);
+  EXPECT_THAT(records[9], Pair(9, "a"));
+  EXPECT_THAT(records[10], Pair(10, "b"));
+}
+
+TEST_F(ProduceInOneTurn, finds_duplicates_and_gaps_among_the_batches) {
+  for (const int32_t sequence : {1, 2, 2, 4, 3, 1}) send(client, {.producer = kProducer, .sequence = sequence});
+  for (const int64_t offset : {1, 2, 2}) expect_stored(client, offset);
+  EXPECT_EQ(next_response(client).error_code, code(ErrorCode::out_of_order_sequence_number));
+  for (const int64_t offset : {3, 1}) expect_stored(client, offset);
+  EXPECT_THAT(fetched("r"), SizeIs(4));
+}
+
+TEST_F(ProduceInOneTurn, keeps_the_order_of_small_and_large_batches) {
+  send(client, {.value = "small"});
+  send(client, {.value = std::string(limits::kQueuedBatchSizeMax, 'x')});
+  send(client, {.value = "small"});
+  for (const int64_t offset : {1, 2, 3}) expect_stored(client, offset);
+}
+
+TEST_F(ProduceInOneTurn, stores_and_acknowledges_nothing_on_a_full_disk) {
+  host.disk().faults().add(
+      {.operation = IoOperation::write, .code = IoError::no_space, .permanent = true, .path_contains = "r-0/"});
+  for (const int32_t sequence : {1, 2, 3}) send(client, {.producer = kProducer, .sequence = sequence});
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(next_response(client).error_code, code(ErrorCode::kafka_storage_error));
+  EXPECT_THAT(fetched("r"), SizeIs(1));
+
+  host.disk().faults().clear();
+  for (const int32_t sequence : {1, 2, 3}) send(client, {.producer = kProducer, .sequence = sequence});
+  for (const int64_t offset : {1, 2, 3}) expect_stored(client, offset);
+  host.stop();
+  host.start();
+  client = host.connect();
+  EXPECT_THAT(fetched("r"), SizeIs(4));
 }
 
 }  // namespace

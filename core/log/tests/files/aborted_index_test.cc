@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <memory>
 
 #include "core/log/tests/files/log_files_testing.h"
 #include "core/model/limits.h"
@@ -108,8 +109,10 @@ TEST(AbortedIndex, rejects_impossible_entries) {
   bytes[1] = 1;
   EXPECT_EQ(error_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes))),
             text(FormatError::bad_version));
-  EXPECT_EQ(error_of(AbortedIndex::decode(kAbortedBase, Offset(2000),
-                                          BytesView::of(std::string(limits::kAbortedIndexSizeMax + 1, '\0')))),
+  EXPECT_EQ(error_of(AbortedIndex::decode(
+                kAbortedBase, Offset(2000),
+                BytesView(std::make_unique_for_overwrite<uint8_t[]>(limits::kAbortedIndexSizeMax + 1).get(),
+                          limits::kAbortedIndexSizeMax + 1))),
             text(FormatError::too_large));
 }
 

@@ -55,7 +55,7 @@ TEST(ProducerSnapshot, is_read_and_written_as_kafka_does) {
     }
     EXPECT_EQ(state->producers(), expected);
     EXPECT_EQ(state->map_end(), Offset(200));
-    EXPECT_EQ(snapshot_of(*state), golden.bytes);
+    EXPECT_EQ(producer_testing::sorted_by_producer(snapshot_of(*state)), golden.bytes);
   }
 }
 

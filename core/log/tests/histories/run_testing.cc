@@ -38,7 +38,7 @@ HistoryRun::HistoryRun(const History& history, Marks& marks)
   settings_.persisted = prng_.chance(3, 4);
   settings_.file_delete_delay = pick(prng_, {Duration(), Duration::from_ms(80)});
   settings_.compacts = prng_.chance(9, 10);
-  settings_.deletes = prng_.chance(1, 2);
+  settings_.deletes = prng_.chance(1, 2) || !settings_.persisted;
   settings_.retention_ms = pick<int64_t>(prng_, {-1, 300});
   settings_.retention_size = pick<int64_t>(prng_, {-1, -1, 3'000});
   settings_.delete_retention_ms = pick<int64_t>(prng_, {0, 500, 3'600'000});
@@ -46,7 +46,9 @@ HistoryRun::HistoryRun(const History& history, Marks& marks)
   options_.checkpoint_interval = pick(prng_, {Duration::from_ms(20), Duration::from_ms(200)});
   options_.sync_jobs_max = 1 + prng_.below(3);
   options_.sync_all_above = pick<size_t>(prng_, {1, 256, 256});
-  options_.files_open_max = pick<size_t>(prng_, {1, 3, 512});
+  options_.files_open_max = pick<size_t>(prng_, {1, 8, 512, 512});
+  options_.many_logs_min = pick<size_t>(prng_, {1, 1024, 1024});
+  options_.loads_max = 1 + prng_.below(2);
   options_.settings = std::make_shared<const LogSettings>(settings_);
   sync_one_in_ = pick<uint32_t>(prng_, {1, 3, 10});
   options_.closed_sync_delay = Duration::from_ms(3 * sync_one_in_);

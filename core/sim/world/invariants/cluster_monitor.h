@@ -34,6 +34,7 @@ class ClusterMonitor {
   // healthy.
   [[nodiscard]] std::string unhealthy_partition() const { return unhealthy_partition(*newest_); }
   [[nodiscard]] static std::string unhealthy_partition(const MetadataImage& image);
+  [[nodiscard]] const ImagePtr& newest_image() const { return newest_; }  // that any node had
   // The partition, by the newest metadata that any node had; null if there is none.
   [[nodiscard]] const PartitionImage* find(const TopicPartition& partition) const;
 

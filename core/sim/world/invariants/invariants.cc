@@ -89,10 +89,11 @@ void Invariants::record_observed(Partition& state, Offset offset, RecordNumber n
   }
   Record& record = records_[number];
   // The record may be stored twice if its first occurrence was deleted before it was acknowledged. The broker then
-  // knows nothing of its producer any more.
-  const bool may_be_duplicated = record.status != Status::acknowledged &&
-                                 (state.policy.expires || record.offset < state.delete_records_offset) &&
-                                 record.offset < offset;
+  // knows nothing of its producer any more. A later leader may still know it, and acknowledge the first occurrence.
+  const bool may_be_duplicated =
+      record.is_deleted_early ||
+      (record.status != Status::acknowledged && (state.policy.expires || record.offset < state.delete_records_offset) &&
+       record.offset < offset);
   if (record.offset.value() >= 0 && record.offset != offset && !may_be_duplicated) {
     return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +
                             " here and before at " + std::to_string(record.offset.value()));
@@ -105,6 +106,8 @@ void Invariants::delivered(const Delivery& delivery) {
   Partition& state = partition(*record.partition);
   if (delivery.error == ErrorCode::none) {
     ++acknowledged_;
+    record.is_deleted_early =
+        state.kills > 0 && delivery.offset.value() >= 0 && delivery.offset < state.fetched_log_start;
     if (delivery.offset.value() >= 0) record_observed(state, delivery.offset, delivery.token, "acknowledged");
     record.status = Status::acknowledged;
     return;
@@ -171,6 +174,7 @@ Invariants::Content Invariants::observe(const CompletedFetch& fetched) {
   if (fetched.error != ErrorCode::none) return content;
   Partition& state = partition(fetched.partition);
   read(fetched, content);
+  state.fetched_log_start = std::max(state.fetched_log_start, fetched.log_start);
   if (fetched.log_start > fetched.position && !content.empty())
     report_violation(at_text(state.name, fetched.position) + ": a record was served, though the log starts at " +
                      std::to_string(fetched.log_start.value()));

@@ -101,6 +101,7 @@ class Invariants {
     uint32_t producer;
     Status status = Status::in_flight;
     Offset offset{-1};
+    bool is_deleted_early = false;  // its acknowledgement named an offset that was deleted by then
   };
   struct Partition {
     TopicPartition name;
@@ -114,6 +115,7 @@ class Invariants {
       bool acknowledged;  // so it was not sent again: if it is there now, it survived the power cut
     };
     std::vector<std::map<Offset, PreCrashRecord>> at_risk;  // for each power cut, what was observed before it
+    Offset fetched_log_start{0};                            // the highest that a fetch has reported
     Offset delete_records_offset{0};                        // the highest offset up to which a deletion was requested
     std::vector<std::pair<Instant, Offset>>
         reported_log_start_offsets;  // the log starts that responses reported, and when

@@ -97,6 +97,20 @@ std::string text(const ReplicationProgress& message) {
   return text;
 }
 
+std::string text(const RegistryRequest& request) {
+  const std::string epoch = " in epoch " + std::to_string(request.leader_epoch.value());
+  if (const auto* write = std::get_if<RegistryWrite>(&request.what)) return write->method + " " + write->target + epoch;
+  return "fetch schemas from " + std::to_string(std::get<RegistryFetch>(request.what).position.value()) + epoch;
+}
+
+std::string text(const RegistryResponse& response) {
+  if (response.error != ErrorCode::none) return "registry: " + std::string(error_name(response.error));
+  if (const auto* result = std::get_if<RegistryWriteResult>(&response.what)) return "registry: " + result->body;
+  const RegistryRecords& records = std::get<RegistryRecords>(response.what);
+  return std::to_string(records.batches.size()) + " bytes of schemas, committed up to " +
+         std::to_string(records.committed_end.value());
+}
+
 std::string text_of(const PeerMessage& message) {
   if (const auto* payload = std::get_if<QuorumMessage>(&message.what)) return ottla::text_of(*payload);
   if (const auto* payload = std::get_if<ReplicationMessage>(&message.what)) {
@@ -107,6 +121,8 @@ std::string text_of(const PeerMessage& message) {
   if (const auto* response = std::get_if<ControllerResponse>(&message.what)) return number + text(*response);
   if (const auto* check = std::get_if<TransactionCheck>(&message.what)) return number + text(*check);
   if (const auto* wanted = std::get_if<WriteMarkersRequest>(&message.what)) return number + text(*wanted);
+  if (const auto* request = std::get_if<RegistryRequest>(&message.what)) return number + text(*request);
+  if (const auto* response = std::get_if<RegistryResponse>(&message.what)) return number + text(*response);
   return number + text(std::get<TransactionCheckResult>(message.what));
 }
 
@@ -120,19 +136,30 @@ SimLinks::NodePair& SimLinks::pair_of(BrokerId one, BrokerId other) {
   return pair;
 }
 
-Duration SimLinks::delay() {
+Duration SimLinks::latency() {
   const Duration usual = Duration::from_us(prng_.between(20, 500));
   return slow_one_in_ > 0 && prng_.chance(1, slow_one_in_) ? usual * 100 : usual;
 }
 
 void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
+  if (on_send) on_send(envelope.to, envelope.message);
   NodePair& pair = pair_of(from, envelope.to);
   Endpoint& end = end_of(pair, from);
   if (end.link == 0 && pair.initiator == nullptr) open(pair, end);
-  Instant arrives = clock_.now() + delay();
-  if (!end.sent.empty()) arrives = std::max(arrives, end.sent.back().arrives);
-  end.sent.push_back(
-      {.link = end.link == 0 ? pair.link : end.link, .arrives = arrives, .message = std::move(envelope.message)});
+  const uint64_t link = end.link == 0 ? pair.link : end.link;
+  Instant arrives = clock_.now() + latency();
+  // The message overtakes slower ones of other channels.
+  auto place = end.sent.end();
+  for (; place != end.sent.begin(); --place) {
+    const Packet& before = *std::prev(place);
+    if (before.arrives > arrives && before.link == link && before.message.has_value() &&
+        channel_of(*before.message) != channel_of(envelope.message)) {
+      continue;
+    }
+    arrives = std::max(arrives, before.arrives);
+    break;
+  }
+  end.sent.insert(place, {.link = link, .arrives = arrives, .message = std::move(envelope.message)});
   if (end.link != 0) deliver_later(pair, end);
 }
 
@@ -140,7 +167,7 @@ void SimLinks::open(NodePair& pair, Endpoint& from) {
   const uint64_t link = ++pair.link;
   pair.initiator = &from;
   pair.connecting_since = clock_.now();
-  clock_.after(delay(), [this, &pair, link] { try_connect(pair, link); });
+  clock_.after(latency(), [this, &pair, link] { try_connect(pair, link); });
 }
 
 void SimLinks::try_connect(NodePair& pair, uint64_t link) {
@@ -199,6 +226,10 @@ void SimLinks::deliver(NodePair& pair, Endpoint& from) {
   Packet& packet = from.sent.front();
   Endpoint& to = pair.other(from);
   if (pair.initiator != nullptr && packet.link == pair.link) return;  // it waits for the link that is being opened
+  if (clock_.now() < from.delayed_until) {
+    packet.arrives = from.delayed_until;
+    return deliver_later(pair, from);
+  }
   if (is_cut(from, to) || !machine(to).has_power()) {
     from.blocked_since = std::min(from.blocked_since, clock_.now());
     if (clock_.now() < from.blocked_since + kSendTimeout) {
@@ -219,6 +250,8 @@ void SimLinks::deliver(NodePair& pair, Endpoint& from) {
     if (from.link == link) close(pair, from, true);
     return deliver_later(pair, from);
   }
+  const bool is_new = packet.message.has_value() && !std::exchange(packet.was_observed, true);
+  if (is_new && on_arrival && on_arrival(from.node, to.node, *packet.message)) return deliver_later(pair, from);
   std::optional<PeerMessage> message = std::move(packet.message);
   from.sent.pop_front();
   if (message.has_value()) {
@@ -261,6 +294,12 @@ void SimLinks::heal(BrokerId from, BrokerId to) {
   if (cuts_.erase({from, to}) > 0) trace_.record(from, to, "the link is healed");
 }
 
+void SimLinks::delay(BrokerId from, BrokerId to, Duration duration) {
+  if (trace_.on()) trace_.record(from, to, "the link is delayed for " + std::to_string(duration.us()) + " us");
+  Endpoint& end = end_of(pair_of(from, to), from);
+  end.delayed_until = std::max(end.delayed_until, clock_.now() + duration);
+}
+
 void SimLinks::refuse(BrokerId node, bool refuses) {
   trace_.record(node, refuses ? "refuses new links" : "takes new links again");
   refuses ? (void)refusing_.insert(node) : (void)refusing_.erase(node);
@@ -293,7 +332,7 @@ void SimLinks::process_ended(BrokerId node, bool closes_links) {
     }
     if (!closes_links && other.link != 0 && other.link == end.link) time_out_later(pair, other);
     if (end.link != 0 && closes_links) {
-      Instant arrives = clock_.now() + delay();
+      Instant arrives = clock_.now() + latency();
       if (!end.sent.empty()) arrives = std::max(arrives, end.sent.back().arrives);
       end.sent.push_back({.link = end.link, .arrives = arrives, .message = std::nullopt});
       deliver_later(pair, end);

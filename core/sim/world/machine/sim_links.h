@@ -1,7 +1,8 @@
 // The links between the machines of a world. Two nodes have one link at a time, opened by the first that has a message
-// to send. Its messages arrive in order, some time after they were sent, or not at all.
+// to send. The messages of each channel arrive in order, some time after they were sent, or not at all.
 //
 //   links.cut(a, b);        // nothing that a sends reaches b, and neither is notified
+//   links.delay(a, b, d);   // what a sends waits until d has passed
 //   links.drop(a, b);       // the link ends, and both are notified
 //   links.refuse(b, true);  // b takes no new link, though it runs
 //
@@ -11,6 +12,7 @@
 
 #include <array>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -41,11 +43,17 @@ class SimLinks {
   // --- Faults
   void cut(BrokerId from, BrokerId to);
   void heal(BrokerId from, BrokerId to);
+  void delay(BrokerId from, BrokerId to, Duration duration);
   void drop(BrokerId one, BrokerId other);
   void refuse(BrokerId node, bool refuses);
   void heal_all();
   // One message in so many takes a hundred times as long; 0: none does.
   void set_slow_one_in(uint32_t count) { slow_one_in_ = count; }
+  // --- For observers. They must not call a machine, drop a link or send; they can schedule an event for that.
+  std::function<void(BrokerId to, const PeerMessage& message)> on_send;
+  // Called once for a message that is about to be delivered. If it returns true, the events that are due now run first.
+  std::function<bool(BrokerId from, BrokerId to, const PeerMessage& message)> on_arrival;
+
   [[nodiscard]] uint64_t delivered_count() const { return delivered_; }
 
  private:
@@ -56,12 +64,14 @@ class SimLinks {
     uint64_t link = 0;
     Instant arrives;
     std::optional<PeerMessage> message;  // none: the end of the link
+    bool was_observed = false;
   };
   struct Endpoint {
     BrokerId node = kNoBroker;
     uint64_t link = 0;  // that its process has; 0: none
     std::deque<Packet> sent;
     Instant blocked_since = Instant::never();
+    Instant delayed_until{};
     bool delivering = false;  // an event is scheduled
   };
   struct NodePair {
@@ -77,7 +87,7 @@ class SimLinks {
     return pair.ends[0].node == node ? pair.ends[0] : pair.ends[1];
   }
   SimMachine& machine(const Endpoint& end) { return *machines_.at(end.node); }
-  Duration delay();
+  Duration latency();
   Duration retry_delay() { return Duration::from_ms(prng_.between(10, 100)); }  // before something is sent again
   [[nodiscard]] bool is_cut(const Endpoint& from, const Endpoint& to) const {
     return cuts_.contains({from.node, to.node});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/settings_load.h"
+#include "core/registry/toy_format.h"
 
 namespace ottla::sim {
 
@@ -13,19 +14,55 @@ SimMachine::SimMachine(SimClock& clock, uint64_t seed, Options options, SimLinks
       options_(std::move(options)),
       log_([&clock] { return clock.now(); }, 400),
       entropy_(prng_.next()),
-      jobs_(clock, prng_.next(), [this](JobId id, JobResult result) {
-        completed_.emplace_back(id, std::move(result));
-        wake();
-      }) {
-  for (size_t i = 0; i < options_.disk_count; ++i) {
-    disks_.push_back(std::make_unique<SimDisk>(prng_.next(), options_.disk));
-  }
+      jobs_(
+          clock, prng_.next(),
+          [this](JobId id, JobResult result) {
+            completed_.emplace_back(id, std::move(result));
+            wake();
+          },
+          options_.thread_count, [this] { return sync_time(); }) {
+  for (size_t i = 0; i < options_.disk_count; ++i) disks_.push_back(make_disk());
   if (options_.trace != nullptr && options_.trace->on()) log_.on_line = [this](std::string_view line) { trace(line); };
 }
 
 SimMachine::~SimMachine() {
   links_ = nullptr;  // the world ends, and the other machines may be gone: they are not notified
+  http_calls_.clear();
   end_process();
+}
+
+std::unique_ptr<SimDisk> SimMachine::make_disk() {
+  auto disk = std::make_unique<SimDisk>(prng_.next(), options_.disk);
+  disk->may_open = [this] { return may_open_file(); };
+  return disk;
+}
+
+// Tests and checkers read the disks from outside the process, so its limit does not hold for them.
+bool SimMachine::may_open_file() {
+  if (!is_in_broker_ && !jobs_.is_in_step()) return true;
+  size_t count = 0;
+  for (const auto& disk : disks_) count += disk->files_open_count();
+  if (count < options_.descriptors_max) return true;
+  ++load_.refused_open_count;
+  return false;
+}
+
+Duration SimMachine::sync_time() const {
+  uint64_t sixteenths = 0;
+  for (const auto& disk : disks_) {
+    const SimCounters& counters = disk->counters();
+    sixteenths += 16 * (counters.of(IoOperation::sync) + counters.of(IoOperation::sync_directory));
+    sixteenths += 64 * counters.of(IoOperation::sync_all) + counters.files_of_sync_all;
+  }
+  return options_.sync_price / 16 * static_cast<int64_t>(sixteenths);
+}
+
+int64_t SimMachine::disk_work() const {
+  uint64_t calls = 0;
+  for (const auto& disk : disks_) {
+    for (const uint64_t count : disk->counters().operations) calls += count;
+  }
+  return static_cast<int64_t>(calls) * kDiskCallWork + sync_time().us();
 }
 
 bool SimMachine::start() {
@@ -56,9 +93,14 @@ bool SimMachine::start() {
   options.voters = options_.voters;
   options.metadata_append_size_max = options_.metadata_append_size_max;
   options.replication_window_size = options_.replication_window_size;
+  options.turn_work_max = options_.turn_work_max;
+  options.files_open_max = options_.files_open_max;
+  options.schema_parser = &toy_parser();
   options.boot_id = "boot " + std::to_string(boots_);
   has_power_ = true;
+  is_in_broker_ = true;
   auto started = Broker::start(options, now(), wall_.at(clock_.now()));
+  is_in_broker_ = false;
   if (!started.ok()) {
     start_error_ = started.error().text;
     return false;
@@ -97,7 +139,7 @@ void SimMachine::cut_power() {
 void SimMachine::replace_disks() {
   trace("gets new disks");
   OTTLA_ASSERT(broker_ == nullptr);
-  for (auto& disk : disks_) disk = std::make_unique<SimDisk>(prng_.next(), options_.disk);
+  for (auto& disk : disks_) disk = make_disk();
 }
 
 void SimMachine::kill() {
@@ -135,6 +177,16 @@ void SimMachine::notify(std::function<void(Broker&)> event) {
   wake();
 }
 
+void SimMachine::registry_request(HttpRequest request, HttpCallback callback) {
+  OTTLA_ASSERT(running());
+  const HttpCallId id(next_http_call_++);
+  trace("gets HTTP request " + std::to_string(id.value()) + ": " + request.method + " " + request.target);
+  http_calls_.emplace(id, std::move(callback));
+  notify([id, request = std::move(request)](Broker& broker) {
+    broker.registry_request(id, request, ListenerId(0), {.text = "127.0.0.1"});
+  });
+}
+
 // The process ends. Bytes that it had handed to the network may still arrive.
 void SimMachine::end_process() {
   jobs_.drop_all();
@@ -147,6 +199,9 @@ void SimMachine::end_process() {
     connection.socket->to_client.end();
   }
   connections_.clear();
+  for (auto& [id, callback] : std::exchange(http_calls_, {})) {
+    clock_.after(Duration(), [lost = std::move(callback)] { lost(std::nullopt); });
+  }
   if (turn_event_) clock_.cancel(*turn_event_);
   turn_event_.reset();
   clock_.cancel(timer_);
@@ -187,6 +242,26 @@ void SimMachine::turn() {
   if (detect_power_loss()) return;
   ++turns_;
   hash_.add(clock_.now().ns());
+  const int64_t disk_work_before = disk_work();
+  is_in_broker_ = true;
+  run_broker();
+  is_in_broker_ = false;
+  load_.longest_turn = std::max(load_.longest_turn, broker_->turn_work() + disk_work() - disk_work_before);
+  if (detect_power_loss()) return;
+  take_effects();
+  if (stopping_ && broker_->stopped()) {
+    trace("has stopped");
+    return end_process();
+  }
+  clock_.cancel(timer_);
+  const Instant next = broker_->next_deadline();
+  if (next != Instant::never()) {
+    timer_ = clock_.at(std::max(next - options_.clock_ahead, clock_.now()), [this] { wake(); });
+  }
+  if (on_turn) on_turn();
+}
+
+void SimMachine::run_broker() {
   broker_->tick(now(), wall_.at(clock_.now()));
   for (auto& event : std::exchange(events_, {})) event(*broker_);
   deliver_bytes();
@@ -200,18 +275,6 @@ void SimMachine::turn() {
     broker_->completed(theirs, std::move(result));
   }
   broker_->take_effects(effects_);
-  if (detect_power_loss()) return;
-  take_effects();
-  if (stopping_ && broker_->stopped()) {
-    trace("has stopped");
-    return end_process();
-  }
-  clock_.cancel(timer_);
-  const Instant next = broker_->next_deadline();
-  if (next != Instant::never()) {
-    timer_ = clock_.at(std::max(next - options_.clock_ahead, clock_.now()), [this] { wake(); });
-  }
-  if (on_turn) on_turn();
 }
 
 void SimMachine::deliver_bytes() {
@@ -255,6 +318,13 @@ void SimMachine::take_effects() {
   for (const ConnectionId id : effects_.close) {
     const auto found = connections_.find(id);
     if (found != connections_.end()) found->second.closing = true;
+  }
+  for (auto& [id, response] : effects_.http_responses) {
+    auto call = http_calls_.extract(id);
+    OTTLA_ASSERT(!call.empty(), id.value());
+    hash_.add(response.body);
+    trace("answers HTTP request " + std::to_string(id.value()) + ": " + response.body);
+    clock_.after(Duration(), [callback = std::move(call.mapped()), sent = std::move(response)] { callback(sent); });
   }
   for (PeerEnvelope& envelope : effects_.messages) links_->send(options_.node, std::move(envelope));
   for (auto& [theirs, job] : effects_.jobs) job_ids_.emplace(jobs_.start(std::move(job)), theirs);

@@ -10,6 +10,9 @@
 //
 // The broker gets a turn some time after something has happened, and then gets all that has happened by then. Bytes
 // that were in flight when the process ended may still arrive, as on a real network.
+//
+// By default a machine has all the threads and descriptors that its broker wants, and syncs are free. The options can
+// limit that. A turn takes no virtual time, but its work is counted (take_load()).
 #pragma once
 
 #include <deque>
@@ -19,6 +22,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/broker/broker.h"
@@ -60,11 +64,25 @@ class SimMachine {
     std::optional<std::vector<BrokerId>> voters{};  // as in BrokerOptions
     size_t metadata_append_size_max = BrokerOptions().metadata_append_size_max;
     size_t replication_window_size = BrokerOptions().replication_window_size;
+    int64_t turn_work_max = BrokerOptions().turn_work_max;
+    size_t files_open_max = BrokerOptions().files_open_max;
+    size_t descriptors_max = kUnlimited;  // files that the process can open, on all disks together: its `ulimit -n`
+    size_t thread_count = kUnlimited;     // for jobs
+    // How long the sync of a file or a directory takes. That of a whole disk takes four times as long, and a sixteenth
+    // more for each dirty file.
+    Duration sync_price{};
     Duration clock_ahead{};  // by how much its monotonic clock differs from the world's
     // The time between an event and the broker's next turn.
     Duration turn_delay_min = Duration::from_us(1);
     Duration turn_delay_max = Duration::from_us(50);
     const SimTrace* trace = nullptr;  // outlives the machine
+  };
+
+  // What a call to a disk adds to the work of a turn, in the units of turn_budget.h. A sync also adds its price.
+  static constexpr int64_t kDiskCallWork = 10;
+  struct Load {
+    int64_t longest_turn = 0;         // Broker::turn_work(), and the broker's calls to its disks
+    uint64_t refused_open_count = 0;  // because of descriptors_max
   };
 
   // `links` lead to other machines, and outlive this one; null if it is alone.
@@ -102,9 +120,13 @@ class SimMachine {
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] uint64_t turn_count() const { return turns_; }
   [[nodiscard]] uint64_t trace_hash() const;
+  Load take_load() { return std::exchange(load_, {}); }  // since the last call
 
   // A client connects. Returns false if the broker does not listen.
   bool accept(const SimConnectionPtr& socket);
+  // The broker runs, and gets the request in its next turn. Without a response, its process has ended.
+  using HttpCallback = std::function<void(const std::optional<HttpResponse>&)>;
+  void registry_request(HttpRequest request, HttpCallback callback);
   // Queues an event from another node. The broker gets it in its next turn.
   void notify(std::function<void(Broker&)> event);
   std::function<void()> on_turn;  // after each turn, while the broker runs
@@ -121,8 +143,13 @@ class SimMachine {
   void trace(std::string_view what) const {
     if (options_.trace != nullptr) options_.trace->record(options_.node, what);
   }
+  std::unique_ptr<SimDisk> make_disk();
+  [[nodiscard]] bool may_open_file();
+  [[nodiscard]] Duration sync_time() const;  // of all syncs so far
+  [[nodiscard]] int64_t disk_work() const;   // of all calls so far
   void wake();
   void turn();
+  void run_broker();
   void deliver_bytes();
   void take_effects();
   void flush(Connection& connection);
@@ -144,15 +171,19 @@ class SimMachine {
   std::unique_ptr<Broker> broker_;
   Effects effects_;
   std::map<ConnectionId, Connection> connections_;
+  std::map<HttpCallId, HttpCallback> http_calls_;
   std::vector<std::function<void(Broker&)>> events_;
   std::vector<std::pair<JobId, JobResult>> completed_;
   std::map<JobId, JobId> job_ids_;  // from our ids to the broker's
   std::optional<EventId> turn_event_;
   EventId timer_{};
   uint64_t next_connection_ = 1;
+  uint64_t next_http_call_ = 1;
   uint64_t turns_ = 0;
   uint64_t boots_ = 1;
   Instant paused_until_;
+  Load load_;
+  bool is_in_broker_ = false;
   bool has_power_ = true;
   bool stopping_ = false;
   bool power_loss_reported_ = false;

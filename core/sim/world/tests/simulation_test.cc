@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "core/sim/world/tests/seeds_testing.h"
+#include "core/sim/world/workloads/aimed_faults.h"
 
 namespace ottla::sim {
 namespace {
@@ -40,6 +41,8 @@ constexpr const char* kRequiredEvents[] = {
     "late requests refused",
     "empty transactions",
     "new producer ids",
+    "double failovers",
+    "failovers that a follower misses",
 };
 
 uint64_t from_environment(const char* name, uint64_t otherwise) {
@@ -73,26 +76,33 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
   std::printf("%lu runs: %s\n", static_cast<unsigned long>(run_count), all.text().c_str());
   if (count < kCoverageSeeds || only_disks || HasFailure()) return;
   for (const char* what : kRequiredEvents) EXPECT_GT(all.done[what], 0U) << what;
+  for (size_t aim = 0; aim < AimedFaults::kAimCount; ++aim) {
+    const std::string what = AimedFaults::counter_of(static_cast<AimedFaults::Aim>(aim));
+    EXPECT_GT(all.done[what], 0U) << what;
+  }
 }
 
-// All nodes lose power just after a deletion. The new leader has the records again, and one replica is empty.
-TEST(Simulation, fills_an_empty_replica_after_a_deletion_was_lost) {
-  constexpr uint64_t kSeed = 8660;
-  const RunProfile& profile = profile_of(kSeed);
-  EXPECT_EQ(
-      profile.run(kSeed, {.machine_count = profile.machine_count, .replication_factor = profile.replication_factor})
-          .violation,
-      "");
-}
-
-// A broker leads __consumer_offsets for a moment, too short to load it, and again three seconds later.
-TEST(Simulation, rejects_commits_that_wait_for_a_load_when_the_leadership_ends) {
-  constexpr uint64_t kSeed = 1031;
-  const RunProfile& profile = profile_of(kSeed);
-  EXPECT_EQ(
-      profile.run(kSeed, {.machine_count = profile.machine_count, .replication_factor = profile.replication_factor})
-          .violation,
-      "");
+// This workload has seeds of its own, and OTTLA_SCHEMA_SEEDS sets how many.
+TEST(Simulation, violates_no_invariant_of_the_schema_registry) {
+  constexpr RunProfile kSchemaProfiles[] = {
+      {"schemas", 3, 3, 0}, {"schemas", 1, 1, 0}, {"schemas", 5, 3, 0}, {"schemas", 3, 1, 0}};
+  const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
+  RunOutcome all;
+  for (uint64_t seed = first; seed < first + from_environment("OTTLA_SCHEMA_SEEDS", 24); ++seed) {
+    const RunProfile& profile = kSchemaProfiles[seed % std::size(kSchemaProfiles)];
+    const RunOptions options{.machine_count = profile.machine_count, .replication_factor = profile.replication_factor};
+    const RunOutcome one = profile.run(seed, options);
+    ASSERT_EQ(one.violation, "") << "To repeat it: " << profile.command(seed) << "\n" << one.diagnostics;
+    if (seed < first + 2) {
+      EXPECT_EQ(one.trace_hash, profile.run(seed, options).trace_hash) << profile.command(seed);
+    }
+    all.add(one);
+  }
+  std::printf("%s\n", all.text().c_str());
+  for (const char* what : {"hard deletions of schemas", "incompatible schemas", "partitions of schemas compacted",
+                           "stale registry responses", "registry requests that failed", "changes of leaders"}) {
+    EXPECT_GT(all.done[what], 0U) << what;
+  }
 }
 
 TEST(Simulation, is_a_function_of_its_seed) {

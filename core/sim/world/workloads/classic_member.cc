@@ -82,7 +82,7 @@ void ClassicMember::on_join_response(ErrorCode error, const wire::JoinGroupRespo
   }
   id_ = response.member_id.view();
   epoch_ = response.generation_id;
-  groups_.extend_session(options_.group, owner(), sent + options_.session);
+  extend_session(wire::JoinGroupRequest::kApi.key, sent);
   if (std::exchange(has_leader_, !response.leader.empty()) == response.leader.empty()) ++protocol_changes_;
   assignments_.clear();
   if (response.leader.view() == id_ && !response.skip_assignment) {
@@ -133,7 +133,7 @@ void ClassicMember::on_sync_response(ErrorCode error, const wire::SyncGroupRespo
     case ErrorCode::fenced_instance_id: return crash();  // as in on_join_response()
     default: return on_fatal_error("SyncGroup", error);
   }
-  groups_.extend_session(options_.group, owner(), sent + options_.session);
+  extend_session(wire::SyncGroupRequest::kApi.key, sent);
   confirm();
   assignment_ = decode_assignment(response.assignment.view().text());
   step_ = Step::member;
@@ -183,7 +183,7 @@ void ClassicMember::send_heartbeat() {
         next_ = now() + kHeartbeatInterval;
         if (should_retry(error)) return;
         switch (error) {
-          case ErrorCode::none: return groups_.extend_session(options_.group, owner(), sent + options_.session);
+          case ErrorCode::none: return extend_session(wire::HeartbeatRequest::kApi.key, sent);
           case ErrorCode::rebalance_in_progress:
             step_ = Step::joins;
             next_ = now();

@@ -85,7 +85,7 @@ void ConsumerMember::on_heartbeat_response(ErrorCode error, const HeartbeatRespo
       return;
     default: return on_fatal_error("heartbeat", error);
   }
-  groups_.extend_session(options_.group, owner(), sent + options_.session);
+  extend_session(wire::ConsumerGroupHeartbeatRequest::kApi.key, sent);
   if (response.member_epoch != epoch_) {
     if (epoch_ > 0) groups_.mark_stale(identity());
     epoch_ = response.member_epoch;

@@ -1,5 +1,6 @@
 #include "core/sim/world/workloads/group_member.h"
 
+#include "core/broker/coordinators/coordinator_shards.h"
 #include "core/sim/world/workloads/group_requests.h"
 #include "core/wire/messages/01_fetch.h"
 
@@ -99,6 +100,22 @@ void GroupMember::crash() {
   running_ = false;
   in_flight_ = reading_ = committing_ = false;
   progress_.clear();
+}
+
+// As in Kafka, a coordinator that is cut off from the cluster answers heartbeats until it learns that it was replaced.
+// Its successor does not see them, so they extend no session.
+void GroupMember::extend_session(int16_t api_key, Instant sent) {
+  const PartitionImage* newest = nullptr;
+  for (size_t index = 0; index < world_.machine_count(); ++index) {
+    SimMachine& machine = world_.machine(index);
+    const TopicImage* topic = machine.running() ? machine.broker().image()->find_topic(kOffsetsTopic) : nullptr;
+    if (topic == nullptr) continue;
+    const PartitionImage* partition = topic->find(coordinating_partition(options_.group, topic->partitions.size()));
+    if (newest == nullptr || partition->leader_epoch > newest->leader_epoch) newest = partition;
+  }
+  const bool has_successor =
+      world_.machine_count() > 1 && newest != nullptr && newest->leader != client_.requests(api_key).last;
+  if (!has_successor) groups_.extend_session(options_.group, owner(), sent + options_.session);
 }
 
 void GroupMember::add_partition(const TopicPartition& partition) {

@@ -56,6 +56,8 @@ class GroupMember {
   [[nodiscard]] Instant now() const { return world_.clock().now(); }
   [[nodiscard]] std::string owner() const { return options_.instance.value_or(id_); }
   [[nodiscard]] MemberIdentity identity() const { return {options_.group, id_, epoch_, options_.instance}; }
+  // The last request of this API, which was sent at `sent`, has succeeded.
+  void extend_session(int16_t api_key, Instant sent);
   void add_partition(const TopicPartition& partition);
   // Returns false if that has to wait, because a commit is in flight.
   bool revoke(const PartitionSet& partitions);

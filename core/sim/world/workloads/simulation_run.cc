@@ -4,6 +4,8 @@
 
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
+#include "core/model/limits.h"
+#include "core/model/topic_name.h"
 #include "core/sim/world/workloads/simulation_run.h"
 #include "core/wire/messages/10_find_coordinator.h"
 
@@ -27,6 +29,14 @@ WorldOptions SimulationRun::world_options(Prng& prng) {
   }
   if (prng.chance(1, 4)) options.machine.settings["ottla.log.idle.ms"] = std::to_string(prng.between(20, 2000));
   if (prng.chance(1, 3)) options.machine.disk_count = static_cast<size_t>(prng.between(2, 3));
+  options.machine.thread_count = prng.chance(1, 2) ? 6 : static_cast<size_t>(prng.between(2, 5));
+  options.machine.sync_price = Duration::from_us(prng.between(0, 50 << prng.below(6)));
+  // With the smallest budgets, all work that can be continued in a later turn is, and files have to wait for others.
+  if (prng.chance(1, 3)) options.machine.turn_work_max = prng.between(1, 50);
+  if (prng.chance(1, 3)) options.machine.files_open_max = limits::kFilesOpenMin;
+  // Followers then leave the ISR and join it again while their brokers keep their sessions.
+  if (prng.chance(1, 2)) options.machine.settings["replica.lag.time.max.ms"] = std::to_string(prng.between(50, 500));
+  options.machine.descriptors_max = options.machine.files_open_max;
   return options;
 }
 
@@ -79,16 +89,26 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
       monitor_(world_, invariants_),
       has_bad_disk_(has_bad_disk(seed, options)),
       replaces_disks_(has_rolling_disk_replacement(seed, options)),
+      replica_invariants_(world_, monitor_, invariants_),
       machines_(world_.machine_count()) {
   disk_faults_ = options_.disk_faults && prng_.chance(1, 4);
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
     machine.log().set_min_level(LogLevel::info);
+    // A few threads with the usual delays could not keep up with the clients.
+    machine.jobs().set_delays({.max = Duration::from_us(200) * static_cast<int64_t>(machine.options().thread_count)});
     machine.on_power_lost = [this, node] {
       if (world_.machine(node).running()) power_cut(node);
     };
     if (is_cluster()) machine.on_turn = [this, node] { after_turn(node); };
   }
+  if (options_.replication_factor == 1) return;
+  replica_invariants_.watch(kOffsetsTopic);
+  replica_invariants_.watch(kTransactionStateTopic);
+  replica_invariants_.watch(kSchemasTopic);
+  world_.links().on_send = [this](BrokerId to, const PeerMessage& message) {
+    replica_invariants_.observe(to, message);
+  };
 }
 
 bool SimulationRun::wait(const std::function<bool()>& done, const char* what) {
@@ -127,6 +147,7 @@ void SimulationRun::create_topics(const std::vector<PermanentTopic>& topics) {
   size_t made = 0;
   for (const PermanentTopic& permanent : topics) {
     invariants_.add_topic(permanent.name, permanent.policy);
+    if (options_.replication_factor > 1) replica_invariants_.watch(permanent.name);
     NewTopic topic{
         .name = permanent.name, .partition_count = permanent.partition_count, .settings = permanent.settings};
     client.client().admin().create_topic(std::move(topic), Duration::from_s(60), [&](const TopicOutcome& outcome) {
@@ -188,7 +209,7 @@ void SimulationRun::inject_faults() {
     if (!wait([&] { return operations() >= due && machine.running(); }, "operations stopped")) return;
     // Some faults hit a broker that has just started.
     if (prng_.chance(1, 2)) world_.run(Duration::from_us(prng_.between(0, 20'000)));
-    if (machine.running()) inject(static_cast<Fault>(prng_.below(4)), node);
+    if (!inject_failover() && machine.running()) inject(static_cast<Fault>(prng_.below(4)), node);
     if (prng_.chance(1, 4) && !violated()) {
       world_.run_until([&] { return machine.running() || violated(); }, kWaitMax);
       world_.run(Duration::from_us(prng_.between(0, 5'000)));
@@ -208,6 +229,7 @@ void SimulationRun::inject_faults() {
 // Ends all faults but the last one of run().
 void SimulationRun::stop_faults() {
   cluster_faults_.reset();
+  if (aimed_faults_.has_value()) aimed_faults_->stop();
   minor_faults_.reset();
   world_.links().heal_all();
   for (size_t node = 0; node < world_.machine_count(); ++node) {
@@ -234,14 +256,12 @@ RunOutcome SimulationRun::run() {
     // Several machines get cluster faults in addition.
     const Duration longest = Duration::from_ms(is_cluster() ? 1'500 : 500);
     minor_faults_.emplace(world_, prng_.fork(), Duration::from_ms(10), longest, [this] { inject_minor_fault(); });
-    if (is_cluster()) {
-      cluster_faults_.emplace(world_, prng_.fork(), Duration::from_ms(5), cluster_fault_interval_max(),
-                              [this] { inject_cluster_fault(); });
-    }
+    if (is_cluster()) start_cluster_faults();
     inject_faults();
   }
   if (!violated()) {
     stop_faults();
+    if (is_cluster() && prng_.chance(1, 2)) lose_last_messages(random_machine());
     quiesce();
   }
   // Some may have been restarted for the sake of a lost coordinator.
@@ -252,6 +272,8 @@ RunOutcome SimulationRun::run() {
 
 // The last fault hits one machine, or all at once.
 void SimulationRun::inject_last_fault_and_check() {
+  // A restart would cure a replica that is stuck. So in most runs the cluster has to recover without one.
+  if (prng_.chance(2, 3) && !wait_until_healthy()) return;
   const size_t victim = random_machine();
   const bool affects_all = is_cluster() && prng_.chance(1, 2);
   const uint64_t fault = prng_.below(4);
@@ -264,22 +286,27 @@ void SimulationRun::inject_last_fault_and_check() {
       default: break;
     }
   }
+  if (wait_until_healthy()) check();
+  check_responses();
+}
+
+bool SimulationRun::wait_until_healthy() {
   std::string why;
   bool is_healthy =
-      wait([&] { return (why = monitor_.disagreement()).empty(); }, "not all brokers are ready after the last start");
+      wait([&] { return (why = monitor_.disagreement()).empty(); }, "not all brokers are ready in the end");
   // The only replica of a partition may have been on a disk that is lost.
   if (is_healthy && is_cluster() && (!lost_disk() || options_.replication_factor > 1)) {
     is_healthy = wait([&] { return (why = monitor_.unhealthy_partition()).empty(); }, "a replica does not catch up");
   }
-  if (is_healthy) {
-    check();
-  } else {
-    outcome_.diagnostics = why + "\n";
-  }
-  check_responses();
+  if (!is_healthy) outcome_.diagnostics = why + "\n";
+  return is_healthy;
 }
 
 void SimulationRun::finish() {
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    if (world_.machine(node).take_load().refused_open_count > 0)
+      invariants_.report_violation("node " + std::to_string(node + 1) + " ran out of descriptors");
+  }
   outcome_.violation = invariants_.violation();
   outcome_.operations = operations();
   outcome_.records = invariants_.acknowledged_count();
@@ -289,6 +316,7 @@ void SimulationRun::finish() {
   if (is_cluster()) {
     for (const auto& [what, count] : monitor_.counts()) outcome_.done[what] += count;
   }
+  if (aimed_faults_.has_value()) outcome_.done.insert(aimed_faults_->counts().begin(), aimed_faults_->counts().end());
   outcome_.time = world_.clock().now() - Instant();
   TraceHash hash;
   hash.add(world_.trace_hash());
@@ -485,9 +513,49 @@ void SimulationRun::inject(Fault fault, size_t node) {
 
 // --- Cluster faults: they hit any machine or link at any moment, and wait for nothing
 
+void SimulationRun::start_cluster_faults() {
+  cluster_faults_.emplace(world_, prng_.fork(), Duration::from_ms(5), cluster_fault_interval_max(),
+                          [this] { inject_cluster_fault(); });
+  aimed_faults_.emplace(world_, prng_.fork(), [this](BrokerId victim, bool loses_power) {
+    const size_t node = static_cast<size_t>(victim.value()) - 1;
+    if (can_crash(node)) loses_power ? power_cut(node) : kill(node);
+  });
+  world_.links().on_arrival = [this](BrokerId from, BrokerId to, const PeerMessage& message) {
+    return aimed_faults_->on_arrival(from, to, message);
+  };
+}
+
+// Returns false if another fault has to come instead.
+bool SimulationRun::inject_failover() {
+  if (!is_cluster() || options_.replication_factor == 1 || partitions_.empty() || prng_.chance(1, 2)) return false;
+  const PartitionImage* partition = monitor_.find(prng_.pick(std::span(partitions_)));
+  if (partition == nullptr || partition->leader == kNoBroker) return false;
+  const SimMachine& leader = world_.machine(static_cast<size_t>(partition->leader.value()) - 1);
+  prng_.chance(2, 3) ? aimed_faults_->fail_over_twice(*partition) : aimed_faults_->fail_over_unseen(*partition);
+  world_.run_until([&] { return !leader.running(); }, Duration::from_s(1));
+  return true;
+}
+
+// The clients are about to stop. So no later write makes up for what the node does not send again by itself.
+void SimulationRun::lose_last_messages(size_t node) {
+  const Duration duration = Duration::from_ms(prng_.between(20, 200));
+  const BrokerId here = world_.machine(node).options().node;
+  for (size_t other = 0; other < world_.machine_count(); ++other) {
+    if (other == node) continue;
+    const BrokerId there = world_.machine(other).options().node;
+    world_.links().delay(here, there, duration + Duration::from_us(1));
+    world_.clock().after(duration, [this, here, there] { world_.links().drop(here, there); });
+  }
+}
+
+bool SimulationRun::can_crash(size_t node) {
+  return world_.machine(node).running() && !machines_[node].power_cut_pending;
+}
+
 // Called after every turn of a node.
 void SimulationRun::after_turn(size_t node) {
   const bool is_new_epoch = monitor_.observe(node);
+  replica_invariants_.observe(node);
   const BrokerId leader = monitor_.take_new_leader();
   SimMachine& machine = world_.machine(node);
   if (machines_[node].has_new_disk && machine.ready() && !machine.broker().quorum().is_voter) {
@@ -499,8 +567,7 @@ void SimulationRun::after_turn(size_t node) {
   }
   const auto later = [&](size_t victim, int64_t longest_us, void (SimulationRun::*end)(size_t)) {
     world_.clock().after(Duration::from_us(prng_.between(0, longest_us)), [this, victim, end] {
-      const bool can_end = world_.machine(victim).running() && !machines_[victim].power_cut_pending;
-      if (cluster_faults_.has_value() && can_end) (this->*end)(victim);
+      if (cluster_faults_.has_value() && can_crash(victim)) (this->*end)(victim);
     });
   };
   // A node that has just voted is the most likely to forget its vote.
@@ -519,19 +586,16 @@ void SimulationRun::inject_cluster_fault() {
   SimLinks& links = world_.links();
   const BrokerId here = machine.options().node;
   const BrokerId there = world_.machine(other).options().node;
-  const auto can_end = [&](size_t each) {
-    return world_.machine(each).running() && !machines_[each].power_cut_pending;
-  };
   if (has_bad_disk_ && !lost_disk() && prng_.chance(1, 2)) return lose_first_disk(node);
   switch (prng_.below(13)) {
     case 0:
-    case 1: return can_end(node) ? kill(node) : void();
+    case 1: return can_crash(node) ? kill(node) : void();
     case 2:
-    case 3: return can_end(node) ? power_cut(node) : void();
+    case 3: return can_crash(node) ? power_cut(node) : void();
     case 4:
       if (!prng_.chance(1, 3)) return;
       for (size_t each = 0; each < count; ++each) {
-        if (can_end(each)) power_cut(each);
+        if (can_crash(each)) power_cut(each);
       }
       return;
     case 5: return machine.running() ? machine.pause(Duration::from_ms(prng_.between(1, 3'000))) : void();
@@ -564,8 +628,7 @@ void SimulationRun::isolate(size_t node) {
 
 // Not before the cluster has formed. Runs with several replicas have waited for that at their beginning.
 void SimulationRun::lose_first_disk(size_t node) {
-  if (!tolerates_disk_loss() || lost_disk() || machines_[node].power_cut_pending || !world_.machine(node).running())
-    return;
+  if (!tolerates_disk_loss() || lost_disk() || !can_crash(node)) return;
   if (options_.replication_factor == 1 && !monitor_.disagreement().empty()) return;
   lose_disk(node);
 }
@@ -575,7 +638,7 @@ void SimulationRun::lose_next_disk() {
   SimMachine& last = world_.machine(last_wiped_);
   if (!cluster_faults_.has_value() || disks_lost_ == kRollingDiskReplacements || !last.ready()) return;
   const size_t node = (last_wiped_ + 1) % world_.machine_count();
-  if (machines_[node].power_cut_pending || !world_.machine(node).running()) return;
+  if (!can_crash(node)) return;
   if (!ClusterMonitor::unhealthy_partition(*last.broker().image()).empty()) return;
   ++outcome_.done["disks replaced in turn"];
   lose_disk(node);

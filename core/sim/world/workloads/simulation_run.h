@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "core/sim/world/invariants/cluster_monitor.h"
+#include "core/sim/world/invariants/replica_invariants.h"
+#include "core/sim/world/workloads/aimed_faults.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/workloads/workloads.h"
 
@@ -94,6 +96,7 @@ class SimulationRun {
   void inject_faults();
   void stop_faults();
   void inject_last_fault_and_check();
+  bool wait_until_healthy();
   void finish();
   [[nodiscard]] size_t random_machine() { return is_cluster() ? prng_.below(world_.machine_count()) : 0; }
   [[nodiscard]] bool all_running();
@@ -114,6 +117,10 @@ class SimulationRun {
 
   // --- Cluster faults
   void after_turn(size_t node);
+  void start_cluster_faults();
+  bool inject_failover();
+  void lose_last_messages(size_t node);
+  [[nodiscard]] bool can_crash(size_t node);
   void inject_cluster_fault();
   void heal_later();
   void isolate(size_t node);
@@ -124,10 +131,12 @@ class SimulationRun {
   // One of the first cluster faults wipes a disk. Only in some runs, because after it a majority is harder to find.
   const bool has_bad_disk_;
   const bool replaces_disks_;  // see has_rolling_disk_replacement()
+  ReplicaInvariants replica_invariants_;
   RunOutcome outcome_;
   std::vector<Machine> machines_;
   std::optional<PeriodicTask> minor_faults_;
   std::optional<PeriodicTask> cluster_faults_;        // of several machines
+  std::optional<AimedFaults> aimed_faults_;           // of several machines
   std::optional<PeriodicTask> coordinator_watchdog_;  // restarts a broker whose coordinator has failed
   size_t disks_lost_ = 0;
   size_t last_wiped_ = 0;  // the node

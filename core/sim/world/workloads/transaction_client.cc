@@ -7,8 +7,7 @@ namespace ottla::sim {
 
 TransactionClient::TransactionClient(World& world, Invariants& invariants, TransactionInvariants& transactions,
                                      uint32_t number, std::vector<TopicPartition> output)
-    : world_(world),
-      invariants_(invariants),
+    : invariants_(invariants),
       transactions_(transactions),
       number_(number),
       output_(std::move(output)),

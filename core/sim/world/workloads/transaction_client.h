@@ -29,7 +29,6 @@ class TransactionClient {
   void end(bool commit);
   void ended(bool commit, ErrorCode error);
 
-  World& world_;
   Invariants& invariants_;
   TransactionInvariants& transactions_;
   const uint32_t number_;

@@ -6,10 +6,8 @@ namespace ottla::sim {
 namespace {
 
 constexpr Workload kWorkloads[] = {
-    {"records", run_record_workload},
-    {"groups", run_group_workload},
-    {"transactions", run_transaction_workload},
-    {"cluster", run_cluster_workload},
+    {"records", run_record_workload},  {"groups", run_group_workload},   {"transactions", run_transaction_workload},
+    {"cluster", run_cluster_workload}, {"schemas", run_schema_workload},
 };
 
 }  // namespace

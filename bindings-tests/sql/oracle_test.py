@@ -1,0 +1,192 @@
+"""A continuous query gives what DuckDB answers to the same SELECT over all records that were neither late nor bad.
+
+Each case has a random query, random records, batches, lifts, snapshots and crashes. OTTLA_SQL_CASES says how many cases
+run, and OTTLA_SQL_SEED with which they begin.
+"""
+
+import collections
+import json
+import os
+import random
+
+import engine
+import pytest
+from engine import GRACE, START, Batch, Record
+from ottla.sql import database
+from random_queries import Queries
+
+PARTITIONS = 2
+FIRST = int(os.environ.get("OTTLA_SQL_SEED", 0))
+SEEDS = range(FIRST, FIRST + int(os.environ.get("OTTLA_SQL_CASES", 60)))
+
+NEAR = "a.k = b.k AND b.ts BETWEEN a.ts - INTERVAL 5 SECOND AND a.ts + INTERVAL 8 SECOND"
+# Few random queries have these combinations.
+CHOSEN = {
+    "fold": "SELECT k, sum(v), count(DISTINCT v) FROM a GROUP BY k HAVING count(*) % 3 > 0",
+    "inner_join": f"SELECT a.id, b.id AS other FROM a JOIN b ON {NEAR}",
+    "left_join": f"SELECT a.id, b.id AS other FROM a LEFT JOIN b ON {NEAR}",
+    "as_of": "SELECT a.id, p.v FROM a ASOF LEFT JOIN prices p ON a.k = p.id AND a.ts >= p.rowtime",
+    "groups_of_a_table": "SELECT k, min(v), count(*) FROM t GROUP BY k",
+    "foreign_key": "SELECT t.id, u.v FROM t LEFT JOIN u ON t.k = u.id",
+    "final_sessions": "SELECT k, window_start, count(*) FROM session(a, ts, k, INTERVAL 4 SECOND) GROUP BY ALL",
+    "final_windows_of_a_join": f"""WITH w AS (SELECT a.ts, b.v FROM a LEFT JOIN b ON {NEAR})
+        SELECT window_end, count(*), sum(v) FROM tumble(w, ts, INTERVAL 3 SECOND) GROUP BY ALL""",
+    "all_windows": """SELECT k, sum(n) FROM
+        (SELECT k, window_end, count(*) AS n FROM tumble(a, ts, INTERVAL 3 SECOND) GROUP BY ALL) GROUP BY k""",
+}
+
+Committed = collections.namedtuple("Committed", "ends lifts skipped")
+
+
+def make_log(rng, relation, partition):
+    records, now = [], START
+    for offset in range(rng.randint(10, 40)):
+        now += rng.choice([0, 500, 1000, 3000])
+        time = now - rng.choice([0, 0, 0, 1000, GRACE, GRACE + 500, 20_000])
+        fields = {"k": rng.choice([None, 0, 1, 2, 3]), "v": rng.choice([None, *range(10)])}
+        if relation.kind == "table":
+            key = rng.randrange(4) * PARTITIONS + partition
+            value = None if rng.random() < 0.2 else json.dumps(fields)
+        else:
+            key = offset * PARTITIONS + partition
+            text = "x" if rng.random() < 0.03 else str(rng.randrange(10))
+            value = json.dumps(
+                {**fields, "id": key, "s": text, "l": rng.sample(range(9), rng.randrange(3)), "ts": time}
+            )
+        records.append(Record(partition, offset, time, str(key), "{" if rng.random() < 0.02 else value))
+    return records
+
+
+def batches(logs, starts, ends):
+    records = collections.defaultdict(list)
+    for (name, partition), log in logs.items():
+        records[name] += log[starts[name, partition] : ends[name, partition]]
+    return {name: Batch(some) for name, some in records.items() if some}
+
+
+def recover(run, logs, snapshot, journal):
+    """Loads the snapshot and replays the committed steps after it, merged wherever that is allowed."""
+    run.pipeline.close()
+    run.restart()
+    directory, saved, position = snapshot
+    if saved:
+        run.pipeline.load(directory, saved)
+    skipped = []
+    for step in journal:
+        skipped += step.skipped
+        if step.lifts or step is journal[-1]:
+            for replayed in run.pipeline.run(batches(logs, position, step.ends), step.lifts, replay=skipped):
+                assert replayed.output is None and not replayed.dead_letters
+            position, skipped = step.ends, []
+
+
+def run_randomly(rng, run, logs):
+    """Returns all committed steps, and the number of crashes."""
+    position = dict.fromkeys(logs, 0)
+    snapshot, journal, history, crashes = (None, None, position), [], [], 0
+    while not history or engine.END_OF_TIME not in history[-1].lifts.values():
+        marks = run.pipeline.watermarks.marks
+        ends = {
+            key: len(log) if key[0] == "dim" else min(len(log), position[key] + rng.choice([0, 1, 4, 12, 25]))
+            for key, log in logs.items()
+        }
+        if all(position[key] == len(log) for key, log in logs.items()):
+            lifts = dict.fromkeys([*marks, ("none", 0)], engine.END_OF_TIME)
+        else:
+            lifts = {key: max(marks.values()) - 3_000_000 for key in marks if rng.random() < 0.04}
+        (step,) = run.pipeline.run(batches(logs, position, ends), lifts)
+        if rng.random() < 0.15:  # before its transaction is committed
+            crashes += 1
+            recover(run, logs, snapshot, journal)
+            continue
+        run.commit(step)
+        position = ends
+        journal.append(Committed(ends, step.lifts, step.skipped))
+        history.append(journal[-1])
+        if rng.random() < 0.25:
+            directory = f"{run.directory}/{len(history)}"
+            snapshot, journal = (directory, json.loads(json.dumps(run.pipeline.save(directory))), position), []
+    return history, crashes
+
+
+def good_records(run, logs, history, source):
+    """Checks the source's dead letters, and returns its other records."""
+    name, good = source.relation.name, []
+    for partition in range(PARTITIONS):
+        mark, start = -(2**63), 0
+        for step in history:
+            for record in logs[name, partition][start : step.ends[name, partition]]:
+                kind, _ = run.dead.get((name, partition, record.offset), (None, None))
+                if record.value == "{" or kind == "bad":
+                    assert kind == "bad" and (record.value == "{" or '"s": "x"' in record.value)
+                    continue
+                is_late = source.drops_late and record.timestamp * 1000 < mark
+                assert (kind == "late") == is_late, "a record is late if it is below the watermark of its partition"
+                good += [record] * (not is_late)
+                mark = max(mark, (record.timestamp - GRACE) * 1000)
+            mark, start = max(mark, step.lifts.get((name, partition), mark)), step.ends[name, partition]
+    return good
+
+
+def batch_answer(db, sql, tables):
+    for name, records in tables.items():
+        relation, shape = engine.RELATIONS[name], dict(engine.RELATIONS[name].columns)
+        if name == "prices":  # ASOF sees each version, and a tombstone as one without values
+            versions = {(one.key, one.timestamp): one for one in records}.values()
+            rows = [{**json.loads(one.value or "{}"), "id": one.key, "rowtime": one.timestamp} for one in versions]
+            shape["rowtime"] = "TIMESTAMP"
+        elif relation.kind == "table":
+            last = {one.key: one.value for one in records}
+            rows = [{**json.loads(value), "id": key} for key, value in last.items() if value]
+        else:
+            rows = [json.loads(one.value) for one in records]
+        items = ", ".join(
+            f"epoch_ms(r.{one}) AS {one}" if type == "TIMESTAMP" else f"r.{one}" for one, type in shape.items()
+        )
+        structure = json.dumps([shape]).replace("TIMESTAMP", "BIGINT")
+        parsed = f"SELECT unnest(from_json('{json.dumps(rows)}', '{structure}')) AS r"
+        db.execute(f"CREATE OR REPLACE TABLE {name} AS SELECT {items} FROM ({parsed})")
+    # DuckDB may cast a row before a join drops it, where the query has dropped it first and so has not raised.
+    sql = sql.replace("s::BIGINT AS v", "try(s::BIGINT) AS v")
+    return sorted(row for (row,) in db.execute(f"SELECT row(*COLUMNS(*))::VARCHAR FROM ({sql})").fetchall())
+
+
+@pytest.fixture(scope="module")
+def db():
+    with database.connect() as connection:
+        connection.execute("SET threads = 1")
+        yield connection
+
+
+def check(rng, sql, is_final, db, directory):
+    print(sql)
+    plan = engine.plan(sql, final=is_final)
+    logs = {
+        (source.relation.name, partition): make_log(rng, source.relation, partition)
+        for source in plan.sources
+        for partition in range(PARTITIONS)
+    }
+    run = engine.Run(plan, directory, PARTITIONS)
+    history, crashes = run_randomly(rng, run, logs)
+    run.pipeline.close()
+
+    expected = batch_answer(db, sql, {one.relation.name: good_records(run, logs, history, one) for one in plan.sources})
+    assert run.rows() == expected, "the result differs from the batch answer"
+    stages = [stage.rule for stage in plan.stages if stage.rule not in ("map", "source")]
+    return {"rows": len(expected), "crashes": crashes, "stages": stages}
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_random_query_equals_its_batch_answer(seed, db, tmp_path, record_testsuite_property):
+    rng = random.Random(seed)
+    queries = Queries(rng, is_final=rng.random() < 0.4)
+    sql = queries.query()
+    record_testsuite_property(
+        "case", json.dumps(check(rng, sql, queries.is_final and queries.has_closed, db, tmp_path))
+    )
+
+
+@pytest.mark.parametrize("name", CHOSEN)
+def test_a_chosen_query_equals_its_batch_answer(name, db, tmp_path):
+    for seed in SEEDS[::50]:
+        check(random.Random(seed), CHOSEN[name], name.startswith("final"), db, tmp_path / str(seed))

@@ -1,0 +1,313 @@
+"""What the statements create, change and refuse."""
+
+import concurrent.futures
+import datetime
+import decimal
+import re
+import threading
+import time
+
+import ottla
+import pytest
+from ottla.sql import session, worker
+
+ORDERS = """
+    CREATE STREAM orders (id BIGINT, customer VARCHAR, amount INT) WITH (partitions = 2);
+    INSERT INTO orders VALUES (1, 'ann', 30), (2, 'bob', 5), (3, 'ann', 12)
+"""
+SPENT = "CREATE OR REPLACE TABLE spent AS SELECT customer, sum(amount) AS total FROM orders GROUP BY customer"
+
+
+def refused(kafka, text, reason):
+    with pytest.raises(ottla.SqlError, match=re.escape(reason)) as caught:
+        kafka.sql(text, run=False)
+    return caught.value
+
+
+def policy(kafka, topic):
+    resource = {"resourceType": 2, "resourceName": topic, "configurationKeys": ["cleanup.policy"]}
+    return kafka.request("DescribeConfigs", {"resources": [resource]})["results"][0]["configs"][0]["value"]
+
+
+def state_topics(kafka):
+    return [topic for topic in kafka.topics() if topic.endswith("_state")]
+
+
+def test_a_declaration_creates_its_topic_and_every_connection_knows_it(kafka, other):
+    kafka.sql(ORDERS + "; CREATE TABLE Customers (id VARCHAR PRIMARY KEY, country VARCHAR) WITH (kafka_topic = 'CRM')")
+    assert (policy(kafka, "orders"), policy(kafka, "CRM")) == ("delete", "compact")
+    assert list(other.sql("SHOW TABLES")) == [("Customers", "CRM", "kafka", "json", False)]
+    assert other.sql("SHOW STREAMS")["name"] == ["orders"]
+    assert {("CRM", 1), ("orders", 2)} <= {row[:2] for row in other.sql("SHOW TOPICS")}
+    assert "_ottla_sql" in set(other.sql("SHOW ALL TOPICS")["topic"]) - set(other.sql("SHOW TOPICS")["topic"])
+    assert list(other.sql("DESCRIBE customers")) == [("id", "VARCHAR", "key"), ("country", "VARCHAR", None)]
+    assert ("rowtime", "TIMESTAMP", "event time, pseudocolumn") in list(other.sql("DESCRIBE ORDERS EXTENDED"))
+
+    error = refused(other, "CREATE STREAM ORDERS (id INT)", "stream orders exists already")
+    assert error.position == len("CREATE STREAM ")
+    assert str(other.sql("CREATE STREAM IF NOT EXISTS orders (id INT)")) == "Stream orders exists already"
+    refused(other, "CREATE STREAM more (id INT) WITH (kafka_topic = 'orders', partitions = 3)", "with 2 partitions")
+    refused(other, "CREATE STREAM x (id INT) WITH (kafka_topic = '_ottla_sql')", "is internal")
+    refused(other, "CREATE STREAM unknown", "there is no topic unknown")
+    refused(other, "DROP TABLE orders", "say DROP STREAM orders")
+    other.sql("DROP STREAM orders; DROP STREAM IF EXISTS orders; DROP TABLE customers DELETE TOPIC")
+    assert "CRM" not in kafka.topics() and len(kafka.sql("FROM orders")) == 3
+    refused(kafka, "DROP STREAM orders", "DELETE TOPIC would delete its topic")
+    refused(kafka, "DROP STREAM ORDERS DELETE TOPIC", "no stream ORDERS is defined")
+
+
+def test_a_script_that_cannot_be_parsed_does_nothing(kafka):
+    refused(kafka, "CREATE STREAM a (id INT); CREATE STREM b (id INT)", "expected STREAM or TABLE")
+    refused(kafka, "CREATE STREAM a (id INT); FROM a EMIT CHANGES; SHOW TOPICS", "must be the last")
+    assert "a" not in kafka.topics()
+
+
+def test_insert_keeps_each_value_as_it_is_written_or_sends_nothing(kafka):
+    kafka.sql(
+        "CREATE STREAM t (n BIGINT, d DECIMAL(6,2), f DOUBLE, ts TIMESTAMP, day DATE, l INT[], s STRUCT(a INT, b INT), "
+        "m MAP(VARCHAR, INT))"
+    )
+    wrong = {
+        "n": ["1.5", "'1.5'", "'x'", "9223372036854775808", "[1]"],
+        "d": ["1.005", "10000"],
+        "f": ["9007199254740993"],
+        "ts": ["'2026-01-01 12:00:00+02'", "'2026-01-01 12:00:00.0000001'", "'noon'"],
+        "day": ["'2026-01-01 12:00'", "TIMESTAMP '2026-01-01 12:00'"],
+        "l": ["[1, 2.5]", "'[1]'"],
+        "s": ["{a: 1, c: 2}", "{a: 0.5}"],
+        "m": ["MAP {'a': 0.5}"],
+        "rowtime": ["'2026-01-01 12:00:00.0001'"],
+    }
+    for column, values in wrong.items():
+        for value in values:
+            refused(kafka, f"INSERT INTO t ({column}) VALUES (NULL), ({value})", f"column {column} is ")
+    refused(kafka, "INSERT INTO t (n, d) VALUES (1, 2), (1)", "each row needs 2 values")
+    assert refused(kafka, "INSERT INTO t (n) VALUES 1", "expected (").position == len("INSERT INTO t (n) VALUES ")
+    refused(kafka, "INSERT INTO t (nn) VALUES (1)", "t has no column nn; did you mean n?")
+    refused(kafka, "INSERT INTO nothing VALUES (1)", "there is no stream, table or topic nothing")
+    assert list(kafka.topic("t").read()) == []
+
+    kafka.sql("INSERT INTO t (N) VALUES (9007199254740993), (1e0), (NULL), (4)")  # as one type, all would be DOUBLE
+    assert kafka.sql("FROM t ORDER BY rowoffset")["n"] == [9007199254740993, 1, None, 4]
+    kafka.sql(
+        "INSERT INTO t (d, f, ts, day, l, s, m, rowkey, rowtime) VALUES "
+        "(1.5, 0.1, '2026-01-01T12:00:00Z', '2026-01-02', [1.0, NULL], {B: 2}, MAP {'a': 1}, 'k', '2026-01-03')"
+    )
+    assert list(kafka.sql("SELECT * EXCLUDE n, rowkey, rowtime FROM t WHERE d > 0")) == [
+        (
+            *(decimal.Decimal("1.5"), 0.1, datetime.datetime(2026, 1, 1, 12), datetime.date(2026, 1, 2), [1, None]),
+            *({"a": None, "b": 2}, {"a": 1}, "k", datetime.datetime(2026, 1, 3)),
+        )
+    ]
+
+
+def test_insert_respects_keys_and_sources(kafka):
+    kafka.sql("CREATE TABLE prices (item VARCHAR PRIMARY KEY, price INT); CREATE SOURCE STREAM given (id INT)")
+    kafka.sql("INSERT INTO prices SELECT 'tea', range FROM range(3)")
+    assert [record.key for record in kafka.topic("prices").read()] == ["tea"] * 3
+    assert list(kafka.sql("FROM prices")) == [("tea", 2)]
+    refused(kafka, "INSERT INTO prices (price) VALUES (1)", "needs its key: item")
+    refused(kafka, "INSERT INTO prices SELECT 'tea', id FROM given", "only into a stream")
+    refused(kafka, "INSERT INTO given VALUES (1)", "read-only")
+    refused(kafka, "DROP STREAM given DELETE TOPIC", "is a SOURCE")
+
+
+def test_a_query_inserts_into_a_stream_with_its_types_and_key(kafka):
+    kafka.sql(ORDERS + "; CREATE STREAM halves (customer VARCHAR KEY, half INT, note VARCHAR)")
+    text = "INSERT INTO halves (half, customer) SELECT amount / 2, customer FROM orders"
+    query = kafka.sql(text)
+    assert kafka.sql(text).name == query.name
+    query.wait()
+    assert list(kafka.sql("SELECT *, rowkey FROM halves ORDER BY half")) == [("ann", n, None, "ann") for n in (6, 15)]
+    assert query.status().bad == 1  # 2.5 is no INT
+    refused(kafka, "DROP STREAM halves", f"first TERMINATE {query.name}")
+    refused(kafka, "INSERT INTO orders SELECT 1, customer, half FROM halves", "orders -> halves -> orders")
+    kafka.sql(f"TERMINATE {query.name}; DROP STREAM halves")
+    assert state_topics(kafka) == []
+
+
+def test_a_query_gets_a_topic_of_its_own_and_keeps_its_sources(kafka):
+    kafka.sql(ORDERS)
+    kafka.sql(SPENT, run=False)
+    assert policy(kafka, "spent") == "compact" and len(kafka.topic("spent").partitions()) == 2
+    assert [(row.name, row.state, row.lag) for row in kafka.sql("SHOW QUERIES")] == [("spent", "stopped", 3)]
+    refused(kafka, "INSERT INTO spent VALUES ('ann', 1)", "only its query writes")
+    refused(kafka, "DROP STREAM orders", "orders is in use; first DROP TABLE spent")
+    refused(kafka, "CREATE OR REPLACE STREAM orders (id BIGINT)", "while it is in use")
+    kafka.sql("CREATE OR REPLACE STREAM orders (id BIGINT, customer VARCHAR, amount INT, note VARCHAR)")
+    refused(kafka, "CREATE STREAM x WITH (kafka_topic = 'orders') AS FROM orders", "cannot read what it writes")
+    refused(kafka, SPENT.replace("spent", "x WITH (kafka_topic = 'spent')"), "query spent writes topic spent already")
+    kafka.topic("foreign").send_many([b"{}"])
+    refused(kafka, 'CREATE OR REPLACE STREAM "foreign" AS FROM orders', "records that this query has not written")
+    kafka.create_topic("plain")
+    refused(kafka, SPENT.replace("spent", "plain"), "cleanup.policy=delete")
+    error = refused(kafka, "CREATE STREAM x AS SELECT idd FROM orders", "idd")
+    assert error.position == len("CREATE STREAM x AS SELECT ")
+    assert "x" not in kafka.topics() and len(state_topics(kafka)) == 1
+    kafka.sql("TERMINATE spent; DROP STREAM orders")
+    assert list(kafka.sql("SHOW TABLES")) == [("spent", "spent", "kafka", "json", False)] and not state_topics(kafka)
+
+
+def test_or_replace_computes_a_table_anew_unless_its_text_is_the_same(kafka):
+    kafka.sql(ORDERS)
+    first = kafka.sql(SPENT, run=False)
+    kafka.sql(f"-- again\n{SPENT.replace(' FROM', chr(10) + 'FROM')};").wait()
+    assert first["bob"].total == 5
+    second = kafka.sql(SPENT + " HAVING total > 10")
+    second.wait()
+    assert list(second) == [("ann", 42)] and len(state_topics(kafka)) == 1
+    with pytest.raises(ottla.Error, match="dropped or replaced"):
+        first.status()
+
+
+def test_or_replace_neither_doubles_nor_loses_the_rows_of_a_stream(kafka):
+    kafka.sql(ORDERS)
+    big = "CREATE OR REPLACE STREAM big {} AS SELECT id FROM orders WHERE amount > {}".format
+    kafka.sql(big("", 20)).wait()
+    kafka.sql(big("", 10)).wait()
+    assert sorted(kafka.sql("FROM big")["id"]) == [1, 3]
+    every = {"name": "orders", "partitions": [{"partitionIndex": at, "offset": -1} for at in (0, 1)]}
+    kafka.request("DeleteRecords", {"topics": [every], "timeoutMs": 30_000}, to="partition 0 of orders")
+    refused(kafka, big("", 0), "no longer has")
+    query = kafka.sql(big("WITH (start = 'latest')", 0))
+    kafka.sql("INSERT INTO orders VALUES (4, 'cy', 1)")
+    query.wait()
+    refused(kafka, big("", 0), "no longer has")
+    assert sorted(query.rows()["id"]) == [1, 3, 4]
+
+
+def test_of_two_creates_of_one_name_the_second_is_refused(kafka, other, monkeypatch):
+    kafka.sql(ORDERS)
+    prepare = worker.prepare
+
+    def overtaken(*arguments):
+        monkeypatch.setattr(worker, "prepare", prepare)
+        prepare(*arguments)
+        other.sql("CREATE STREAM ids AS SELECT id FROM orders WHERE id = 2").wait()
+
+    monkeypatch.setattr(worker, "prepare", overtaken)
+    refused(kafka, "CREATE STREAM ids AS SELECT id FROM orders", "exists already")
+    assert kafka.sql("FROM ids")["id"] == [2] and len(state_topics(kafka)) == 1
+    assert kafka.group("_ottla_sql_ids").lag("orders") == 0
+
+
+def test_concurrent_replacements_leave_the_result_of_one(kafka, other):
+    kafka.sql(ORDERS)
+    kafka.sql(SPENT).wait()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(lambda one, name: one.sql(f"{SPENT} HAVING customer = '{name}'"), (kafka, other), ("ann", "bob")))
+    winner = kafka.sql("RESUME spent")
+    winner.wait()
+    assert list(winner) in ([("ann", 42)], [("bob", 5)]) and len(state_topics(kafka)) == 1
+
+
+def test_explain_shows_the_stages_and_what_ksqldbs_forms_became(kafka):
+    kafka.sql(ORDERS)
+    select = "SELECT customer, count(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY customer"
+    rows = list(kafka.sql(f"EXPLAIN CREATE TABLE counts AS {select}"))
+    assert "fold" in [row.rule for row in rows]
+    assert rows[-1].rule == "rewritten" and "tumble(orders" in rows[-1].does
+    assert "counts" not in kafka.topics()
+    kafka.sql(f"CREATE TABLE counts AS {select}", run=False)
+    assert list(kafka.sql("EXPLAIN counts")) == rows
+    assert kafka.sql("EXPLAIN SELECT id FROM orders")["does"] == ["reads its whole topic: id"]
+    refused(kafka, "EXPLAIN count", "there is no query count; did you mean counts?")
+
+
+def test_a_stream_is_not_computed_anew_while_a_query_reads_its_topic_by_another_name(kafka):
+    kafka.sql(
+        f"{ORDERS}; CREATE STREAM ids AS SELECT id FROM orders; CREATE STREAM same (id BIGINT) "
+        "WITH (kafka_topic = 'ids'); CREATE TABLE total AS SELECT count(*) AS n FROM same",
+        run=False,
+    )
+    refused(kafka, "CREATE OR REPLACE STREAM ids AS SELECT id FROM orders WHERE id > 0", "first DROP TABLE total")
+
+
+@pytest.mark.parametrize(
+    "kind, owner, method",
+    [("STREAM", worker, "forget"), ("TABLE", worker, "forget"), ("TABLE", ottla.Transaction, "send_arrow")],
+)
+def test_a_replacement_that_has_lost_its_lock_deletes_no_row_of_a_successor(
+    kafka, other, monkeypatch, kind, owner, method
+):
+    text = f"CREATE OR REPLACE {kind} ids AS SELECT id FROM orders WHERE id > {{}}" + " GROUP BY id" * (kind == "TABLE")
+    kafka.sql(ORDERS)
+    kafka.sql(text.format(0)).wait()
+    real = getattr(owner, method)
+
+    def overtaken(*arguments):
+        monkeypatch.setattr(owner, method, real)
+        other.sql(text.format(1)).wait()
+        return real(*arguments)
+
+    monkeypatch.setattr(session, "_LOCK_SECONDS", 0)
+    monkeypatch.setattr(session, "_ATTEMPTS_MAX", 1)
+    monkeypatch.setattr(owner, method, overtaken)
+    with pytest.raises((ottla.SqlError, ottla.FencedError)):
+        kafka.sql(text.format(2))
+    assert sorted(kafka.sql("FROM ids")["id"]) == [2, 3] and len(state_topics(kafka)) == 1
+
+
+def test_a_record_from_the_far_future_does_not_pause_a_query(kafka):
+    year_2100 = 4_102_444_800_000
+    kafka.create_topic("plans", settings={"message.timestamp.after.max.ms": 2**62})
+    kafka.sql("CREATE STREAM plans (id INT)")
+    for value in (b'{"id": 1}', b"not JSON"):
+        kafka.topic("plans").send(value, timestamp=year_2100)
+    kafka.sql("CREATE STREAM copied AS SELECT id FROM plans").wait()
+    for topic in ("copied", "copied_dead_letters"):
+        assert [record.timestamp_ms for record in kafka.topic(topic).read()] == [year_2100]
+
+
+def test_a_window_does_not_take_another_time_when_a_chain_has_lost_the_event_time(kafka):
+    kafka.sql("CREATE STREAM e (u VARCHAR, ts TIMESTAMP) WITH (timestamp = 'ts')")
+    kafka.sql("CREATE STREAM d AS SELECT u FROM e; CREATE STREAM d2 AS SELECT u FROM d", run=False)
+    kafka.sql("CREATE STREAM meant WITH (timestamp = 'rowtime') AS SELECT u FROM e", run=False)
+    counts = "CREATE TABLE n AS SELECT u, count(*) FROM {} WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY u"
+    for name in ("d", "d2"):
+        with pytest.raises(ottla.SqlError, match=f"{name} has no event time, because its query does not select ts"):
+            kafka.sql(counts.format(name))
+    kafka.sql(counts.format("meant"), run=False)
+
+
+def test_a_small_backlog_is_merged_by_time_when_partitions_are_mixed(kafka):
+    kafka.sql("CREATE STREAM e (u VARCHAR KEY, p VARCHAR, ts TIMESTAMP) WITH (timestamp = 'ts', partitions = 3)")
+    kafka.sql("INSERT INTO e VALUES " + ", ".join(f"('u{at % 7}', 'p', '2026-03-02 12:{at:02}')" for at in range(60)))
+    kafka.sql("CREATE STREAM mixed AS SELECT * FROM e PARTITION BY p").wait()
+    times = [record.value["ts"] for record in kafka.topic("mixed", value="json").read()]
+    assert len(times) == 60 and times == sorted(times)
+
+
+def test_a_new_lookup_join_waits_for_the_query_that_writes_its_table(kafka):
+    kafka.sql(ORDERS)
+    kafka.sql(SPENT, run=False)
+    join = "AS SELECT id, total FROM orders JOIN spent USING (customer)"
+    joined = kafka.sql(f"CREATE STREAM joined {join}")
+    for _ in worker._attempts(time.monotonic() + 30):
+        if (status := joined.status()).reason:
+            break
+    assert status.state == "starting" and "waits until query spent" in status.reason
+    joined.pause()
+    assert not [one for one in threading.enumerate() if one.name == "ottla-sql-joined"]
+    joined.resume()
+    kafka.sql(SPENT)
+    joined.wait()
+    assert sorted(joined) == [(1, 42), (2, 5), (3, 42)]
+
+    kafka.sql("PAUSE spent")  # it has caught up, so nothing waits for it
+    kafka.sql(f"CREATE STREAM later {join}")
+    with kafka.sql("FROM later EMIT CHANGES LIMIT 3") as changes:
+        assert sorted(change.total for change in changes) == [5, 42, 42]
+
+
+def test_the_advice_after_terminate_can_be_followed(kafka):
+    kafka.sql(f"{ORDERS}; {SPENT}").wait()
+    kafka.sql("TERMINATE spent")
+    refused(kafka, SPENT, "DROP TABLE spent DELETE TOPIC")
+    kafka.sql(f"DROP TABLE spent DELETE TOPIC; {SPENT}", run=False)
+
+
+def test_a_float_takes_the_texts_of_nan_and_infinity(kafka):
+    kafka.sql("CREATE STREAM d (x DOUBLE); INSERT INTO d VALUES ('NaN'), ('-Infinity')")
+    assert list(map(str, kafka.sql("FROM d")["x"])) == ["nan", "-inf"]
+    refused(kafka, "INSERT INTO d VALUES ('1e999')", "cannot hold")

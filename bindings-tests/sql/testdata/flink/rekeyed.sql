@@ -1,0 +1,12 @@
+INSERT INTO `rekeyed_flink`
+SELECT `_`.`id`, `_`.`customer`, `_`.`ts`, UNHEX(COALESCE(CASE WHEN REGEXP(RIGHT(LPAD(HEX(CAST(`_`.`id` AS BIGINT)), 16, '0'), 16), '^(2D)?(3[0-9])+(2E(3[0-9])+)?$') THEN '00' ELSE '' END || RIGHT(LPAD(HEX(CAST(`_`.`id` AS BIGINT)), 16, '0'), 16), '006E756C6C')), CAST(`_`.`_time` AS TIMESTAMP_LTZ(3))
+FROM (
+SELECT `orders`.`id` AS `id`,
+  `orders`.`customer` AS `customer`,
+  `orders`.`ts_parsed` AS `ts`,
+  `orders`.`_key_bytes` AS `_key`,
+  `orders`.`_timestamp` AS `_time`,
+  `orders`.`_partition` AS `_partition`,
+  `orders`.`_offset` AS `_offset`
+FROM `orders` AS `orders`
+) AS `_`;

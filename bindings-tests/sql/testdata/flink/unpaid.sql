@@ -1,0 +1,17 @@
+INSERT INTO `unpaid_flink`
+SELECT `_`.`id`, `_`.`customer`, `_`.`shop`, `_`.`amount`, `_`.`ts`, `_`.`_key`, CAST(`_`.`_time` AS TIMESTAMP_LTZ(3))
+FROM (
+SELECT `o`.`id` AS `id`,
+  `o`.`customer` AS `customer`,
+  `o`.`shop` AS `shop`,
+  `o`.`amount` AS `amount`,
+  `o`.`ts_parsed` AS `ts`,
+  `o`.`_event_time` AS `ts_time`,
+  `o`.`_key_bytes` AS `_key`,
+  `o`.`_timestamp` AS `_time`,
+  `o`.`_partition` AS `_partition`,
+  `o`.`_offset` AS `_offset`
+FROM `orders` AS `o`
+LEFT JOIN `payments` AS `p` ON (`p`.`id` = `o`.`id`) AND ((`p`.`_event_time` >= `o`.`_event_time` AND (`p`.`_rowtime` >= `o`.`ts_parsed`)) AND (`p`.`_event_time` <= (`o`.`_event_time` + INTERVAL '0 00:00:20.000' DAY(3) TO SECOND) AND (`p`.`_rowtime` <= (`o`.`ts_parsed` + INTERVAL '0 00:00:20.000' DAY(3) TO SECOND))))
+WHERE `p`.`id` IS NULL
+) AS `_`;

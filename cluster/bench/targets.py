@@ -1,0 +1,183 @@
+"""What the suites with targets share: how a scenario runs, how a target is judged, and the tables of the report.
+
+A scenario is a function whose docstring is its description in the report. It gives its figures to `note()`.
+"""
+
+import contextlib
+import dataclasses
+import inspect
+import os
+import statistics
+import time
+import traceback
+
+import measure
+import report
+from peers import BenchError
+from report import table
+
+
+class Notes:
+    """Takes the figures of a scenario, and prints each at once. None is a figure that the nodes do not give."""
+
+    def __init__(self, scenario, labels):
+        self.scenario, self.labels = scenario, labels
+
+    def __call__(self, **figures):
+        self.scenario["figures"] |= figures
+        for key, value in figures.items():
+            print(f"    {self.labels[key]}: {show(value)}", flush=True)
+
+
+def attempt(bench, function, size, *arguments, name=None, within=contextlib.nullcontext):
+    """Runs a scenario. If it fails, it keeps the figures that it has, and the suite goes on."""
+    series = name or function.__name__.replace("_", "-")
+    name = f"{series}-{size}" if size else series
+    if not bench.only.search(name):
+        return
+    description = " ".join(inspect.getdoc(function).split())
+    scenario = {"name": name, "series": series, "size": size, "description": description, "figures": {}}
+    print(name, flush=True)
+    began, note = time.monotonic(), Notes(scenario, bench.suite.REPORT.LABELS)
+    try:
+        with within(note):
+            function(note, *arguments)
+    except Exception as error:
+        what = str(error) if isinstance(error, BenchError) else traceback.format_exc(-3)
+        scenario["failure"] = "\n".join([what, *getattr(error, "last_lines", [])])
+        print(f"    FAILED: {scenario['failure']}", flush=True)
+    bench.add(scenario | {"seconds": time.monotonic() - began})
+
+
+def compare(note, bench, subject, base, window):
+    """Notes the ratio of CPU for each GB. Each round has a window of both, and gives one ratio."""
+    note.scenario["samples"] = samples = measure.alternate([subject, base], window, bench.effort)
+    own, other = ([sample["cpu_seconds_per_gb"] for sample in samples[peer.name]] for peer in (subject, base))
+    ratios = [one / two for one, two in zip(own, other)]
+    note(ratio=statistics.median(ratios), ratio_low=min(ratios), ratio_high=max(ratios))
+    note(cpu_per_gb=statistics.median(own), base_cpu_per_gb=statistics.median(other))
+    return samples[subject.name]
+
+
+@dataclasses.dataclass(frozen=True)
+class Target:
+    """The worst of some figures, at the largest size that each series has, may be `bound` at most."""
+
+    text: str
+    series: list
+    keys: list
+    bound: float
+    size: int = 0  # at which it must hold
+    is_growth: bool = False  # the figure is the factor from the second largest size to the largest
+
+    def judge(self, results):
+        """The figure, the name of its scenario, and the verdict."""
+        runs = [found for series in self.series if (found := of_series(results, series))]
+        figures = [(self.figure(found), found[-1]) for found in runs]
+        value, worst = max((one for one in figures if one[0] is not None), key=lambda one: one[0], default=(None, None))
+        if failed := [scenario for _, scenario in figures if "failure" in scenario]:
+            return "", failed[0]["name"], "**failed**"
+        if value is None:
+            return "", "", "**missing**" if runs else "not measured"
+        if value > self.bound:
+            verdict = "**missed**"
+        elif len(runs) < len(self.series) or any(value is None for value, _ in figures):
+            verdict = "met in the part that was measured"
+        else:
+            verdict = "met" if all((one["size"] or 0) >= self.size for _, one in figures) else "met at a smaller size"
+        own = worst["figures"]
+        spread = f" ({show(own['ratio_low'])}–{show(own['ratio_high'])})" if self.keys == ["ratio"] else ""
+        return show(value) + spread, worst["name"], verdict
+
+    def figure(self, scenarios):
+        worst = []
+        for scenario in scenarios[-1 - self.is_growth :]:
+            values = [scenario["figures"].get(key) for key in self.keys]
+            if None in values:
+                return None
+            worst.append(max(values))
+        if self.is_growth:
+            return worst[1] / max(worst[0], 1) if len(worst) == 2 else None
+        return worst[0]
+
+
+def show(value):
+    return "missing" if value is None else f"{value:,}" if isinstance(value, int) else report.number(value)
+
+
+def of_series(results, *series):
+    found = [scenario for scenario in results["scenarios"] if scenario["series"] in series]
+    return sorted(found, key=lambda scenario: (series.index(scenario["series"]), scenario["size"] or 0))
+
+
+def targets_table(results, targets):
+    rows = []
+    for target in targets:
+        figure, name, verdict = target.judge(results)
+        name = name or (target.series[0] if len(target.series) == 1 else "")
+        rows.append([target.text, name and f"`{name}`", verdict, figure, show(target.bound)])
+    return table(["target", "worst scenario", "verdict", "measured", "at most"], rows, 3)
+
+
+def series_parts(scenarios, labels, names_commits):
+    keys = list(dict.fromkeys(key for scenario in scenarios for key in scenario["figures"]))
+    rows = [
+        [labels[key], *(show(one["figures"][key]) if key in one["figures"] else "" for one in scenarios)]
+        for key in keys
+    ]
+    if any("checkpoint_seconds" in one for one in scenarios):
+        rows.append(["checkpoint interval, s", *(show(one.get("checkpoint_seconds")) for one in scenarios)])
+    if names_commits:
+        rows.append(["commit", *(one["commit"] for one in scenarios)])
+    yield scenarios[-1]["description"]
+    if rows:
+        yield table(["", *(f"`{one['name']}`" for one in scenarios)], rows)
+    for one in scenarios:
+        if one.get("seen"):
+            yield f"Seen in `{one['name']}`: {', '.join(one['seen'])}."
+        if "failure" in one:
+            yield f"**`{one['name']}` has failed:**"
+            yield f"```text\n{one['failure'].strip()}\n```"
+
+
+def render(results, folder, labels, targets, sections, name=None, overview=()):
+    """A section has a title, a chart or None, and tables. A table has the scenarios of some series.
+
+    The parts of the `overview` follow the targets.
+    """
+    suite, scenarios = results["suite"], results["scenarios"]
+    names_commits = len({scenario["commit"] for scenario in scenarios}) > 1
+    dates = " and ".join(sorted({scenario["date"] for scenario in scenarios}))
+    minutes, method = sum(one["seconds"] for one in scenarios) / 60, os.path.relpath(report.METHOD, folder)
+    warnings = {}
+    for scenario in scenarios:
+        for note in scenario["notes"]:
+            warnings.setdefault(note, []).append(f"`{scenario['name']}`")
+    parts = [
+        "<!-- Generated by `make bench` from results.json. -->",
+        f"# {name or suite.capitalize()} report",
+        f"Suite `{suite}`, measured on {dates} in {minutes:.1f} minutes. The machine: "
+        f"{results['machine']}. Nodes and clients share it, and use loopback. "
+        f"[The method]({method}#the-suite-{suite}) says what is measured and what is not, "
+        "and [results.json](results.json) has every figure. "
+        + (
+            "The tables name the commit of each scenario."
+            if names_commits
+            else f"The commit is {scenarios[0]['commit']}."
+        ),
+        *(
+            f"> [!WARNING]\n> {note}" + f" This concerns {', '.join(names)}." * (len(names) < len(scenarios))
+            for note, names in warnings.items()
+        ),
+        "## Targets",
+        "A scenario's name ends with its size. A target is judged by its worst figure at the largest size.",
+        targets_table(results, targets),
+        *overview,
+    ]
+    for title, chart, tables in sections:
+        if found := [some for series in tables if (some := of_series(results, *series))]:
+            parts += [f"## {title}", *([f"![Chart of the tables below]({chart})"] if chart else [])]
+            for some in found:
+                parts += [f"### `{some[0]['series']}`"] * (len(tables) > 1)
+                parts += series_parts(some, labels, names_commits)
+    return report.join(parts)

@@ -1,0 +1,145 @@
+"""The suite `scale` runs at tiny sizes, and its verdicts follow from its figures. No test here judges a speed."""
+
+import contextlib
+import json
+import socket
+import subprocess
+import sys
+
+import peers
+import pytest
+import raw_client
+import scale_report
+import scale_suite
+from scale_peers import Nodes
+
+COMMITTED = peers.ROOT / "docs/internals/scale"
+SIZES = "partitions=12 checkpoint_ms=500 batches=10 producers=50 nodes=4 processes=4"
+
+
+def scale(out, only, sizes=SIZES):
+    command = [sys.executable, peers.ROOT / "cluster/bench/bench.py", "--suite=scale", "--brief", "--out", out]
+    return subprocess.run([*command, "--only", only, "--sizes", sizes], capture_output=True, text=True, timeout=600)
+
+
+def scenarios_in(out):
+    return {one["name"]: one for one in json.loads((out / "results.json").read_text())["scenarios"]}
+
+
+def test_the_scenarios_with_real_nodes_run_and_lose_nothing(tmp_path):
+    done = scale(tmp_path, "^(?!cpu|simulation|two-loops|kill-controller|kill-broker)|cpu-record-3$")
+    assert done.returncode == 0, done.stdout + done.stderr
+    found = scenarios_in(tmp_path)
+    for name in ("kill-in-checkpoint-12", "stop-12", "zstd-10", "embedded-4", "processes-4"):
+        assert (found[name]["figures"]["lost"], found[name]["figures"]["refused"]) == (0, 0)
+    assert found["checkpoints-12"]["figures"]["wait_persisted_ms"] > 0
+    assert found["cpu-record-3"]["figures"]["ratio"] > 0
+    assert "**missing**" not in (tmp_path / "report.md").read_text()
+
+
+def test_both_loops_of_a_process_get_load(tmp_path):
+    done = scale(tmp_path, "two-loops-16k")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert 50 <= scenarios_in(tmp_path)["two-loops-16k"]["figures"]["loop_percent"] < 100
+
+
+def test_the_simulation_gives_the_figures_of_its_targets(tmp_path):
+    if not scale_suite.SIMULATION.exists():
+        pytest.skip("the micro-benchmarks are not built")
+    done = scale(tmp_path, "simulation", "simulated=100,200 brokers=6")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "**missing**" not in (tmp_path / "report.md").read_text()
+
+
+def test_a_failure_loses_no_other_scenario_and_a_rerun_replaces_only_its_own(tmp_path):
+    done = scale(tmp_path, "zstd|producers", "batches=20000 producers=5")  # too many partitions for one request
+    assert done.returncode != 0 and "these scenarios have failed: zstd-20000" in done.stderr
+    assert "1.log: " in scenarios_in(tmp_path)["zstd-20000"]["failure"]
+    results = json.loads((tmp_path / "results.json").read_text())
+    results["scenarios"] = [one | {"commit": "older"} for one in results["scenarios"]]
+    (tmp_path / "results.json").write_text(json.dumps(results))
+
+    assert scale(tmp_path, "producers", "producers=5").returncode == 0
+    assert [one["commit"] == "older" for one in scenarios_in(tmp_path).values()] == [True, False]
+    text = (tmp_path / "report.md").read_text()
+    assert "| commit | older |" in text and "| `zstd-20000` | **failed** |" in text
+
+
+def test_a_wrong_size_is_named(tmp_path):
+    assert "'partition=3' is no size" in scale(tmp_path, "zstd", "partition=3").stderr
+
+
+def test_the_client_counts_a_batch_that_is_not_at_its_offset(tmp_path):
+    with Nodes(tmp_path, 1) as nodes:
+        keys = nodes.client.create("some", 3, 1)
+        nodes.client.write(keys)
+        assert nodes.client.count_lost() == 0
+        nodes.client.acknowledged[keys[1]].append((0, raw_client.batch([b"another"])))
+        assert nodes.client.count_lost() == 1
+
+
+@pytest.mark.parametrize(
+    "line, is_trouble",
+    [
+        ('level=warn msg="cannot load a log"', True),
+        ('level=warn msg="a sync failed, and its batches are written again"', True),
+        ('level=error msg="anything"', True),
+        ('level=warn msg="cannot call a node"', False),
+    ],
+)
+def test_a_failed_operation_is_trouble_but_a_node_that_is_down_is_not(line, is_trouble):
+    assert bool(scale_suite.TROUBLE.search(line)) == is_trouble
+
+
+def scenario(series, size, value, **more):
+    return {"name": f"{series}-{size}", "series": series, "size": size, "figures": {"x": value}, **more}
+
+
+@pytest.mark.parametrize(
+    "scenarios, verdict",
+    [
+        ([], "not measured"),
+        ([scenario("a", 10, 9), scenario("a", 100, 5), scenario("b", 100, 1)], "met"),
+        ([scenario("a", 100, 1), scenario("b", 100, 6)], "**missed**"),
+        ([scenario("a", 100, 1), scenario("b", 10, 1)], "met at a smaller size"),
+        ([scenario("a", 100, 1)], "met in the part that was measured"),
+        ([scenario("a", 100, None), scenario("b", 100, None)], "**missing**"),
+        ([scenario("a", 100, 1), scenario("b", 100, 1, failure="")], "**failed**"),
+    ],
+)
+def test_a_target_is_met_only_by_all_its_figures_at_its_size(scenarios, verdict):
+    assert scale_report.Target("", ["a", "b"], ["x"], 5, 100).judge({"scenarios": scenarios})[2] == verdict
+
+
+def test_growth_is_the_factor_between_the_two_largest_sizes():
+    results = {"scenarios": [scenario("a", 1, 1), scenario("a", 100, 30), scenario("a", 10, 20)]}
+    assert scale_report.Target("", ["a"], ["x"], 1.1, is_growth=True).judge(results) == ("1.5", "a-100", "**missed**")
+
+
+def test_the_committed_report_is_that_of_its_figures():
+    results = json.loads((COMMITTED / "results.json").read_text())
+    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == scale_report.render(results, COMMITTED)
+
+
+def test_a_node_that_is_short_of_descriptors_refuses_nothing(tmp_path, monkeypatch):
+    monkeypatch.setattr("scale_peers.DESCRIPTORS_MAX", 256)
+    records = raw_client.batch([bytes(5000)])  # so large that a fetch sends it from its file
+    with Nodes(tmp_path, 1) as nodes:
+        keys = nodes.client.create("many", 600, 1)
+        nodes.client.write(keys, records)
+        for end in (nodes.kill_node, nodes.stop_node):
+            end(1)
+            nodes.start(1)
+            nodes.client.write(keys, records)
+            assert nodes.client.count_lost() == 0
+        assert (nodes.client.refusals, nodes.new_warnings()) == ({}, [])
+
+        # Clients that exceed their share wait, and take nothing from the files.
+        with raw_client.Connection(nodes.ports[1]) as first, contextlib.ExitStack() as others:
+            assert first.ask(raw_client.metadata_request([]))
+            for _ in range(300):
+                others.enter_context(socket.create_connection(("127.0.0.1", nodes.ports[1])))
+            peers.wait_for("the warning", lambda: any("takes no more clients" in one for one in nodes.new_warnings()))
+            produced = first.ask(raw_client.produce_request(keys, records)).produced()
+            assert {error for _, error, _ in produced} == {0}
+        assert nodes.client.count_lost() == 0

@@ -1,0 +1,27 @@
+// Copies one schema registry into another, with ids, versions, GUIDs, soft deletes, contexts and configs.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "cluster/client/registry_client.h"
+
+namespace ottla::cli {
+
+struct ImportReport {
+  size_t subject_count = 0;
+  size_t imported_count = 0;  // of versions
+  size_t present_count = 0;   // versions that the target had already
+  size_t deleted_count = 0;   // versions that were soft-deleted in the target now
+  size_t config_count = 0;    // that were changed
+  size_t refused_count = 0;   // of versions and configs; each has a warning
+  std::vector<std::string> warnings{};
+};
+
+// It only reads the source, and it copies only what the target lacks. So it can be repeated. Throws a CommandError,
+// before it changes anything, if a version or an id names another schema in the target. Subjects get their modes back,
+// also after an error.
+ImportReport import_schemas(RegistryClient& source, RegistryClient& target);
+
+}  // namespace ottla::cli

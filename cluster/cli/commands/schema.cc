@@ -1,0 +1,404 @@
+// ottla schema: the subjects of a schema registry.
+//
+//   ottla schema list
+//   ottla schema show orders-value [VERSION]
+//   ottla schema add orders-value order.avsc
+//   ottla schema check orders-value order.avsc
+//   ottla schema diff orders-value [FROM [TO]]
+//   ottla schema delete orders-value [VERSION]
+//   ottla schema import http://old-registry:8081
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <algorithm>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "cluster/cli/admin/registry_requests.h"
+#include "cluster/cli/admin/schema_import.h"
+#include "cluster/cli/commands/commands.h"
+#include "cluster/cli/schema_text.h"
+#include "cluster/cli/text_table.h"
+#include "core/model/settings.h"
+#include "core/os/named_file.h"
+
+namespace ottla::cli {
+namespace {
+
+struct SchemaOptions : ConnectionOptions {
+  std::string registry;
+  std::string subject;  // or the prefix of those to list
+  std::optional<int32_t> version;
+  std::optional<int32_t> id;
+  std::string file;
+  std::string type;
+  std::vector<std::string> references;
+  std::string from;
+  std::string to;
+  std::string source;
+  std::string source_config;
+  bool deleted = false;
+  bool normalize = false;
+  bool permanent = false;
+};
+
+// An object of --json.
+void print_object(std::vector<JsonValue::Member> members) {
+  JsonValue object = JsonValue::object();
+  object.members() = std::move(members);
+  std::puts(object.dump().c_str());
+}
+
+JsonValue json_of(const std::vector<std::string>& texts) {
+  JsonValue array = JsonValue::array();
+  for (const std::string& text : texts) array.elements().push_back(JsonValue::of_string(text));
+  return array;
+}
+
+JsonValue json_of(const std::vector<int32_t>& numbers) {
+  JsonValue array = JsonValue::array();
+  for (const int32_t number : numbers) array.elements().push_back(JsonValue::of_integer(number));
+  return array;
+}
+
+SchemaDefinition definition_in(const JsonValue& response) {
+  auto definition = SchemaDefinition::from_json(response);
+  if (!definition.ok()) throw CommandError("the registry's response is wrong: " + definition.error());
+  return std::move(*definition);
+}
+
+// The live versions, of which there is at least one.
+std::vector<int32_t> require_versions(RegistryClient& registry, const std::string& subject) {
+  std::vector<int32_t> versions = fetch_versions(registry, subject, false);
+  if (versions.empty()) throw CommandError("there is no subject " + subject + "; `ottla schema list` shows all");
+  return versions;
+}
+
+// --- Files
+
+SchemaType type_of_file(RegistryClient& registry, const SchemaOptions& options, const std::string& file,
+                        const std::string& text) {
+  if (options.type == "json") return SchemaType::json;
+  if (options.type == "avro" || (options.type.empty() && file.ends_with(".avsc"))) return SchemaType::avro;
+  if (options.type == "protobuf" || file.ends_with(".proto")) return SchemaType::protobuf;
+  if (const auto json = parse_json(text); json.ok() && json->find("$schema") != nullptr) return SchemaType::json;
+  const auto latest = find_in_registry(registry, subject_path(options.subject) + "/versions/latest");
+  if (!latest) throw CommandError("the format of " + file + " is unknown; --type is avro, protobuf or json");
+  return definition_in(*latest).type;
+}
+
+SchemaDefinition::Reference read_reference(RegistryClient& registry, const SchemaOptions& options,
+                                           const std::string& text) {
+  const size_t equals = text.find('=');
+  if (equals == text.npos) throw CommandError("--reference " + text + ": expects NAME=SUBJECT or NAME=SUBJECT@VERSION");
+  SchemaDefinition::Reference reference{text.substr(0, equals), text.substr(equals + 1)};
+  const size_t at = reference.subject.rfind('@');
+  const auto version = at == text.npos ? std::nullopt : read_integer(reference.subject.substr(at + 1));
+  if (version && *version > 0 && *version <= INT32_MAX) {
+    reference.subject.resize(at);
+    reference.version = static_cast<int32_t>(*version);
+  } else {
+    reference.version = require_versions(registry, referenced_subject(options.subject, reference.subject)).back();
+  }
+  return reference;
+}
+
+SchemaDefinition read_schema_file(RegistryClient& registry, const SchemaOptions& options, const std::string& file) {
+  auto text = read_user_file(file, limits::kHttpBodySizeMax);
+  if (!text.ok()) throw CommandError(text.error());
+  SchemaDefinition definition{.type = type_of_file(registry, options, file, *text), .text = *text};
+  for (const std::string& one : options.references) {
+    definition.references.push_back(read_reference(registry, options, one));
+  }
+  return definition;
+}
+
+// --- The commands
+
+void list_subjects(RegistryClient& registry, const SchemaOptions& options) {
+  std::vector<std::string> subjects;
+  for (const std::string& subject : fetch_subjects(registry, options.deleted)) {
+    if (subject.starts_with(options.subject)) subjects.push_back(subject);
+  }
+  if (subjects.empty() && !options.json) return void(std::puts("There are no subjects."));
+  std::vector<std::string> header{"SUBJECT", "TYPE", "VERSIONS", "LATEST", "ID"};
+  if (options.deleted) header.emplace_back("DELETED");
+  TextTable table(header);
+  const ShownRows rows(subjects.size(), options.all || options.json || is_read_by_program());
+  for (const size_t row : rows) {
+    const std::string& subject = subjects[row];
+    const std::vector<int32_t> live = fetch_versions(registry, subject, false);
+    std::vector<int32_t> deleted;
+    if (options.deleted)
+      std::ranges::set_difference(fetch_versions(registry, subject, true), live, back_inserter(deleted));
+    if (live.empty() && deleted.empty()) continue;  // it was deleted just now
+    const int32_t latest = live.empty() ? deleted.back() : live.back();
+    const JsonValue version = fetch_version(registry, subject, latest);
+    const std::string type(text_member(version, "schemaType").value_or("AVRO"));
+    const int32_t id = integer_member(version, "id").value_or(-1);
+    if (options.json) {
+      std::vector<JsonValue::Member> members{{"subject", JsonValue::of_string(subject)},
+                                             {"schemaType", JsonValue::of_string(type)},
+                                             {"versions", json_of(live)},
+                                             {"latest", JsonValue::of_integer(latest)},
+                                             {"id", JsonValue::of_integer(id)}};
+      if (options.deleted) members.push_back({"deleted", json_of(deleted)});
+      print_object(std::move(members));
+      continue;
+    }
+    std::vector<std::string> cells{subject, type, std::to_string(live.size()), std::to_string(latest),
+                                   std::to_string(id)};
+    if (options.deleted) cells.push_back(std::to_string(deleted.size()));
+    table.add(std::move(cells));
+  }
+  if (!options.json) rows.print(table, "subjects");
+}
+
+void show_schema(RegistryClient& registry, const SchemaOptions& options) {
+  if (!options.id && options.subject.empty()) throw CommandError("ottla schema show needs a SUBJECT, or --id");
+  const JsonValue found =
+      options.id
+          ? call_registry(registry, "GET",
+                          "/schemas/ids/" + std::to_string(*options.id) +
+                              (options.subject.empty() ? "" : "?subject=" + percent_encode(options.subject)))
+          : fetch_version(registry, options.subject,
+                          options.version ? *options.version : require_versions(registry, options.subject).back());
+  if (options.json) return void(std::puts(found.dump().c_str()));
+  const SchemaDefinition definition = definition_in(found);
+  for (const std::string& line : schema_lines(definition)) std::puts(line.c_str());
+  // The output stays a schema that can be put into a file.
+  (void)std::fflush(stdout);
+  for (const SchemaDefinition::Reference& one : definition.references) {
+    (void)std::fprintf(stderr, "It refers to %s=%s@%d.\n", one.name.c_str(), one.subject.c_str(), one.version);
+  }
+}
+
+void add_schema(RegistryClient& registry, const SchemaOptions& options) {
+  const std::string body = read_schema_file(registry, options, options.file).to_json().dump();
+  const std::string path = subject_path(options.subject);
+  const std::string query = options.normalize ? "?normalize=true" : "";
+  const std::vector<int32_t> before = fetch_versions(registry, options.subject, false);
+  JsonValue added = call_registry(registry, "POST", path + "/versions" + query, body);
+  if (!integer_member(added, "version")) added = call_registry(registry, "POST", path + query, body);
+  const int32_t version = integer_member(added, "version").value_or(-1);
+  const int32_t id = integer_member(added, "id").value_or(-1);
+  const bool is_new = !std::ranges::binary_search(before, version);
+  if (options.json) {
+    return print_object({{"subject", JsonValue::of_string(options.subject)},
+                         {"version", JsonValue::of_integer(version)},
+                         {"id", JsonValue::of_integer(id)},
+                         {"new", JsonValue::of_boolean(is_new)}});
+  }
+  std::printf(is_new ? "Added version %d of subject %s, with id %d.\n"
+                     : "This is version %d of subject %s already, with id %d.\n",
+              version, options.subject.c_str(), id);
+}
+
+void check_schema(RegistryClient& registry, const SchemaOptions& options) {
+  const JsonValue verdict = call_registry(registry, "POST",
+                                          "/compatibility" + subject_path(options.subject) + "/versions?verbose=true" +
+                                              (options.normalize ? "&normalize=true" : ""),
+                                          read_schema_file(registry, options, options.file).to_json().dump());
+  const JsonValue* answer = verdict.find("is_compatible");
+  const bool is_compatible = answer != nullptr && answer->is_true();
+  std::vector<std::string> messages;
+  if (const JsonValue* given = verdict.find("messages")) {
+    for (const JsonValue& one : given->elements()) messages.push_back(one.text());
+  }
+  if (options.json) {
+    print_object({{"subject", JsonValue::of_string(options.subject)},
+                  {"compatible", JsonValue::of_boolean(is_compatible)},
+                  {"messages", json_of(messages)}});
+  } else if (is_compatible) {
+    std::printf("%s is compatible with subject %s.\n", options.file.c_str(), options.subject.c_str());
+  } else {
+    for (const std::string& message : messages) std::printf("%s", wrapped("* ", message).c_str());
+  }
+  (void)std::fflush(stdout);
+  if (!is_compatible) throw CommandError(options.file + " is not compatible with subject " + options.subject);
+}
+
+struct DiffSide {
+  std::string name;
+  ClientSchemaPtr schema;
+};
+
+// `given` is a version, or a file.
+DiffSide read_side(RegistryClient& registry, const SchemaOptions& options, const std::string& given) {
+  const auto version = read_integer(given);
+  const bool is_version = version && *version > 0 && *version <= INT32_MAX;
+  const std::string name = is_version ? "version " + given : given;
+  auto parsed = registry.parse(
+      options.subject,
+      is_version ? definition_in(fetch_version(registry, options.subject, static_cast<int32_t>(*version)))
+                 : read_schema_file(registry, options, given),
+      registry_deadline());
+  if (!parsed.ok()) throw CommandError(name + ": " + parsed.error().text);
+  return {name, std::move(*parsed)};
+}
+
+// The canonical text, so that a file's layout makes no difference.
+std::vector<std::string> lines_to_compare(const ClientSchema& schema) {
+  std::vector<std::string> lines =
+      schema_lines({.type = schema.definition.type, .text = schema.codec->canonical_text()});
+  for (const SchemaDefinition::Reference& one : schema.definition.references) {
+    lines.push_back("refers to " + one.name + "=" + one.subject + "@" + std::to_string(one.version));
+  }
+  return lines;
+}
+
+std::vector<std::string> why_not_readable(const DiffSide& reader, const DiffSide& writer) {
+  if (reader.schema->definition.type != writer.schema->definition.type) return {"The formats differ."};
+  return reader.schema->codec->incompatibilities(*writer.schema->codec);
+}
+
+void diff_schemas(RegistryClient& registry, const SchemaOptions& options) {
+  std::string from = options.from;
+  std::string to = options.to;
+  if (to.empty()) {
+    const std::vector<int32_t> versions = require_versions(registry, options.subject);
+    if (from.empty() && versions.size() == 1) {
+      throw CommandError("subject " + options.subject + " has only one version; name a file to compare it with");
+    }
+    if (from.empty()) from = std::to_string(versions[versions.size() - 2]);
+    to = std::to_string(versions.back());
+    if (!read_integer(from)) std::swap(from, to);  // a file is newer than the latest version
+  }
+  const DiffSide older = read_side(registry, options, from);
+  const DiffSide newer = read_side(registry, options, to);
+  const std::vector<std::string> lines = diff_lines(lines_to_compare(*older.schema), lines_to_compare(*newer.schema));
+  const std::vector<std::string> backward = why_not_readable(newer, older);
+  const std::vector<std::string> forward = why_not_readable(older, newer);
+  if (options.json) {
+    return print_object({{"from", JsonValue::of_string(from)},
+                         {"to", JsonValue::of_string(to)},
+                         {"lines", json_of(lines)},
+                         {"notBackward", json_of(backward)},
+                         {"notForward", json_of(forward)}});
+  }
+  std::printf("--- %s\n+++ %s\n", older.name.c_str(), newer.name.c_str());
+  for (const std::string& line : lines) std::puts(line.c_str());
+  const auto print_verdict = [](const char* direction, const std::vector<std::string>& reasons) {
+    std::printf("The change is %s%s compatible%s\n", reasons.empty() ? "" : "not ", direction,
+                reasons.empty() ? "." : ":");
+    for (const std::string& reason : reasons) std::printf("%s", wrapped("* ", reason).c_str());
+  };
+  print_verdict("backward", backward);
+  print_verdict("forward", forward);
+}
+
+void delete_schema(RegistryClient& registry, const SchemaOptions& options) {
+  const std::string number = options.version ? std::to_string(*options.version) : "";
+  const std::string path = subject_path(options.subject) + (options.version ? "/versions/" + number : "");
+  const std::string what = (options.version ? "version " + number + " of subject " : "subject ") + options.subject;
+  if (!options.permanent) {
+    call_registry(registry, "DELETE", path);
+    return print_message(options, "Deleted " + what + ". Its records can still be decoded.");
+  }
+  find_in_registry(registry, path, "DELETE");  // a soft delete must come first, unless there was one
+  call_registry(registry, "DELETE", path + "?permanent=true");
+  print_message(options, "Deleted " + what + " permanently.");
+}
+
+void import_registry(RegistryClient& registry, const SchemaOptions& options) {
+  ClientSettings settings;
+  std::string unused_bootstrap;
+  if (!options.source_config.empty()) load_client_file(settings, options.source_config, unused_bootstrap);
+  if (const auto set = settings.set("schema.registry.url", options.source); !set.ok()) {
+    throw CommandError(set.error().text);
+  }
+  const ImportReport report = import_schemas(*value_or_throw(RegistryClient::open(settings, nullptr)), registry);
+  for (const std::string& warning : report.warnings) (void)std::fprintf(stderr, "ottla: %s\n", warning.c_str());
+  if (report.refused_count > 0) {
+    throw CommandError("the import is incomplete: all was copied but the " + std::to_string(report.refused_count) +
+                       " named above");
+  }
+  if (options.json) {
+    const auto number = [](size_t count) { return JsonValue::of_integer(static_cast<int64_t>(count)); };
+    return print_object({{"subjects", number(report.subject_count)},
+                         {"imported", number(report.imported_count)},
+                         {"present", number(report.present_count)},
+                         {"deleted", number(report.deleted_count)},
+                         {"configs", number(report.config_count)}});
+  }
+  const std::string text = "The source has " + count_text(report.subject_count, "subject") + ". Imported " +
+                           count_text(report.imported_count, "version") + " and " +
+                           count_text(report.config_count, "config") + ", and soft-deleted " +
+                           count_text(report.deleted_count, "version") +
+                           ". Already here: " + count_text(report.present_count, "version") + ".";
+  std::printf("%s", wrapped("", text).c_str());
+}
+
+}  // namespace
+
+void add_schema_command(CLI::App& program) {
+  CLI::App* command = program.add_subcommand("schema", "Manages the subjects of the schema registry.");
+  const auto options = std::make_shared<SchemaOptions>();
+  add_cluster_options(*command, *options);
+  add_registry_option(*command, options->registry);
+  command->require_subcommand(1);
+  const auto add = [&](const char* name, const char* what, void (*run)(RegistryClient&, const SchemaOptions&)) {
+    return command->add_subcommand(name, what)->fallthrough()->callback([options, run] {
+      run(*connect_to_registry(*options, options->registry), *options);
+    });
+  };
+  const auto add_subject = [&](CLI::App* inner) {
+    return inner->add_option("SUBJECT", options->subject, "The subject; topic T has T-key and T-value.");
+  };
+  const auto add_version = [&](CLI::App* inner, const char* what) {
+    return inner->add_option("VERSION", options->version, what)->check(CLI::Range(1, INT32_MAX).description(""));
+  };
+  const auto add_file_options = [&](CLI::App* inner) {
+    inner
+        ->add_option("--type", options->type,
+                     "The format of the file. By default .avsc, .proto or a member $schema tell it, or else the "
+                     "subject's latest version.")
+        ->check(CLI::IsMember({"avro", "protobuf", "json"}));
+    inner
+        ->add_option("--reference", options->references,
+                     "A schema that the file uses, as NAME=SUBJECT or NAME=SUBJECT@VERSION. NAME is an Avro type, a "
+                     "Protobuf import or a $ref.")
+        ->allow_extra_args(false);
+  };
+
+  CLI::App* list = add("list", "Lists the subjects, each with its latest version.", list_subjects);
+  list->add_option("PREFIX", options->subject, "Only the subjects that begin so.");
+  list->add_flag("--deleted", options->deleted, "Include what is soft-deleted.");
+  add_all_option(*list, *options);
+
+  CLI::App* show = add("show", "Prints a schema.", show_schema);
+  add_subject(show);
+  CLI::Option* version = add_version(show, "The version; by default the latest.");
+  show->add_option("--id", options->id, "The schema with this id.")->excludes(version);
+
+  for (CLI::App* inner :
+       {add("add", "Registers a schema as the next version of a subject.", add_schema),
+        add("check", "Tells whether a subject would take a schema; the exit code is 1 if not.", check_schema)}) {
+    add_subject(inner)->required();
+    inner->add_option("FILE", options->file, "The schema.")->required();
+    add_file_options(inner);
+    inner->add_flag("--normalize", options->normalize, "Have the registry normalize the schema first.");
+  }
+
+  CLI::App* diff = add("diff", "Compares two versions, or a version and a file.", diff_schemas);
+  add_subject(diff)->required();
+  diff->add_option("FROM", options->from, "A version or a file; by default the version before the latest.");
+  diff->add_option("TO", options->to, "A version or a file; by default the latest version.");
+  add_file_options(diff);
+
+  CLI::App* remove = add("delete", "Soft-deletes a subject, or one of its versions.", delete_schema);
+  add_subject(remove)->required();
+  add_version(remove, "Only this version.");
+  remove->add_flag("--permanent", options->permanent,
+                   "Remove it for good. Its records cannot be decoded then, unless another subject has the schema.");
+
+  CLI::App* copy = add("import", "Copies another registry, and keeps its ids, versions and GUIDs.", import_registry);
+  copy->add_option("URL", options->source, "The source, as http://[USER:PASSWORD@]HOST:PORT.")->required();
+  copy->add_option("--source-config", options->source_config,
+                   "A file with client settings for the source, such as basic.auth.user.info.")
+      ->type_name("FILE");
+}
+
+}  // namespace ottla::cli

@@ -1,0 +1,108 @@
+#include "cluster/schema/protobuf/imports.h"
+
+#include "cluster/schema/protobuf/built_in_files.h"
+#include "cluster/schema/protobuf/source.h"
+
+namespace ottla::protobuf {
+
+namespace {
+
+constexpr char kDescriptorPath[] = "google/protobuf/descriptor.proto";
+constexpr char kOwnPath[] = "default";  // as Confluent names the file of a schema
+
+class LinkErrors final : public pb::DescriptorPool::ErrorCollector {
+ public:
+  void AddError(const std::string& path, const std::string& element, const pb::Message*, ErrorLocation,
+                const std::string& message) override {
+    if (!first.empty()) return;
+    if (path != kOwnPath) first = "in the import " + path + ": ";
+    if (element != path && !element.empty()) first += element + ": ";
+    first += message;
+  }
+
+  std::string first;
+};
+
+const BuiltInFile* find_built_in(std::string_view path) {
+  for (const BuiltInFile& file : kBuiltInFiles) {
+    if (file.path == path) return &file;
+  }
+  return nullptr;
+}
+
+FileProto built_in_proto(const std::string& path) {
+  FileProto file;
+  if (path == kDescriptorPath) {
+    descriptor_pool().FindFileByName(path)->CopyTo(&file);
+    return file;
+  }
+  const BuiltInFile* found = find_built_in(path);
+  if (found == nullptr) refuse({"the import \"", path, "\" is not built in; expects a reference with this name"});
+  file = read_text("syntax = 'proto3';" + std::string(found->text));
+  std::string package = path.substr(0, path.rfind('/'));
+  std::replace(package.begin(), package.end(), '/', '.');
+  file.set_package(package);
+  return file;
+}
+
+}  // namespace
+
+bool is_built_in(std::string_view path) { return path == kDescriptorPath || find_built_in(path) != nullptr; }
+
+const pb::DescriptorPool& descriptor_pool() {
+  static const pb::DescriptorPool* const pool = [] {  // threads may use it while the process exits
+    FileProto file;
+    FileProto::descriptor()->file()->CopyTo(&file);
+    const FileProto newer = read_text(kNewerOptions);
+    for (pb::DescriptorProto& message : *file.mutable_message_type()) {
+      for (const pb::DescriptorProto& more : newer.message_type()) {
+        if (more.name() == message.name()) message.MergeFrom(more);
+      }
+    }
+    auto* made = new pb::DescriptorPool();
+    const pb::FileDescriptor* built = made->BuildFile(file);
+    OTTLA_ASSERT(built != nullptr);
+    return made;
+  }();
+  return *pool;
+}
+
+const pb::FileDescriptor& Linker::link(FileProto file) {
+  pool_.EnforceWeakDependencies(true);
+  file.set_name(kOwnPath);
+  begun_.insert(kOwnPath);
+  const pb::FileDescriptor& built = build(file);
+  std::erase_if(imports_, [&](const auto& each) { return !begun_.contains(each.first); });
+  begun_.clear();
+  return built;
+}
+
+const pb::FileDescriptor& Linker::build(const FileProto& file) {
+  for (const std::string& path : file.dependency()) load(path);
+  LinkErrors errors;
+  const pb::FileDescriptor* built = pool_.BuildFileCollectingErrors(file, &errors);
+  if (built == nullptr) refuse({errors.first.empty() ? "the schema cannot be linked" : errors.first});
+  return *built;
+}
+
+void Linker::load(const std::string& path) {
+  if (pool_.FindFileByName(path) != nullptr) return;
+  if (!begun_.insert(path).second) refuse({"the import \"", path, "\" imports itself, directly or not"});
+  const auto file = std::make_unique<FileProto>();
+  const auto given = imports_.find(path);
+  if (given != imports_.end()) loaded_size_ += given->second->descriptor.size();
+  if (begun_.size() > limits::kProtobufImportsMax + 1 || loaded_size_ > limits::kProtobufImportsSizeMax) {
+    refuse({"the schema imports too much, directly or not; expects at most ",
+            std::to_string(limits::kProtobufImportsMax), " files with ",
+            std::to_string(limits::kProtobufImportsSizeMax), " bytes"});
+  }
+  if (given == imports_.end()) {
+    *file = built_in_proto(path);
+  } else if (!file->ParseFromString(given->second->descriptor)) {
+    refuse({"the import \"", path, "\" cannot be read"});
+  }
+  file->set_name(path);
+  build(*file);
+}
+
+}  // namespace ottla::protobuf

@@ -1,0 +1,47 @@
+// What the files of the Protobuf format share. libprotobuf parses and links schemas. Option values and payloads are
+// read here, because its dynamic messages take stack and memory without a bound (docs/internals/decisions.md).
+#pragma once
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/descriptor.pb.h>
+
+#include <initializer_list>
+#include <string>
+#include <string_view>
+
+#include "core/base/result.h"
+#include "core/model/limits.h"
+
+namespace ottla::protobuf {
+
+namespace pb = google::protobuf;
+
+using FileProto = pb::FileDescriptorProto;
+using FieldType = pb::FieldDescriptor::Type;
+
+// Bad input. It is thrown only inside this folder: each entry point turns it into its result with catch_refusal().
+struct Refusal {
+  std::string message;
+};
+
+[[noreturn, gnu::cold, gnu::noinline]] inline void refuse(std::initializer_list<std::string_view> parts) {
+  std::string message;
+  for (const std::string_view part : parts) message += part;
+  throw Refusal{std::move(message)};
+}
+
+template <class Work>
+Result<void, std::string> catch_refusal(const Work& work) {
+  try {
+    work();
+    return {};
+  } catch (Refusal& refusal) {
+    return Failure(std::move(refusal.message));
+  }
+}
+
+inline std::string qualified(const std::string& scope, const std::string& name) {
+  return scope.empty() ? name : scope + "." + name;
+}
+
+}  // namespace ottla::protobuf

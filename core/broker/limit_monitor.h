@@ -1,0 +1,53 @@
+// The sink of all modules of a broker. It counts their reports of limits (core/model/limit_report.h), and passes on one
+// a minute for each limit, with the count. All other lines go to the host's sink unchanged.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "core/base/log_sink.h"
+#include "core/base/time.h"
+#include "core/model/limit_report.h"
+
+namespace ottla {
+
+class LimitMonitor final : public LogSink {
+ public:
+  static constexpr Duration kLogInterval = Duration::from_s(60);
+
+  explicit LimitMonitor(LogSink& sink) : sink_(sink) {}
+
+  void tick(Instant now) { now_ = now; }
+  [[nodiscard]] uint64_t count(Limit limit) const { return counters_[static_cast<size_t>(limit)].count; }
+
+  // Reports are counted even if the host wants no warnings.
+  [[nodiscard]] bool is_enabled(LogLevel level) const override {
+    return level == LogLevel::warn || sink_.is_enabled(level);
+  }
+  void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override {
+    if (message != kLimitReached) {
+      if (sink_.is_enabled(level)) sink_.write(level, message, fields);
+      return;
+    }
+    Counter& counter = counters_.at(static_cast<size_t>(std::ranges::find(kLimitNames, fields[0].text) - kLimitNames));
+    ++counter.count;
+    if (now_ < counter.next_line) return;
+    counter.next_line = now_ + kLogInterval;
+    sink_.warn(message, {fields[0], fields[1], {"count", counter.count}});
+  }
+
+ private:
+  struct Counter {
+    uint64_t count = 0;
+    Instant next_line;
+  };
+
+  LogSink& sink_;
+  std::array<Counter, kLimitCount> counters_{};
+  Instant now_;
+};
+
+}  // namespace ottla

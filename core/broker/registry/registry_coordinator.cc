@@ -1,0 +1,236 @@
+#include "core/broker/registry/registry_coordinator.h"
+
+#include <optional>
+#include <utility>
+
+#include "core/broker/registry/registry_access.h"
+#include "core/model/topic_name.h"
+#include "core/registry/state.h"
+
+namespace ottla {
+
+class RegistryCoordinator::Shard final : public CoordinatorShard {
+ public:
+  Shard(Timeline& timeline, CoordinatorWriter& records, const SchemaParser& parser)
+      : state(timeline, parser), writer(records) {}
+
+  bool replay(const ReplayedRecord& record) override { return state.replay(record.key, record.value); }
+  // There is no soft state.
+  void on_loaded(Instant, Timestamp) override {}
+  void on_rolled_back(ErrorCode) override {}
+  void on_unloaded(ErrorCode) override {}
+  void tick(Instant, Timestamp) override {}
+  [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
+
+  registry::State state;
+  CoordinatorWriter& writer;
+};
+
+struct RegistryCoordinator::Request {
+  enum class Stage : uint8_t { waiting, working, committing, done };
+
+  BrokerId from = kNoBroker;
+  uint64_t correlation_id = 0;
+  Instant deadline;
+  RegistryRequest message;
+  size_t size = 0;
+  Stage stage = Stage::waiting;
+  std::optional<uint64_t> leadership_check{};
+  std::optional<registry::Call> call{};
+};
+
+class RegistryCoordinator::WriteReply final : public Reply {
+ public:
+  WriteReply(RegistryCoordinator& coordinator, const RequestPtr& request, HttpResponse response, bool has_written)
+      : coordinator_(coordinator), request_(request), response_(std::move(response)), has_written_(has_written) {}
+
+  void send() override {
+    end({.what = RegistryWriteResult{response_.status, std::move(response_.content_type), std::move(response_.body)}});
+  }
+  // The next leader may have the records.
+  void refuse(ErrorCode) override {
+    end({.error = has_written_ ? ErrorCode::request_timed_out : ErrorCode::not_coordinator});
+  }
+
+ private:
+  void end(RegistryResponse response) {
+    if (const RequestPtr request = request_.lock()) coordinator_.respond(*request, std::move(response));
+  }
+
+  RegistryCoordinator& coordinator_;
+  const std::weak_ptr<Request> request_;
+  HttpResponse response_;
+  const bool has_written_;
+};
+
+RegistryCoordinator::RegistryCoordinator(Services& services, const SchemaParser& parser, RegistryRouter& router,
+                                         SchemaJobs& jobs, int64_t turn_work_max)
+    : services_(services),
+      parser_(parser),
+      router_(router),
+      jobs_(jobs),
+      budget_(turn_work_max),
+      shards_({.self = services.self,
+               .topic = kSchemasTopic,
+               .factory = this,
+               .replicas = services.replicas.get(),
+               .parking = services.parking.get(),
+               .sink = services.sink,
+               .turn_work_max = turn_work_max},
+              services.now, services.wall) {}
+
+RegistryCoordinator::~RegistryCoordinator() = default;
+
+std::unique_ptr<CoordinatorShard> RegistryCoordinator::make(Timeline& timeline, CoordinatorWriter& writer) {
+  return std::make_unique<Shard>(timeline, writer, parser_);
+}
+
+void RegistryCoordinator::receive(BrokerId from, uint64_t correlation_id, Duration timeout, RegistryRequest request) {
+  const auto* write = std::get_if<RegistryWrite>(&request.what);
+  const size_t size = write == nullptr ? 0 : write->target.size() + write->body.size();
+  const bool is_full =
+      requests_.size() >= limits::kRegistryRequestsMax || requests_size_ + size > limits::kRegistryRequestsSizeMax;
+  // A node has one fetch at a time, so fetches need no bound, and writes cannot crowd them out.
+  if (is_stopped_ || (write != nullptr && is_full))
+    return router_.respond(from, correlation_id, {.error = ErrorCode::coordinator_not_available});
+  requests_size_ += size;
+  requests_.push_back(
+      std::make_shared<Request>(Request{from, correlation_id, services_.now + timeout, std::move(request), size}));
+}
+
+void RegistryCoordinator::respond(Request& request, RegistryResponse response) {
+  if (std::exchange(request.stage, Request::Stage::done) == Request::Stage::done) return;
+  router_.respond(request.from, request.correlation_id, std::move(response));
+}
+
+void RegistryCoordinator::peer_closed(BrokerId peer) {
+  for (const RequestPtr& request : requests_) {
+    if (request->from == peer) request->stage = Request::Stage::done;
+  }
+}
+
+void RegistryCoordinator::stop() {
+  is_stopped_ = true;
+  shards_.stop();
+  for (const RequestPtr& request : requests_) respond(*request, {.error = ErrorCode::not_coordinator});
+}
+
+// --- Turns
+
+void RegistryCoordinator::tick() {
+  budget_.renew();
+  shards_.tick(services_.now, services_.wall);
+}
+
+// Whatever a request waits for happens in a turn of this broker, so nothing has to wake it.
+bool RegistryCoordinator::turn() {
+  bool moved = false;
+  next_deadline_ = Instant::never();
+  for (const RequestPtr& request : requests_) {
+    if (request->deadline <= services_.now) request->stage = Request::Stage::done;  // its sender has given up
+    if (request->stage == Request::Stage::waiting && !budget_.has_left()) {
+      next_deadline_ = services_.now;
+    } else if (request->stage == Request::Stage::waiting) {
+      moved |= advance(request);
+    }
+    if (request->stage != Request::Stage::done) next_deadline_ = std::min(next_deadline_, request->deadline);
+  }
+  std::erase_if(requests_, [&](const RequestPtr& request) {
+    if (request->stage == Request::Stage::done) requests_size_ -= request->size;
+    return request->stage == Request::Stage::done;
+  });
+  return shards_.turn() || moved;
+}
+
+bool RegistryCoordinator::advance(const RequestPtr& request) {
+  const LeaderEpoch epoch = request->message.leader_epoch;
+  const PartitionImage* partition = router_.partition();
+  if (partition == nullptr || partition->leader_epoch < epoch) return false;  // the sender has a newer image
+  // The sender has given up a request for an earlier epoch, and may have sent it again.
+  const CoordinatorShards::Access access = partition->leader_epoch == epoch
+                                               ? shards_.find(PartitionIndex(0))
+                                               : CoordinatorShards::Access{ErrorCode::not_coordinator};
+  if (access.loading) return false;
+  if (access.error != ErrorCode::none) {
+    respond(*request, {.error = access.error});
+    return true;
+  }
+  Replica& replica = *services_.replicas->find(access.log);
+  auto& shard = static_cast<Shard&>(*access.coordinator);
+  // The shard of the last leadership ends when its log's observer is notified.
+  if (!replica.is_leader() || replica.leader_epoch() != epoch || shard.writer.epoch() != epoch) return false;
+  const bool is_new = !request->leadership_check.has_value();
+  if (is_new) request->leadership_check = replica.request_leadership_check();
+  if (!replica.has_confirmed(*request->leadership_check)) return is_new;
+  if (std::holds_alternative<RegistryFetch>(request->message.what)) return fetch(*request, replica);
+  write(request, shard, replica);
+  return true;
+}
+
+// --- Fetches
+
+bool RegistryCoordinator::fetch(Request& request, Replica& replica) {
+  constexpr size_t kCopiedPerUnit = 2048;  // bytes
+  if (!replica.ready()) return false;
+  const RegistryFetch& wanted = std::get<RegistryFetch>(request.message.what);
+  RegistryRecords records{.committed_end = replica.high_watermark(),
+                          .removed_tombstones_end = replica.log().removed_tombstones_end()};
+  // The view may have a value whose tombstone was removed since its last fetch.
+  if (wanted.position > Offset(0) && wanted.position < records.removed_tombstones_end &&
+      wanted.removed_tombstones_end != records.removed_tombstones_end) {
+    respond(request, {.error = ErrorCode::offset_out_of_range});
+    return true;
+  }
+  ReplicatedLog& log = replica.replicated();
+  if (const Offset position = std::max(wanted.position, log.log_start()); position < records.committed_end) {
+    auto read = log.read(position, limits::kRegistryFetchSizeMax);
+    if (!read.ok()) {
+      respond(request, {.error = ErrorCode::coordinator_not_available});
+      return true;
+    }
+    if (!read->has_value()) return false;  // a job reads the disk
+    records.batches = std::move((*read)->batches);
+  }
+  budget_.spend(1 + static_cast<int64_t>(records.batches.size() / kCopiedPerUnit));
+  respond(request, {.what = std::move(records)});
+  return true;
+}
+
+// --- Writes
+
+void RegistryCoordinator::write(const RequestPtr& request, Shard& shard, const Replica& replica) {
+  constexpr size_t kReplayedPerUnit = 64;  // bytes
+  constexpr int32_t kTooLarge = 42209;
+  RegistryWrite& wanted = std::get<RegistryWrite>(request->message.what);
+  if (!request->call.has_value()) {
+    request->call.emplace(
+        HttpRequest{
+            .method = std::move(wanted.method), .target = std::move(wanted.target), .body = std::move(wanted.body)},
+        services_.cluster_id);
+  }
+  registry::Call::Step step =
+      request->call->advance(shard.state, RegistryPermissions(services_, wanted.principal, wanted.client_host));
+  budget_.spend(step.cost + static_cast<int64_t>(step.records.size_in_batch() / kReplayedPerUnit));
+  if (step.work) {
+    request->stage = Request::Stage::working;
+    return jobs_.add(request, std::move(step.work), [working = request.get()] {
+      if (working->stage == Request::Stage::working) working->stage = Request::Stage::waiting;
+    });
+  }
+  // The log would refuse the batch later, when the sender cannot be told any more that nothing was written.
+  const bool has_records = !step.records.empty();
+  if (has_records && !replica.has_min_isr()) return respond(*request, {.error = ErrorCode::not_enough_replicas});
+  const ErrorCode error = shard.writer.write(step.records);
+  if (error == ErrorCode::message_too_large) {
+    step.response = registry::error_response(
+        kTooLarge, "The change needs " + std::to_string(step.records.size_in_batch()) + " bytes of records; at most " +
+                       std::to_string(limits::kMaxMessageBytesDefault) +
+                       " fit one batch. Split a schema with references, or delete versions one by one");
+  } else if (error != ErrorCode::none) {
+    return respond(*request, {.error = error});
+  }
+  request->stage = Request::Stage::committing;
+  shard.writer.respond(std::make_unique<WriteReply>(*this, request, std::move(step.response), has_records));
+}
+
+}  // namespace ottla

@@ -1,0 +1,64 @@
+// Serves the requests of all nodes while this one leads __schemas. Writes are decided on the state of a coordinator
+// shard (core/state_machine). Views get the committed batches of the log.
+//
+// A leader behind a network partition may have been replaced without knowing it. So each request first waits until the
+// followers have confirmed the leadership. A write needs that too, because it may be answered without a record.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/registry/registry_router.h"
+#include "core/broker/registry/schema_jobs.h"
+
+namespace ottla {
+
+class RegistryCoordinator final : private CoordinatorShardFactory {
+ public:
+  // All references outlive the coordinator.
+  RegistryCoordinator(Services& services, const SchemaParser& parser, RegistryRouter& router, SchemaJobs& jobs,
+                      int64_t turn_work_max);
+  ~RegistryCoordinator() override;
+
+  void apply(const MetadataDelta& delta) { shards_.apply(services_.image, delta); }
+  void tick();
+  [[nodiscard]] Instant next_deadline() const { return std::min(next_deadline_, shards_.next_deadline()); }
+  // True if anything happened.
+  bool turn();
+  [[nodiscard]] int64_t turn_work() const { return budget_.spent() + shards_.turn_work(); }
+  [[nodiscard]] std::string error() const { return shards_.error(); }
+
+  void receive(BrokerId from, uint64_t correlation_id, Duration timeout, RegistryRequest request);
+  // The peer's requests are dropped. It may have restarted, and would use their correlation ids again.
+  void peer_closed(BrokerId peer);
+  // Refuses everything.
+  void stop();
+
+ private:
+  class Shard;
+  class WriteReply;
+  struct Request;
+  using RequestPtr = std::shared_ptr<Request>;
+
+  std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
+  // These return false if the request has to wait.
+  bool advance(const RequestPtr& request);
+  bool fetch(Request& request, Replica& replica);
+  void write(const RequestPtr& request, Shard& shard, const Replica& replica);
+  void respond(Request& request, RegistryResponse response);
+
+  Services& services_;
+  const SchemaParser& parser_;
+  RegistryRouter& router_;
+  SchemaJobs& jobs_;
+  TurnBudget budget_;
+  CoordinatorShards shards_;
+  std::vector<RequestPtr> requests_;  // in the order of arrival
+  size_t requests_size_ = 0;
+  Instant next_deadline_ = Instant::never();
+  bool is_stopped_ = false;
+};
+
+}  // namespace ottla

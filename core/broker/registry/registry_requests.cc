@@ -1,0 +1,281 @@
+#include "core/broker/registry/registry_requests.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "core/access/credentials.h"
+#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/auth/sasl_servers.h"
+#include "core/broker/registry/registry_access.h"
+#include "core/broker/registry/registry_times.h"
+
+namespace ottla {
+namespace {
+
+// Clients retry all three.
+constexpr int32_t kRegistryUnavailable = 503;
+constexpr int32_t kRegistryOutcomeUnknown = 50002;
+constexpr int32_t kRegistryNoLeader = 50004;
+
+HttpResponse registry_unavailable(std::string_view why) {
+  return registry::error_response(kRegistryUnavailable, std::string(why) + ". Try again");
+}
+
+}  // namespace
+
+struct RegistryRequests::Request {
+  enum class View : uint8_t { unconfirmed, current, stale };
+
+  uint64_t number = 0;
+  HttpCallId id{0};
+  Instant deadline;
+  size_t size = 0;
+  ListenerId listener{0};
+  ClientAddress address;
+  HttpRequest http;                                    // until the call has it
+  std::shared_ptr<SaslAuthenticator> authenticator{};  // while its password is checked
+  Principal principal{};
+  std::optional<registry::Call> call{};  // once the client is authenticated
+  View view = View::unconfirmed;
+  bool is_working = false;
+  uint64_t forwarded_as = 0;  // while the leader has it
+  bool may_have_written = false;
+};
+
+RegistryRequests::RegistryRequests(Services& services, RegistryRouter& router, RegistryView& view, SchemaJobs& jobs,
+                                   int64_t turn_work_max)
+    : services_(services), router_(router), view_(view), jobs_(jobs), budget_(turn_work_max) {}
+
+RegistryRequests::~RegistryRequests() = default;
+
+void RegistryRequests::add(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address) {
+  if (is_stopped_) return send(id, registry_unavailable("The node is stopping"));
+  const size_t size = request.target.size() + request.body.size();
+  if (requests_.size() >= limits::kRegistryRequestsMax || requests_size_ + size > limits::kRegistryRequestsSizeMax)
+    return send(id, registry_unavailable("Too many requests are waiting at this node"));
+  const uint64_t number = ++last_number_;
+  requests_size_ += size;
+  requests_.emplace(number, std::make_shared<Request>(Request{number, id, services_.now + kRegistryRequestTimeout, size,
+                                                              listener, address, std::move(request)}));
+  runnable_.push_back(number);
+}
+
+RegistryRequests::Request* RegistryRequests::find(uint64_t number) const {
+  const auto found = requests_.find(number);
+  return found == requests_.end() ? nullptr : found->second.get();
+}
+
+// --- Turns
+
+Instant RegistryRequests::next_deadline() const {
+  if (!responses_.empty() || (is_ready_ && !runnable_.empty())) return services_.now;
+  if (requests_.empty()) return Instant::never();
+  return std::min(requests_.begin()->second->deadline, retrying_.empty() ? Instant::never() : next_retry_);
+}
+
+bool RegistryRequests::turn(bool is_ready) {
+  is_ready_ = is_ready;
+  while (!requests_.empty() && requests_.begin()->second->deadline <= services_.now) {
+    Request& late = *requests_.begin()->second;
+    give_up(late, !is_ready                ? "The node has not joined its cluster yet"
+                  : !late.call.has_value() ? "The check of the password took too long"
+                  : late.is_working        ? "The check of the schema took too long"
+                                           : "The schema registry has no leader with enough replicas");
+  }
+  if (next_retry_ <= services_.now) runnable_.splice(runnable_.end(), retrying_);
+  bool moved = false;
+  while (!runnable_.empty() && budget_.has_left()) {
+    Request* request = find(runnable_.front());
+    if (request != nullptr && !is_ready) break;
+    runnable_.pop_front();
+    if (request == nullptr) continue;
+    budget_.spend(1);
+    request->call.has_value() ? advance(*request) : authenticate(*request);
+    moved = true;
+  }
+  return moved;
+}
+
+void RegistryRequests::collect(std::vector<std::pair<HttpCallId, HttpResponse>>& responses) {
+  std::move(responses_.begin(), responses_.end(), std::back_inserter(responses));
+  responses_.clear();
+}
+
+void RegistryRequests::stop() {
+  is_stopped_ = true;
+  while (!requests_.empty()) give_up(*requests_.begin()->second, "The node is stopping");
+}
+
+// --- Authentication
+
+void RegistryRequests::authenticate(Request& request) {
+  constexpr int64_t kTokenCost = 50;  // of its signature
+  const BrokerListener& listener = (*services_.listeners)[request.listener.value()];
+  if (listener.mechanisms.empty()) {
+    const std::string& name = request.address.certificate_subject;
+    return accept(request, name.empty() ? Principal::anonymous() : Principal{"User", name});
+  }
+  const std::optional<std::string_view> header = request.http.header("authorization");
+  // Many clients send their credentials only after this response, so it is not logged.
+  if (!header.has_value()) return respond(request, unauthenticated_response(listener));
+  const auto credentials = read_credentials(listener, *header);
+  if (!credentials.ok()) return refuse_authentication(request, {}, credentials.error());
+  if (credentials->mechanism != kPlainMechanism) budget_.spend(kTokenCost);
+
+  const auto authenticator = std::make_shared<SaslAuthenticator>(request.address.text);
+  authenticator->begin(std::string(credentials->mechanism),
+                       make_sasl_server(services_, listener, credentials->mechanism), *services_.password_checks,
+                       false);
+  request.authenticator = authenticator;
+  ++password_check_count_;
+  authenticator->evaluate(credentials->message,
+                          [this, number = request.number, image = services_.image](const SaslStep& step) {
+                            if (Request* found = find(number)) end_authentication(*found, step, *image);
+                          });
+  // Clients that know no password must not take the places of those whose passwords are cached.
+  if (authenticator->waits() && password_check_count_ > limits::kRegistryPasswordChecksMax)
+    respond(request, registry_unavailable("Too many passwords are being checked at this node"));
+}
+
+void RegistryRequests::end_authentication(Request& request, const SaslStep& step, const MetadataImage& image_before) {
+  const std::string user(std::exchange(request.authenticator, nullptr)->user());
+  --password_check_count_;
+  if (step.outcome != SaslStep::Outcome::done) return refuse_authentication(request, user, step.why);
+  if (&image_before != services_.image.get() && !has_same_password(image_before, *services_.image, user))
+    return refuse_authentication(request, user, "its user's password has changed");
+  accept(request, {"User", user});
+}
+
+void RegistryRequests::refuse_authentication(Request& request, std::string_view user, std::string_view why) {
+  if (failure_log_.try_acquire(services_.now)) {
+    services_.sink->warn("authentication failed", {{"user", user},
+                                                   {"client", request.address.text},
+                                                   {"why", why},
+                                                   {"suppressed", failure_log_.take_suppressed_count()}});
+  }
+  respond(request, unauthenticated_response((*services_.listeners)[request.listener.value()]));
+}
+
+void RegistryRequests::accept(Request& request, Principal principal) {
+  constexpr size_t kParsedPerUnit = 128;  // bytes
+  budget_.spend(static_cast<int64_t>(std::min(request.size, limits::kRegistryInlineBodySizeMax) / kParsedPerUnit));
+  request.principal = std::move(principal);
+  request.call.emplace(std::move(request.http), services_.cluster_id);
+  runnable_.push_front(request.number);
+}
+
+// --- Reads
+
+void RegistryRequests::advance(Request& request) {
+  using Needs = registry::Call::Needs;
+  const Needs needs = request.call->needs();
+  if (needs == Needs::leader && router_.partition() != nullptr) return forward(request);
+  const bool is_unconfirmed = needs != Needs::nothing && request.view == Request::View::unconfirmed;
+  const bool is_stale = request.view == Request::View::stale;
+  // The schema of an id never changes, so an old state knows it as well as the newest.
+  const bool may_hit = needs == Needs::known_schema && !view_.is_outdated();
+  if (is_unconfirmed && !may_hit) return wait_for_view(request);
+  if (is_stale && needs == Needs::leader) return retry_later(request);
+  const auto no_leader = [&] {
+    respond(request, registry_unavailable("The schema registry has no leader, and this node cannot answer alone"));
+  };
+  if (is_stale && view_.loaded_state() == nullptr) return no_leader();
+
+  registry::Call::Step step = request.call->advance(
+      view_.state(), RegistryPermissions(services_, request.principal, request.address.text, is_unconfirmed));
+  budget_.spend(step.cost);
+  if (step.work) {
+    request.is_working = true;
+    return jobs_.add(requests_.at(request.number), std::move(step.work), [this, working = &request] {
+      working->is_working = false;
+      runnable_.push_back(working->number);
+    });
+  }
+  if (!step.records.empty()) {
+    router_.create_topic();
+    return retry_later(request);
+  }
+  // Any refusal may rest on something that the view lacks: a schema, a reference, or a subject that the client may
+  // read.
+  const bool is_hit = step.response.status == 200;
+  if (is_unconfirmed && !is_hit) return wait_for_view(request);
+  if (is_stale && !is_hit) return no_leader();
+  if (is_unconfirmed) view_.refresh_if_old();
+  if (is_stale) {
+    step.response.headers.push_back({"Ottla-Stale", "true"});
+    ++counts_.stale_responses;
+  }
+  respond(request, std::move(step.response));
+}
+
+void RegistryRequests::wait_for_view(Request& request) {
+  view_.catch_up([this, number = request.number](bool is_current) {
+    Request* found = find(number);
+    if (found == nullptr) return;
+    found->view = is_current ? Request::View::current : Request::View::stale;
+    runnable_.push_back(number);
+  });
+}
+
+// --- Writes
+
+void RegistryRequests::forward(Request& request) {
+  constexpr size_t kCopiedPerUnit = 2048;  // bytes
+  if (router_.partition()->leader == kNoBroker) return retry_later(request);
+  budget_.spend(static_cast<int64_t>(request.size / kCopiedPerUnit));
+  const HttpRequest& http = request.call->request();
+  request.forwarded_as =
+      router_.send(RegistryWrite{http.method, http.target, http.body, request.principal, request.address.text},
+                   request.deadline - services_.now,
+                   [this, sent = &request](RegistryResponse response) { on_forwarded(*sent, std::move(response)); });
+}
+
+void RegistryRequests::on_forwarded(Request& request, RegistryResponse response) {
+  request.forwarded_as = 0;
+  if (!request.call->is_repeatable()) view_.mark_outdated();
+  auto* result = std::get_if<RegistryWriteResult>(&response.what);
+  if (response.error == ErrorCode::none && result != nullptr) {
+    return respond(
+        request,
+        {.status = result->status, .content_type = std::move(result->content_type), .body = std::move(result->body)});
+  }
+  request.may_have_written |= response.error == ErrorCode::request_timed_out;
+  // A second deletion would say 404, or delete another version as the latest.
+  if (request.may_have_written && !request.call->is_repeatable())
+    return give_up(request, "The leader of the schema registry was lost during the request");
+  retry_later(request);
+}
+
+void RegistryRequests::retry_later(Request& request) {
+  request.view = Request::View::unconfirmed;
+  if (retrying_.empty()) next_retry_ = services_.now + kRegistryRetryDelay;
+  retrying_.push_back(request.number);
+}
+
+// --- Responses
+
+void RegistryRequests::give_up(Request& request, std::string_view why) {
+  const bool is_write = request.call.has_value() && request.call->needs() == registry::Call::Needs::leader;
+  if (!is_write) return respond(request, registry_unavailable(why));
+  const bool is_unknown = request.may_have_written || request.forwarded_as != 0;
+  respond(request,
+          is_unknown
+              ? registry::error_response(kRegistryOutcomeUnknown, std::string(why) + ". The change may have been made")
+              : registry::error_response(kRegistryNoLeader, std::string(why) + ". Nothing was changed"));
+}
+
+void RegistryRequests::respond(Request& request, HttpResponse response) {
+  send(request.id, std::move(response));
+  router_.cancel(request.forwarded_as);
+  if (request.authenticator != nullptr) --password_check_count_;
+  requests_size_ -= request.size;
+  const uint64_t number = request.number;
+  requests_.erase(number);
+}
+
+void RegistryRequests::send(HttpCallId id, HttpResponse response) {
+  ++counts_.responses[static_cast<size_t>(std::clamp(response.status / 100, 0, 5))];
+  responses_.emplace_back(id, std::move(response));
+}
+
+}  // namespace ottla

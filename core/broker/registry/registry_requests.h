@@ -1,0 +1,84 @@
+// The HTTP requests that clients have sent to this node. Each is authenticated first. Then a read is answered from the
+// view, and a write is forwarded to the leader.
+//
+// A read never creates the topic. A write creates it only if it would write a record into an empty registry, so a
+// client without permissions cannot.
+#pragma once
+
+#include <array>
+#include <list>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "core/access/sasl.h"
+#include "core/base/log_rate_limiter.h"
+#include "core/broker/registry/registry_view.h"
+#include "core/broker/registry/schema_jobs.h"
+
+namespace ottla {
+
+class RegistryRequests {
+ public:
+  struct Counts {
+    std::array<uint64_t, 6> responses{};  // by the first digit of the status
+    uint64_t stale_responses = 0;
+  };
+
+  // All references outlive this object.
+  RegistryRequests(Services& services, RegistryRouter& router, RegistryView& view, SchemaJobs& jobs,
+                   int64_t turn_work_max);
+  ~RegistryRequests();
+
+  void add(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
+  void on_leader_changed() { next_retry_ = services_.now; }
+  void tick() { budget_.renew(); }
+  [[nodiscard]] Instant next_deadline() const;
+  // True if anything happened. While the broker is not ready it knows neither users nor ACLs, so requests wait.
+  bool turn(bool is_ready);
+  [[nodiscard]] int64_t turn_work() const { return budget_.spent(); }
+  void collect(std::vector<std::pair<HttpCallId, HttpResponse>>& responses);
+  // Refuses everything.
+  void stop();
+
+  [[nodiscard]] size_t waiting_count() const { return requests_.size(); }
+  [[nodiscard]] const Counts& counts() const { return counts_; }
+
+ private:
+  struct Request;
+
+  [[nodiscard]] Request* find(uint64_t number) const;
+  void authenticate(Request& request);
+  void end_authentication(Request& request, const SaslStep& step, const MetadataImage& image_before);
+  void refuse_authentication(Request& request, std::string_view user, std::string_view why);
+  void accept(Request& request, Principal principal);
+  void advance(Request& request);
+  void wait_for_view(Request& request);
+  void forward(Request& request);
+  void on_forwarded(Request& request, RegistryResponse response);
+  void retry_later(Request& request);
+  void give_up(Request& request, std::string_view why);
+  void respond(Request& request, HttpResponse response);
+  void send(HttpCallId id, HttpResponse response);
+
+  Services& services_;
+  RegistryRouter& router_;
+  RegistryView& view_;
+  SchemaJobs& jobs_;
+  TurnBudget budget_;
+  uint64_t last_number_ = 0;
+  std::map<uint64_t, std::shared_ptr<Request>> requests_;  // by number, which is the order of arrival
+  size_t requests_size_ = 0;
+  size_t password_check_count_ = 0;
+  std::list<uint64_t> runnable_;  // these two lists may name requests that have ended
+  std::list<uint64_t> retrying_;
+  Instant next_retry_;
+  std::vector<std::pair<HttpCallId, HttpResponse>> responses_;
+  LogRateLimiter failure_log_;
+  Counts counts_;
+  bool is_ready_ = false;
+  bool is_stopped_ = false;
+};
+
+}  // namespace ottla

@@ -1,0 +1,72 @@
+#include "core/broker/registry/schema_registry.h"
+
+#include <algorithm>
+
+namespace ottla {
+
+SchemaRegistry::SchemaRegistry(Services& services, const SchemaParser& parser, int64_t turn_work_max)
+    : self_(services.self),
+      router_(services),
+      jobs_(*services.jobs),
+      coordinator_(services, parser, router_, jobs_, turn_work_max),
+      view_(services, parser, router_, turn_work_max),
+      requests_(services, router_, view_, jobs_, turn_work_max) {}
+
+void SchemaRegistry::apply(const MetadataDelta& delta) {
+  coordinator_.apply(delta);
+  const PartitionImage* partition = router_.partition();
+  if (partition == nullptr || leadership_ == std::pair(partition->leader, partition->leader_epoch)) return;
+  leadership_.emplace(partition->leader, partition->leader_epoch);
+  view_.on_leader_changed();
+  router_.on_leader_changed();
+  requests_.on_leader_changed();
+}
+
+void SchemaRegistry::receive(BrokerId from, PeerMessage message) {
+  if (auto* request = std::get_if<RegistryRequest>(&message.what))
+    return coordinator_.receive(from, message.correlation_id, message.timeout, std::move(*request));
+  router_.on_response(from, message.correlation_id, std::move(std::get<RegistryResponse>(message.what)));
+}
+
+void SchemaRegistry::peer_closed(BrokerId peer) {
+  coordinator_.peer_closed(peer);
+  router_.peer_closed(peer);
+}
+
+void SchemaRegistry::tick() {
+  coordinator_.tick();
+  view_.tick();
+  requests_.tick();
+}
+
+Instant SchemaRegistry::next_deadline() const {
+  return std::min({coordinator_.next_deadline(), view_.next_deadline(), requests_.next_deadline()});
+}
+
+bool SchemaRegistry::turn(bool is_ready) {
+  bool moved = requests_.turn(is_ready);
+  moved |= view_.turn(is_ready);
+  for (PeerEnvelope& envelope : router_.take_local()) {
+    receive(self_, std::move(envelope.message));
+    moved = true;
+  }
+  return coordinator_.turn() || moved || router_.has_local();
+}
+
+void SchemaRegistry::collect(Effects& effects) {
+  requests_.collect(effects.http_responses);
+  router_.collect(effects.messages);
+}
+
+int64_t SchemaRegistry::turn_work() const {
+  return coordinator_.turn_work() + view_.turn_work() + requests_.turn_work();
+}
+
+void SchemaRegistry::stop() {
+  requests_.stop();
+  view_.stop();
+  coordinator_.stop();
+  (void)view_.turn(false);
+}
+
+}  // namespace ottla

@@ -1,0 +1,86 @@
+// What happens to requests that wait for a group coordinator to load.
+#include "core/broker/coordinators/group_coordinators.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "core/model/topic_name.h"
+#include "core/replica/tests/replica_testing.h"
+#include "core/sim/seeded_entropy.h"
+
+namespace ottla::group_coordinators_test {
+namespace {
+
+// Records which requests begin again. The coordinators park nothing themselves.
+struct RecordingParking final : Parking {
+  ParkedId park(std::unique_ptr<Parked>, Instant, std::span<const LogNumber>) override { return unexpected(); }
+  ParkedId send_to_controller(ControllerRequest, std::unique_ptr<Parked>, Instant) override { return unexpected(); }
+  ParkedId await_job(JobId, std::unique_ptr<Parked>, Instant) override { return unexpected(); }
+  void wake_later(ParkedId, LogNumber) override { (void)unexpected(); }
+  void wake(ParkedId id, Parked::Wake why) override {
+    EXPECT_EQ(why, Parked::Wake::completed);
+    woken.push_back(id);
+  }
+  static ParkedId unexpected() {
+    ADD_FAILURE() << "the coordinators may only wake requests";
+    return ParkedId(0);
+  }
+
+  std::vector<ParkedId> woken;
+};
+
+// The client goes on at the new leader. If its commit stayed parked, it would run when this broker leads again, and
+// overwrite newer commits.
+TEST(GroupCoordinatorLoad, rejects_waiting_requests_when_the_leadership_ends) {
+  const std::string topic(kOffsetsTopic);
+  replica_testing::ReplicaWorld world(1);
+  world.create_topic(topic, 1);
+  world.ready(topic);
+  // Broker 2 never gets the record. So it is not committed, and the load cannot end.
+  world.assign(topic, 0, {1, 2}, {1, 2});
+  ASSERT_TRUE(world.append(topic, 0, {"a"}).ok());
+
+  RecordingParking parking;
+  sim::SeededEntropy entropy(1);
+  GroupCoordinators groups({.self = BrokerId(1),
+                            .node = &world.node,
+                            .replicas = &world.replicas(),
+                            .parking = &parking,
+                            .entropy = &entropy,
+                            .sink = &world.lines},
+                           world.now, world.wall);
+  ImagePtr applied = MetadataImage::empty();
+  const auto apply_image = [&] {
+    groups.apply(world.image, *MetadataDelta::between(applied, world.image));
+    applied = world.image;
+  };
+  const auto turn = [&] {
+    world.settle();
+    groups.tick(world.now, world.wall);
+    groups.turn();
+  };
+
+  apply_image();
+  turn();
+  ASSERT_TRUE(groups.find("group").loading);
+  const ParkedId commit(7);
+  groups.wake_after_load(commit);
+  turn();
+  ASSERT_TRUE(parking.woken.empty());
+
+  // This broker keeps its replica, and so its coordinator.
+  world.assign(topic, 0, {1, 2}, {1, 2}, 2);
+  apply_image();
+  turn();
+  EXPECT_EQ(parking.woken, std::vector<ParkedId>{commit}) << "the request still waits for the load";
+  const GroupCoordinators::Access retried = groups.find("group");
+  EXPECT_FALSE(retried.loading);
+  EXPECT_EQ(retried.error, ErrorCode::not_coordinator);
+}
+
+}  // namespace
+}  // namespace ottla::group_coordinators_test

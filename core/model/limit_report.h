@@ -1,0 +1,48 @@
+// Reports that a running cluster has reached one of the bounds of limits.h, and behaves differently because of that.
+//
+//   report_limit(sink, Limit::producers, partition.text());
+//
+// A report is a log line, so every module that has a sink can make one. The broker's sink counts the reports for the
+// metrics, and passes only a few of them on (core/broker/limit_monitor.h). Jobs must not report: the counts belong to
+// the loop. docs/operating/limits.md explains each name.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <string_view>
+
+#include "core/base/log_sink.h"
+
+namespace ottla {
+
+enum class Limit : uint8_t {
+  producers,
+  open_transactions,
+  leader_epochs,
+  rejected_batches,
+  fetch_sessions,
+  transactional_ids,
+  transaction_size,
+  request_size,
+  request_elements,
+  pending_authentications,
+  controller_requests,
+  described_configs,
+};
+
+inline constexpr std::string_view kLimitNames[] = {
+    "producers",        "open_transactions",       "leader_epochs",       "rejected_batches",
+    "fetch_sessions",   "transactional_ids",       "transaction_size",    "request_size",
+    "request_elements", "pending_authentications", "controller_requests", "described_configs"};
+inline constexpr size_t kLimitCount = std::size(kLimitNames);
+static_assert(kLimitCount == static_cast<size_t>(Limit::described_configs) + 1);
+
+inline constexpr std::string_view kLimitReached = "reached a limit";
+
+// `where` names the partition, the client or the id that met the limit, if there is one.
+inline void report_limit(LogSink& sink, Limit limit, std::string_view where = {}) {
+  sink.warn(kLimitReached, {{"limit", kLimitNames[static_cast<size_t>(limit)]}, {"where", where}});
+}
+
+}  // namespace ottla

@@ -1,0 +1,128 @@
+// The routes of configs and modes. Their subject is a scope (subject.h).
+#include <algorithm>
+
+#include "core/model/quoted.h"
+#include "core/registry/operation.h"
+#include "core/registry/records.h"
+#include "core/registry/subject.h"
+
+namespace ottla::registry {
+namespace {
+
+JsonValue mode_json(Mode mode) {
+  JsonValue object = JsonValue::object();
+  object.add("mode", JsonValue::of_string(mode_name(mode)));
+  return object;
+}
+
+Failure<Refusal> not_configured(const Operation& operation, Code code, std::string_view what) {
+  return refuse(code, "Subject " + quoted(operation.subject) + " has no " + std::string(what) + " of its own" +
+                          (code == Code::no_subject ? "" : "; defaultToGlobal=true shows the one that applies"));
+}
+
+OrRefusal<void> require_room_for_setting(const Operation& operation) {
+  if (operation.state.setting_count() < 2 * limits::kRegistrySubjectsMax) return {};
+  return refuse(Code::too_large, "The registry holds at most " + std::to_string(2 * limits::kRegistrySubjectsMax) +
+                                     " configs and modes; delete some");
+}
+
+OrRefusal<Config> read_sent_config(const Operation& operation) {
+  // To store these without applying them would leave fields unencrypted that the user believes to be safe.
+  for (const char* name : {"defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"}) {
+    if (find_member(operation.body, name) == nullptr) continue;
+    return refuse(Code::invalid_config, quoted(name) + " is not supported; send metadata and ruleSet with the schema");
+  }
+  // Some clients send back what they have read.
+  const bool is_echo = find_member(operation.body, "compatibility") == nullptr;
+  auto config = read_config(operation.body, is_echo ? "compatibilityLevel" : "compatibility");
+  if (!config.ok()) return refuse(Code::invalid_config, config.error());
+  if (config->group.value_or("").size() > limits::kSubjectSizeMax) {
+    return refuse(Code::invalid_config, "\"compatibilityGroup\" is too long; expects at most " +
+                                            std::to_string(limits::kSubjectSizeMax) + " bytes");
+  }
+  if (!config->alias.value_or("").empty()) {
+    const std::string target = qualify(*config->alias, context_of(operation.subject));
+    const bool are_subjects = !split_subject(target).name.empty() && !split_subject(operation.subject).name.empty();
+    const std::optional<std::string> why = are_subjects ? check_scope_name(target) : "expects a subject for a subject";
+    if (why) return refuse(Code::invalid_subject, "\"alias\" is " + quoted(*config->alias) + "; " + *why);
+    OTTLA_TRY_DONE(operation.authorize(AclOperation::describe, target));
+  }
+  return *config;
+}
+
+}  // namespace
+
+Answer get_config(Operation& operation) {
+  const std::string& scope = operation.subject;
+  const Config* own = operation.state.own_config(scope);
+  Config config = operation.state.config(scope);
+  if (!scope.empty() && !operation.flag("defaultToGlobal")) {
+    if (own == nullptr) return not_configured(operation, Code::no_config, "config");
+    config = {config.level, own->normalize, own->alias, own->group};  // clients rely on a level
+  }
+  return config_json(config, "compatibilityLevel");
+}
+
+Answer put_config(Operation& operation) {
+  OTTLA_TRY(const Config sent, read_sent_config(operation));
+  OTTLA_TRY_DONE(operation.require_writable());
+  Config config = sent;
+  if (const Config* own = operation.state.own_config(operation.subject)) {
+    config.fill_from(*own);
+  } else {
+    OTTLA_TRY_DONE(require_room_for_setting(operation));
+  }
+  if (config.alias == "") config.alias.reset();
+  write_config(operation.records, operation.subject, config);
+  return config_json(sent, "compatibility");
+}
+
+Answer delete_config(Operation& operation) {
+  const std::string& scope = operation.subject;
+  if (!scope.empty() && operation.state.own_config(scope) == nullptr) {
+    return not_configured(operation, Code::no_subject, "config");
+  }
+  OTTLA_TRY_DONE(operation.require_writable());
+  write_config(operation.records, scope, std::nullopt);
+  return config_json(operation.state.config(scope), "compatibilityLevel");
+}
+
+Answer get_mode(Operation& operation) {
+  const std::string& scope = operation.subject;
+  if (!scope.empty() && !operation.flag("defaultToGlobal") && operation.state.own_mode(scope) == nullptr) {
+    return not_configured(operation, Code::no_mode, "mode");
+  }
+  return mode_json(operation.state.mode(scope));
+}
+
+Answer put_mode(Operation& operation) {
+  const State& state = operation.state;
+  const std::string& scope = operation.subject;
+  const std::optional<Mode> mode = read_mode(operation.body);
+  if (!mode) {
+    return refuse(Code::invalid_mode, "Invalid mode " + quoted(text_member(operation.body, "mode")) +
+                                          "; expects READWRITE, READONLY, READONLY_OVERRIDE or IMPORT");
+  }
+  if (mode == Mode::importing) {
+    OTTLA_TRY_DONE(operation.authorize_cluster());
+    const Versions versions =
+        split_subject(scope).name.empty() ? state.versions_with_prefix(scope) : state.versions(scope);
+    const bool is_empty = std::ranges::all_of(versions, &Version::is_deleted);
+    if (!is_empty && state.mode(scope) != Mode::importing && !operation.flag("force")) {
+      return refuse(Code::not_permitted, "Cannot import where schemas exist; delete them, or add force=true");
+    }
+  }
+  if (state.own_mode(scope) == nullptr) OTTLA_TRY_DONE(require_room_for_setting(operation));
+  write_mode(operation.records, scope, mode);
+  return mode_json(*mode);
+}
+
+Answer delete_mode(Operation& operation) {
+  const std::string& scope = operation.subject;
+  const Mode* own = operation.state.own_mode(scope);
+  if (!scope.empty() && own == nullptr) return not_configured(operation, Code::no_subject, "mode");
+  write_mode(operation.records, scope, std::nullopt);
+  return mode_json(own == nullptr ? Mode::read_write : *own);
+}
+
+}  // namespace ottla::registry

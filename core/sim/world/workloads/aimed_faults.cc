@@ -1,0 +1,215 @@
+#include "core/sim/world/workloads/aimed_faults.h"
+
+#include <algorithm>
+
+#include "core/raft/control_batches.h"
+
+namespace ottla::sim {
+namespace {
+
+struct AimInfo {
+  std::string_view text;
+  uint32_t one_in;  // of the messages that could trigger a fault; more for those that are frequent
+};
+constexpr AimInfo kAims[AimedFaults::kAimCount] = {
+    {"an ISR change in flight", 1}, {"a committed ISR change", 2}, {"a partition's election", 3},
+    {"the quorum's election", 6},   {"a change of voters", 3},     {"a transaction marker", 30},
+};
+
+const AlterPartition* alter_partition_in(const PeerMessage& message) {
+  const auto* request = std::get_if<ControllerRequest>(&message.what);
+  return request == nullptr ? nullptr : std::get_if<AlterPartition>(&request->what);
+}
+
+// A replica that the request adds to an ISR; kNoBroker if there is none.
+BrokerId joining_replica(const AlterPartition& request) {
+  for (const AlterPartition::Partition& partition : request.partitions) {
+    for (const AlterPartition::Replica& member : partition.isr) {
+      if (member.epoch != -1) return member.id;
+    }
+  }
+  return kNoBroker;
+}
+
+// Many requests only report that a new partition is on the disks.
+bool changes_isr(const AlterPartition& request) {
+  return joining_replica(request) != kNoBroker ||
+         !std::ranges::all_of(request.partitions, &AlterPartition::Partition::on_disk);
+}
+
+}  // namespace
+
+std::string AimedFaults::counter_of(Aim aim) {
+  return "faults aimed at " + std::string(kAims[static_cast<size_t>(aim)].text);
+}
+
+// A run has only some of the aims. With all of them the cluster would seldom be well enough to reach the later steps.
+AimedFaults::AimedFaults(World& world, Prng prng, Crash crash) : world_(world), prng_(prng), crash_(std::move(crash)) {
+  for (uint32_t& left : left_) left = prng_.chance(1, 2) ? static_cast<uint32_t>(prng_.between(1, 3)) : 0;
+  left_[static_cast<size_t>(Aim::isr_request)] *= 2;  // a failover is followed by many of them
+}
+
+bool AimedFaults::on_arrival(BrokerId from, BrokerId to, const PeerMessage& message) {
+  if (is_stopped_) return false;
+  const std::optional<Aim> aim = aim_of(from, to, message);
+  if (!aim.has_value()) return false;
+  if (aim == Aim::partition_election && to == lagging_) {
+    lagging_ = kNoBroker;
+    ++counts_["double failovers"];
+    return schedule(*aim, Moment::before_delivery, {Kind::isolate, to, from}, from, to);
+  }
+  const auto index = static_cast<size_t>(*aim);
+  if (left_[index] == 0 || !prng_.chance(1, kAims[index].one_in)) return false;
+  --left_[index];
+  const auto moment = static_cast<Moment>(prng_.below(4));
+  return schedule(*aim, moment, draw_fault(from, to, message), from, to);
+}
+
+void AimedFaults::fail_over_twice(const PartitionImage& partition) {
+  const BrokerId leader = partition.leader;
+  const BrokerId follower = *std::ranges::find_if(partition.replicas(), [&](BrokerId one) { return one != leader; });
+  const Duration lag = Duration::from_ms(prng_.between(10, 100));
+  world_.links().delay(leader, follower, lag + Duration::from_us(1));
+  world_.clock().after(lag, [this, leader, follower] {
+    if (is_stopped_) return;
+    world_.links().drop(leader, follower);
+    crash_(leader, false);
+    lagging_ = follower;
+  });
+}
+
+void AimedFaults::fail_over_unseen(const PartitionImage& partition) {
+  SimMachine& leader = machine_of(partition.leader);
+  const BrokerId controller = leader.running() ? leader.broker().quorum().leader : kNoBroker;
+  const auto follower = std::ranges::find_if(
+      partition.replicas(), [&](BrokerId one) { return one != partition.leader && one != controller; });
+  if (controller != kNoBroker && controller != partition.leader && follower != partition.replicas().end()) {
+    ++counts_["failovers that a follower misses"];
+    world_.links().delay(controller, *follower, Duration::from_ms(prng_.between(500, 3'000)));
+  }
+  crash_(partition.leader, false);
+}
+
+// --- Triggers
+
+std::optional<AimedFaults::Aim> AimedFaults::aim_of(BrokerId from, BrokerId to, const PeerMessage& message) {
+  if (const AlterPartition* request = alter_partition_in(message)) {
+    if (!changes_isr(*request)) return std::nullopt;
+    isr_requests_[from] = message.correlation_id;
+    return Aim::isr_request;
+  }
+  if (const auto* response = std::get_if<ControllerResponse>(&message.what)) {
+    const bool is_result = std::holds_alternative<AlterPartitionResult>(response->what);
+    if (is_result && isr_requests_[to] == message.correlation_id) return Aim::isr_commit;
+  } else if (const auto* replication = std::get_if<ReplicationMessage>(&message.what)) {
+    const auto* subscription = std::get_if<ReplicationRequest>(replication);
+    if (subscription != nullptr && begins_leader_epoch(*subscription)) return Aim::partition_election;
+  } else if (const auto* quorum = std::get_if<QuorumMessage>(&message.what)) {
+    const auto* candidacy = std::get_if<VoteRequest>(quorum);
+    const auto* vote = std::get_if<VoteResponse>(quorum);
+    const auto* append = std::get_if<AppendEntriesRequest>(quorum);
+    if (candidacy != nullptr && !candidacy->pre_vote) return Aim::quorum_election;
+    if (vote != nullptr && !vote->pre_vote && vote->granted) return Aim::quorum_election;
+    if (std::holds_alternative<BeginQuorumEpoch>(*quorum)) return Aim::quorum_election;
+    if (append != nullptr && changes_voters(*append)) return Aim::voter_change;
+  } else if (std::holds_alternative<WriteMarkersRequest>(message.what)) {
+    return Aim::marker;
+  }
+  return std::nullopt;
+}
+
+// A partition's first epoch begins without an election.
+bool AimedFaults::begins_leader_epoch(const ReplicationRequest& request) {
+  bool begins = false;
+  for (const ReplicationRequest::Partition& one : request.partitions) {
+    LeaderEpoch& newest = leader_epochs_.try_emplace({one.stream.topic, one.stream.index}, 0).first->second;
+    begins |= one.leader_epoch > newest;
+    newest = std::max(newest, one.leader_epoch);
+  }
+  return begins;
+}
+
+bool AimedFaults::changes_voters(const AppendEntriesRequest& request) {
+  for (BytesView rest = request.batches; !rest.empty();) {
+    const BatchView batch = BatchView::first_of(rest).value();
+    rest = rest.from(batch.size());
+    if (!batch.attributes().control() || batch.base_offset() < request.high_watermark) continue;
+    if (voters_in(batch, scratch_).value().has_value()) return true;
+  }
+  return false;
+}
+
+// --- Faults
+
+// The victim may be a third node, such as the voter that decides an election or the follower that joins the ISR.
+AimedFaults::Fault AimedFaults::draw_fault(BrokerId from, BrokerId to, const PeerMessage& message) {
+  Fault fault{.kind = static_cast<Kind>(prng_.below(8)), .victim = from, .peer = to};
+  if (prng_.chance(1, 2)) std::swap(fault.victim, fault.peer);
+  if (prng_.chance(1, 3)) fault.victim = other_than(fault.peer);
+  const AlterPartition* request = alter_partition_in(message);
+  const BrokerId joining = request == nullptr ? kNoBroker : joining_replica(*request);
+  return joining != kNoBroker && prng_.chance(2, 3) ? Fault{fault.kind, joining, from} : fault;
+}
+
+bool AimedFaults::schedule(Aim aim, Moment moment, const Fault& fault, BrokerId from, BrokerId to) {
+  constexpr std::string_view kMoments[] = {"before the next message is delivered",
+                                           "after the next message is delivered", "when the next message is lost",
+                                           "when the response to the next message is lost"};
+  ++counts_[counter_of(aim)];
+  if (world_.trace().on()) {
+    world_.trace().record(fault.victim, "is the victim of a fault aimed at " +
+                                            std::string(kAims[static_cast<size_t>(aim)].text) + ", " +
+                                            std::string(kMoments[static_cast<size_t>(moment)]) + " (" +
+                                            SimTrace::name(from) + " to " + SimTrace::name(to) + ")");
+  }
+  const bool holds_message = moment == Moment::before_delivery || moment == Moment::message_lost;
+  Duration wait;
+  if (!holds_message) wait = Duration::from_us(prng_.between(50, 200 << prng_.below(8)));
+  if (moment == Moment::response_lost) world_.links().delay(to, from, wait + Duration::from_us(1));
+  world_.clock().after(wait, [this, moment, fault, from, to] {
+    if (is_stopped_) return;
+    if (moment == Moment::message_lost) world_.links().drop(from, to);
+    if (moment == Moment::response_lost) {
+      // The sender learns that its link has ended, and for a while nothing else.
+      world_.links().drop(from, to);
+      world_.links().delay(to, from, Duration::from_ms(prng_.between(1, 300)));
+    }
+    inject(fault);
+  });
+  return holds_message;
+}
+
+void AimedFaults::inject(const Fault& fault) {
+  SimMachine& machine = machine_of(fault.victim);
+  // Most faults are over before any timeout, and some outlast a broker's session.
+  const Duration duration = Duration::from_ms(prng_.between(1, prng_.chance(1, 3) ? 3'000 : 300));
+  switch (fault.kind) {
+    case Kind::kill: return crash_(fault.victim, false);
+    case Kind::power_cut: return crash_(fault.victim, true);
+    case Kind::pause: return machine.running() ? machine.pause(duration) : void();
+    case Kind::delay_outgoing: return world_.links().delay(fault.victim, fault.peer, duration);
+    case Kind::delay_incoming: return world_.links().delay(fault.peer, fault.victim, duration);
+    case Kind::cut_one_way: return cut(fault.peer, fault.victim, duration);
+    case Kind::drop: return world_.links().drop(fault.victim, fault.peer);
+    case Kind::isolate: break;
+  }
+  const Duration isolation = Duration::from_ms(prng_.between(1'500, 3'000));  // the others replace it meanwhile
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    const BrokerId other = world_.machine(node).options().node;
+    if (other == fault.victim) continue;
+    cut(fault.victim, other, isolation);
+    cut(other, fault.victim, isolation);
+  }
+}
+
+void AimedFaults::cut(BrokerId from, BrokerId to, Duration duration) {
+  world_.links().cut(from, to);
+  world_.clock().after(duration, [this, from, to] { world_.links().heal(from, to); });
+}
+
+BrokerId AimedFaults::other_than(BrokerId node) {
+  const size_t count = world_.machine_count();
+  return world_.machine((static_cast<size_t>(node.value()) + prng_.below(count - 1)) % count).options().node;
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,114 @@
+"""A schema as text, and the attributes that refine the schema of a class."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+SCHEMA_TYPES = {"AVRO": 1, "JSON": 2, "PROTOBUF": 3}  # OTTLA_SCHEMA_... in ottla.h
+
+
+class SchemaReference(NamedTuple):
+    """A registered schema that another one uses.
+
+    name      what the other schema calls it: an Avro type, the path of a Protobuf import, or the URL in a $ref
+    subject   the subject that has it
+    version   its version there
+
+    >>> ottla.SchemaReference("shop.Money", "money", 1)
+    SchemaReference(name='shop.Money', subject='money', version=1)
+    """
+
+    name: str
+    subject: str
+    version: int
+
+
+def _type_of(text: str) -> str:
+    if not text.lstrip().startswith(("{", "[", '"')):
+        return "PROTOBUF"
+    try:
+        top = json.loads(text)
+    except (ValueError, RecursionError):
+        return "AVRO"  # its parser says what is wrong
+    return "JSON" if isinstance(top, dict) and ("$schema" in top or top.get("type") == "object") else "AVRO"
+
+
+class Schema:
+    """A schema in Avro, Protobuf or JSON Schema. A topic takes it as `key` or `value`; its records are dicts then.
+
+    text         its text. The constructor also takes a dict, for Avro and JSON Schema
+    type         "AVRO", "PROTOBUF" or "JSON". By default a text that is not JSON is Protobuf, one with "$schema" or
+                 with the type "object" is JSON Schema, and any other is Avro
+    references   the registered schemas that it uses
+    message      the full name of a Protobuf message; None means the first
+    id           its id, if it came from a `Subject`; otherwise None
+    version      its version in that subject
+
+    >>> schema = ottla.Schema('syntax = "proto3"; message Order { int64 id = 1; }')
+    >>> orders = kafka.topic("orders", value=schema)
+    >>> _ = orders.send({"id": 1})
+    >>> [record.value for record in orders.read()]
+    [{'id': 1}]
+    """
+
+    def __init__(
+        self,
+        text: str | Mapping[str, Any],
+        type: str | None = None,
+        *,
+        references: Iterable[tuple[str, str, int]] = (),
+        message: str | None = None,
+    ) -> None:
+        if not isinstance(text, (str, Mapping)):
+            raise TypeError(f"text: expects a str or a dict, not {text!r:.50}")
+        self.text = text if isinstance(text, str) else json.dumps(dict(text))
+        if "\0" in self.text:
+            raise ValueError("text: a schema cannot have a null character")
+        self.type = _type_of(self.text) if type is None else type
+        if self.type not in SCHEMA_TYPES:
+            raise ValueError(f"type: expects {', '.join(SCHEMA_TYPES)} or None, not {type!r}")
+        self.references = tuple(SchemaReference(*one) for one in references)
+        self.message = message
+        self.id: int | None = None
+        self.version: int | None = None
+
+    def _identity(self) -> tuple[Any, ...]:
+        return self.text, self.type, self.references, self.message
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Schema) and self._identity() == other._identity()
+
+    def __hash__(self) -> int:
+        return hash(self._identity())
+
+    def __repr__(self) -> str:
+        return f"<ottla.Schema {self.type}{'' if self.id is None else f', id {self.id}, version {self.version}'}>"
+
+
+class Avro:
+    """Attributes, by Avro's names, that refine the schema of a class.
+
+    In `Annotated` they belong to a field's type: `precision` and `scale`, `logicalType` or `type`; `aliases` and `doc`
+    belong to the field. In the class attribute `__avro__` they belong to a record or an enum: `name`, `namespace`,
+    `aliases`, `doc`, and an enum's `default`.
+
+    >>> from dataclasses import dataclass
+    >>> from decimal import Decimal
+    >>> from typing import Annotated
+    >>> @dataclass
+    ... class Price:
+    ...     __avro__ = ottla.Avro(namespace="shop")
+    ...     euros: Annotated[Decimal, ottla.Avro(precision=10, scale=2)]
+    >>> prices = kafka.topic("prices", value=Price)
+    >>> _ = prices.send(Price(Decimal("4.5")))
+    >>> [record.value for record in prices.read()]
+    [Price(euros=Decimal('4.50'))]
+    """
+
+    def __init__(self, **attributes: Any) -> None:
+        self._attributes = attributes
+
+    def __repr__(self) -> str:
+        return f"ottla.Avro({', '.join(f'{name}={value!r}' for name, value in self._attributes.items())})"

@@ -1,0 +1,65 @@
+"""The way from a connection to `ottla.sql`, which is imported at its first use, and the magic `%%ottla_sql`."""
+
+from __future__ import annotations
+
+import collections
+import importlib
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+_DUCKDB_MAJOR = "2"
+
+
+def module(name: str) -> Any:
+    """A module of `ottla.sql`. Raises an ImportError that says how to get what SQL needs."""
+    if sys.version_info < (3, 11):
+        version = f"{sys.version_info[0]}.{sys.version_info[1]}"
+        raise ImportError(f"SQL needs Python 3.11 or newer, and this is {version}; there, pip install 'ottla[sql]'")
+    try:
+        version = importlib.import_module("duckdb").__version__
+    except ModuleNotFoundError as error:
+        if error.name != "duckdb":
+            raise
+        raise ImportError("SQL needs DuckDB: pip install 'ottla[sql]'", name="duckdb") from None
+    if version.split(".")[0] != _DUCKDB_MAJOR:
+        raise ImportError(f"SQL needs DuckDB {_DUCKDB_MAJOR}, not {version}: pip install 'ottla[sql]'", name="duckdb")
+    return importlib.import_module(f"ottla.sql.{name}")
+
+
+def variables_of_caller() -> Mapping[str, Any]:
+    """The variables of the function that has called the caller."""
+    frame = sys._getframe(2)
+    return collections.ChainMap(dict(frame.f_locals), frame.f_globals)
+
+
+def register_magic() -> None:
+    """Does nothing outside IPython."""
+    shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
+    if shell is None:
+        return
+
+    def ottla_sql(line: str, cell: str) -> Any:
+        """Runs the SQL of a cell: `%%ottla_sql [result =] [connection]`.
+
+        `connection` is the variable of a connection or a cluster. It may be left out if there is only one, or if it is
+        called kafka. The variable `result` gets the result. A push query shows its rows until it is interrupted.
+        """
+        variables = shell.user_ns
+        target, _, name = (part.strip() for part in line.rpartition("="))
+        if target and not target.isidentifier():
+            raise ValueError(f"%%ottla_sql expects [result =] [connection], and the SQL on the next line, not {line!r}")
+        found = {key: one for key, one in variables.items() if key[0] != "_" and hasattr(type(one), "_sql_session")}
+        name = name or (next(iter(found)) if len(found) == 1 else "kafka")
+        if name not in found:
+            known = f"there is {', '.join(found)}" if found else "first say kafka = ottla.connect(...)"
+            raise ValueError(f"%%ottla_sql expects the variable of a connection or a cluster, not {name!r}; {known}")
+        result = found[name]._sql_session().execute(cell, True, variables)
+        if target:
+            variables[target] = result
+        elif isinstance(result, module("query").Changes):
+            with result:
+                return result.watch()
+        return result
+
+    shell.register_magic_function(ottla_sql, "cell")

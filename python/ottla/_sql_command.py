@@ -1,0 +1,115 @@
+"""The options of `ottla sql`, its connection and its exit codes. `ottla.sql.shell` does the work."""
+
+from __future__ import annotations
+
+import argparse
+import logging
+import os
+import pathlib
+import signal
+import sys
+import warnings
+from collections.abc import Sequence
+
+from ottla import _sql
+from ottla._display import printable
+from ottla._settings import read_properties
+from ottla.connection import Connection, connect
+from ottla.errors import Error, NotConnectedError
+
+_BOOTSTRAP = "127.0.0.1:9092"
+_ADMIN_FILES = ("ottla-data/node-1/ottla.secure/admin.properties", "ottla-data/ottla.secure/admin.properties")
+
+
+def _parse(arguments: Sequence[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog="ottla sql",
+        allow_abbrev=False,
+        description="Runs SQL over topics. Without statements it reads them from standard input, or from a prompt. "
+        "It exits with 1 at the first statement that fails. docs/guides/sql.md shows it at work.",
+    )
+    what = parser.add_mutually_exclusive_group()
+    what.add_argument("sql", nargs="?", metavar="SQL", help="the statements, separated by semicolons")
+    what.add_argument("-f", "--file", metavar="FILE", help="a file of statements; - is standard input")
+    what.add_argument("--serve", action="store_true", help="run the cluster's persistent queries, as a worker")
+    what.add_argument("--flink", metavar="NAME", help="print this persistent query as a script for Apache Flink")
+    add = parser.add_argument
+    add("--flink-gateway", metavar="URL", help="submit that script to Flink's SQL Gateway, and print the job")
+    add("--json", action="store_true", help="print JSON, for programs: an object on each line")
+    add("--schema-registry", metavar="URL", help="the schema registry; by default the cluster's own")
+    add("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of Kafka's producers or consumers")
+    add("--bootstrap-server", "--bootstrap", metavar="TEXT", help=f"the addresses of some nodes ({_BOOTSTRAP})")
+    add(
+        "--command-config",
+        metavar="FILE",
+        help="a client configuration file, with TLS and SASL settings; by default the admin's in ./ottla-data",
+    )
+    options = parser.parse_args(arguments)
+    if options.flink_gateway is not None and options.flink is None:
+        parser.error("--flink-gateway needs --flink NAME")
+    for one in options.set:
+        if "=" not in one:
+            parser.error(f"--set: expects NAME=VALUE, not {one}")
+    return options
+
+
+def _connect(options: argparse.Namespace) -> Connection:
+    """The same rules as those of the program's other commands."""
+    settings = dict(one.split("=", 1) for one in options.set)
+    servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
+    if servers in (None, _BOOTSTRAP):
+        config = config or next(filter(os.path.exists, _ADMIN_FILES), None)
+        servers = (read_properties(config) if config else {}).get("bootstrap.servers", _BOOTSTRAP)
+    try:
+        return connect(servers, config=config, schema_registry=options.schema_registry, settings=settings)
+    except NotConnectedError as error:
+        hint = "`ottla node` starts a node, and --bootstrap-server names its address"
+        raise NotConnectedError(error.code, f"{error.message.rstrip('.')}. {hint}") from None
+
+
+def complain(problem: object) -> None:
+    """Writes to standard error. The text may quote a record."""
+    text = problem.message if isinstance(problem, Error) else str(problem)
+    print("ottla:", "\n".join(map(printable, text.split("\n"))), file=sys.stderr, flush=True)
+
+
+class _Log(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        complain(self.format(record))
+
+
+def main(arguments: Sequence[str]) -> int:
+    options = _parse(arguments)
+    for number in (signal.SIGTERM, signal.SIGHUP):  # the queries of this process stop in order
+        if signal.getsignal(number) == signal.SIG_DFL:  # nohup ignores SIGHUP
+            signal.signal(number, lambda number, _: sys.exit(128 + number))
+    warnings.simplefilter("always", RuntimeWarning)
+    warnings.showwarning = lambda message, *_, **__: complain(f"warning: {message}")
+    form, level = ("%(asctime)s %(message)s", logging.INFO) if options.serve else ("%(message)s", logging.WARNING)
+    logging.basicConfig(format=form, level=level, handlers=[_Log()])
+    try:
+        module = _sql.module("shell")
+        text = options.sql
+        if options.file not in (None, "-"):
+            text = pathlib.Path(options.file).read_text(encoding="utf-8")
+        with _connect(options) as connection:
+            shell = module.Shell(connection, as_json=options.json)
+            if options.serve:
+                _sql.module("worker").Worker(connection).run()
+            elif options.flink is not None:
+                shell.flink(options.flink, options.flink_gateway)
+            elif text is not None:
+                shell.execute(text)
+            elif options.file is None and sys.stdin.isatty():
+                shell.prompt()
+            else:
+                shell.read(sys.stdin)
+    except BrokenPipeError:  # as after `| head`
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        return 128 + signal.SIGPIPE
+    except KeyboardInterrupt:
+        return 128 + signal.SIGINT
+    except (Error, ImportError, OSError, ValueError) as error:
+        complain(error)
+        return 1
+    return 0

@@ -1,0 +1,1 @@
+"""Continuous SQL over topics. `Connection.sql` runs it."""

@@ -1,0 +1,198 @@
+"""The handles of continuous queries for asyncio. Their waits run on threads, and do not block the event loop."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import contextvars
+import functools
+import threading
+from collections.abc import AsyncIterator, Callable, Mapping
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ottla._base_connection import BaseConnection
+from ottla.sql import pull, query
+from ottla.sql.feed import POLL_SECONDS
+from ottla.sql.query import Row, Rows, Status
+from ottla.sql.session import Session
+
+if TYPE_CHECKING:
+    from ottla.sql.flink import Job
+
+__all__ = ["Changes", "Query"]
+
+T = TypeVar("T")
+
+
+async def _cancellable(connection: BaseConnection, session: Session, function: Callable[[], T]) -> T:
+    """Calls it on a thread of its own. If the wait is cancelled, its pull queries are interrupted."""
+    event = threading.Event()
+
+    def call() -> T:
+        pull.cancellation.set(event)
+        return function()
+
+    await connection._flush()
+    try:
+        return await connection._call(lambda: contextvars.Context().run(call))
+    except asyncio.CancelledError:
+        session.puller.cancel(event)
+        raise
+
+
+async def execute(
+    connection: BaseConnection, session: Session, text: str, run: bool, variables: Mapping[str, Any]
+) -> Any:
+    result = await _cancellable(connection, session, lambda: session.execute(text, run, variables))
+    if isinstance(result, query.Query):
+        return Query(connection, result)
+    return Changes(connection, result) if isinstance(result, query.Changes) else result
+
+
+class Query:
+    """A persistent query, with the methods of the blocking `Query`. `await query[key]` is a row of a table.
+
+    name    its name
+    topic   the topic that it writes
+
+    >>> _ = await kafka.sql("CREATE STREAM orders (customer VARCHAR); INSERT INTO orders VALUES ('ann'), ('ann')")
+    >>> counts = await kafka.sql("CREATE TABLE counts AS SELECT customer, count(*) AS n FROM orders GROUP BY ALL")
+    >>> await counts.wait()
+    >>> await counts["ann"]
+    Row(customer='ann', n=2)
+    """
+
+    def __init__(self, connection: BaseConnection, inner: query.Query) -> None:
+        self._connection = connection
+        self._inner = inner
+        self.name = inner.name
+        self.topic = inner.topic
+
+    async def _call(self, method: Callable[..., T], *arguments: Any) -> T:
+        return await _cancellable(self._connection, self._inner._session, functools.partial(method, *arguments))
+
+    async def wait(self, timeout: float | None = 60) -> None:
+        """Waits until all that was sent before is in the result."""
+        await self._call(self._inner.wait, timeout)
+
+    async def status(self) -> Status:
+        """Returns its state, lag, watermark and counters, wherever it runs."""
+        return await self._call(self._inner.status)
+
+    async def pause(self) -> None:
+        """Stops it and keeps its state."""
+        await self._call(self._inner.pause)
+
+    async def resume(self) -> None:
+        """Lets it continue."""
+        await self._call(self._inner.resume)
+
+    async def flink(self, *, topic: str | None = None) -> str:
+        """Returns the same query as a script for Apache Flink."""
+        return await self._call(functools.partial(self._inner.flink, topic=topic))
+
+    async def submit_to_flink(self, gateway: str, *, topic: str | None = None) -> Job:
+        """Starts that script through the SQL Gateway at this URL. The methods of the job block."""
+        return await self._call(functools.partial(self._inner.submit_to_flink, gateway, topic=topic))
+
+    async def rows(self) -> Rows:
+        """Returns all rows that are committed now."""
+        return await self._call(self._inner.rows)
+
+    async def get(self, key: Any) -> Row | None:
+        """Returns the row of a table with this key, or None."""
+        return await self._call(self._inner.get, key)
+
+    async def __getitem__(self, key: Any) -> Row:
+        return await self._call(self._inner.__getitem__, key)
+
+    __iter__ = None  # otherwise a loop would call __getitem__ for ever
+
+    async def __aiter__(self) -> AsyncIterator[Row]:
+        for row in await self.rows():
+            yield row
+
+    async def watch(self, seconds: float | None = None) -> None:
+        """Shows its status and its rows, and redraws them. Outside a notebook it returns after `seconds`."""
+        watch = await self._call(self._inner._watch, seconds)
+        watch.show()
+        watch.start()
+        if not watch.is_in_notebook:
+            try:
+                while not watch.stopping.is_set():
+                    await asyncio.sleep(POLL_SECONDS)
+            finally:
+                watch.stopping.set()
+
+    def __repr__(self) -> str:
+        return repr(self._inner)
+
+
+class Changes:
+    """A push query, like the blocking `Changes`. A wait that is cancelled loses no row.
+
+    columns   the names of the columns
+
+    >>> _ = await kafka.sql("CREATE STREAM orders (id BIGINT); INSERT INTO orders VALUES (1), (2)")
+    >>> async with await kafka.sql("SELECT * FROM orders EMIT CHANGES LIMIT 2") as changes:
+    ...     [change.id async for change in changes]
+    [1, 2]
+    """
+
+    def __init__(self, connection: BaseConnection, inner: query.Changes) -> None:
+        self._connection = connection
+        self._inner = inner
+        self._arrived = arrived = asyncio.Event()
+        self.columns = inner.columns
+        loop = asyncio.get_running_loop()
+
+        def notify() -> None:
+            with contextlib.suppress(RuntimeError):  # the event loop has ended
+                loop.call_soon_threadsafe(arrived.set)
+
+        inner._pump.notify = notify
+
+    async def _next(self, poll: Callable[[float], T | None]) -> T:
+        while not self._inner._has_ended:
+            self._arrived.clear()
+            if (found := poll(0)) is not None:
+                return found
+            if self._inner._pump.queue.empty() and not self._inner._has_ended:
+                await self._arrived.wait()
+        raise StopAsyncIteration
+
+    def __aiter__(self) -> Changes:
+        return self
+
+    async def __anext__(self) -> Row:
+        return await self._next(self._inner._next_row)
+
+    def batches(self) -> AsyncIterator[Rows]:
+        """Yields the rows that come together, without a Python object for each."""
+        return _Batches(self)
+
+    async def close(self) -> None:
+        """Ends the query, and a loop over it."""
+        await self._connection._call(self._inner.close)
+
+    async def __aenter__(self) -> Changes:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def __repr__(self) -> str:
+        return repr(self._inner)
+
+
+class _Batches:
+    """Unlike an async generator, it survives a wait that was cancelled."""
+
+    def __init__(self, changes: Changes) -> None:
+        self._changes = changes
+
+    def __aiter__(self) -> _Batches:
+        return self
+
+    async def __anext__(self) -> Rows:
+        return await self._changes._next(self._changes._inner._poll)

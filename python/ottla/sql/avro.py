@@ -1,0 +1,160 @@
+"""The Avro schema of a query's result, and the one that reads all versions of a subject."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Sequence
+from typing import Any
+
+from ottla._schema import Schema
+from ottla.errors import SqlError
+from ottla.sql.database import quote
+from ottla.sql.json_values import has_zone, is_integer, shape
+from ottla.sql.model import Column
+
+NAMESPACE = "ottla.sql"
+
+_PRIMITIVES = {
+    **dict.fromkeys(("TINYINT", "SMALLINT", "INTEGER", "UTINYINT", "USMALLINT"), "int"),
+    **dict.fromkeys(("BIGINT", "UINTEGER"), "long"),
+    **{"BOOLEAN": "boolean", "FLOAT": "float", "DOUBLE": "double", "BLOB": "bytes"},
+}
+_NUMBERS = ("int", "long", "float", "double")  # each is promoted to the later ones
+_LOGICAL = {"DATE": ("int", "date"), "TIME": ("long", "time-micros"), "UUID": ("string", "uuid")}
+
+
+def schema(name: str, columns: Sequence[Column]) -> dict[str, Any]:
+    """A record in which every value may be null. It takes what `json_values.write` gives in the form "typed"."""
+    fields = []
+    for at, (field, type) in enumerate(columns, 1):
+        if not re.fullmatch("[A-Za-z_][A-Za-z0-9_]*", field):
+            raise SqlError(f"Avro has no field with the name {field}; rename it with AS, to letters, digits and _")
+        fields.append({"name": field, "type": ["null", _type(f"{name}_{at}", type)], "default": None})
+    return {"type": "record", "name": name, "namespace": NAMESPACE, "fields": fields}
+
+
+def _type(name: str, type: str) -> Any:
+    kind, parts, scale = shape(type)
+    if kind in _PRIMITIVES:
+        return _PRIMITIVES[kind]
+    if kind in _LOGICAL:
+        return dict(zip(("type", "logicalType"), _LOGICAL[kind]))
+    if kind == "DECIMAL" or is_integer(kind):
+        precision = int(re.findall(r"\d+", type)[0]) if kind == "DECIMAL" else 38
+        return {"type": "bytes", "logicalType": "decimal", "precision": precision, "scale": scale or 0}
+    if kind.startswith("TIMESTAMP"):
+        unit = "nanos" if kind.endswith("_NS") else "micros"
+        return {"type": "long", "logicalType": f"{'' if has_zone(kind) else 'local-'}timestamp-{unit}"}
+    if kind == "LIST":
+        return {"type": "array", "items": ["null", _type(name, parts[0].type)]}
+    if kind == "MAP":
+        return {"type": "map", "values": ["null", _type(name, parts[1].type)]}
+    if kind == "TUPLE":
+        raise SqlError(f"Avro cannot hold {type}; name its parts, as in {{'a': 1, 'b': 2}}")
+    return schema(name, parts) if kind == "STRUCT" else "string"
+
+
+def reader(versions: Sequence[Schema], columns: Sequence[Column]) -> Schema:
+    """A schema that reads a record of each version as it was written. The newest version comes first.
+
+    It has the fields and symbols of all, and no defaults: a row must not depend on the versions that exist when its
+    record is read, because recovery reads it again.
+    """
+    merger = _Merger()
+    roots = [merger.branches(json.loads(one.text), "") for one in versions]
+    declared = f"STRUCT({', '.join(f'{quote(name)} {type}' for name, type in columns)})"
+    is_bare = len(columns) == 1 and not any(one["type"] == "record" for one in roots[0])
+    merged = merger.merge(roots, columns[0].type if is_bare else declared)
+    references = {one.name: one for version in reversed(versions) for one in version.references}
+    return Schema(json.dumps(merged if len(merged) > 1 else merged[0]), "AVRO", references=references.values())
+
+
+_Branch = dict[str, Any]
+
+
+class _Merger:
+    """Here each type is a list of the branches of a union, and a named type is only its kind and its full name."""
+
+    def __init__(self) -> None:
+        self._definitions: dict[str, list[_Branch]] = {}  # the newest first
+        self._written: set[str] = set()
+
+    def branches(self, type: Any, namespace: str) -> list[_Branch]:
+        if isinstance(type, list):
+            return [branch for one in type for branch in self.branches(one, namespace)]
+        found: _Branch = {"type": type} if isinstance(type, str) else dict(type)
+        kind = found["type"]
+        if not isinstance(kind, str):
+            return self.branches(kind, namespace)
+        if kind in ("record", "error", "enum", "fixed"):
+            name = _full_name(found["name"], found.pop("namespace", namespace))
+            found.update(name=name, type=kind.replace("error", "record"))
+            self._definitions.setdefault(name, []).append(found)
+            if "fields" in found:
+                inner = name.rpartition(".")[0]
+                found["fields"] = {one["name"]: self.branches(one["type"], inner) for one in found["fields"]}
+            return [{"type": found["type"], "name": name}]
+        if kind in ("array", "map"):
+            part = "items" if kind == "array" else "values"
+            return [{"type": kind, part: self.branches(found[part], namespace)}]
+        if kind in (*_NUMBERS, "null", "boolean", "bytes", "string"):
+            return [{key: value for key, value in found.items() if key != "name"}]
+        name = next((one for one in (_full_name(kind, namespace), kind) if one in self._definitions), "")
+        if not name:  # a reference has it
+            return [{"type": _full_name(kind, namespace)}]
+        return [{"type": self._definitions[name][-1]["type"], "name": name}]
+
+    def merge(self, versions: list[list[_Branch]], declared: str, *, nullable: bool = False) -> list[Any]:
+        """The branches of the newest version, each widened by the older ones."""
+        every = [branch for version in versions for branch in version]
+        own = next(filter(None, ([one for one in version if one["type"] != "null"] for version in versions)), [])
+        is_single = all(sum(one["type"] != "null" for one in version) <= 1 for version in versions)
+        merged = [
+            self._widened(one, every if is_single else [it for it in every if _is_alike(it, one)], declared)
+            for one in own
+        ]
+        return ["null"] * (nullable or any(one["type"] == "null" for one in every)) + merged
+
+    def _widened(self, newest: _Branch, others: list[_Branch], declared: str) -> Any:
+        kind, same = newest["type"], [one for one in others if one["type"] == newest["type"]]
+        declared_kind, parts, _ = shape(declared)
+        if kind in ("array", "map"):
+            part = "items" if kind == "array" else "values"
+            merged = self.merge([one[part] for one in same], parts[-1].type if parts else "JSON")
+            return {"type": kind, part: merged if len(merged) != 1 else merged[0]}
+        if "name" in newest:
+            return self._named(newest["name"], [one["name"] for one in same], parts)
+        plain = {one["type"] for one in others if "logicalType" not in one}
+        if kind in _NUMBERS and "logicalType" not in newest:  # an integer column takes no 7.0
+            fitting = plain & {"int", "long"} if is_integer(declared_kind) else None
+            return max(fitting or plain & {*_NUMBERS}, key=_NUMBERS.index)
+        if kind in ("bytes", "string") and "logicalType" not in newest and plain >= {"bytes", "string"}:
+            return "bytes" if declared_kind == "BLOB" else "string"
+        return newest if len(newest) > 1 else kind
+
+    def _named(self, name: str, names: list[str], declared: Sequence[Column]) -> Any:
+        if name in self._written:
+            return name
+        self._written.add(name)
+        newest = self._definitions[name][0]
+        every = [one for it in dict.fromkeys(names) for one in self._definitions[it] if one["type"] == newest["type"]]
+        merged = {**newest, "namespace": "", "aliases": sorted({*names} - {name})}
+        if newest["type"] == "enum":
+            merged["symbols"] = list(dict.fromkeys(symbol for one in every for symbol in one["symbols"]))
+        elif newest["type"] == "record":
+            types = {field.lower(): type for field, type in declared}
+            merged["fields"] = []
+            for field in dict.fromkeys(field for one in every for field in one["fields"]):
+                versions = [one["fields"][field] for one in every if field in one["fields"]]
+                type = self.merge(versions, types.get(field.lower(), "JSON"), nullable=True)
+                merged["fields"].append({"name": field, "type": type, "default": None})
+        return merged
+
+
+def _is_alike(one: _Branch, other: _Branch) -> bool:
+    return (one["type"], one.get("name")) == (other["type"], other.get("name"))
+
+
+def _full_name(name: str, namespace: str | None) -> str:
+    return f"{namespace}.{name}" if namespace and "." not in name else name

@@ -1,0 +1,350 @@
+"""The statements of continuous SQL, and their parser. DuckDB parses the SELECTs in them later.
+
+`parse(text)` returns a `Statement` for each one in a script. A SELECT, alone or in CREATE or INSERT, is a `Query`:
+
+    query.select(lookup)      the `model.Select` for the planner. It needs `lookup`, as ksqlDB's WINDOW and WITHIN
+                              do not name the event time of their sources
+    query.options(defaults)   the `model.Options`: what WITH (...) and GRACE PERIOD say, over what SET has said
+    create.relation(found)    the `model.Relation` that a CREATE defines
+
+Names are as written, without their quotes. `parse(statement.text)` returns an equal statement.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Mapping
+from typing import Any, Literal, cast
+
+import duckdb
+
+from ottla.errors import SqlError
+from ottla.sql import ksql, options, tokens
+from ottla.sql.database import for_types
+from ottla.sql.model import Column, Kind, Options, Relation, Select
+from ottla.sql.tokens import Reader, Tokens, find, render, separate
+
+
+@dataclasses.dataclass(frozen=True)
+class Statement:
+    text: str  # without the semicolon, and without comments around it
+
+
+@dataclasses.dataclass(frozen=True)
+class Query(Statement):
+    """A SELECT. As a statement of its own, it is a push query if it has `emit`, and else a pull query."""
+
+    body: Tokens = dataclasses.field(repr=False)
+    emit: Literal["changes", "final"] | None = None
+    limit: int | None = None  # a push query ends after so many rows
+    partition_by: tuple[str, ...] = ()
+    given: Mapping[str, Any] = dataclasses.field(default_factory=dict)  # fields of Options
+    rewritten: bool = False
+
+    def select(self, lookup: Callable[[str], Relation | None]) -> Select:
+        """The SELECT in DuckDB's dialect. It calls `lookup` only for WINDOW, WITHIN, WINDOWSTART, WINDOWEND and ->."""
+        body = ksql.clauses(self.text, self.body, lookup)
+        sql, origins = render(body), tokens.origins(self.text, body)
+        return Select(sql, self.text, origins, self.emit, self.partition_by, self.rewritten or body != self.body)
+
+    def options(self, defaults: Options | None = None) -> Options:
+        return dataclasses.replace(defaults or Options(), **self.given)
+
+
+@dataclasses.dataclass(frozen=True)
+class Create(Statement):
+    """CREATE STREAM or CREATE TABLE. It declares a topic, or with a `query` it starts a persistent query."""
+
+    name: str
+    kind: Kind
+    topic: str
+    query: Query | None = None
+    columns: tuple[Column, ...] = ()
+    key: tuple[str, ...] = ()
+    given: Mapping[str, Any] = dataclasses.field(default_factory=dict)  # fields of Relation
+    partitions: int | None = None
+    replicas: int | None = None
+    replace: bool = False
+    if_not_exists: bool = False
+    source: bool = False  # CREATE SOURCE: INSERT and DELETE TOPIC are refused
+
+    @property
+    def discovers(self) -> bool:
+        """Whether the topic has to tell the columns: none are declared, or only the key of a registry's format."""
+        has_schema = self.given.get("value_format", "json") not in ("json", "kafka")
+        return self.query is None and len(self.columns) == len(self.key) and (has_schema or not self.columns)
+
+    def relation(self, found: Relation | None = None) -> Relation:
+        """What the statement says, over what was `found`: in the topic if it `discovers`, or by the query's plan."""
+        relation = found or Relation(self.name, self.kind, self.topic, ())
+        if self.columns:
+            taken = {name.lower() for name in (*self.key, *relation.key)}
+            rest = tuple(column for column in relation.columns if self.discovers and column.name.lower() not in taken)
+            relation = dataclasses.replace(relation, columns=self.columns + rest, key=self.key)
+        relation = dataclasses.replace(relation, name=self.name, kind=self.kind, topic=self.topic, **self.given)
+        if "timestamp" in self.given:
+            names = {column.name.lower(): column.name for column in relation.columns}
+            wanted = self.given["timestamp"].lower()
+            if wanted not in names and wanted != "rowtime":
+                reason = f"timestamp names no column of {self.name}{options.suggest(wanted, names.values())}"
+                at = self.text.lower().rfind(f"'{wanted}'")
+                raise SqlError(reason, self.text, at if at >= 0 else None)
+            relation = dataclasses.replace(relation, timestamp=names.get(wanted))
+        return relation
+
+
+@dataclasses.dataclass(frozen=True)
+class InsertValues(Statement):
+    name: str
+    columns: tuple[str, ...]  # empty for all
+    values: Select  # VALUES (...), (...)
+
+
+@dataclasses.dataclass(frozen=True)
+class InsertSelect(Statement):
+    name: str
+    columns: tuple[str, ...]
+    query: Query
+
+
+@dataclasses.dataclass(frozen=True)
+class Drop(Statement):
+    name: str
+    kind: Kind
+    if_exists: bool = False
+    delete_topic: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Show(Statement):
+    what: Literal["topics", "streams", "tables", "queries"]
+    all: bool = False  # SHOW ALL TOPICS has the internal ones, too
+
+
+@dataclasses.dataclass(frozen=True)
+class Describe(Statement):
+    name: str
+    extended: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Explain(Statement):
+    target: str | Query | Create | InsertSelect  # the name of a query, or a statement with the text of this one
+
+
+@dataclasses.dataclass(frozen=True)
+class Control(Statement):
+    action: Literal["pause", "resume", "terminate"]
+    name: str | None  # None is ALL
+
+
+@dataclasses.dataclass(frozen=True)
+class Set(Statement):
+    """SET or UNSET 'auto.offset.reset'. Later queries begin at `start`, unless their WITH (...) says otherwise."""
+
+    start: str
+
+
+def split(text: str) -> list[str]:
+    """The texts of a script's statements. It checks nothing."""
+    return [text[start:end] for start, end in tokens.statements(text)]
+
+
+def is_complete(text: str) -> bool:
+    """Whether the text ends with a semicolon that is outside quotes and comments."""
+    return [token.text for token in tokens.scan(text)[-1:]] == [";"]
+
+
+def parse(text: str) -> list[Statement]:
+    """The statements of a script. Raises SqlError, with a place in the script."""
+    statements = []
+    for start, end in tokens.statements(text):
+        try:
+            statements.append(_statement(Reader.of(text[start:end])))
+        except SqlError as error:
+            raise SqlError(error.reason, text, start + (error.position or 0)) from None
+    return statements
+
+
+_QUERY = ("SELECT", "WITH", "FROM", "VALUES", "PIVOT", "UNPIVOT", "(")
+_KINDS = ("STREAM", "TABLE")
+_NO_CHANGE = "records cannot be changed; INSERT a newer row of the same key, or send a tombstone"
+_INSTEAD = {
+    "PRINT": "there is no PRINT; every topic is a stream, so SELECT * FROM it",
+    "ALTER": "there is no ALTER; use CREATE OR REPLACE",
+    "RUN": "there is no RUN SCRIPT; use ottla sql -f FILE",
+    "UPDATE": _NO_CHANGE,
+    "DELETE": _NO_CHANGE,
+}
+
+
+def _statement(reader: Reader) -> Statement:
+    text = reader.text
+    if reader.sees(*_QUERY):
+        return _query(reader, {}, alone=True)
+    if reader.sees(*_INSTEAD):
+        raise reader.error(_INSTEAD[reader.next.word])
+    verbs = "SELECT CREATE INSERT DROP SHOW LIST DESCRIBE EXPLAIN PAUSE RESUME TERMINATE SET UNSET"
+    verb = reader.expect(*verbs.split())
+    statement: Statement
+    if verb == "CREATE":
+        statement = _create(reader)
+    elif verb == "INSERT":
+        statement = _insert(reader)
+    elif verb == "DROP":
+        kind, if_exists = cast(Kind, reader.expect(*_KINDS).lower()), reader.take("IF EXISTS")
+        statement = Drop(text, reader.name(), kind, if_exists, reader.take("DELETE TOPIC"))
+    elif verb in ("SHOW", "LIST"):
+        every = reader.take("ALL")
+        statement = Show(text, cast(Any, reader.expect("TOPICS", "STREAMS", "TABLES", "QUERIES").lower()), every)
+        reader.take("EXTENDED")
+    elif verb == "DESCRIBE":
+        extended = len(reader.rest) > 1 and reader.take("EXTENDED")
+        statement = Describe(text, reader.name(), reader.take("EXTENDED") or extended)
+    elif verb == "EXPLAIN":
+        statement = _explain(reader)
+    elif verb in ("SET", "UNSET"):
+        if not reader.take("'auto.offset.reset'"):
+            raise reader.error("only 'auto.offset.reset' can be set; a query takes its options in WITH (...)")
+        start = reader.expect("=") and reader.expect("'earliest'", "'latest'") if verb == "SET" else Options.start
+        statement = Set(text, start.strip("'"))
+    else:
+        statement = Control(text, cast(Any, verb.lower()), None if reader.take("ALL") else reader.name())
+    reader.end()
+    return statement
+
+
+def _explain(reader: Reader) -> Explain:
+    if len(reader.rest) <= 1 and not reader.sees("("):
+        return Explain(reader.text, reader.name())
+    first = reader.next
+    target = _statement(reader) if reader.sees("CREATE", "INSERT", *_QUERY) else None
+    if isinstance(target, (Query, InsertSelect)) or (isinstance(target, Create) and target.query):
+        return Explain(reader.text, target)
+    raise reader.error("EXPLAIN takes the name of a query, or a statement with a SELECT", first)
+
+
+def _create(reader: Reader) -> Create:
+    replace, source = reader.take("OR REPLACE"), reader.take("SOURCE")
+    kind = cast(Kind, reader.expect(*_KINDS).lower())
+    if replace and reader.sees("IF NOT EXISTS"):
+        raise reader.error("OR REPLACE and IF NOT EXISTS contradict each other; leave one out")
+    if_not_exists, name = reader.take("IF NOT EXISTS"), reader.name()
+    has_query = find(reader.rest, "AS") < len(reader.rest)
+    if has_query and (source or reader.sees("(")):
+        raise reader.error("AS SELECT cannot follow SOURCE or columns; name and cast the columns in the SELECT")
+    columns, key = _columns(reader.group(), kind) if reader.sees("(") else ((), ())
+    given = options.read(reader, topic=True, query=has_query)
+    query = None
+    if has_query:
+        reader.expect("AS")
+        query = _query(reader, {field: given.pop(field) for field in options.OF_QUERY if field in given})
+    topic, partitions, replicas = given.pop("topic", name), given.pop("partitions", None), given.pop("replicas", None)
+    return Create(
+        reader.text, name, kind, topic, query, columns, key, given, partitions, replicas, replace, if_not_exists, source
+    )
+
+
+def _columns(reader: Reader, kind: Kind) -> tuple[tuple[Column, ...], tuple[str, ...]]:
+    columns: dict[str, Column] = {}
+    key: list[str] = []
+    for item in reader.items():
+        first = item.next
+        if item.take("PRIMARY KEY"):
+            marker, names = "PRIMARY KEY", _names(item.group())
+        else:
+            names = (item.name(),)
+            if names[0].lower() in columns:
+                raise item.error(f"there are two columns {names[0]}; names ignore case", first)
+            columns[names[0].lower()] = Column(names[0], _type(item))
+            if item.sees("HEADERS", "HEADER"):
+                raise item.error("headers are not declared; select the pseudocolumn headers")
+            first, marker = item.next, next((words for words in ("PRIMARY KEY", "KEY") if item.take(words)), "")
+        item.end()
+        if marker and marker != (right := "KEY" if kind == "stream" else "PRIMARY KEY"):
+            raise item.error(f"the key of a {kind} is marked {right}", first)
+        for name in names if marker else ():
+            if name.lower() not in columns or columns[name.lower()].name in key:
+                raise item.error(f"{name} must be a column before this place, and in the key only once", first)
+            key.append(columns[name.lower()].name)
+    return tuple(columns.values()), tuple(key)
+
+
+def _type(reader: Reader) -> str:
+    first = reader.next
+    nested = max((index for index, token in enumerate(reader.rest) if token.text == ">"), default=0)
+    written = reader.until("PRIMARY", "KEY", "HEADERS", "HEADER", "NOT", "NULL", "DEFAULT", "UNIQUE", start=nested)
+    if not written:
+        raise reader.error("a column needs a type, such as VARCHAR or BIGINT")
+    sql = render(ksql.type_name(reader.over(written)))
+    try:
+        with for_types().cursor() as db:
+            return str(db.execute(f"SELECT typeof(CAST(NULL AS {sql}))").fetchall()[0][0])
+    except duckdb.Error as error:
+        detail = str(error).split("\n")[0].split(": ", 1)[-1].rstrip("!")
+        examples = "VARCHAR, BIGINT, DOUBLE, DECIMAL(10, 2), BOOLEAN, TIMESTAMP, INTEGER[] and STRUCT(a INTEGER)"
+        raise reader.error(f"{render(written)} is not a type ({detail}); some types are {examples}", first) from None
+
+
+def _names(reader: Reader) -> tuple[str, ...]:
+    names: list[str] = []
+    for item in reader.items():
+        first, name = item.next, item.name()
+        if name.lower() in map(str.lower, names):
+            raise item.error(f"{name} is named twice", first)
+        names.append(name)
+        item.end()
+    return tuple(names)
+
+
+def _insert(reader: Reader) -> Statement:
+    reader.expect("INTO")
+    name = reader.name()
+    columns = _names(reader.group()) if reader.sees("(") and len(reader.rest) > 1 else ()
+    if reader.sees("VALUES"):
+        written = reader.until()
+        body = ksql.expressions(reader.text, written)
+        values = Select(render(body), reader.text, tokens.origins(reader.text, body), rewritten=body != written)
+        return InsertValues(reader.text, name, columns, values)
+    return InsertSelect(reader.text, name, columns, _query(reader, options.read(reader, query=True)))
+
+
+def _query(reader: Reader, given: dict[str, Any], *, alone: bool = False) -> Query:
+    """Reads the rest of the statement, and takes off what DuckDB does not know."""
+    while len(reader.rest) == 1 and reader.sees("("):
+        reader = reader.group()
+    if not reader.sees(*_QUERY):
+        reader.expect("SELECT")
+    written = reader.until("EMIT CHANGES", "EMIT FINAL")
+    emit = reader.expect("CHANGES", "FINAL").lower() if reader.take("EMIT") else None
+    if alone:
+        given = options.read(reader, query=True)
+    if reader.sees("LIMIT"):
+        written += reader.until("WITH")
+        given = given or (options.read(reader, query=True) if alone else {})
+    reader.end()
+
+    reader = reader.over(ksql.expressions(reader.text, written))
+    rewritten = reader.rest != written
+    is_pull = alone and not emit
+    body = reader.until("PARTITION BY", "LIMIT")
+    if is_pull and reader.sees("PARTITION BY"):
+        raise reader.error("a pull query writes no topic; PARTITION BY belongs in CREATE STREAM ... AS SELECT")
+    keys: list[Tokens] = []
+    if reader.take("PARTITION BY"):
+        keys = separate(reader.until(*ksql.CLAUSES))
+        if not all(keys):
+            raise reader.error("PARTITION BY needs an expression")
+    body += reader.until("LIMIT")
+    limit = None
+    if not is_pull and find(body, "ORDER BY") == len(body) and reader.sees("LIMIT"):
+        if not alone:
+            raise reader.error("a persistent query does not end; LIMIT needs ORDER BY, and then keeps the first rows")
+        reader.expect("LIMIT")
+        limit = reader.integer()
+        reader.end()
+    body += reader.until()
+    for token, grace in ksql.grace_periods(reader.text, body):
+        if given.setdefault("grace", grace) != grace:
+            raise reader.error("a query has one grace; this one differs from an earlier one", token)
+    return Query(reader.text, body, cast(Any, emit), limit, tuple(map(render, keys)), given, rewritten)

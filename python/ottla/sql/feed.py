@@ -1,0 +1,348 @@
+"""Reads the sources of a continuous query, and runs its pipeline on what has come."""
+
+from __future__ import annotations
+
+import contextlib
+import pathlib
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, NamedTuple
+
+from ottla import _base_connection
+from ottla._base_connection import LATEST, BaseConnection
+from ottla._error_codes import ErrorCode
+from ottla._sync import run_blocking
+from ottla.connection import Connection
+from ottla.errors import ClosedError, Error, NotConnectedError, TimedOutError, UnknownTopicError
+from ottla.sql import formats
+from ottla.sql.model import Relation
+from ottla.sql.pipeline import Paused, Pipeline, Step
+from ottla.sql.plan import Plan
+
+Offsets = dict[tuple[str, int], int]
+"""A number for each source's name and partition."""
+
+_PREFETCH_SECONDS = 2
+RECORD_SIZE_MAX = 16 << 20
+ANY_TIMESTAMP = {"message.timestamp.after.max.ms": str(2**63 - 1)}  # for topics that get the times of others' records
+POLL_SECONDS = 0.2  # the longest wait for records, because idleness depends on the time
+_STEP_RECORDS_MAX = 50_000
+_CHECK_SECONDS = 2  # between searches for new partitions, and for topics that were deleted
+_MISSING_SECONDS = 2  # how long a broker's metadata may lack a topic that exists
+_WITNESSES_MAX = 5  # brokers that are asked for a topic that seems not to exist
+_ENDS_SECONDS = 0.25  # how old the proof may be that an idle partition is read to its end
+
+_DEFAULTS = {
+    "session.timeout.ms": 6000,  # the least that Kafka allows by default
+    "heartbeat.interval.ms": 500,
+    "transaction.timeout.ms": 30_000,
+    "max.request.size": RECORD_SIZE_MAX,
+}
+_FIXED = {
+    "isolation.level": "read_committed",
+    "auto.offset.reset": "none",
+    "enable.auto.commit": "false",
+    "group.protocol": "classic",  # in the newer protocol the broker sets the session timeout: 45 s by default
+    "partition.assignment.strategy": "cooperative-sticky",
+    "metadata.max.age.ms": 1000 * _CHECK_SECONDS,  # a consumer fetches no partition that its metadata lack
+    "fetch.max.wait.ms": 200,  # a partition that is sought or added waits for the fetch of the others
+    "request.timeout.ms": 10_000,
+    "delivery.timeout.ms": 20_000,
+    "max.block.ms": 20_000,
+}
+_LEFT_OUT = ("acks", "enable.idempotence", "retries", "linger.ms", "batch.size", "buffer.memory", "fetch.min.bytes")
+
+
+class TopicInfo(NamedTuple):
+    id: str
+    partition_count: int
+
+
+class Link(Connection):
+    """Another connection to the same cluster, with the settings that queries need. Its retries end with `stopping`."""
+
+    def __init__(
+        self, connection: BaseConnection, stopping: threading.Event | None = None, **settings: str | int
+    ) -> None:
+        given = {
+            name: value
+            for name, value in connection._settings
+            if name not in _LEFT_OUT and not name.startswith(("partitioner.", "group."))
+        }
+        own = {name.replace("_", "."): value for name, value in settings.items()}
+        super().__init__([(name, str(value)) for name, value in {**_DEFAULTS, **given, **_FIXED, **own}.items()])
+        _base_connection._open.discard(self)  # its thread may still use it when the interpreter exits
+        self._stopping = stopping or threading.Event()
+
+    def __enter__(self) -> Link:
+        return self
+
+    def close(self, timeout: float | None = None) -> None:
+        """Does not flush: all that counts was waited for."""
+        self._release()
+
+    def check(self) -> None:
+        if self._stopping.is_set():
+            raise ClosedError(ErrorCode.CLOSED, "the query is being stopped")
+
+    async def _sleep(self, seconds: float) -> None:
+        self._stopping.wait(seconds)
+        self.check()
+
+    async def _topic_metadata(self, topic: str, *, auto_create: bool = False) -> Any:
+        """A broker may not know yet of a topic that another one has just created. So it asks some others."""
+        body = {"topics": [{"name": topic}], "allowAutoTopicCreation": auto_create}
+        response = await self._request("Metadata", body)
+        found, brokers = response["topics"][0], response["brokers"]
+        for broker in brokers[:_WITNESSES_MAX] if len(brokers) > 1 else ():
+            if found["errorCode"] != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+                break
+            with contextlib.suppress(NotConnectedError, TimedOutError):
+                found = (await self._request("Metadata", body, f"broker {broker['nodeId']}", 1))["topics"][0]
+        return found
+
+    async def _list_offsets(self, *args: Any, **kwargs: Any) -> dict[int, int]:
+        """The leader of a new topic may not know of it yet. The retry finds out if it is deleted instead."""
+        try:
+            return await super()._list_offsets(*args, **kwargs)
+        except UnknownTopicError as error:
+            raise Error(ErrorCode.LEADER_NOT_AVAILABLE, error.message, retriable=True) from None
+
+    def describe(self, topic: str) -> TopicInfo:
+        """Raises Paused if the topic does not exist."""
+        deadline = time.monotonic() + _MISSING_SECONDS
+        while True:
+            try:
+                found = run_blocking(self._retry(lambda: self._describe_topic(topic)))
+                return TopicInfo(found.get("topicId", ""), len(found["partitions"]))
+            except UnknownTopicError:
+                if time.monotonic() >= deadline:
+                    raise Paused(f"topic {topic} was deleted; drop the query and create it again") from None
+            run_blocking(self._sleep(0.1))
+
+    def ends(self, topic: str) -> dict[int, int]:
+        """The last stable offsets."""
+
+        async def attempt() -> dict[int, int]:
+            return await self._list_offsets(topic, await self._leaders(topic, None), LATEST, _CHECK_SECONDS)
+
+        return run_blocking(self._retry(attempt))
+
+
+def first_offsets(
+    connection: BaseConnection, sources: Iterable[Relation], starts: Mapping[str, Mapping[int, int]]
+) -> Offsets:
+    """Where a new query starts: at `starts`, and in other partitions at the first record."""
+    return {
+        (source.name, partition): starts.get(source.name, {}).get(partition, start)
+        for source in sources
+        for partition, start in run_blocking(connection._offset_bounds(source.topic)).starts.items()
+    }
+
+
+class Feed:
+    """Turns the records of a plan's sources into steps. It belongs to one thread, and must be closed.
+
+        with Feed(connection, plan, first_offsets(connection, relations, starts)) as feed:
+            while True:
+                for step in feed.steps():
+                    ...
+
+    offsets     the next offsets after the last step
+    batches     the records of the last step by source, and those of the other steps of a batch that was halved
+    topic_ids   the topics that must not be deleted or created again
+    owns        whether it reads a partition that is added to a source
+    """
+
+    def __init__(
+        self,
+        connection: BaseConnection,
+        plan: Plan,
+        offsets: Offsets,
+        encode: Callable[[str], str] | None = None,
+        *,
+        directory: pathlib.Path | None = None,
+        topic_ids: Mapping[str, str] | None = None,
+        owns: Callable[[str, int], bool] = lambda source, partition: True,
+    ) -> None:
+        self.offsets = dict(offsets)
+        self.batches: dict[str, Any] = {}
+        self.is_new = True  # a new query has a step without records, because count(*) of nothing is a row
+        self._owns = owns
+        self._topic_ids = dict(topic_ids or {})
+        self.topics = {source.relation.name: source.relation.topic for source in plan.sources}
+        self._lookups = {source.relation.name for source in plan.sources if source.lookup}
+        self._ends: Offsets = {}
+        self._lookup_ends: Offsets | None = None  # the other sources wait until these are read
+        self._checked = self._ends_checked = float("-inf")
+        with contextlib.ExitStack() as stack:
+            self._link = connection if isinstance(connection, Link) else stack.enter_context(Link(connection))
+            directory = directory or pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
+            partitions = {name: sorted(at for source, at in offsets if source == name) for name in self.topics}
+            self.pipeline = Pipeline(plan, partitions, str(directory), encode)
+            stack.callback(self.pipeline.close)
+            self._codecs = {one.relation.name: formats.Codec(self._link, one.relation) for one in plan.sources}
+            # Each consumer has its sources by topic. Two sources of one topic need two positions, so two consumers.
+            self._consumers: list[tuple[Any, dict[str, str]]] = []
+            for name, topic in self.topics.items():
+                if all(topic in names for _, names in self._consumers):
+                    self._consumers.append((stack.enter_context(self._link.consumer(auto_ack=False)), {}))
+                next(names for _, names in self._consumers if topic not in names)[topic] = name
+            self.positions: Offsets = {}  # of the consumers
+            self._stack = stack.pop_all()
+
+    def close(self) -> None:
+        self._stack.close()
+
+    def __enter__(self) -> Feed:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def lag(self) -> int:
+        return sum(max(0, end - self.offsets[partition]) for partition, end in self._ends.items())
+
+    @property
+    def at_end(self) -> set[tuple[str, int]]:
+        """The partitions that are read to their end."""
+        return {partition for partition, end in self._ends.items() if self.offsets[partition] >= end}
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether all is read, and no step is to come without a new record."""
+        at_end = self.at_end
+        return not self.is_new and len(at_end) == len(self.offsets) and self.pipeline.watermarks.settled(at_end)
+
+    def steps(self, timeout: float = POLL_SECONDS) -> Iterator[Step]:
+        """Waits for records, and yields their steps: none if there is nothing to do. Raises Paused.
+
+        The loop must take all steps, or close the feed.
+        """
+        moved: Offsets = {}
+        lifts: Offsets = {}
+        self.batches = {}
+        if not self.is_new and not self._add_partitions():
+            self.seek(self.offsets)
+            self.batches, moved = self.poll(timeout, dict.fromkeys(self._held_back(), 0))
+            lifts = self._lifts(moved)
+            if not moved and not lifts:
+                return
+        for step in self.pipeline.run(self.batches, lifts):
+            self.offsets.update(moved if step.is_last else step.offsets)
+            self.is_new = False
+            if time.monotonic() - self._checked > _CHECK_SECONDS + 1:
+                self.check_topics()  # DROP may have given up waiting, and a record would create a deleted topic
+            yield step
+
+    def poll(self, timeout: float, ends: Offsets) -> tuple[dict[str, Any], Offsets]:
+        """The next records before `ends` by source, and the offsets that have moved."""
+        batches: dict[str, Any] = {}
+        moved: Offsets = {}
+        for consumer, names in self._consumers:
+            own = {(self.topics[name], at): end for (name, at), end in ends.items() if name in names.values()}
+            wait = 0 if moved else timeout if len(self._consumers) == 1 else min(timeout, 0.02)
+            try:
+                batch = consumer.poll_arrow(wait, _STEP_RECORDS_MAX, ends=own)
+            except Error as error:
+                if error.code == ErrorCode.OFFSET_OUT_OF_RANGE:
+                    self._check_positions()
+                raise
+            for topic, records in batch.topics.items():
+                batches[names[topic]] = self._codecs[names[topic]].prepare(records)
+            moved.update({(names[topic], at): offset for (topic, at), offset in batch.offsets.items()})
+            for (topic, at), end in batch.end_offsets.items():
+                self._ends[names[topic], at] = max(end, self._ends.get((names[topic], at), 0))
+        self.positions.update(moved)
+        return batches, moved
+
+    def seek(self, offsets: Offsets) -> None:
+        """Has `poll` read these partitions from these offsets, and no others."""
+        if offsets == self.positions:
+            return
+        for consumer, names in self._consumers:
+            own = {(name, at): (self.topics[name], at) for name, at in offsets if name in names.values()}
+            consumer.assign(own.values())
+            for key, partition in own.items():
+                if self.positions.get(key) != offsets[key]:
+                    consumer.seek(partition, offsets[key])
+        self.positions = dict(offsets)
+
+    def add_partition(self, source: str, partition: int) -> None:
+        self.pipeline.add_partition(source, partition)
+        self.offsets[source, partition] = 0
+
+    def _held_back(self) -> set[tuple[str, int]]:
+        if self._lookup_ends is None:
+            self._fetch_ends()
+            self._lookup_ends = {}
+            if self.pipeline.plan.mixes_times:
+                self._prefetch()
+        if not self._lookup_ends:
+            self._lookup_ends = {
+                key: end for key, end in self._ends.items() if key[0] in self._lookups and end > self.offsets[key]
+            }
+        if any(self.offsets[key] < end for key, end in self._lookup_ends.items()):
+            return {key for key in self.offsets if key[0] not in self._lookups}
+        self._lookup_ends = {}  # the streams get a step, however busy the table is
+        return set(self.pipeline.watermarks.ahead(self.at_end))
+
+    def _prefetch(self) -> None:
+        """Waits until each partition with records has answered, so that the first step merges them by time."""
+        deadline = time.monotonic() + _PREFETCH_SECONDS
+        for consumer, names in self._consumers:
+            own = {(self.topics[name], at): (name, at) for name, at in self.offsets if name in names.values()}
+            missing = {partition for partition, key in own.items() if key not in self.at_end}
+            while missing and time.monotonic() < deadline:
+                missing -= consumer.poll_arrow(0.005, ends=dict.fromkeys(own, 0)).end_offsets.keys()
+
+    def _lifts(self, moved: Offsets) -> Offsets:
+        """A lift makes records late. So a partition that only seems idle, because its fetches fail, must get none."""
+        lifts = self.pipeline.lifts(time.time(), self.at_end - moved.keys())
+        if lifts and time.monotonic() - self._ends_checked > _ENDS_SECONDS:
+            self._fetch_ends()
+            lifts = self.pipeline.lifts(time.time(), self.at_end - moved.keys())
+        return dict(lifts)
+
+    def _fetch_ends(self) -> None:
+        for name, topic in self.topics.items():
+            self._ends.update(
+                {(name, at): end for at, end in self._link.ends(topic).items() if (name, at) in self.offsets}
+            )
+        self._ends_checked = time.monotonic()
+
+    def check_topics(self) -> dict[str, int]:
+        """Raises Paused if a topic is not the same any more. Returns the numbers of partitions."""
+        counts = {}
+        for topic in sorted({*self.topics.values(), *self._topic_ids}):
+            found, counts[topic] = self._link.describe(topic)
+            if self._topic_ids.setdefault(topic, found) != found:
+                raise Paused(f"topic {topic} was deleted and created again; drop the query and create it again")
+        return counts
+
+    def _add_partitions(self) -> bool:
+        if time.monotonic() - self._checked < _CHECK_SECONDS:
+            return False
+        counts = self.check_topics()
+        self._checked = time.monotonic()
+        known = len(self.offsets)
+        for name, topic in self.topics.items():
+            for partition in range(counts[topic]):
+                if (name, partition) not in self.offsets and self._owns(name, partition):
+                    self.add_partition(name, partition)
+        return len(self.offsets) > known
+
+    def _check_positions(self) -> None:
+        self.check_topics()
+        for name, topic in self.topics.items():
+            _, starts, ends = run_blocking(self._link._offset_bounds(topic))
+            for (source, at), position in self.positions.items():
+                if source == name and not starts[at] <= position <= ends[at]:
+                    raise Paused(
+                        f"the query needs offset {position} of partition {at} of topic {topic}, which has only the "
+                        f"offsets from {starts[at]} to {ends[at]}: records were deleted, by retention or otherwise. "
+                        "To start from what is left, drop the query and create it again"
+                    )

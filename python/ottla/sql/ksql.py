@@ -1,0 +1,412 @@
+"""Rewrites the forms of ksqlDB in a SELECT into DuckDB's. A SELECT without them stays as it is."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from ottla.errors import SqlError
+from ottla.sql.database import literal, quote
+from ottla.sql.model import Relation
+from ottla.sql.options import DURATION_MAX, UNITS
+from ottla.sql.tokens import DEPTH_MAX, Reader, Token, Tokens, find, flatten, render, separate
+
+Lookup = Callable[[str], "Relation | None"]
+
+CLAUSES = ("WHERE", "GROUP BY", "HAVING", "WINDOW", "QUALIFY", "ORDER BY", "LIMIT", "UNION", "EXCEPT", "INTERSECT")
+_KINDS = ("TUMBLING (", "HOPPING (", "SESSION (")
+_WINDOWS = tuple(f"WINDOW {kind}" for kind in _KINDS)
+_JOIN_WORDS = ("INNER", "LEFT", "RIGHT", "FULL", "OUTER", "CROSS", "NATURAL", "ASOF", "SEMI", "ANTI", "POSITIONAL")
+_BOUNDS = {"windowstart": "window_start", "windowend": "window_end"}
+_TAKES_LAMBDA = re.compile("(LIST_|ARRAY_)?(TRANSFORM|FILTER|REDUCE|APPLY)")
+_ADDS_TIME = re.compile("(TIMESTAMP|DATE|TIME)(ADD|SUB)")
+_FORMATS_TIME = {  # the result, and the time that replaces its @. {0} is the first argument, and {1} the pattern
+    "FORMAT_TIMESTAMP": ("strftime(@, {1})", "CAST({0} AS TIMESTAMP)"),
+    "TIMESTAMPTOSTRING": ("strftime(@, {1})", "from_unixtime({0})"),
+    "FORMAT_DATE": ("strftime(@, {1})", "{0}"),
+    "PARSE_TIMESTAMP": ("@", "strptime({0}, {1})"),
+    "STRINGTOTIMESTAMP": ("epoch_ms(@)", "strptime({0}, {1})"),
+    "PARSE_DATE": ("CAST(@ AS DATE)", "strptime({0}, {1})"),
+}
+_PATTERN_LETTERS = dict(
+    pair.split("=")
+    for pair in "yyyy=%Y uuuu=%Y yy=%y MMMM=%B MMM=%b MM=%m M=%-m dd=%d d=%-d EEEE=%A EEE=%a HH=%H H=%-H hh=%I h=%-I "
+    "a=%p mm=%M ss=%S SSS=%g SSSSSS=%f".split()
+)
+REWRITTEN = ("explode", "transform", "filter", "reduce", *map(str.lower, _FORMATS_TIME))
+REWRITTEN += tuple(type + verb for type in ("timestamp", "date", "time") for verb in ("add", "sub"))
+"""The functions of ksqlDB that no macro can stand for."""
+
+
+def _make(place: Token, template: str, *parts: Tokens | str) -> Tokens:
+    """Tokens that stand for `place`. The parts go where the template says {0}, {1} and so on."""
+    made: list[Token] = []
+    for index, piece in enumerate(re.split(r"\{(\d)\}", template)):
+        part = parts[int(piece)] if index % 2 else piece
+        tokens = (Token(part, place.at),) if isinstance(part, str) else part
+        if part:
+            made += [dataclasses.replace(tokens[0], gap="" if made else place.gap or " "), *tokens[1:]]
+    return tuple(made)
+
+
+def _join(parts: list[Tokens]) -> Tokens:
+    return tuple(token for part in parts for token in (*(Token(",", t.at, gap="") for t in part[:1]), *part))[1:]
+
+
+def _renamed(token: Token, text: str) -> Token:
+    return dataclasses.replace(token, text=text)
+
+
+# Types and expressions
+
+
+def type_name(reader: Reader) -> Tokens:
+    """Reads a type. ARRAY<T>, MAP<K, V>, STRUCT<a T> and BYTES get DuckDB's names."""
+    first = reader.next
+    if reader.sees("ARRAY <", "MAP <", "STRUCT <"):
+        if sum(token.text == "<" for token in reader.rest) > DEPTH_MAX:
+            raise reader.error(f"a type has at most {DEPTH_MAX} arrays, maps and structs")
+        if reader.rest[-1].text != ">":
+            raise reader.error("this type does not end with >")
+        items = list(reader.over(reader.rest[2:-1]).items())
+        if first.word == "ARRAY" and len(items) > 1:
+            raise items[1].error("ARRAY takes one type")
+    elif reader.sees("MAP (", "STRUCT (") and reader.rest[1].inner:
+        reader.pop()
+        items = list(reader.group().items())
+    elif not reader.rest:
+        raise reader.unexpected("a type")
+    else:
+        return (_renamed(first, "BLOB"), *reader.rest[1:]) if first.word == "BYTES" else reader.rest
+    suffix = () if reader.next is first else reader.rest
+    if first.word == "STRUCT":
+        parts = [_make(item.next, "{0} {1}", quote(item.name()), type_name(item)) for item in items]
+    else:
+        parts = [type_name(item) for item in items]
+    return _make(first, "{0}[]" if first.word == "ARRAY" else first.word + "({0})", _join(parts)) + suffix
+
+
+def expressions(text: str, tokens: Tokens) -> Tokens:
+    """Rewrites backticks, `->` before a name, types in CAST, and the calls whose arguments DuckDB cannot parse."""
+    reader = Reader(text, (), len(text))
+    done: list[Token] = []
+    for index, token in enumerate(tokens):
+        after = tokens[index + 1 : index + 3]
+        if token.name and done and done[-1].word == "WINDOW" and Reader(text, after, 0).sees(*_KINDS):
+            continue  # ksqlDB allows a name for a window, and has no use for it
+        if token.kind == "quoted" and token.text[0] == "`":
+            token = _renamed(token, quote(token.name))
+        elif token.text == "->" and after and (after[0].name or after[0].text == "*") and after[-1].text != "(":
+            token = _renamed(token, ".")
+        elif token.text == "->*":
+            token = _renamed(token, ".*")
+        elif token.closer:
+            is_call = token.text == "(" and bool(done) and [other.text for other in done[-2:-1]] != ["."]
+            name = done[-1].word if is_call else ""
+            inner = _lambdas(text, token.inner) if _TAKES_LAMBDA.fullmatch(name) else token.inner
+            token = dataclasses.replace(token, inner=expressions(text, inner))
+            if is_call and token.inner and (call := _call(reader, done[-1], token)):
+                done[-1:] = call
+                continue
+        done.append(token)
+    return tuple(done)
+
+
+def _lambdas(text: str, arguments: Tokens) -> Tokens:
+    """Rewrites ksqlDB's `x => ...`, and `x -> ...`, which would else be taken for a field."""
+    first, *others = separate(arguments)
+    arrows = [other[1].text if len(other) > 2 else "" for other in others]
+    if "=>" not in arrows and arrows[:1] != ["->"]:
+        return arguments
+    index = arrows.index("=>") if "=>" in arrows else 0
+    names, _, *body = others[index]
+    others[index] = _make(names, "lambda {0}: {1}", render(expressions(text, names.inner or (names,))), tuple(body))
+    return _join([first, *others])
+
+
+def _call(reader: Reader, name: Token, group: Token) -> Tokens:
+    """What stands for a call of ksqlDB. It is empty for other calls."""
+    word, arguments = name.word, separate(group.inner)
+    if word in ("CAST", "TRY_CAST"):
+        at = find(group.inner, "AS") + 1
+        written = group.inner[at:]
+        if any(token.word in ("<", "BYTES") for token in flatten(written)):
+            return name, dataclasses.replace(group, inner=group.inner[:at] + type_name(reader.over(written)))
+    elif word == "STRUCT" and find(group.inner, ":=") == 1:
+        return _renamed(name, "struct_pack"), group
+    elif word == "MAP" and all(len(separate(argument, ":=")) == 2 for argument in arguments):
+        keys, values = zip(*(separate(argument, ":=") for argument in arguments))
+        if all(keys + values):
+            return _make(name, "map([{0}], [{1}])", _join(list(keys)), _join(list(values)))
+    elif word == "EXPLODE":
+        return _renamed(name, "unnest"), group
+    elif word == "TRANSFORM":
+        return _renamed(name, "list_transform"), group
+    elif word == "REDUCE" and len(arguments) == 3 and [token.text for token in arguments[2][:1]] == ["lambda "]:
+        return _make(name, "list_reduce({0}, {2}, {1})", *arguments)
+    elif (adds := _ADDS_TIME.fullmatch(word)) and len(arguments) == 3 and len(arguments[0]) == 1:
+        if arguments[0][0].word.lower().removesuffix("s") in UNITS:
+            total = f"({{2}}) {'+' if adds[2] == 'ADD' else '-'} INTERVAL ({{1}}) {{0}}"
+            return _make(name, f"CAST({total} AS {adds[1]})", *arguments)
+    elif word in _FORMATS_TIME:
+        result, time = _FORMATS_TIME[word]
+        if not all(arguments) or not 2 <= len(arguments) <= 2 + ("TIMESTAMP" in word):
+            raise reader.error(f"{name.text} takes a value and a pattern; see strftime and strptime", name)
+        if arguments[2:]:
+            time = f"convert_tz({time}, " + ("{2}, 'UTC')" if "strptime" in time else "'UTC', {2})")
+        return _make(name, result.replace("@", time), arguments[0], _pattern(reader, arguments[1]), *arguments[2:])
+    elif word in ("EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET") and arguments[1:] and arguments[0]:
+        rest = reader.over(group.inner[len(arguments[0]) + 1 :])
+        count = rest.integer() if rest.next.kind == "number" else None
+        has_flag = count is None or rest.take(",")
+        skips = " FILTER (({0}) IS NOT NULL)" if not has_flag or rest.expect("TRUE", "FALSE") == "TRUE" else ""
+        rest.end()
+        single, part = ("first", f":{count}") if word == "EARLIEST_BY_OFFSET" else ("last", f"-{count}:")
+        if count == 0:
+            raise reader.error(f"{name.text} returns at least one value", arguments[1][0])
+        return _make(
+            name, f"coalesce(list({{0}}){skips}, [])[{part}]" if count else f"{single}({{0}}){skips}", *arguments
+        )
+    return ()
+
+
+def _pattern(reader: Reader, argument: Tokens) -> str:
+    """Translates a pattern of Java's for times into one of strftime."""
+
+    def translate(found: re.Match[str]) -> str:
+        if found[0][0] == "'":
+            return found[0][1:-1].replace("''", "'") or "'"
+        if found[0] not in _PATTERN_LETTERS:
+            raise reader.error(f"{found[0]} is not supported in a pattern; use strftime or strptime", argument[0])
+        return _PATTERN_LETTERS[found[0]]
+
+    if len(argument) > 1 or argument[0].text[0] != "'":
+        raise reader.error("the pattern must be a text in quotes", argument[0])
+    pattern = argument[0].text[1:-1].replace("''", "'").replace("%", "%%")
+    return literal(re.sub(r"''|'(?:[^']|'')*'|([A-Za-z])\1*|[][]", translate, pattern))
+
+
+# WINDOW and WITHIN
+
+
+class _Span(NamedTuple):
+    sql: str
+    microseconds: int
+
+
+class _Source(NamedTuple):
+    name: Token
+    alias: Token
+    relation: Relation
+
+    @property
+    def time(self) -> str:
+        return "rowtime" if self.relation.event_time == "rowtime" else quote(self.relation.event_time)
+
+
+def _span(reader: Reader, *, least: int = 0) -> _Span:
+    first, count = reader.next, reader.integer()
+    unit = reader.next.word.lower().removesuffix("s")
+    if unit not in UNITS:
+        raise reader.unexpected("MILLISECONDS, SECONDS, MINUTES, HOURS or DAYS")
+    if not least <= count <= min(DURATION_MAX // UNITS[unit], 2**31 - 1):
+        raise reader.error(f"this duration is too {'short' if count < least else 'long'}", first)
+    reader.pop()
+    return _Span(f"INTERVAL {count} {unit.upper()}", count * UNITS[unit])
+
+
+def grace_periods(text: str, tokens: Tokens) -> Iterator[tuple[Token, int]]:
+    """Each GRACE PERIOD, in microseconds."""
+    flat = tuple(flatten(tokens))
+    for index, token in enumerate(flat[:-2]):
+        if token.word == "GRACE" and flat[index + 1].word == "PERIOD" and flat[index + 2].kind == "number":
+            yield token, _span(Reader(text, flat[index + 2 : index + 4], len(text))).microseconds
+
+
+def clauses(text: str, tokens: Tokens, lookup: Lookup) -> Tokens:
+    """Rewrites WINDOW, WITHIN, WINDOWSTART and WINDOWEND. It refuses a `->` that DuckDB would read otherwise."""
+    flat = tuple(flatten(tokens))
+    arrows = [at for at, token in enumerate(flat) if token.text == "." and text.startswith("->", token.at)]
+    if arrows or any(token.name.lower() in _BOUNDS for token in flat):
+        named = [lookup(b.name) for a, b in zip(flat, flat[1:]) if a.word in ("FROM", "JOIN") and b.name]
+        typed = {(name.lower(), type) for relation in named if relation for name, type in relation.columns}
+        columns = {name for name, _ in typed}
+        for at in arrows:
+            is_qualified = [text[token.at] for token in flat[at + 2 : at + 3]] == ["."]
+            path = flat[at + 1 : at + 4 if is_qualified else at + 2]
+            if (flat[at - 1].name.lower(), "JSON") in typed and path[-1].name.lower() in columns:
+                left, right = flat[at - 1].text, render(path)
+                reason = f"write {left}.{right} for that field, or {left} -> ({right}) for the path in that column"
+                raise SqlError(f"this -> may mean two things; {reason}", text, flat[at].at)
+        if "window_start" in columns or find(flat, *_WINDOWS) < len(flat):
+            tokens = _bounds(tokens, columns)
+    return _Blocks(text, lookup).rewrite(tokens)
+
+
+def _bounds(tokens: Tokens, columns: set[str]) -> Tokens:
+    done: list[Token] = []
+    for token in tokens:
+        name = token.name.lower()
+        if name in _BOUNDS and name not in columns and not (done and done[-1].word == "AS"):
+            token = Token(_BOUNDS[name], token.at, "word", token.gap)
+        done.append(dataclasses.replace(token, inner=_bounds(token.inner, columns)) if token.inner else token)
+    return tuple(done)
+
+
+class _Blocks:
+    """Rewrites WINDOW and WITHIN in each SELECT block."""
+
+    def __init__(self, text: str, lookup: Lookup) -> None:
+        self._reader = Reader(text, (), len(text))
+        self._lookup = lookup
+
+    def rewrite(self, tokens: Tokens) -> Tokens:
+        tokens = tuple(dataclasses.replace(t, inner=self.rewrite(t.inner)) if t.inner else t for t in tokens)
+        starts = [index for index, token in enumerate(tokens) if token.word in ("UNION", "EXCEPT", "INTERSECT")]
+        blocks = [tokens[start:end] for start, end in zip([0, *starts], [*starts, len(tokens)])]
+        return tuple(token for block in blocks for token in self._block(block, alone=not starts))
+
+    def _block(self, tokens: Tokens, *, alone: bool) -> Tokens:
+        withins = [
+            index
+            for index, (token, after) in enumerate(zip(tokens, tokens[1:]))
+            if token.word == "WITHIN" and (after.kind == "number" or after.text == "(")
+        ]
+        window = find(tokens, *_WINDOWS)
+        if not withins and window == len(tokens):
+            return tokens
+        start = 1 + max(
+            (i for i, token in enumerate(tokens) if token.word == "FROM" and tokens[i - 1].word != "DISTINCT"),
+            default=-1,
+        )
+        if not start:
+            return tokens
+        if withins[1:] or (withins and window < len(tokens)):
+            reason = "a SELECT has one WITHIN or one WINDOW; put the first join into a stream of its own"
+            raise self._reader.error(reason, tokens[(*withins, window)[1]])
+        return self._within(tokens, start, withins[0]) if withins else self._window(tokens, start, alone)
+
+    def _source(self, reader: Reader, form: str) -> _Source:
+        """Reads the name of a stream, and its alias."""
+        name = reader.next
+        relation = self._lookup(name.name) if name.name else None
+        if relation is None or relation.kind != "stream":
+            instead = "tumble(s, ts, size), hop or session" if form == "WINDOW" else "ON ... AND b.ts BETWEEN ..."
+            reason = f"{form} needs the name of a stream, and {name.text} is none; for a subquery write {instead}"
+            raise reader.error(f"{form} needs a stream, and {name.name} is a table" if relation else reason)
+        reader.pop()
+        has_alias = reader.take("AS") or (reader.next.name and not reader.sees("JOIN", *_JOIN_WORDS))
+        return _Source(name, reader.pop() if has_alias else name, relation)
+
+    def _within(self, tokens: Tokens, start: int, at: int) -> Tokens:
+        join = max((index for index in range(start, at) if tokens[index].word == "JOIN"), default=0)
+        if not join:
+            raise self._reader.error("WITHIN follows the stream after JOIN", tokens[at])
+        left = self._source(self._reader.over(tokens[start:join]), "WITHIN")
+        right = self._source(self._reader.over(tokens[join + 1 : at]), "WITHIN")
+        reader = self._reader.over(tokens[at + 1 :])
+        spans = reader.group() if reader.sees("(") else reader
+        before = after = _span(spans)
+        if spans is not reader:
+            spans.expect(",")
+            after = _span(spans)
+            spans.end()
+        if reader.take("GRACE PERIOD"):
+            _span(reader)
+        reader.expect("ON")
+        end = find(reader.rest, "JOIN", ",", *CLAUSES)
+        while end and reader.rest[end - 1].word in _JOIN_WORDS:
+            end -= 1
+        condition = reader.rest[:end]
+        if not condition:
+            raise reader.unexpected("a condition")
+        template = "ON ({0})" if find(condition, "OR") < end else "ON {0}"
+        template += " AND {1} BETWEEN {2} - {3} AND {2} + {4}"
+        times = [f"{source.alias.text}.{source.time}" for source in (right, left)]
+        return tokens[:at] + _make(tokens[at], template, condition, *times, before.sql, after.sql) + reader.rest[end:]
+
+    def _window(self, tokens: Tokens, start: int, alone: bool) -> Tokens:
+        reader = self._reader.over(tokens[start:])
+        joins = self._reader.over(reader.until(*CLAUSES))
+        source = self._source(joins, "WINDOW")
+        place = reader.next
+        if not reader.take("WINDOW"):
+            raise reader.error("WINDOW comes before WHERE and GROUP BY")
+        kind = reader.expect("TUMBLING", "HOPPING", "SESSION")
+        spans = _window_spans(reader.group(), kind)
+        if joins.rest and (
+            kind == "SESSION" or find(joins.rest, "RIGHT JOIN", "RIGHT OUTER", "FULL") < len(joins.rest)
+        ):
+            raise reader.error("this WINDOW cannot follow this join; put the join into a stream of its own", place)
+        where = reader.until("GROUP BY")
+        if not reader.take("GROUP BY") or not (groups := reader.until(*CLAUSES)):
+            raise reader.error("WINDOW needs GROUP BY; write GROUP BY ALL for one row in each window", place)
+
+        head = tokens[: start - 1]
+        name: Tokens = (source.name,)
+        select = find(head, "SELECT")
+        items = [[token.word for token in item] for item in separate(head[select + 1 :])]
+        if not items[-1]:
+            head = head[:-1]  # a comma may end the list
+        for bound in _BOUNDS.values():
+            if not any(_selects(item, bound.upper()) for item in items):
+                head += (Token(f", {bound}", place.at, gap=""),)
+        if kind == "SESSION":
+            spans.insert(0, self._session_key(groups, source))
+            if where:  # ksqlDB filters first, so a row that is left out does not extend a session
+                if select or not alone:
+                    raise reader.error("filter the stream in a CTE, and write session(s, ts, key, gap)", where[0])
+                used = {token.name.lower() for token in flatten(tokens)} | {source.time}
+                extra = "".join(f", {column.name}" for column in source.relation.pseudocolumns if column.name in used)
+                template = "WITH _filtered AS (SELECT *{0} FROM {1} AS {2} {3}) {4}"
+                head, name, where = _make(place, template, extra, name, (source.alias,), where, head), (), ()
+        if [token.word for token in groups] != ["ALL"]:
+            grouped = {item[-1].word for item in separate(groups) if len(item) == 1}
+            groups += tuple(Token(f", {b}", place.at, gap="") for b in _BOUNDS.values() if b.upper() not in grouped)
+        function = {"TUMBLING": "tumble", "HOPPING": "hop", "SESSION": "session"}[kind]
+        parts = (name or "_filtered", source.time, _join(spans), (source.alias,))
+        call = _make(place, f"FROM {function}({{0}}, {{1}}, {{2}}) AS {{3}}", *parts)
+        return head + call + joins.rest + where + _make(place, "GROUP BY {0}", groups) + reader.rest
+
+    def _session_key(self, groups: Tokens, source: _Source) -> Tokens:
+        """GROUP BY as one expression over the columns of the stream."""
+
+        def unqualified(tokens: Tokens) -> Tokens:
+            words = ["", *(token.name.lower() or token.text for token in tokens), ""]
+            alias = [i for i in range(len(tokens)) if words[i + 1 : i + 3] == [source.alias.name.lower(), "."]]
+            gone = {i + step for i in alias if words[i] != "." for step in (0, 1)}
+            return tuple(
+                dataclasses.replace(token, inner=unqualified(token.inner), gap=" " if i - 1 in gone else token.gap)
+                for i, token in enumerate(tokens)
+                if i not in gone
+            )
+
+        keys = [key for key in separate(groups) if key and render(key) not in _BOUNDS.values()]
+        if not keys or any(len(key) == 1 and (key[0].kind == "number" or key[0].word == "ALL") for key in keys):
+            raise self._reader.error("WINDOW SESSION takes its key from GROUP BY; name the columns there", groups[0])
+        return _make(groups[0], "({0})" if keys[1:] else "{0}", unqualified(_join(keys)))
+
+
+def _selects(item: list[str], column: str) -> bool:
+    """Whether an item of the select list is that column, or has its name."""
+    item = item[2:] if item[1:2] == ["."] else item
+    return item[-1:] == [column] and (len(item) == 1 or item[-2] == "AS") or item[:2] == [column, "AS"]
+
+
+def _window_spans(reader: Reader, kind: str) -> list[Tokens]:
+    """Reads what follows WINDOW and its kind, and returns the intervals that the window's function takes."""
+    place = reader.next
+    if kind != "SESSION":
+        reader.expect("SIZE")
+    spans = [_span(reader, least=1)]
+    if kind == "HOPPING":
+        reader.expect(",")
+        reader.expect("ADVANCE BY")
+        spans.insert(0, _span(reader, least=1))
+    while reader.take(","):
+        reader.expect("RETENTION", "GRACE PERIOD")  # the result keeps every window, so it satisfies any RETENTION
+        _span(reader)
+    reader.end()
+    return [(Token(span.sql, place.at),) for span in spans]

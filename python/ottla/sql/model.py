@@ -1,0 +1,94 @@
+"""Streams, tables and the options of queries, as values."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Literal, NamedTuple
+
+Kind = Literal["stream", "table"]
+Format = Literal["json", "kafka", "avro", "protobuf", "json_sr"]
+"""`kafka` is one value without an envelope. The last three are those of the schema registry."""
+
+SECOND = 1_000_000  # event times and their differences are microseconds
+
+PSEUDOCOLUMNS = {
+    "rowkey": "VARCHAR",
+    "rowtime": "TIMESTAMP",
+    "rowpartition": "INTEGER",
+    "rowoffset": "BIGINT",
+    "headers": 'STRUCT("key" VARCHAR, "value" BLOB)[]',
+}
+"""Every stream and table has these columns, unless it has one of the same name. `*` leaves them out."""
+
+KEY_BYTES = "_key_bytes"
+"""An internal column of every stream and table: the key of the record, as a BLOB."""
+
+INTERNAL_COLUMNS = (KEY_BYTES, "_partition", "_offset", "_timestamp", "_deleted", "_problem", "_key")
+"""Rows have these columns on their way from and to records, so no stream or table can."""
+
+
+class Column(NamedTuple):
+    name: str
+    type: str  # as DuckDB writes it
+
+
+@dataclasses.dataclass(frozen=True)
+class Relation:
+    """A stream or a table: a topic, and how its records become rows."""
+
+    name: str
+    kind: Kind
+    topic: str
+    columns: tuple[Column, ...]
+    key: tuple[str, ...] = ()  # the columns that a record's key holds; a table without them is keyed by its bytes
+    timestamp: str | None = None  # the column with the event time
+    grace: int = 5 * SECOND
+    ahead_max: int = 3600 * SECOND
+    key_format: Format = "kafka"
+    value_format: Format = "json"
+    lost_time: str | None = None  # the event time that its query has not selected; `rowtime` is then another time
+    renamed: tuple[str, ...] = ()  # the column `x_1` holds the field `x`, if no column can have that name
+
+    @property
+    def pseudocolumns(self) -> tuple[Column, ...]:
+        own = {column.name.lower() for column in self.columns}
+        return tuple(Column(*item) for item in PSEUDOCOLUMNS.items() if item[0] not in own)
+
+    @property
+    def event_time(self) -> str:
+        """The name of the column that windows use. A `timestamp` that is a number or a text becomes `rowtime`."""
+        is_time = any(name == self.timestamp and type.startswith("TIMESTAMP") for name, type in self.columns)
+        return self.timestamp if self.timestamp and is_time else "rowtime"
+
+
+@dataclasses.dataclass(frozen=True)
+class Options:
+    """What WITH (...) says about a continuous query. Durations are microseconds, and sizes are bytes."""
+
+    start: str = "earliest"  # also "latest", "-1h" or a time
+    grace: int | None = None  # replaces that of each source
+    idle: int | None = SECOND  # None is 'never'
+    max_delay: int | None = None
+    retention: int | None = None
+    on_error: Literal["dead_letter", "stop"] = "dead_letter"
+    memory_limit: int = 1 << 30
+    state_max: int = 4 << 30
+    tasks: int = 1
+
+
+@dataclasses.dataclass(frozen=True)
+class Select:
+    """A SELECT in DuckDB's dialect, and the statement that it was taken from."""
+
+    sql: str
+    statement: str = ""  # as the user wrote it
+    origins: tuple[int, ...] = ()  # for each character of `sql`, its place in `statement`; none if they are the same
+    emit: Literal["changes", "final"] | None = None
+    partition_by: tuple[str, ...] = ()  # expressions over the result's columns
+    rewritten: bool = False  # it had forms of ksqlDB
+
+    def place(self, at: int | None) -> tuple[str, int | None]:
+        """The user's text, and the place in it that character `at` of `sql` came from."""
+        if at is not None and self.origins:
+            at = self.origins[min(at, len(self.origins) - 1)]
+        return self.statement or self.sql, at

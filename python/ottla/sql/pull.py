@@ -1,0 +1,241 @@
+"""Pull queries: topics are read into the local database, and DuckDB answers."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import dataclasses
+import sys
+import threading
+import time
+import warnings
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import duckdb
+
+from ottla._display import count, printable
+from ottla._error_codes import ErrorCode
+from ottla._sync import run_blocking
+from ottla.errors import ClosedError, TimedOutError
+from ottla.sql import database, formats
+from ottla.sql.database import quote
+from ottla.sql.feed import Link
+from ottla.sql.model import KEY_BYTES, Relation
+from ottla.sql.rows import Rows, Store
+from ottla.sql.task import topic_settings
+
+COPIES_MAX = 16
+COPIED_ROWS_MAX = 5_000_000  # in all copies, between two queries
+_SILENCE_SECONDS = 30  # a read fails if no position moves for so long
+
+cancellation: contextvars.ContextVar[threading.Event | None] = contextvars.ContextVar("cancellation", default=None)
+"""The event with which `Puller.cancel` ends the pull queries of this thread."""
+
+
+def _check_cancellation() -> None:
+    if (event := cancellation.get()) is not None and event.is_set():
+        raise ClosedError(ErrorCode.CLOSED, "the pull query was cancelled")
+
+
+def warn_of_records(name: str, total: int, noun: str, first: str) -> None:
+    """The warning names the line of the program that has called Ottla."""
+    level, frame = 1, sys._getframe()
+    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("ottla."):
+        level, frame = level + 1, frame.f_back
+    text = f"the query leaves out {count(total, noun)} of {name}; the first: {printable(first)}"
+    warnings.warn(text, RuntimeWarning, stacklevel=level)
+
+
+@dataclasses.dataclass
+class _Copy:
+    """The newest good record of each key in each partition of a table's topic, tombstones included."""
+
+    table: str
+    topic_id: str | None
+    read_at: float  # when it had all that was committed
+    offsets: dict[int, int] = dataclasses.field(default_factory=dict)
+    row_count: int = 0
+    bad_count: int = 0
+
+
+_Copied = tuple[Relation, tuple[str, ...]]  # a table, and the columns of a copy
+
+
+class Puller:
+    """It is thread-safe, and runs one query at a time."""
+
+    def __init__(self, connection: Link, store: Store) -> None:
+        self._connection = connection
+        self._store = store
+        self._copies: dict[_Copied, _Copy] = {}  # the one that was used last is last
+        self._lock = threading.RLock()
+        self._running: tuple[threading.Event | None, database.Connection] | None = None
+
+    def cancel(self, event: threading.Event) -> None:
+        """Ends the queries that run or will run with this `cancellation`. It does not wait."""
+
+        def interrupt() -> None:  # DuckDB forgets an interrupt that comes between two statements
+            while (running := self._running) is not None and running[0] is event:
+                with contextlib.suppress(duckdb.ConnectionException):  # the query has just ended
+                    running[1].interrupt()
+                time.sleep(0.01)
+
+        event.set()
+        threading.Thread(target=interrupt, name="ottla-sql-cancel", daemon=True).start()
+
+    def run(
+        self,
+        db: database.Connection,
+        select: str,
+        reads: Sequence[tuple[Relation, Sequence[str]]],
+        parameters: Any = None,
+        last: int | None = None,
+    ) -> Rows:
+        """Runs a SELECT on these columns of these relations. `last` reads only so many offsets of a stream's ends."""
+        with self._lock:
+            try:
+                self._running = cancellation.get(), db
+                _check_cancellation()
+                for relation, columns in reads:
+                    self._load(db, relation, columns, last)
+                return self._store.rows(db, select, parameters)
+            finally:
+                self._running = None
+                while (
+                    len(self._copies) > COPIES_MAX
+                    or sum(copy.row_count for copy in self._copies.values()) > COPIED_ROWS_MAX
+                ):
+                    self._drop(next(iter(self._copies)))
+
+    def _drop(self, copied: _Copied) -> None:
+        table = self._copies.pop(copied).table
+        self._store.unused += [table, f"{table}_bad"]
+
+    def _load(self, db: database.Connection, relation: Relation, columns: Sequence[str], last: int | None) -> None:
+        """Creates a view with the name of the relation, in the order in which a continuous query breaks ties."""
+        if relation.kind == "table":
+            every = (*(name for name, _ in (*relation.columns, *relation.pseudocolumns)), KEY_BYTES)
+            copy = self._copy(db, relation, every)
+            if copy.bad_count:  # as in a continuous query, a column that is not used makes no record bad
+                used = {*_with_time(relation, columns), *relation.key, KEY_BYTES}
+                copy = self._copy(db, relation, tuple(name for name in every if name in used))
+            table = copy.table
+            order = "_timestamp DESC, _partition DESC"  # producers with different partitioners may have split a key
+            rows = f"(FROM {table} QUALIFY row_number() OVER (PARTITION BY {_key(relation)} ORDER BY {order}) = 1)"
+        else:
+            rows = table = self._store.new_name()
+            _, starts, ends = run_blocking(self._connection._offset_bounds(relation.topic))
+            if last is not None:
+                starts = {partition: max(start, ends[partition] - last) for partition, start in starts.items()}
+            self._create(db, "TEMP", table, relation, columns)
+            for batch in self._batches(db, relation, columns, starts, ends, table):
+                db.execute(f"INSERT INTO {table} FROM {batch} WHERE _problem IS NULL")
+        selected = ", ".join(map(quote, columns)) or "_offset"
+        order = f"ORDER BY {_time(relation)}, _partition, _offset" if columns else ""
+        db.execute(
+            f"CREATE TEMP VIEW {quote(relation.name)} AS SELECT {selected} FROM {rows} WHERE NOT _deleted {order}"
+        )
+        first = f"SELECT count(*) OVER (), * FROM {table}_bad ORDER BY _partition, _offset LIMIT 1"
+        for total, partition, offset, problem in db.execute(first).fetchall():
+            warn_of_records(relation.name, total, "bad record", f"partition {partition}, offset {offset}: {problem}")
+
+    def _create(
+        self, db: database.Connection, how: str, table: str, relation: Relation, columns: Sequence[str]
+    ) -> None:
+        types = {**dict(relation.pseudocolumns), **dict(relation.columns), KEY_BYTES: "BLOB"}
+        db.execute(
+            f"CREATE {how} TABLE {table} (_partition INTEGER, _offset BIGINT, _timestamp TIMESTAMP, _deleted BOOLEAN, "
+            f"_problem VARCHAR{''.join(f', {quote(name)} {types[name]}' for name in _with_time(relation, columns))}); "
+            f"CREATE {how} TABLE {table}_bad (_partition INTEGER, _offset BIGINT, _problem VARCHAR)"
+        )
+
+    def _batches(
+        self,
+        db: database.Connection,
+        relation: Relation,
+        columns: Sequence[str],
+        starts: dict[int, int],
+        ends: dict[int, int],
+        table: str,
+    ) -> Iterator[str]:
+        """Yields the name of a table with the next records. It notes the bad ones beside `table`."""
+        unread = {(relation.topic, partition): end for partition, end in ends.items() if starts[partition] < end}
+        if not unread:
+            return
+        codec, limits = formats.Codec(self._connection, relation), dict(unread)
+        decode = formats.decode(relation, _with_time(relation, columns), "_ottla_records")
+        with self._connection.consumer() as consumer:
+            consumer.assign(unread)
+            for partition in unread:
+                consumer.seek(partition, starts[partition[1]])
+            while unread:
+                _check_cancellation()
+                batch = consumer.poll_arrow(_SILENCE_SECONDS, ends=limits)
+                if not batch.offsets:
+                    text = f"topic {relation.topic}, partition {min(unread)[1]}: no record came in {_SILENCE_SECONDS} s"
+                    raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
+                unread = {one: end for one, end in unread.items() if batch.offsets.get(one, -1) < end}
+                if len(batch):
+                    db.register("_ottla_records", codec.prepare(batch.topics[relation.topic]))
+                    db.execute(f"CREATE OR REPLACE TEMP TABLE _ottla_batch AS {decode}")
+                    bad = "SELECT _partition, _offset, _problem FROM _ottla_batch WHERE _problem IS NOT NULL"
+                    db.execute(f"INSERT INTO {table}_bad {bad}")
+                    yield "_ottla_batch"
+
+    def _copy(self, db: database.Connection, relation: Relation, columns: tuple[str, ...]) -> _Copy:
+        """Brings the copy of a table up to date."""
+        connection, now = self._connection, time.time()
+        _, starts, ends = run_blocking(connection._offset_bounds(relation.topic))
+        topic_id = run_blocking(connection._retry(lambda: connection._describe_topic(relation.topic))).get("topicId")
+        copied = relation, columns
+        copy = self._copies.get(copied)
+        if copy is not None and not self._can_continue(copy, relation.topic, topic_id, ends):
+            self._drop(copied)
+        copy = self._copies.pop(copied, None) or _Copy(self._store.new_name(), topic_id, now)
+        self._copies[copied], table, key = copy, copy.table, _key(relation)
+        try:
+            if not copy.offsets:
+                self._create(db, "", table, relation, columns)
+            unread = {partition: max(start, copy.offsets.get(partition, 0)) for partition, start in starts.items()}
+            same = " AND ".join(
+                f"a.{name} IS NOT DISTINCT FROM b.{name}" for name in map(quote, relation.key or [KEY_BYTES])
+            )
+            for batch in self._batches(db, relation, columns, unread, ends, table):
+                good = f"(FROM {batch} WHERE _problem IS NULL)"
+                db.execute(
+                    f"DELETE FROM {table} a USING {good} b WHERE a._partition = b._partition AND {same}; "
+                    f"INSERT INTO {table} FROM {good} "
+                    f"QUALIFY row_number() OVER (PARTITION BY {key}, _partition ORDER BY _offset DESC) = 1"
+                )
+            if any(starts.values()):  # retention or DeleteRecords has removed records
+                gone = f"_offset < {[starts[partition] for partition in sorted(starts)]}[_partition + 1]"
+                db.execute(f"DELETE FROM {table} WHERE {gone}; DELETE FROM {table}_bad WHERE {gone}")
+            sizes = f"SELECT (SELECT count(*) FROM {table}), (SELECT count(*) FROM {table}_bad)"
+            [(good_count, copy.bad_count)] = db.execute(sizes).fetchall()
+            copy.offsets, copy.read_at, copy.row_count = ends, now, good_count + copy.bad_count
+        except BaseException:
+            self._drop(copied)
+            raise
+        return copy
+
+    def _can_continue(self, copy: _Copy, topic: str, topic_id: str | None, ends: dict[int, int]) -> bool:
+        if copy.topic_id != topic_id or any(ends.get(partition, -1) < end for partition, end in copy.offsets.items()):
+            return False
+        if copy.offsets == ends:
+            return True
+        kept_ms = int(topic_settings(self._connection, topic).get("delete.retention.ms", 0))
+        # Compaction may remove a tombstone that the copy has not seen. The other half of that time is for the read.
+        return (time.time() - copy.read_at) * 1000 < kept_ms / 2
+
+
+def _key(relation: Relation) -> str:
+    return ", ".join(map(quote, relation.key or [KEY_BYTES]))
+
+
+def _time(relation: Relation) -> str:
+    return quote(relation.event_time) if relation.timestamp else "_timestamp"
+
+
+def _with_time(relation: Relation, columns: Sequence[str]) -> list[str]:
+    return list(dict.fromkeys([*columns, relation.event_time] if columns and relation.timestamp else columns))

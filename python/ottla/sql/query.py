@@ -1,0 +1,544 @@
+"""The handles of continuous queries: a persistent `Query`, and the `Changes` of a push query."""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import dataclasses
+import datetime
+import itertools
+import math
+import os
+import queue
+import re
+import sys
+import threading
+import time
+import weakref
+from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING, Any
+
+from ottla._display import ROWS_MAX, Displayable, Grid, Page
+from ottla._error_codes import ErrorCode
+from ottla.errors import ClosedError, Error, SqlError
+from ottla.sql import database, worker
+from ottla.sql.catalog import Definition
+from ottla.sql.database import quote
+from ottla.sql.feed import POLL_SECONDS, Feed, Link, Offsets
+from ottla.sql.pipeline import Paused
+from ottla.sql.plan import Plan
+from ottla.sql.pull import warn_of_records
+from ottla.sql.rows import Arrow, Message, Row, Rows, Store
+
+if TYPE_CHECKING:
+    from ottla.sql.flink import Job
+    from ottla.sql.session import Session
+
+__all__ = ["Changes", "Message", "Query", "Row", "Rows", "Status"]
+
+_EPOCH = datetime.datetime(1970, 1, 1)
+_REDRAW_SECONDS = 0.5
+_BATCHES_AHEAD_MAX = 2  # a push query waits when nobody takes its rows
+_CLOSE_SECONDS = 5
+
+_threads: weakref.WeakSet[Background] = weakref.WeakSet()
+
+
+@dataclasses.dataclass(frozen=True)
+class Status(Displayable):
+    """How far a persistent query is.
+
+    state         "starting", "running", "recovering", "paused", or "stopped" if no process runs it
+    reason        why it is not running, or None
+    worker        the host and the process that run it
+    lag           how many offsets of its sources it has not processed
+    watermark     the event time, in UTC, up to which its input is complete; None if it has none
+    waits_for     what an open window waits for, or None
+    records_in    how many records it has read
+    records_out   how many it has written
+    late          how many it has sent to the topic NAME_dead_letters, because they were late
+    bad           how many it has sent there for another reason
+    state_size    the size of its state in bytes
+
+    >>> _ = kafka.sql("CREATE STREAM orders (id BIGINT); INSERT INTO orders VALUES (1), (2)")
+    >>> status = kafka.sql("CREATE STREAM copied AS SELECT * FROM orders", run=False).status()
+    >>> status.state, status.lag
+    ('stopped', 2)
+    """
+
+    state: str
+    reason: str | None
+    worker: str
+    lag: int
+    watermark: datetime.datetime | None
+    waits_for: str | None
+    records_in: int
+    records_out: int
+    late: int
+    bad: int
+    state_size: int
+
+    def _page(self) -> Page:
+        rows = [[name, str(value)] for name, value in vars(self).items() if value not in (None, "")]
+        return Page(self._summary(), [Grid(["status", "value"], rows)])
+
+    def _summary(self) -> str:
+        counts = [f"{count} {what}" for what, count in (("late", self.late), ("bad", self.bad)) if count]
+        return "; ".join(
+            filter(None, [", ".join([self.state, f"lag {self.lag}", *counts]), self.reason, self.waits_for])
+        )
+
+
+def status_of(session: Session, definition: Definition) -> Status:
+    """As the catalog was last read."""
+    found = worker.status(session.link, session.catalog, definition, session.local)
+    fields = {field.name: getattr(found, field.name) for field in dataclasses.fields(Status)}
+    if found.watermark is not None:
+        earliest, latest = ((one - _EPOCH) // one.resolution for one in (_EPOCH.min, _EPOCH.max))
+        fields["watermark"] = _EPOCH + datetime.timedelta(microseconds=min(max(found.watermark, earliest), latest))
+    return Status(**fields)
+
+
+class Query(Displayable):
+    """A persistent query; CREATE ... AS SELECT, INSERT INTO ... SELECT, PAUSE and RESUME return it.
+
+    A table has its rows by key: `query[key]`, or `query[first, second]` for a key of two columns. A loop yields all
+    rows, and every tool that reads Arrow accepts them. Like a pull query, these read what is committed now.
+
+    name    its name
+    topic   the topic that it writes
+
+    >>> _ = kafka.sql("CREATE STREAM orders (customer VARCHAR, amount INT)")
+    >>> spent = kafka.sql("CREATE TABLE spent AS SELECT customer, sum(amount) AS total FROM orders GROUP BY customer")
+    >>> _ = kafka.sql("INSERT INTO orders VALUES ('ann', 3), ('bob', 1), ('ann', 4)")
+    >>> spent.wait()
+    >>> spent["ann"], "cy" in spent
+    (Row(customer='ann', total=7), False)
+    """
+
+    def __init__(self, session: Session, definition: Definition) -> None:
+        self._session = session
+        self._definition = definition
+        self.name = definition.name
+        self.topic = definition.relation.topic
+
+    def _current(self) -> Definition:
+        self._session.catalog.refresh()
+        current = self._session.catalog.current(self._definition)
+        if current is None:
+            raise Error(ErrorCode.INVALID_STATE, f"query {self.name} was dropped or replaced")
+        return current
+
+    def wait(self, timeout: float | None = 60) -> None:
+        """Waits until all that was sent before is in the result, also through the queries that this one reads.
+
+        A window that no later record has closed stays open. Raises a TimedOutError, and an Error if it is paused.
+        """
+        session = self._session
+        session.flush()
+        worker.wait(session.link, session.catalog, self._definition, timeout, session.local)
+        for watch in list(session.watches.values()):
+            watch.redraw()
+
+    def status(self) -> Status:
+        """Returns its state, lag, watermark and counters, wherever it runs."""
+        self._session.flush()
+        return status_of(self._session, self._current())
+
+    def pause(self) -> None:
+        """Stops it and keeps its state, as PAUSE does. It writes nothing after this has returned."""
+        self._session.control("pause", self._current())
+
+    def resume(self) -> None:
+        """Lets it continue, as RESUME does."""
+        self._session.control("resume", self._current())
+
+    def flink(self, *, topic: str | None = None) -> str:
+        """Returns the same query as a script for Apache Flink. Raises a SqlError for what cannot be translated.
+
+        topic   the new topic that the script writes; by default the query's own with "_flink" after it
+        """
+        from ottla.sql import flink
+
+        return flink.script(self._session.link, self._current(), topic=topic)
+
+    def submit_to_flink(self, gateway: str, *, topic: str | None = None) -> Job:
+        """Creates that topic, and starts the script through the SQL Gateway at this URL. The query runs on."""
+        from ottla.sql import flink
+
+        return flink.submit(self._session.link, self._current(), gateway, topic=topic)
+
+    def rows(self) -> Rows:
+        """Returns all rows that are committed now."""
+        self._session.flush()
+        return self._select("")
+
+    def _select(self, rest: str, parameters: Any = None, last: int | None = None) -> Rows:
+        relation = self._current().relation
+        with self._session.store.cursor() as db:
+            reads = [(relation, [name for name, _ in relation.columns])]
+            return self._session.puller.run(db, f"FROM {quote(relation.name)} {rest}", reads, parameters, last)
+
+    def get(self, key: Any) -> Row | None:
+        """Returns the row of a table with this key, or None."""
+        relation = self._definition.relation
+        if relation.kind != "table" or not relation.key:
+            raise SqlError(f"{self.name} is no table with key columns; use SELECT ... FROM {relation.name} WHERE ...")
+        parts = list(key) if isinstance(key, tuple) else [key]
+        if len(parts) != len(relation.key):
+            raise TypeError(f"key: expects a value for each of {', '.join(relation.key)}, not {key!r}")
+        self._session.flush()
+        with self._session.errors():
+            found = self._select(
+                f"WHERE {' AND '.join(f'{quote(one)} IS NOT DISTINCT FROM ?' for one in relation.key)}", parts
+            )
+        return next(iter(list(found)), None)
+
+    def __getitem__(self, key: Any) -> Row:
+        row = self.get(key)
+        if row is None:
+            raise KeyError(key)
+        return row
+
+    def __contains__(self, key: Any) -> bool:
+        return self.get(key) is not None
+
+    def __iter__(self) -> Iterator[Row]:
+        return iter(self.rows())
+
+    def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
+        return self.rows().__arrow_c_stream__()
+
+    def watch(self, seconds: float | None = None) -> None:
+        """Shows its status and its rows, of a stream the newest, and redraws them when they change.
+
+        In a notebook this returns at once, so that other cells can run. The table redraws in its cell until `seconds`
+        have passed, the query is dropped, or `watch` is called again. Elsewhere it returns after `seconds` or Ctrl-C.
+        """
+        watch = self._watch(seconds)
+        watch.show()
+        if watch.is_in_notebook:
+            return watch.start()
+        with contextlib.suppress(KeyboardInterrupt), contextlib.closing(watch):
+            watch.run()
+
+    def _watch(self, seconds: float | None) -> Watch:
+        watches = self._session.watches
+        if (earlier := watches.get(self.name.lower())) is not None:
+            earlier.close()
+        watch = watches[self.name.lower()] = Watch(self._rows_page, _deadline(seconds))
+        return watch
+
+    def _rows_page(self) -> Page:
+        relation = self._definition.relation
+        if relation.kind == "table":
+            rows = self._select(f"ORDER BY {', '.join(map(quote, relation.key))}" if relation.key else "")
+        else:  # a transaction's marker has an offset, too
+            newest = f"OFFSET (SELECT greatest(0, count(*) - {ROWS_MAX}) FROM {quote(relation.name)})"
+            rows = self._select(newest, last=2 * ROWS_MAX)
+        status = status_of(self._session, self._definition)
+        return Page(f"{relation.kind.capitalize()} {relation.name}: {status._summary()}", rows._page().grids)
+
+    def _page(self) -> Page:
+        relation, status = self._definition.relation, status_of(self._session, self._current())
+        return Page(f"Query {self.name}, into {relation.kind} {relation.name}: {status._summary()}", [])
+
+    def __repr__(self) -> str:
+        return f"<Query {self.name}>"
+
+
+def _deadline(seconds: float | None) -> float:
+    return time.monotonic() + (math.inf if seconds is None else seconds)
+
+
+class Background:
+    """A thread that ends with its connection or with the interpreter."""
+
+    def __init__(self) -> None:
+        self.stopping = threading.Event()
+        self._thread = threading.Thread(target=self.run, name="ottla-sql-" + type(self).__name__.lower(), daemon=True)
+
+    def run(self) -> None:
+        raise NotImplementedError
+
+    def start(self) -> None:
+        _threads.add(self)
+        self._thread.start()
+
+    def close(self) -> None:
+        self.stopping.set()
+        if self._thread.is_alive() and self._thread is not threading.current_thread():
+            self._thread.join(_CLOSE_SECONDS)
+
+
+@atexit.register
+def _close_all() -> None:
+    for one in list(_threads):
+        one.close()
+
+
+os.register_at_fork(after_in_child=_threads.clear)
+
+
+class Screen:
+    """The output of a notebook's cell, or standard output."""
+
+    def __init__(self) -> None:
+        ipython = sys.modules.get("IPython")
+        self.is_in_notebook = ipython is not None and hasattr(ipython.get_ipython(), "kernel")
+        self._handle: Any = None
+        self._shown = ""
+
+    def show(self, page: Page) -> None:
+        text, before = page.text(), self._shown
+        if text == before:
+            return
+        self._shown = text
+        if not self.is_in_notebook:
+            clear = "\x1b[H\x1b[2J" if sys.stdout.isatty() else "\n" if before else ""
+            print(clear + text, flush=True)
+        elif self._handle is None:
+            display = sys.modules["IPython.display"].display
+            self._handle = display({"text/plain": text, "text/html": page.html()}, raw=True, display_id=True)
+        else:
+            self._handle.update({"text/plain": text, "text/html": page.html()}, raw=True)
+
+
+class Watch(Background):
+    """Shows a page again when it has changed."""
+
+    def __init__(self, page: Callable[[], Page], deadline: float) -> None:
+        super().__init__()
+        self._page, self._deadline = page, deadline
+        self._screen, self._lock = Screen(), threading.Lock()
+        self.is_in_notebook = self._screen.is_in_notebook
+        self._last = page()
+
+    def show(self) -> None:
+        self._screen.show(self._last)
+
+    def run(self) -> None:
+        cost = 0.0
+        while (left := self._deadline - time.monotonic()) > 0:
+            if self.stopping.wait(min(left, max(_REDRAW_SECONDS, 10 * cost))):
+                break
+            started = time.thread_time()
+            self.redraw()
+            cost = time.thread_time() - started
+        self.stopping.set()
+
+    def redraw(self) -> None:
+        with self._lock:
+            if self.stopping.is_set():
+                return
+            try:
+                page = self._last = self._page()
+            except Error as error:
+                page = Page(f"This is not up to date: {error.message}", self._last.grids)
+                if not error.retriable:
+                    self.stopping.set()
+            self._screen.show(page)
+
+
+class Pump(Background):
+    """Runs a push query. Its queue gets `Rows`, texts of warnings, and at last an exception or None."""
+
+    def __init__(self, session: Session, plan: Plan, offsets: Offsets, ends: Offsets, limit: int | None) -> None:
+        super().__init__()
+        self.queue: queue.Queue[Any] = queue.Queue(_BATCHES_AHEAD_MAX)
+        self._connection, self._plan, self._offsets, self._ends = session.link, plan, offsets, ends
+        self._store: Store = session.store
+        self.notify: Callable[[], None] = lambda: None  # the queue has more, or the thread ends
+        self._left = math.inf if limit is None else limit
+        self.columns = [name for name, _ in plan.columns]
+        self._listed = ", ".join(map(quote, self.columns))
+        if plan.kind == "table":
+            self.columns.append("_deleted" if "deleted" in map(str.lower, self.columns) else "deleted")
+
+    def run(self) -> None:
+        try:
+            with Link(self._connection, self.stopping) as link, self._store.cursor() as db:
+                with Feed(link, self._plan, self._offsets, self._portable) as feed:
+                    self._follow(feed, db)
+            self._put(None)
+        except Paused as reason:
+            self._put(Error(ErrorCode.INVALID_STATE, f"the push query has ended: {reason}"))
+        except Exception as error:
+            self._put(error)
+        finally:
+            self.notify()
+
+    def _portable(self, rows: str) -> str:
+        """Arrow would change the values of some types, so they pass as texts."""
+        lossy = r"\b(BIT|UHUGEINT|TIME WITH TIME ZONE)\b"
+        texts = [
+            f"{quote(name)}::VARCHAR AS {quote(name)}" for name, type in self._plan.columns if re.search(lossy, type)
+        ]
+        return f"SELECT * REPLACE ({', '.join(texts)}) FROM {rows}" if texts else f"FROM {rows}"
+
+    def _put(self, item: Any) -> None:
+        while not self.stopping.is_set():
+            with contextlib.suppress(queue.Full):
+                self.queue.put(item, timeout=POLL_SECONDS)
+                return self.notify()
+
+    def _follow(self, feed: Feed, db: database.Connection) -> None:
+        is_table, is_present = self._plan.kind == "table", False
+        has_rows = False  # the table _rows has the last change of each key that is not deleted
+        while self._left > 0 and not self.stopping.is_set():
+            for step in feed.steps():
+                for source, records in step.dead_letters.items():
+                    db.register("_step", Arrow(records))
+                    total, headers = db.execute("SELECT count(*), first(headers) FROM _step").fetchall()[0]
+                    told = {name.removeprefix("ottla.sql."): value for name, value in map(dict.values, headers)}
+                    first = (
+                        b"partition %b, offset %b: %b" % (told["partition"], told["offset"], told["reason"])
+                    ).decode()
+                    self._put((source, total, first))
+                if not step.output_count:
+                    continue
+                db.register("_step", Arrow(step.output))
+                typed = ", ".join(f"{quote(name)}::{type} AS {quote(name)}" for name, type in self._plan.columns)
+                if not is_table:
+                    self._emit(db, f"SELECT {typed} FROM _step")
+                    continue
+                db.execute(f"CREATE OR REPLACE TEMP TABLE _new AS SELECT {typed}, _key, _deleted FROM _step")
+                if not has_rows:
+                    db.execute("CREATE TEMP TABLE _rows AS FROM _new LIMIT 0")
+                    has_rows = True
+                if is_present:  # a deletion has the values that its row had last
+                    gone = "_rows SEMI JOIN (FROM _new WHERE _deleted) n ON _rows._key IS NOT DISTINCT FROM n._key"
+                    self._emit(
+                        db,
+                        f"SELECT {self._listed}, true AS {self.columns[-1]} FROM {gone} "
+                        f"UNION ALL SELECT {self._listed}, false FROM _new WHERE NOT _deleted",
+                    )
+                db.execute(
+                    "DELETE FROM _rows USING _new WHERE _rows._key IS NOT DISTINCT FROM _new._key; "
+                    "INSERT INTO _rows FROM _new WHERE NOT _deleted"
+                )
+            if is_table and not is_present and all(feed.offsets[one] >= end for one, end in self._ends.items()):
+                is_present = True
+                if has_rows:
+                    self._emit(db, f"SELECT {self._listed}, false AS {self.columns[-1]} FROM _rows")
+
+    def _emit(self, db: database.Connection, select: str) -> None:
+        rows = self._store.rows(db, select if self._left == math.inf else f"{select} LIMIT {self._left}")
+        self._left -= len(rows)
+        if len(rows):
+            self._put(rows)
+
+
+class Changes(Displayable):
+    """A push query; SELECT ... EMIT CHANGES returns it. A loop yields the present rows, and then each change.
+
+    If the result is a table, its last column is `deleted`. A row with `deleted` has left the table, and has the values
+    that it had last. Any other row replaces that of its key, so select `rowkey` from a table without key columns.
+    Changes of one key that come together are merged.
+
+    It runs on a thread until its LIMIT, `close`, or the end of its `with` block. After `break` or Ctrl-C the next loop
+    continues. Late and bad records are left out, with a RuntimeWarning.
+
+    columns   the names of the columns
+
+    >>> _ = kafka.sql("CREATE TABLE prices (item VARCHAR PRIMARY KEY, price INT); INSERT INTO prices VALUES ('tea', 3)")
+    >>> with kafka.sql("SELECT * FROM prices EMIT CHANGES LIMIT 2") as changes:
+    ...     for change in changes:
+    ...         print(change)
+    ...         _ = kafka.topic("prices").send(None, key="tea")
+    Row(item='tea', price=3, deleted=False)
+    Row(item='tea', price=3, deleted=True)
+    """
+
+    def __init__(self, pump: Pump) -> None:
+        self._pump = pump
+        self._rows: Iterator[Row] = iter(())  # the rest of the last batch
+        self._batch: Rows | None = None
+        self._taken = 0
+        self._has_ended = False
+        self.columns = pump.columns
+        weakref.finalize(self, pump.stopping.set)
+        pump.start()
+
+    def _poll(self, timeout: float) -> Rows | None:
+        """The next batch, or what a loop has left of the last one."""
+        if self._batch is not None and self._taken < len(self._batch):
+            rest, self._batch, self._rows = self._batch._after(self._taken), None, iter(())
+            return rest
+        if self._pump.stopping.is_set() and not self._has_ended:
+            raise ClosedError(ErrorCode.CLOSED, "the connection of this push query was closed", fatal=True)
+        try:
+            item = None if self._has_ended else self._pump.queue.get(timeout=timeout)
+        except queue.Empty:
+            return None
+        if isinstance(item, Rows):
+            return item
+        if isinstance(item, tuple):
+            warn_of_records(item[0], item[1], "late or bad record", item[2])
+            return None
+        self._has_ended = True
+        if item is not None:
+            raise item
+        return None
+
+    def _next_row(self, timeout: float) -> Row | None:
+        if self._batch is None or self._taken >= len(self._batch):
+            batch = self._poll(timeout)
+            self._batch, self._taken, self._rows = batch, 0, iter(batch or ())
+        try:
+            row = next(self._rows, None)
+        except BaseException:  # Ctrl-C has ended the iterator, but not the batch
+            self._rows = itertools.islice(self._batch or (), self._taken, None)
+            raise
+        self._taken += 1
+        return row
+
+    def __iter__(self) -> Changes:
+        return self
+
+    def __next__(self) -> Row:
+        while not self._has_ended:
+            if (row := self._next_row(POLL_SECONDS)) is not None:
+                return row
+        raise StopIteration
+
+    def batches(self) -> Iterator[Rows]:
+        """Yields the rows that come together, without a Python object for each. The present rows of a table are one.
+
+        >>> _ = kafka.sql("CREATE STREAM orders (id BIGINT); INSERT INTO orders VALUES (1), (2), (3)")
+        >>> sum(len(rows) for rows in kafka.sql("SELECT * FROM orders EMIT CHANGES LIMIT 3").batches())
+        3
+        """
+        while not self._has_ended:
+            if (rows := self._poll(POLL_SECONDS)) is not None:
+                yield rows
+
+    def watch(self, seconds: float | None = None) -> None:
+        """Takes the rows and shows the newest, until the query ends, `seconds` have passed, or Ctrl-C."""
+        screen, deadline = Screen(), _deadline(seconds)
+        screen.show(self._page())
+        shown: list[Any] = []
+        total = 0
+        with contextlib.suppress(KeyboardInterrupt):
+            while not self._has_ended and (left := deadline - time.monotonic()) > 0:
+                if (rows := self._poll(min(left, POLL_SECONDS))) is not None:
+                    [grid] = rows._after(max(0, len(rows) - ROWS_MAX))._page().grids
+                    shown, total = [*shown, *grid.rows][-ROWS_MAX:], total + len(rows)
+                    screen.show(Page(f"The last {len(shown)} of {total}", [dataclasses.replace(grid, rows=shown)]))
+
+    def close(self) -> None:
+        """Ends the query, and a loop over it. Any thread may call this."""
+        self._has_ended = True
+        self._pump.close()
+
+    def __enter__(self) -> Changes:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _page(self) -> Page:
+        return Page(f"Push query with the columns {', '.join(self.columns)}{', ended' if self._has_ended else ''}", [])
+
+    def __repr__(self) -> str:
+        return f"<Changes of {', '.join(self.columns)}>"

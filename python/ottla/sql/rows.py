@@ -1,0 +1,232 @@
+"""Results, and the database in this process that holds them."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import operator
+import os
+import shutil
+import tempfile
+import threading
+import weakref
+from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
+from typing import Any, ClassVar
+
+from ottla import _native
+from ottla._display import ROWS_MAX, Displayable, Grid, Page, count, printable
+from ottla.sql import database
+from ottla.sql.database import literal, quote
+
+_CELL_MAX = 80  # characters of a value that a display shows
+_FETCH_ROWS = 2048
+_NUMBERS = ("INT", "INTEGER", "FLOAT", "DOUBLE")
+
+
+class Row(tuple[Any, ...]):
+    """A row: a tuple whose values also have the names of their columns.
+
+    >>> [row] = kafka.sql("SELECT 'ann' AS customer, count(*)")
+    >>> row, row.customer, row["count_star()"]
+    (Row(customer='ann', count_star()=1), 'ann', 1)
+    >>> dict(row)
+    {'customer': 'ann', 'count_star()': 1}
+    """
+
+    __slots__ = ()
+    _places: ClassVar[dict[str, int]] = {}
+
+    def keys(self) -> list[str]:
+        """The names of the columns."""
+        return list(self._places)
+
+    def __getitem__(self, at: Any) -> Any:
+        return super().__getitem__(self._places[at] if isinstance(at, str) else at)
+
+    def __getattr__(self, name: str) -> Any:
+        raise AttributeError(f"there is no column {name}; there is {', '.join(self._places)}")
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _row, (list(self._places), tuple(self))
+
+    def __repr__(self) -> str:
+        return f"Row({', '.join(f'{name}={value!r}' for name, value in zip(self._places, self))})"
+
+
+def _row_class(names: Sequence[str]) -> type[Row]:
+    places = {name: at for at, name in enumerate(names)}
+    columns = {name: property(operator.itemgetter(at)) for name, at in places.items() if not name.startswith("__")}
+    return type("Row", (Row,), {**columns, "__slots__": (), "_places": places})
+
+
+def _row(names: Sequence[str], values: tuple[Any, ...]) -> Row:
+    return _row_class(names)(values)
+
+
+class Rows(Displayable):
+    """The result of a pull query, or of SHOW, DESCRIBE or EXPLAIN. It does not change, and outlives its connection.
+
+    Every tool that reads Arrow accepts it: polars.DataFrame(rows). A loop yields each `Row`, `len` counts them, and
+    `rows["name"]` is a column as a list. Python's values have no nanoseconds, and count a month as 30 days.
+
+    columns   the names of the columns
+    types     their types, as DuckDB writes them
+
+    >>> kafka.topic("orders", value="json").send_many([{"item": "tea", "price": 3}, {"item": "milk", "price": 1}])
+    2
+    >>> rows = kafka.sql("SELECT item, price FROM orders ORDER BY price")
+    >>> rows["item"], list(rows)[0]
+    (['milk', 'tea'], Row(item='milk', price=1))
+    >>> print(rows)
+    2 rows
+    <BLANKLINE>
+    item  price
+    milk      1
+    tea       3
+    """
+
+    def __init__(self, store: Store, table: str, title: str | None) -> None:
+        self._store = store
+        self._table = table
+        self._title = title  # a report of Ottla has one
+        weakref.finalize(self, store.unused.append, table)
+        with store.cursor() as db:
+            relation = db.table(table)
+            self.columns: list[str] = relation.columns
+            self.types: list[str] = [str(type) for type in relation.types]
+            self._count: int = db.execute(f"SELECT count(*) FROM {table}").fetchall()[0][0]
+
+    def _fetch(self, columns: str, rest: str = "") -> Iterator[tuple[Any, ...]]:
+        with self._store.cursor() as db:
+            db.execute(f"SELECT {columns} FROM {self._table} {rest}")
+            while rows := db.fetchmany(_FETCH_ROWS):
+                yield from rows
+
+    def _after(self, count: int) -> Rows:
+        with self._store.cursor() as db:
+            return self._store.rows(db, f"FROM {self._table} OFFSET {count}")
+
+    def __len__(self) -> int:
+        return self._count
+
+    def __iter__(self) -> Iterator[Row]:
+        return map(_row_class(self.columns), self._fetch("*"))
+
+    async def __aiter__(self) -> AsyncIterator[Row]:
+        for row in self:
+            yield row
+
+    def __getitem__(self, column: str) -> list[Any]:
+        if not isinstance(column, str):
+            raise TypeError(f"expects the name of a column, not {column!r}; list(rows) has the rows")
+        if column.lower() not in map(str.lower, self.columns):
+            raise KeyError(f"there is no column {column!r}; there is {', '.join(self.columns)}")
+        return [value for (value,) in self._fetch(quote(column))]
+
+    def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
+        return self._store.connect().table(self._table).__arrow_c_stream__()
+
+    def __arrow_c_schema__(self) -> Any:
+        return _native.schema_of_stream(self.__arrow_c_stream__())
+
+    @property
+    def _numeric(self) -> list[bool]:
+        return [type.endswith(_NUMBERS) or (type.startswith("DECIMAL") and type[-1] == ")") for type in self.types]
+
+    def _page(self) -> Page:
+        texts, half = "COLUMNS(*)::VARCHAR", ROWS_MAX // 2
+        if self._title is not None:
+            rows = [[printable(cell or "") for cell in row] for row in self._fetch(texts)]
+        else:  # the grid leaves out the row after the first half
+            shown = [*self._fetch(texts, f"LIMIT {half + 1}")]
+            shown += self._fetch(texts, f"OFFSET {max(half + 1, self._count - half)}")
+            rows = [["NULL" if cell is None else printable(cell, _CELL_MAX) for cell in row] for row in shown]
+        rows_max = ROWS_MAX if self._title is None else len(rows)
+        grid = Grid([printable(name) for name in self.columns], rows, numeric=self._numeric, rows_max=rows_max)
+        return Page(printable(self._title or count(self._count, "row")), [grid])
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        raise TypeError("a result belongs to its process and cannot be pickled; list(rows) can")
+
+    def __repr__(self) -> str:
+        return f"<Rows, {self._count} of {', '.join(self.columns)}>"
+
+
+class Message(Displayable):
+    """What a statement without rows has done.
+
+    text   the same as `str(message)`
+
+    >>> kafka.sql("CREATE STREAM orders (id BIGINT)")
+    <Message: Created stream orders>
+    """
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+
+    def _page(self) -> Page:
+        return Page(self.text, [])
+
+    def __repr__(self) -> str:
+        return f"<Message: {self.text}>"
+
+
+class Arrow:
+    """Shows DuckDB only the Arrow stream of an object. For a data frame that it knows, it would import pyarrow."""
+
+    def __init__(self, table: Any) -> None:
+        self.__arrow_c_stream__ = table.__arrow_c_stream__
+
+
+class Store:
+    """A database in memory, which is opened at its first use. It is thread-safe."""
+
+    def __init__(self) -> None:
+        self.unused: list[str] = []  # tables to drop
+        self._db: database.Connection | None = None
+        self._lock = threading.Lock()
+        self._numbers = itertools.count()
+
+    def connect(self) -> database.Connection:
+        """A connection with its own temporary tables."""
+        with self._lock:
+            if self._db is None:
+                directory = tempfile.mkdtemp(prefix="ottla-sql-")
+                weakref.finalize(self, _remove, directory, os.getpid())
+                # With several threads, first() and list() would not follow the order of the rows.
+                self._db = database.connect().execute(f"SET threads = 1; SET temp_directory = {literal(directory)}")
+            db = self._db.cursor().execute("SET python_enable_replacements = false")  # it would find our variables
+            while self.unused:
+                db.execute(f"DROP TABLE IF EXISTS {self.unused.pop()}")
+            return db
+
+    @contextlib.contextmanager
+    def cursor(self) -> Iterator[database.Connection]:
+        try:
+            with self.connect() as db:
+                yield db
+        except RuntimeError as error:
+            if str(error) == "Query interrupted":  # DuckDB raises this in place of a signal handler's exception
+                raise error.__cause__ or KeyboardInterrupt from None
+            raise
+
+    def new_name(self) -> str:
+        return f"_ottla_{next(self._numbers)}"
+
+    def rows(self, db: database.Connection, select: str, parameters: Any = None, title: str | None = None) -> Rows:
+        table = self.new_name()
+        db.execute(f"CREATE TABLE {table} AS {select}", parameters)
+        return Rows(self, table, title)
+
+    def report(self, title: str, columns: str, rows: Iterable[Sequence[Any]]) -> Rows:
+        """`columns` is a text such as "name, lag BIGINT". A column without a type has texts."""
+        typed = [[*column.split(), "VARCHAR"][:2] for column in columns.split(", ")]
+        values = [list(column) for column in zip(*rows)] or [[] for _ in typed]
+        select = ", ".join(f"unnest(?::{type}[]) AS {quote(name)}" for name, type in typed)
+        with self.cursor() as db:
+            return self.rows(db, f"SELECT {select}", values, title)
+
+
+def _remove(directory: str, pid: int) -> None:
+    if pid == os.getpid():
+        shutil.rmtree(directory, ignore_errors=True)

@@ -1,0 +1,1 @@
+"""How each part of a query follows its input: a module for each rule."""

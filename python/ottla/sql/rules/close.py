@@ -1,0 +1,130 @@
+"""EMIT FINAL: rows are kept until the watermark has passed their window, and then the block runs on them once."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+from ottla.sql.rules.stage import Expression, Horizon, Stage, Step, listed, same_key, time_text
+from ottla.sql.store import Store
+
+
+class Block(NamedTuple):
+    """Aggregates or window functions, whose rows affect each other only if they have the same key."""
+
+    key: list[str]
+    outputs: dict[str, Expression]
+    is_grouped: bool
+
+    def uses(self, needed: set[str]) -> set[str]:
+        return set(self.key).union(*(self.outputs[id].uses if id in self.outputs else [id] for id in needed))
+
+    def sql(self, columns: set[str], source: str) -> str:
+        items = [f"{self.outputs[id].sql} AS {id}" if id in self.outputs else id for id in sorted(columns)]
+        groups = f"GROUP BY {listed(self.key) if self.key else '()'}" if self.is_grouped else ""
+        return f"SELECT {listed(items)} FROM {source} {groups}"
+
+
+def first_to_close(store: Store, table: str, horizon: Horizon, end: str) -> tuple[int, str] | None:
+    ((time,),) = store.fetch(f"SELECT epoch_us(min({horizon.column})) FROM {table}")
+    if time is None:
+        return None
+    return time + horizon.lag, f"the window that {'ends' if horizon.column == end else 'starts'} at {time_text(time)}"
+
+
+class Close(Stage):
+    rule = "close"
+
+    def __init__(self, source: Stage, what: str, block: Block, window: Horizon) -> None:
+        super().__init__(source, what=what)
+        self.block = block
+        self.window = window
+
+    def demand(self) -> None:
+        self.inputs[0].needed |= self.block.uses(self.needed)
+
+    def bound(self) -> str:
+        return "the rows of open windows"
+
+    def split_by(self) -> Collection[str]:
+        return self.block.key
+
+    def create(self, store: Store) -> None:
+        store.create(f"{self.name}_state", f"FROM {self.inputs[0].delta()}", is_state=True)
+        store.create(self.delta(), self.block.sql(self.needed, f"{self.name}_state"))
+
+    def run(self, step: Step) -> None:
+        store, state, closed = step.store, f"{self.name}_state", self.window.passed(step.now)
+        has_rows = self.inputs[0].has_changed(store)
+        if has_rows:
+            store.insert(state, f"FROM {self.inputs[0].delta()}")
+        if not store.counts[state] or not (has_rows or step.now > step.was):
+            store.clear(self.delta())
+        elif store.put(self.delta(), self.block.sql(self.needed, f"(FROM {state} WHERE {closed})")):
+            store.delete(state, closed)
+
+    def waits_for(self, store: Store) -> tuple[int, str] | None:
+        return first_to_close(store, f"{self.name}_state", self.window, self.times[self.window.column].window)
+
+
+def sessions(source: str, time: str, key: list[str], gap: int, start: str, end: str) -> str:
+    """The rows of the source with the bounds of their sessions, as the macro `session` gives them."""
+    order, span = f"PARTITION BY {listed(key)} ORDER BY {time}", f"to_microseconds({gap})"
+    return f"""
+        SELECT * EXCLUDE (_begins, {start}), {start}, max({time}::TIMESTAMP) OVER (PARTITION BY {listed(key)}, {start})
+          + {span} AS {end}
+        FROM (SELECT *, max(_begins) OVER ({order}) AS {start}
+              FROM (SELECT *, if({time} < lag({time}) OVER ({order}) + {span}, NULL, {time}::TIMESTAMP) AS _begins
+                    FROM {source}))"""
+
+
+class Session(NamedTuple):
+    time: str
+    key: list[str]
+    gap: int
+    start: str
+    end: str
+
+
+class CloseSessions(Stage):
+    """Gives the rows of a session with its bounds, once no record can extend it."""
+
+    rule = "close"
+
+    def __init__(self, source: Stage, what: str, session: Session) -> None:
+        super().__init__(source, what=what)
+        self.session = session
+        self.lag = source.times[session.time].lag - 1  # a record at the end of a session begins the next
+
+    def demand(self) -> None:
+        self.inputs[0].needed |= self.needed & self.inputs[0].columns | {self.session.time, *self.session.key}
+
+    def bound(self) -> str:
+        return "the rows of open sessions"
+
+    def split_by(self) -> Collection[str]:
+        return self.session.key
+
+    def create(self, store: Store) -> None:
+        store.create(f"{self.name}_state", f"FROM {self.inputs[0].delta()}", is_state=True)
+        store.create(self.delta(), sessions(f"(SELECT *, rowid AS _row FROM {self.name}_state)", *self.session))
+
+    def run(self, step: Step) -> None:
+        store, state, session = step.store, f"{self.name}_state", self.session
+        if self.inputs[0].has_changed(store):
+            store.insert(state, f"FROM {self.inputs[0].delta()}")
+        if not store.counts[state] or step.now == step.was:
+            return store.clear(self.delta())
+        # A session can end only where a row has just become one gap old.
+        aged = Horizon(session.time, self.lag + session.gap)
+        keys = f"FROM {state} WHERE {aged.passed(step.now)} AND NOT {aged.passed(step.was)}"
+        on = same_key(session.key, "s", "k")
+        rows = sessions(f"(SELECT *, s.rowid AS _row FROM {state} AS s SEMI JOIN ({keys}) AS k ON {on})", *session)
+        if store.put(self.delta(), f"FROM ({rows}) WHERE {Horizon(session.end, self.lag).passed(step.now)}"):
+            store.delete(state, f"rowid IN (SELECT _row FROM {self.delta()})")
+
+    def waits_for(self, store: Store) -> tuple[int, str] | None:
+        rows = sessions(
+            f"(SELECT {listed({self.session.time, *self.session.key})} FROM {self.name}_state)", *self.session
+        )
+        return first_to_close(store, f"({rows})", Horizon(self.session.end, self.lag), self.session.end)

@@ -1,0 +1,207 @@
+"""What all stages of a plan have in common.
+
+A column has an id that is unique in its plan, and keeps it in all stages. The result of a stage is a stream or a table.
+Its *delta* is what the present step has changed: the new rows of a stream, or the old and the new rows of a table,
+which the column `_new` tells apart. A stage holds nothing that changes while a query runs; that is in the `Store`.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Collection, Iterable, Sequence
+from typing import TYPE_CHECKING, Literal, NamedTuple, Union
+
+from ottla.sql.model import SECOND
+from ottla.sql.store import Store
+
+if TYPE_CHECKING:
+    from ottla.sql.rules.source import Source
+
+
+class Expression(NamedTuple):
+    sql: str
+    uses: frozenset[str] = frozenset()  # ids
+
+
+class Time(NamedTuple):
+    """Of a column that follows the watermark: all rows that are still to come are above `watermark - lag`."""
+
+    lag: int
+    sources: tuple[Source, ...]
+    window: str = ""  # for a bound of a window, the id of that window's end
+    base: str = ""  # and the id of the time that it was made from
+
+    def watch(self, *, drops_late: bool = True) -> None:
+        for source in self.sources:
+            source.timed = True
+            source.drops_late |= drops_late
+
+
+class Horizon(NamedTuple):
+    """The rows whose column is at or below `watermark - lag`."""
+
+    column: str
+    lag: int
+
+    def passed(self, watermark: int) -> str:
+        # Without the cast, the limit would be cast to TIMESTAMP_NS, whose range is too small.
+        return f"{self.column}::TIMESTAMP <= make_timestamp({watermark - self.lag})"
+
+
+class Step(NamedTuple):
+    store: Store
+    was: int  # the watermark before the step
+    now: int  # and after it
+    is_first: bool
+
+    def ticks(self) -> bool:
+        """Whether the watermark has reached another second. State expires only then."""
+        return self.now // SECOND != self.was // SECOND
+
+
+Reading = Union[Horizon, Literal["nothing", "all"]]
+"""Which rows of a table the next stage reads besides the delta: none, all, or those that a horizon has not passed."""
+
+
+class Stage:
+    """
+    columns   the ids that it can give
+    keys      sets of columns of which each identifies a row
+    implies   pairs of columns and another column that they determine
+    times     the columns that follow the watermark
+    record    the ids of the "time", "partition", "offset" and "key" of the record that a row came from
+    needed    the columns that later stages use
+    """
+
+    rule = "map"
+
+    def __init__(self, *inputs: Stage, what: str = "") -> None:
+        """Begins as a copy of the first input."""
+        first = inputs[0] if inputs else None
+        self.inputs = list(inputs)
+        self.what = what
+        self.name = ""  # the plan numbers its stages
+        self.is_table: bool = first.is_table if first else False
+        self.columns: set[str] = set(first.columns) if first else set()
+        self.keys: list[list[str]] = list(first.keys) if first else []
+        self.implies: list[tuple[frozenset[str], str]] = list(first.implies) if first else []
+        self.times: dict[str, Time] = dict(first.times) if first else {}
+        self.record: dict[str, str] = dict(first.record) if first else {}
+        self.only_upserts = False  # a row of this table is never deleted
+        self.needed: set[str] = set()
+        self.reading: Reading = "nothing"
+
+    # --- Planning
+
+    def demand(self) -> None:
+        """Tells the inputs what it uses of them. All later stages have done so before."""
+        for source in self.inputs:
+            source.needed |= self.needed & source.columns
+            source.reading = self.reading
+
+    def ancestors(self) -> list[Stage]:
+        """All stages that it depends on, each after its inputs, and then itself."""
+        return list(dict.fromkeys([*(stage for source in self.inputs for stage in source.ancestors()), self]))
+
+    def determined(self, columns: Iterable[str]) -> set[str]:
+        known = set(columns)
+        while more := {column for causes, column in self.implies if causes <= known} - known:
+            known |= more
+        return known
+
+    def closing(self, key: Iterable[str]) -> Horizon | None:
+        """The horizon of a window in the key. Rows that it has passed are complete."""
+        windows = [Horizon(id, self.times[id].lag) for id in key if id in self.times and self.times[id].window]
+        return min(windows, key=lambda horizon: horizon.lag, default=None)
+
+    def bound(self) -> str:
+        """What bounds its state, for people. A stage without state has no text."""
+        return ""
+
+    def split_by(self) -> Collection[str] | None:
+        """Rows that differ in one of these columns never affect each other. None says so of all rows."""
+        return None
+
+    # --- Running
+
+    def delta(self) -> str:
+        """A table or a subquery with the needed columns."""
+        return f"{self.name}_delta"
+
+    def rows(self) -> str:
+        """The same for the present rows of a table."""
+        return f"{self.name}_rows"
+
+    def has_changed(self, store: Store) -> bool:
+        return store.counts[f"{self.name}_delta"] > 0
+
+    def create(self, store: Store) -> None:
+        """Creates its tables."""
+
+    def run(self, step: Step) -> None:
+        """Brings its delta and its rows up to date. The inputs have run before."""
+
+    def expire(self, step: Step) -> None:
+        """Drops the state that no later step needs. All stages have run before."""
+
+    def waits_for(self, store: Store) -> tuple[int, str] | None:
+        """The least watermark at which it would give more rows, and which ones."""
+        return None
+
+    def expiry(self, own: Horizon | None) -> Horizon | None:
+        """Which rows of a table may go, if the stage itself needs none that `own` has passed."""
+        return own if self.reading == "nothing" else None if self.reading == "all" else self.reading
+
+
+class Retention(NamedTuple):
+    """Drops what has had no record for a time."""
+
+    column: str
+    duration: int
+
+    @staticmethod
+    def of(stream: Stage, duration: int | None) -> Retention | None:
+        if duration is None or stream.is_table or not stream.times:
+            return None
+        column = min(stream.times, key=lambda id: bool(stream.times[id].window))
+        stream.times[column].watch(drops_late=False)
+        return Retention(column, duration)
+
+    def due(self, stage: Stage, step: Step) -> str | None:
+        """The time up to which rows are dropped at the start of this step, if that has moved."""
+        limit = (step.was - self.duration) // SECOND * SECOND
+        return f"make_timestamp({limit})" if step.store.moves(f"{stage.name}_retention", limit) else None
+
+    def __str__(self) -> str:
+        return f"a retention of {duration_text(self.duration)}"
+
+
+def listed(columns: Iterable[str], table: str = "") -> str:
+    """A select list. SQL has no empty one."""
+    items = sorted(columns) if isinstance(columns, (set, frozenset)) else list(columns)
+    return ", ".join(f"{table}.{item}" if table else item for item in items) or "true AS _none"
+
+
+def same_key(key: Sequence[str], left: str, right: str) -> str:
+    return " AND ".join(f"{left}.{id} IS NOT DISTINCT FROM {right}.{id}" for id in key) or "true"
+
+
+def key_part(id: str, type: str) -> str:
+    """Values that SQL takes for equal must give the same bytes, but zero and NaN have a sign."""
+    is_float = type in ("FLOAT", "DOUBLE")
+    return f"if({id} = 0 OR isnan({id}), abs({id}), {id})" if is_float else id
+
+
+def duration_text(microseconds: int) -> str:
+    for unit, size in (("d", 86_400), ("h", 3600), ("m", 60), ("s", 1)):
+        if microseconds and microseconds % (size * SECOND) == 0:
+            return f"{microseconds // (size * SECOND)}{unit}"
+    return f"{microseconds / 1000:.0f}ms"
+
+
+def time_text(microseconds: int) -> str:
+    try:
+        time = datetime.datetime(1970, 1, 1) + datetime.timedelta(microseconds=microseconds)
+    except OverflowError:
+        return f"{microseconds // SECOND} s after 1970"
+    return time.isoformat(" ", "milliseconds" if time.microsecond else "seconds")

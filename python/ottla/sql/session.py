@@ -1,0 +1,721 @@
+"""Executes the statements of SQL."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import difflib
+import functools
+import os
+import re
+import threading
+import time
+import weakref
+import zlib
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Union
+
+import duckdb
+
+from ottla._base_connection import BaseConnection
+from ottla._error_codes import ErrorCode
+from ottla._sync import run_blocking
+from ottla.errors import ClosedError, Error, SqlError
+from ottla.sql import database, dialect, formats, insert, options, syntax, tokens, worker
+from ottla.sql.batch import batch_query
+from ottla.sql.catalog import TASKS_MAX, TOPIC, Catalog, Definition
+from ottla.sql.discovery import discover
+from ottla.sql.feed import ANY_TIMESTAMP, Link, first_offsets
+from ottla.sql.model import Options, Relation, Select
+from ottla.sql.plan import Plan, plan_query
+from ottla.sql.pull import Puller
+from ottla.sql.query import Changes, Message, Pump, Query, Rows, Watch, status_of
+from ottla.sql.rows import Arrow, Store
+from ottla.sql.task import dead_letter_topic, topic_settings
+
+Result = Union[Rows, Query, Changes, Message]
+
+_LOCK_SECONDS = 15  # how long OR REPLACE keeps other statements from a name; a later one fences it
+_ATTEMPTS_MAX = 10  # of a CREATE while others change the same name
+
+
+class Session:
+    """The SQL of one connection. It is thread-safe, and has a connection of its own with the settings that it needs.
+
+    flushes   False: the caller flushes the connection, because it belongs to an event loop
+    """
+
+    def __init__(self, connection: BaseConnection, *, flushes: bool = True) -> None:
+        self.pid = os.getpid()
+        self._flush: Callable[[], None] = connection.flush if flushes else lambda: None
+        self._closing = threading.Event()
+        self.link = Link(connection, self._closing, auto_offset_reset="earliest")
+        self.catalog = Catalog(self.link)
+        self.store = Store()
+        self.puller = Puller(self.link, self.store)
+        self.local: worker.LocalWorker | None = None
+        self.watches: dict[str, Watch] = {}
+        self._pumps: weakref.WeakSet[Pump] = weakref.WeakSet()
+        self._defaults = Options()
+        self._lock = threading.Lock()
+
+    def close(self) -> None:
+        """Stops the queries that run here. Their definitions and their state stay in the cluster."""
+        with self._lock:
+            if self._closing.is_set() or self.pid != os.getpid():
+                return
+            self._closing.set()
+            threads = [*self.watches.values(), *self._pumps]
+        for one in threads:
+            one.stopping.set()
+        if self.local is not None:
+            self.local.close()
+        for one in threads:
+            one.close()
+        self.link.close()
+
+    def __enter__(self) -> Session:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def flush(self) -> None:
+        if self._closing.is_set():
+            raise ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True)
+        self._flush()
+
+    @contextlib.contextmanager
+    def errors(self, select: Select | None = None) -> Iterator[None]:
+        """Turns DuckDB's errors into SqlErrors."""
+        try:
+            yield
+        except duckdb.Error as error:
+            if isinstance(error.__context__, KeyboardInterrupt):
+                raise error.__context__ from None
+            raise syntax.sql_error(error, select or Select("")) from None
+
+    def execute(self, text: str, run: bool = True, variables: Mapping[str, Any] | None = None) -> Result:
+        """Executes the statements of a text in turn, and returns the result of the last. See `Connection.sql`.
+
+        variables   the data frames that a pull query may read by name
+        """
+        if not isinstance(text, str):
+            raise TypeError(f"text: expects statements of SQL, not {type(text).__name__}")
+        statements = dialect.parse(text)
+        for statement in statements[:-1]:
+            if isinstance(statement, dialect.Query) and statement.emit:
+                raise SqlError("a push query must be the last statement", text, text.find(statement.text))
+        result: Result = Message("There is no statement")
+        for statement in statements:
+            self.flush()
+            self.catalog.refresh()
+            result = self._execute(statement, run, _Names(self, variables or {}))
+        return result
+
+    def _execute(self, statement: dialect.Statement, run: bool, names: _Names) -> Result:
+        if isinstance(statement, dialect.Query):
+            return self._push(statement, names) if statement.emit else self._pull(statement.select(names), names)
+        if isinstance(statement, dialect.Create):
+            return self._create(statement, run)
+        if isinstance(statement, (dialect.InsertValues, dialect.InsertSelect)):
+            return self._insert(statement, run, names)
+        if isinstance(statement, dialect.Drop):
+            return self._drop(statement, names)
+        if isinstance(statement, dialect.Show):
+            return self._show(statement)
+        if isinstance(statement, dialect.Describe):
+            return self._describe(statement, names)
+        if isinstance(statement, dialect.Explain):
+            return self._explain(statement, names)
+        if isinstance(statement, dialect.Control):
+            return self._control(statement)
+        assert isinstance(statement, dialect.Set)
+        self._defaults = dataclasses.replace(self._defaults, start=statement.start)
+        return Message(f"Later queries start at the {statement.start} offset")
+
+    # --- Pull and push queries
+
+    def _pull(self, select: Select, names: _Names) -> Rows:
+        try:
+            with self.errors(select), self.store.cursor() as db:
+                return self.puller.run(db, *names.batch_query(db, select))
+        except SqlError as error:
+            if not (unknown := re.match("Table with name (.+) does not exist", error.reason)):
+                raise
+            close = difflib.get_close_matches(
+                unknown[1], [*(one.name for one in self.catalog.definitions()), *names.topics]
+            )
+            reason = f"there is no stream, table, topic or data frame {unknown[1]}"
+            raise SqlError(reason + (f"; did you mean {close[0]}?" if close else ""), *error.args[1:]) from None
+
+    def _push(self, query: dialect.Query, names: _Names) -> Changes:
+        plan = plan_query(query.select(names), names, query.options(self._defaults), None)
+        sources = [source.relation for source in plan.sources]
+        offsets = first_offsets(self.link, sources, self._starts(plan))
+        ends = {(one.name, at): end for one in sources for at, end in self.link.ends(one.topic).items()}
+        pump = Pump(self, plan, offsets, {key: ends[key] for key in offsets}, query.limit)
+        self._pumps.add(pump)
+        return Changes(pump)
+
+    def _starts(self, plan: Plan) -> dict[str, dict[int, int]]:
+        """`start` is for the streams of a query. It is for its tables only if it has no stream."""
+        start = plan.options.start
+        if start == "earliest":
+            return {}
+        position: Any = start
+        if start.startswith("-"):
+            position = datetime.timedelta(microseconds=options.duration(start[1:]))
+        elif start != "latest":
+            position = datetime.datetime.fromisoformat(start)
+            position = position.replace(tzinfo=position.tzinfo or datetime.timezone.utc)
+
+        async def offsets(topic: str) -> dict[int, int]:
+            return await self.link.topic(topic)._offsets(position, await self.link._try_offset_bounds(topic), "start")
+
+        sources = [source.relation for source in plan.sources]
+        return {
+            one.name: run_blocking(self.link._retry(functools.partial(offsets, one.topic)))
+            for one in [one for one in sources if one.kind == "stream"] or sources
+        }
+
+    # --- CREATE
+
+    def _create(self, statement: dialect.Create, run: bool) -> Result:
+        def define(old: Definition | None, names: _Names) -> Definition:
+            if old is None or (statement.replace and (old.locked_until or not _is_same(old.text, statement.text))):
+                return self._definition(statement, names)
+            if statement.replace or statement.if_not_exists:
+                return old
+            reason = f"{old.relation.kind} {old.name} exists already; say CREATE OR REPLACE, or DROP it first"
+            raise _error(reason, statement, statement.name)
+
+        return self._define(statement.name, define, run, statement.partitions, statement.replicas)
+
+    def _definition(self, statement: dialect.Create, names: _Names) -> Definition:
+        if statement.query is None:
+            if "kafka_topic" not in statement.text.lower():
+                statement = dataclasses.replace(statement, topic=names.topic(statement.name) or statement.topic)
+            if statement.discovers and statement.topic not in names.topics:
+                reason = f"there is no topic {statement.topic} that could tell the columns; declare them"
+                raise _error(reason, statement, statement.name)
+            format = statement.given.get("value_format")
+            relation = statement.relation(discover(self.link, statement.topic, format) if statement.discovers else None)
+            definition = Definition(statement.name, statement.text, relation, read_only=statement.source)
+        else:
+            select = statement.query.select(names)
+            plan = plan_query(select, names, statement.query.options(self._defaults), statement.kind)
+            found = Relation(statement.name, statement.kind, statement.topic, plan.columns, plan.key, plan.timestamp)
+            found = dataclasses.replace(found, lost_time=None if "timestamp" in statement.given else plan.lost_time)
+            definition = self._query(statement.name, statement.text, statement.relation(found), select, plan)
+        formats.check(definition.relation, writes=definition.is_query or not statement.discovers)
+        return definition
+
+    def _query(self, name: str, text: str, relation: Relation, select: Select, plan: Plan) -> Definition:
+        sources = tuple(source.relation for source in plan.sources)
+        return Definition(name, text, relation, select, sources, plan.options, self._starts(plan))
+
+    def _define(
+        self,
+        name: str,
+        define: Callable[[Definition | None, _Names], Definition],
+        run: bool,
+        partitions: int | None = None,
+        replicas: int | None = None,
+    ) -> Result:
+        """Stores what `define` returns for the present definition. It starts again if another process changes that."""
+        for attempt in range(_ATTEMPTS_MAX):
+            old = self._unlocked(name)
+            try:
+                new = define(old, _Names(self, {}))
+                if new is not old:
+                    self._store(new, old, partitions, replicas)
+                break
+            except SqlError:
+                self.catalog.refresh()
+                if _version(self.catalog.get(name)) == _version(old) or attempt == _ATTEMPTS_MAX - 1:
+                    raise
+        if not new.is_query:
+            kind = new.relation.kind
+            return Message(f"Created {kind} {name}" if new is not old else f"{kind.capitalize()} {name} exists already")
+        if run:
+            self._run(new, is_new=new is not old)
+        return Query(self, new)
+
+    def _unlocked(self, name: str) -> Definition | None:
+        deadline = time.monotonic() + _LOCK_SECONDS
+        while (found := self.catalog.get(name)) and found.locked_until > time.time() and time.monotonic() < deadline:
+            run_blocking(self.link._sleep(0.05))
+            self.catalog.refresh()
+        return found
+
+    def _run(self, definition: Definition, *, is_new: bool) -> None:
+        """A query that exists stays with the workers. If another program runs it, this one takes over after it."""
+        is_running = not is_new and status_of(self, definition).state not in ("stopped", "paused")
+        if is_running and not any(one.get("since") for one in self.catalog.statuses(definition).values()):
+            return
+        with self._lock:
+            self.link.check()
+            self.local = self.local or worker.LocalWorker(self.link)
+        self.local.start(definition, standby=is_running)
+
+    def _change(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
+        """Changes the catalog, unless another statement has changed this name since `old` was read."""
+        decided: list[Any] = []
+
+        def checked() -> Definition | None:
+            found = self.catalog.get(name)
+            if found is not None and _version(found) in decided:  # a commit has succeeded, but has not said so
+                return found
+            if _version(found) != _version(old):
+                raise SqlError(f"another statement has changed {name} meanwhile")
+            new = decide()
+            decided.append(_version(new))
+            return new
+
+        self.catalog.change(name, checked)
+
+    def _store(self, new: Definition, old: Definition | None, partitions: int | None, replicas: int | None) -> None:
+        def checked() -> Definition:
+            self._check(new, old)
+            return new
+
+        checked()
+        if new.is_query:
+            formats.Codec(self.link, new.relation).check_subjects()
+        self._create_topic(new, old, partitions, replicas)
+        if not new.is_query:
+            return self._remove(new.name, old, checked)
+        with contextlib.ExitStack() as undo:
+            if old is not None and old.is_query:  # this deletes results, which must not be those of a successor
+                locked = dataclasses.replace(old, locked_until=time.time() + _LOCK_SECONDS)
+                self._change(new.name, old, lambda: locked)
+                undo.callback(self._unlock, locked)
+                old = locked
+            undo.callback(self._forget_unless_stored, new)
+            worker.prepare(self.link, self.catalog, new, old, self.local)
+            if old is not None and _recomputes_stream(new, old):
+                self._truncate(new, old)
+            self._change(new.name, old, checked)
+            undo.pop_all()
+
+    def _unlock(self, locked: Definition) -> None:
+        def decide() -> Definition | None:
+            found = self.catalog.get(locked.name)
+            if found is None or _version(found) != _version(locked):
+                return found
+            return dataclasses.replace(found, locked_until=1 if found.paused else 0)  # its state may be gone
+
+        self.catalog.change(locked.name, decide)
+
+    def _forget_unless_stored(self, new: Definition) -> None:
+        self.catalog.change(new.name, lambda: self.catalog.get(new.name))  # ends a commit of unknown outcome
+        if self.catalog.current(new) is None:
+            worker.forget(self.link, new, keeps_group=True)
+
+    def _check(self, new: Definition, old: Definition | None) -> None:
+        """Refuses a definition that does not fit the others."""
+        topic, others = new.relation.topic, [one for one in self.catalog.definitions() if one.id != (old or new).id]
+        if topic.startswith((TOPIC, "__")) and not new.read_only:
+            raise SqlError(f"topic {topic} is internal; choose another name, or WITH (kafka_topic = '...')")
+        if old is not None and (users := self._users(old.relation, of_topic=_recomputes_stream(new, old))):
+            extended = dataclasses.replace(new.relation, columns=new.relation.columns[: len(old.relation.columns)])
+            if extended != old.relation or _recomputes_stream(new, old):
+                raise SqlError(f"{old.name} cannot be replaced like this while it is in use; first {_ending(users)}")
+        if not new.is_query:
+            return
+        if new.options.tasks > TASKS_MAX:
+            raise SqlError(f"a query has at most {TASKS_MAX} tasks, not {new.options.tasks}")
+        for used in (*new.sources, *[new.relation] * new.is_insert):
+            found = self.catalog.get(used.name)
+            if found is not None and (found.relation != used or found.locked_until > time.time()) and found != old:
+                raise SqlError(f"another statement has changed {used.name} meanwhile")
+        writers = [one for one in others if one.is_query and one.relation.topic == topic]
+        if writers and not new.is_insert:
+            raise SqlError(f"query {writers[0].name} writes topic {topic} already; to add to a stream, say INSERT INTO")
+        queries = [new, *(one for one in others if one.is_query)]
+        paths = {source.topic: [source.topic] for source in new.sources}  # from each topic that leads to the query
+        for _ in queries:
+            for one in queries:
+                for output in paths.keys() & {one.relation.topic, dead_letter_topic(one)}:
+                    if one is new:
+                        raise SqlError(f"a query cannot read what it writes: {' -> '.join([*paths[output], output])}")
+                    for source in one.sources:
+                        paths.setdefault(source.topic, [source.topic, *paths[output]])
+
+    def _users(self, relation: Relation, *, of_topic: bool = False) -> list[Definition]:
+        """The queries that read it, or insert into it."""
+        return [
+            one
+            for one in self.catalog.definitions()
+            for used in [[*one.sources, *[one.relation] * one.is_insert]]
+            if one.name.lower() != relation.name.lower()
+            and any(
+                it.name.lower() == relation.name.lower() or (of_topic and it.topic == relation.topic) for it in used
+            )
+        ]
+
+    def _create_topic(
+        self, new: Definition, old: Definition | None, partitions: int | None, replicas: int | None
+    ) -> None:
+        """Creates the topic, or checks the one that exists."""
+        topic, is_table = new.relation.topic, new.relation.kind == "table"
+        if topic not in self.link.topics(internal=True):
+            count = partitions or (self.link.describe(new.sources[0].topic).partition_count if new.sources else None)
+            settings = {
+                "cleanup.policy": "compact" if is_table else "delete",
+                **(ANY_TIMESTAMP if new.is_query else {}),
+            }
+            self.link.create_topic(topic, count, replication_factor=replicas, settings=settings, exist_ok=True)
+        _, starts, ends = run_blocking(self.link._offset_bounds(topic))
+        if partitions not in (None, len(ends)):
+            raise SqlError(f"topic {topic} exists with {len(ends)} partitions, not {partitions}")
+        if not new.is_query or new.is_insert:
+            return
+        named = [one for one in self.catalog.definitions() if one.relation.topic == topic]
+        drop = _ending(sorted(named, key=lambda one: not one.is_insert)) or f"DROP STREAM {_name(topic)}"
+        instead = f"choose another name or kafka_topic, or delete it: {drop} DELETE TOPIC"
+        if old is None or not old.is_query or old.relation.topic != topic:
+            if starts != ends:
+                raise SqlError(f"topic {topic} has records that this query has not written; {instead}")
+        elif old.relation.kind != new.relation.kind:
+            raise SqlError(f"{old.name} is a {old.relation.kind}; first {_ending([old])} DELETE TOPIC")
+        elif _recomputes_stream(new, old) and starts != ends:
+            read_from = {} if old.options.start == "latest" else old.starts  # it may have kept a former query's rows
+            for source in old.sources:
+                first = run_blocking(self.link._offset_bounds(source.topic)).starts
+                if any(start > read_from.get(source.name, {}).get(at, 0) for at, start in first.items()):
+                    raise SqlError(
+                        f"{old.name} may have rows of records that topic {source.topic} no longer has. To keep its "
+                        f"rows, say WITH (start = 'latest'); to compute all anew, first {_ending([old])} DELETE TOPIC"
+                    )
+        policy = topic_settings(self.link, topic).get("cleanup.policy")
+        if policy is not None and ("compact" in policy) != is_table:
+            raise SqlError(
+                f"topic {topic} has cleanup.policy={policy}, so a {new.relation.kind} would lose rows; {instead}"
+            )
+
+    def _truncate(self, new: Definition, locked: Definition) -> None:
+        """Nothing fences DeleteRecords. So it names ends that the topic had before any successor could write."""
+        topic = new.relation.topic
+        ends = worker.latest_offsets(self.link, topic, isolation_level=0)
+        self._change(new.name, locked, lambda: self.catalog.get(new.name))
+        self._check(new, locked)
+
+        async def attempt() -> None:
+            for partition, leader in (await self.link._leaders(topic, None)).items():
+                every = {"name": topic, "partitions": [{"partitionIndex": partition, "offset": ends.get(partition, 0)}]}
+                body = {"topics": [every], "timeoutMs": 30_000}
+                response = await self.link._request("DeleteRecords", body, f"broker {leader}")
+                self.link._check(response["topics"][0]["partitions"][0]["errorCode"], f"topic {topic}")
+
+        run_blocking(self.link._retry(attempt))
+
+    # --- INSERT
+
+    def _insert(self, statement: dialect.InsertValues | dialect.InsertSelect, run: bool, names: _Names) -> Result:
+        relation = self._target(statement, names)
+        select = statement.values if isinstance(statement, dialect.InsertValues) else statement.query.select(names)
+        with self.errors(select), self.store.cursor() as db:
+            if isinstance(statement, dialect.InsertValues):
+                selects = insert.values(db, select)
+            else:
+                sql, reads = names.batch_query(db, select)
+                if reads or select.emit:
+                    name = f"insert_{relation.name}_{zlib.crc32(' '.join(_words(statement.text)).encode()):08x}"
+                    return self._define(name, lambda old, _: old or self._inserting(name, statement, names), run)
+                selects = [f"SELECT row_number() OVER (), * FROM ({sql}\n)"]
+            columns = insert.targets(relation, statement.columns, statement.text)
+            sent = formats.Codec(self.link, relation).send(
+                None, insert.records(db, relation, columns, selects, statement.text)
+            )
+        return Message(f"Inserted {sent} {'row' if sent == 1 else 'rows'} into {relation.name}")
+
+    def _target(self, statement: dialect.InsertValues | dialect.InsertSelect, names: _Names) -> Relation:
+        relation = names.get(statement)
+        for one in self.catalog.definitions():
+            if one.relation.topic == relation.topic and one.is_query and one.relation.kind == "table":
+                raise _error(f"only its query writes table {one.relation.name}", statement, statement.name)
+            if one.relation == relation and one.read_only:
+                raise _error(f"{one.name} is a SOURCE, which is read-only", statement, statement.name)
+        if relation.topic.startswith((TOPIC, "__")):
+            raise _error(f"topic {relation.topic} is internal", statement, statement.name)
+        return relation
+
+    def _inserting(self, name: str, statement: dialect.InsertSelect, names: _Names) -> Definition:
+        relation, given = self._target(statement, names), statement.query.options(self._defaults)
+        if relation.kind == "table":
+            raise _error(
+                "a query inserts only into a stream; say CREATE TABLE ... AS SELECT", statement, statement.name
+            )
+        columns = insert.targets(relation, statement.columns, statement.text, continuous=True)
+        select = statement.query.select(names)
+        types = [type for _, type in plan_query(select, names, given, "stream").columns]
+        with self.store.cursor() as db:
+            select = insert.continuous(db, relation, columns, select, types)
+        return self._query(name, statement.text, relation, select, plan_query(select, names, given, "stream"))
+
+    # --- DROP, PAUSE, RESUME and TERMINATE
+
+    def _drop(self, statement: dialect.Drop, names: _Names) -> Message:
+        name, old = statement.name, self._unlocked(statement.name)
+        if old is not None:
+            relation = old.relation
+            if old.is_insert or relation.kind != statement.kind:
+                raise _error(f"{name} is no {statement.kind}; say {_ending([old])}", statement, name)
+        elif statement.delete_topic and name in names.topics and not name.startswith((TOPIC, "__")):
+            relation = Relation(name, statement.kind, name, ())  # only the exact name of a topic deletes it
+        elif statement.if_exists:
+            return Message(f"There is no {statement.kind} {name}")
+        else:
+            hint = "; DELETE TOPIC would delete its topic" if name in names.topics else ""
+            raise _error(f"no {statement.kind} {name} is defined{hint}", statement, name)
+
+        def decide() -> None:
+            users = self._users(relation, of_topic=statement.delete_topic)
+            if statement.delete_topic:
+                users += [
+                    one
+                    for one in self.catalog.definitions()
+                    if one.relation.topic == relation.topic and one not in users and one.name.lower() != name.lower()
+                ]
+            if users:
+                raise _error(f"{name} is in use; first {_ending(users)}", statement, name)
+            if statement.delete_topic and old is not None and old.read_only:
+                raise _error(f"{name} is a SOURCE, so its topic is not deleted", statement, name)
+
+        decide()
+        self._remove(name, old, decide)
+        if statement.delete_topic:
+            self.link.delete_topic(relation.topic, missing_ok=True)
+        return Message(f"Dropped {statement.kind} {name}" + statement.delete_topic * f" and topic {relation.topic}")
+
+    def _remove(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
+        """Leaves a declaration or nothing. A query stops first, or it would create its deleted topics again."""
+        if old is None or not old.is_query:
+            return self._change(name, old, decide)
+        worker.pause(self.link, self.catalog, old, self.local)
+        try:
+            self._change(name, old, decide)
+        except SqlError:
+            if _version(self.catalog.get(name)) == _version(old):
+                self.catalog.set_paused(old, old.paused)
+            raise
+        worker.forget(self.link, old)
+
+    def _named_query(self, statement: dialect.Statement, name: str) -> Definition:
+        found = self.catalog.get(name)
+        if found is None or not found.is_query:
+            known = [one.name for one in self.catalog.definitions() if one.is_query]
+            raise _error(f"there is no query {name}{options.suggest(name, known) if known else ''}", statement, name)
+        return found
+
+    def _control(self, statement: dialect.Control) -> Result:
+        queries = [one for one in self.catalog.definitions() if one.is_query]
+        if statement.name is not None:
+            queries = [self._named_query(statement, statement.name)]
+        for one in queries:
+            self.control(statement.action, one)
+        if statement.name is not None and statement.action != "terminate":
+            return Query(self, queries[0])
+        return Message(f"{statement.action.capitalize()}d {', '.join(one.name for one in queries) or 'no query'}")
+
+    def control(self, action: str, definition: Definition) -> None:
+        if definition.locked_until > time.time():
+            raise Error(ErrorCode.INVALID_STATE, f"another statement is replacing {definition.name}")
+        if action == "pause":
+            worker.pause(self.link, self.catalog, definition, self.local)
+        elif action == "resume":
+            self.catalog.set_paused(definition, False)
+            if self.local is not None:
+                self.local.wake()
+        else:  # what it has written stays as a declared stream or table
+            rest = None if definition.is_insert else Definition(definition.name, "", definition.relation)
+            self._remove(definition.name, definition, lambda: rest)
+
+    # --- SHOW, DESCRIBE and EXPLAIN
+
+    def _show(self, statement: dialect.Show) -> Rows:
+        definitions = self.catalog.definitions()
+        rows: Sequence[Sequence[Any]]
+        if statement.what == "topics":
+            columns = "topic, partitions INTEGER, replicas INTEGER"
+            rows = sorted(
+                (
+                    one["name"],
+                    len(one["partitions"]),
+                    max((len(it["replicaNodes"]) for it in one["partitions"]), default=0),
+                )
+                for one in self.link.request("Metadata", {"topics": None})["topics"]
+                if statement.all or not (one["isInternal"] or one["name"].startswith(TOPIC))
+            )
+        elif statement.what == "queries":
+            columns = (
+                "name, topic, state, worker, lag BIGINT, watermark TIMESTAMP, records_in BIGINT, records_out BIGINT, "
+                "late BIGINT, bad BIGINT, state_size BIGINT, reason, waits_for"
+            )
+            fields = [column.split()[0] for column in columns.split(", ")[2:]]
+            statuses = [(one, status_of(self, one)) for one in definitions if one.is_query]
+            rows = [(one.name, one.relation.topic, *(getattr(it, name) for name in fields)) for one, it in statuses]
+        else:
+            columns = "name, topic, key_format, value_format, has_query BOOLEAN"
+            rows = [
+                (one.name, one.relation.topic, one.relation.key_format, one.relation.value_format, one.is_query)
+                for one in definitions
+                if f"{one.relation.kind}s" == statement.what and not one.is_insert
+            ]
+        return self.store.report(f"{statement.what.capitalize()}: {len(rows)}", columns, rows)
+
+    def _describe(self, statement: dialect.Describe, names: _Names) -> Rows:
+        relation, found = names.get(statement), self.catalog.get(statement.name)
+        rows = []
+        for column in (*relation.columns, *(relation.pseudocolumns if statement.extended else ())):
+            roles = {
+                "key": column.name in relation.key,
+                "event time": column.name in (relation.timestamp, relation.event_time),
+                "pseudocolumn": column not in relation.columns,
+            }
+            rows.append((*column, ", ".join(role for role, has in roles.items() if has) or None))
+        title = (
+            f"{relation.kind.capitalize()} {relation.name}{'' if found else ', not declared'}: topic {relation.topic}"
+        )
+        title += f", key_format {relation.key_format}, value_format {relation.value_format}"
+        return self.store.report(title, "name, type, role", rows)
+
+    def _explain(self, statement: dialect.Explain, names: _Names) -> Rows:
+        target = statement.target
+        rows: list[Sequence[Any]]
+        if isinstance(target, dialect.Query) and not target.emit:
+            title, select = "Pull query", target.select(names)
+            with self.errors(select), self.store.cursor() as db:
+                rows = [
+                    (one.name, "copy", "reads what is new in its topic into a local copy", "a row for each key")
+                    if one.kind == "table"
+                    else (one.name, "read", f"reads its whole topic: {', '.join(columns)}", "none after the query")
+                    for one, columns in names.batch_query(db, select)[1]
+                ]
+        else:
+            if isinstance(target, dialect.Query):
+                title, select = "Push query", target.select(names)
+                plan = plan_query(select, names, target.options(self._defaults), None)
+            else:
+                if isinstance(target, str):
+                    definition = self._named_query(statement, target)
+                elif isinstance(target, dialect.Create):
+                    definition = self._definition(target, names)
+                else:
+                    definition = self._inserting("", target, names)
+                assert definition.select is not None
+                title = f"Persistent query into {definition.relation.kind} {definition.relation.name}"
+                select, plan = definition.select, definition.plan()
+            rows = [*plan.explain(), *((None, "note", note, None) for note in plan.notes)]
+        if select.rewritten:
+            rows.append((None, "rewritten", _one_line(select.sql), None))
+        return self.store.report(title, "stage, rule, does, state", rows)
+
+
+class _Names:
+    """Finds the streams and tables of one statement: the declared ones, and then topics."""
+
+    def __init__(self, session: Session, variables: Mapping[str, Any]) -> None:
+        self._session = session
+        self._variables = variables
+        self._discovered: dict[str, Relation] = {}
+
+    @functools.cached_property
+    def topics(self) -> list[str]:
+        return self._session.link.topics(internal=True)
+
+    def topic(self, name: str) -> str | None:
+        """The topic of this name, or else the only one whose name differs in case."""
+        found = [name] if name in self.topics else [topic for topic in self.topics if topic.lower() == name.lower()]
+        if len(found) > 1:
+            raise SqlError(f"{name} may be topic {' or '.join(found)}; write its name exactly")
+        return found[0] if found else None
+
+    def __call__(self, name: str) -> Relation | None:
+        definition = self._session.catalog.get(name)
+        if definition is not None and not definition.is_insert:
+            return definition.relation
+        if (topic := self.topic(name)) is None:
+            return None
+        if topic.lower() not in self._discovered:
+            self._discovered[topic.lower()] = discover(self._session.link, topic)
+        relation = self._discovered[topic.lower()]
+        if relation.topic != topic:
+            raise SqlError(f"SQL cannot tell topic {topic} from {relation.topic}; declare one with another name")
+        return relation
+
+    def get(self, statement: dialect.Describe | dialect.InsertValues | dialect.InsertSelect) -> Relation:
+        relation = self(statement.name)
+        if relation is None:
+            raise _error(f"there is no stream, table or topic {statement.name}", statement, statement.name)
+        return relation
+
+    def batch_query(self, db: database.Connection, select: Select) -> tuple[str, list[tuple[Relation, list[str]]]]:
+        """Also gives DuckDB the caller's data frames that the SELECT names."""
+
+        def lookup(name: str) -> Relation | None:
+            relation = self(name)
+            if relation is None and hasattr(type(self._variables.get(name)), "__arrow_c_stream__"):
+                db.register(name, Arrow(self._variables[name]))
+            return relation
+
+        try:
+            return batch_query(db, select, lookup)
+        except SqlError:  # DuckDB has no syntax tree for a PIVOT that finds its columns in the data
+            found = tokens.scan(select.sql)
+            if not any(token.word == "PIVOT" for token in found):
+                raise
+        names = {name.name for before, name in zip(found, found[1:]) if before.word in ("PIVOT", "FROM", "JOIN")}
+        relations = dict.fromkeys(filter(None, map(lookup, sorted(names - {""}))))
+        return select.sql, [(one, [name for name, _ in one.columns]) for one in relations]
+
+
+def _error(reason: str, statement: dialect.Statement, name: str) -> SqlError:
+    """An error that points to a name."""
+    return SqlError(
+        reason, statement.text, next((one.at for one in tokens.scan(statement.text) if one.name == name), None)
+    )
+
+
+def _words(text: str) -> list[str]:
+    return [token.text for token in tokens.scan(text)]
+
+
+def _one_line(sql: str) -> str:
+    return "".join(" " * bool(token.gap) + token.text for token in tokens.scan(sql)).strip()
+
+
+def _is_same(old: str, new: str) -> bool:
+    """Whether two CREATEs differ only in white space, comments, OR REPLACE and IF NOT EXISTS."""
+
+    def rest(text: str) -> list[str]:
+        words = _words(text)
+        head = ("CREATE", "OR", "REPLACE", "IF", "NOT", "EXISTS")
+        return [word for at, word in enumerate(words) if at > 5 or word.upper() not in head]
+
+    return rest(old) == rest(new)
+
+
+def _version(definition: Definition | None) -> tuple[str, float] | None:
+    return None if definition is None else (definition.id, definition.locked_until)
+
+
+def _recomputes_stream(new: Definition, old: Definition) -> bool:
+    """Whether OR REPLACE deletes the records of a stream, because the new query would write their rows again."""
+    is_same_stream = old.relation.kind == "stream" and old.relation.topic == new.relation.topic
+    return old.is_query and new.is_query and is_same_stream and new.options.start != "latest"
+
+
+def _name(name: str) -> str:
+    return name if name.isidentifier() else database.quote(name)
+
+
+def _ending(definitions: Sequence[Definition]) -> str:
+    """The statements that remove these definitions."""
+    return " and ".join(
+        f"{'TERMINATE' if one.is_insert else f'DROP {one.relation.kind.upper()}'} {_name(one.name)}"
+        for one in definitions
+    )

@@ -1,0 +1,292 @@
+"""What `ottla sql` does: it executes statements, prints their results, and has a prompt."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import json
+import os
+import pathlib
+import re
+import shutil
+import sys
+import unicodedata
+from collections.abc import Iterable, Iterator
+
+from ottla import _sql
+from ottla._display import count, printable
+from ottla._sql_command import complain
+from ottla.connection import Connection
+from ottla.errors import Error, SqlError
+from ottla.sql import dialect, json_values, options, tokens, worker
+from ottla.sql.database import quote
+from ottla.sql.model import PSEUDOCOLUMNS
+from ottla.sql.query import Changes, Query, Rows
+from ottla.sql.session import Session, _Names
+
+HISTORY_MAX = 1000  # statements
+_ALIGNED_ROWS = 1000  # so many rows are printed together
+_PADDING_MAX = 80  # a longer value does not widen its column
+_KEYWORDS = (
+    "STREAM STREAMS TABLES TOPIC TOPICS QUERIES INSERT VALUES DROP DELETE EXPLAIN PAUSE RESUME TERMINATE REPLACE "
+    "EXISTS EXTENDED EMIT CHANGES FINAL PARTITION BY KEY JOIN LEFT ASOF SEMI ANTI BETWEEN INTERVAL OVER TUMBLE HOP "
+    "SESSION VARCHAR BIGINT INTEGER DOUBLE DECIMAL BOOLEAN TIMESTAMP"
+).split()
+_BEFORE_NAME = re.compile(r"(?i)\b(from|join|into|describe|stream|table|pause|resume|terminate)\s+$")
+_HELP = """\
+End each statement with a semicolon. Tab completes, Ctrl-C ends a query, and Ctrl-D or exit ends the shell.
+  SHOW TOPICS | STREAMS | TABLES | QUERIES;   DESCRIBE orders;   EXPLAIN spent;
+  SELECT * FROM orders LIMIT 10;              -- what is there now
+  SELECT * FROM orders EMIT CHANGES;          -- and then each new row
+  CREATE TABLE spent AS SELECT customer, sum(amount) AS total FROM orders GROUP BY customer;"""
+
+
+class Shell:
+    def __init__(self, connection: Connection, *, as_json: bool) -> None:
+        self._connection = connection
+        self._session: Session = connection._sql_session()
+        self._as_json = as_json
+        self._has_prompt = False
+
+    def execute(self, text: str, line: int = 1) -> None:
+        """Executes statements until one fails. The text begins in this line of its script."""
+        try:
+            statements = dialect.parse(text)
+        except SqlError as error:
+            raise _moved(error, text, 0, line) from None
+        for statement, (start, _) in zip(statements, tokens.statements(text)):
+            try:
+                self._print(self._session.execute(statement.text, self._has_prompt))
+            except SqlError as error:
+                is_placed = error.position is not None and error.args[1] == statement.text
+                raise (_moved(error, text, start, line) if is_placed else error) from None
+
+    def read(self, lines: Iterable[str]) -> None:
+        """Executes each statement as soon as it has come. The last one needs no semicolon."""
+        pending: list[str] = []
+        first = 1
+        for line in lines:
+            pending.append(line)
+            if ";" in line and dialect.is_complete("".join(pending)):
+                self.execute("".join(pending), first)
+                pending, first = [], first + len(pending)
+        self.execute("".join(pending), first)
+
+    def flink(self, name: str, gateway: str | None) -> None:
+        flink = _sql.module("flink")
+        self._session.catalog.refresh()
+        definition = self._session._named_query(dialect.Statement(""), name)
+        if gateway is None:
+            script = flink.script(self._connection, definition)
+            (self._say if self._as_json or sys.stdout.isatty() else print)(script)  # escapes would change its texts
+        else:
+            job = flink.submit(self._connection, definition, gateway)
+            self._say(json.dumps({**vars(job), "status": job.status()}) if self._as_json else str(job), is_json=True)
+
+    # --- Output
+
+    def _say(self, text: str, *, is_json: bool = False) -> None:
+        text = json.dumps({"message": text}) if self._as_json and not is_json else text
+        print("\n".join(map(printable, text.split("\n"))), flush=True)
+
+    def _print(self, result: object) -> None:
+        if isinstance(result, Query):
+            self._say(self._who_runs(result))
+        elif isinstance(result, Changes):
+            with result:
+                if self._has_prompt:
+                    self._say("Ctrl-C ends this query.")
+                self._print_rows(result.batches())
+        elif not isinstance(result, Rows):
+            self._say(str(result))
+        elif result._title is not None and not self._as_json:
+            self._print_report(result)
+        else:
+            self._print_rows([result])
+            if not self._as_json:
+                self._say(f"({count(len(result), 'row')})")
+
+    def _who_runs(self, query: Query) -> str:
+        status, local = query.status(), self._session.local
+        if status.state != "paused" and local is not None and query._definition.id in local._chosen:
+            return f"Query {query.name} runs in this shell until it ends. Then it needs a worker: ottla sql --serve"
+        if status.state == "stopped":  # workers take a moment to find a new query
+            if self._connection.group(worker.WORKERS).members():
+                return f"Query {query.name} is left to the workers"
+            return f"Query {query.name} does not run yet, because there is no worker. Start one: ottla sql --serve"
+        return str(query)
+
+    def _print_rows(self, batches: Iterable[Rows]) -> None:
+        widths: list[int] = []
+        for rows in batches:
+            if self._as_json:
+                fields = list(zip(rows.columns, map(_json, rows.columns, rows.types)))
+                with self._session.errors():
+                    for chunk in _chunks(rows._fetch(json_values.write_object(fields))):
+                        print("".join(f"{_one_line(text)}\n" for (text,) in chunk), end="", flush=True)
+                continue
+            for chunk in _chunks(rows._fetch("COLUMNS(*)::VARCHAR")):
+                cells = [["NULL" if cell is None else printable(cell) for cell in row] for row in chunk]
+                if not widths:
+                    cells.insert(0, list(map(printable, rows.columns)))
+                print("\n".join(_aligned(cells, rows._numeric, widths, _PADDING_MAX)), flush=True)
+
+    def _print_report(self, rows: Rows) -> None:
+        """A table that is wider than the terminal becomes a paragraph for each row."""
+        cells = [[printable(cell or "") for cell in row] for row in rows._fetch("COLUMNS(*)::VARCHAR")]
+        width = shutil.get_terminal_size().columns
+        lines = _aligned([rows.columns, *cells], rows._numeric, [], width) if cells else []
+        if any(_width(line) > width for line in lines):
+            pairs = [[[name, cell] for name, cell in zip(rows.columns, row) if cell] for row in cells]
+            widths = [max(map(len, rows.columns)), 0]
+            lines = [line for one in pairs for line in ("", *_aligned(one, [False, False], widths, width))]
+        self._say("\n".join([printable(rows._title or ""), *lines]))
+
+    # --- The prompt
+
+    def prompt(self) -> None:
+        """Reads statements from the terminal until Ctrl-D. Persistent queries run in this process meanwhile."""
+        import readline  # importing it changes `input`, and may write to the terminal
+
+        self._has_prompt = True
+        pending: list[str] = []
+        matches: list[str] = []
+
+        def complete(word: str, index: int) -> str | None:
+            if index == 0:
+                line, start = readline.get_line_buffer(), readline.get_begidx()
+                matches[:] = self.completions("\n".join([*pending, line[:start]]), word, line[start + len(word) :])
+            return matches[index] if index < len(matches) else None
+
+        history = _History()
+        for entry in history.entries:
+            readline.add_history(entry)
+        readline.set_auto_history(False)  # an entry is a statement, not a line
+        readline.set_completer(complete)
+        readline.set_completer_delims(" \t\n()[],;=<>+*/|")
+        readline.parse_and_bind("bind ^I rl_complete" if "libedit" in (readline.__doc__ or "") else "tab: complete")
+        self._say(f"SQL on {dict(self._connection._settings)['bootstrap.servers']}. Say help for help.")
+        while True:
+            try:
+                pending.append(input("  -> " if pending else "sql> "))
+                text = "\n".join(pending)
+                command = text.strip().rstrip(";").lower()
+                if command in ("exit", "quit"):
+                    return
+                if command == "help":
+                    self._say(_HELP)
+                elif dialect.is_complete(text):
+                    readline.add_history(text)
+                    history.add(text)
+                    self.execute(text)
+                elif tokens.scan(text):
+                    continue
+            except EOFError:
+                print()
+                if not pending:
+                    return
+                complain("the statement had no semicolon, and is not executed")
+            except KeyboardInterrupt:
+                print()
+            except (Error, ValueError) as error:
+                complain(error)
+            pending.clear()
+
+    def completions(self, before: str, word: str, after: str) -> list[str]:
+        """What may replace a word that stands between two texts."""
+        if not word and not before.rpartition("\n")[2].strip():
+            return ["    "]  # a tab that indents
+        self._session.catalog.refresh()
+        names, definitions = _Names(self._session, {}), self._session.catalog.definitions()
+        found = {one.name for one in definitions} | {one for one in names.topics if one[0] != "_" or "_" in word[:2]}
+        with self._session.store.cursor() as db:
+            keywords = db.execute("SELECT keyword_name, keyword_category FROM duckdb_keywords()").fetchall()
+        reserved = {name for name, category in keywords if category in ("reserved", "type_function")}
+        head, words = "", set()
+        if not _BEFORE_NAME.search(before):
+            if "." in word and not word.startswith('"'):
+                head, word = word[: word.rindex(".") + 1], word[word.rindex(".") + 1 :]
+            known = set(map(str.lower, found))
+            named = [names(one.name) for one in tokens.scan(f"{before} {after}") if one.name.lower() in known]
+            relations = [one for one in named if one] or [one.relation for one in definitions]
+            columns = {name for one in relations for name, _ in one.columns} | set(PSEUDOCOLUMNS)
+            found = columns if head else found | columns
+            if not head and not word.startswith('"'):
+                words = set(map(str.lower if word.islower() else str.upper, {*reserved, *_KEYWORDS}))
+                words |= {*options.OPTIONS, "window_start", "window_end"}
+        spellings = {one: one for one in words}
+        for name in filter(str.isprintable, found):
+            is_bare = name.isidentifier() and name.lower() not in reserved and not word.startswith('"')
+            spellings[f'"{name}'] = name if is_bare else quote(name)
+        start = word.lower().lstrip('"')
+        return sorted({head + one for name, one in spellings.items() if name.lower().lstrip('"').startswith(start)})
+
+
+class _History:
+    """A file with a statement on each line, as a JSON string. Only its owner may read it."""
+
+    def __init__(self) -> None:
+        home = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")
+        self._path: pathlib.Path | None = pathlib.Path(home, "ottla", "sql_history")
+        self.entries: list[str] = []
+        with contextlib.suppress(OSError):  # `add` says so if there can be no file
+            lines = self._path.read_bytes().splitlines(keepends=True)
+            for line in lines[-HISTORY_MAX:]:
+                with contextlib.suppress(ValueError):  # a full disk has cut the line
+                    self.entries.append(str(json.loads(line)))
+            if len(lines) > HISTORY_MAX:
+                self._path.write_bytes(b"".join(lines[-HISTORY_MAX:]))
+
+    def add(self, text: str) -> None:
+        if self._path is None:
+            return
+        try:
+            self._path.parent.mkdir(parents=True, exist_ok=True)
+            with open(os.open(self._path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600), "w") as file:
+                file.write(json.dumps(text) + "\n")
+        except OSError as error:
+            self._path = None
+            complain(f"the history is not saved: {error}")
+
+
+def _moved(error: SqlError, text: str, start: int, line: int) -> SqlError:
+    """The same error, with its place in the whole script."""
+    return SqlError(error.reason, "\n" * (line - 1) + text, line - 1 + start + (error.position or 0))
+
+
+def _chunks(rows: Iterator[tuple[str, ...]]) -> Iterator[list[tuple[str, ...]]]:
+    """The first one may be empty."""
+    yield list(itertools.islice(rows, _ALIGNED_ROWS))
+    yield from iter(lambda: list(itertools.islice(rows, _ALIGNED_ROWS)), [])
+
+
+def _json(name: str, type: str) -> str:
+    """A column as a record has it. A type that no record can hold, such as a UNION, becomes its text."""
+    type = re.sub(r'"NULL"(?=[\[,)]|$)', "INTEGER", type)  # as in [], which has no other type
+    try:
+        return json_values.write(type, quote(name), "json")
+    except SqlError:
+        return f"to_json({quote(name)}::VARCHAR)::VARCHAR"
+
+
+def _one_line(text: str) -> str:
+    """The same JSON without control characters. Line breaks and tabs can only be white space in it."""
+    if text.isprintable():
+        return text
+    return "".join(one if one.isprintable() else " " if one in "\n\r\t" else json.dumps(one)[1:-1] for one in text)
+
+
+def _width(text: str) -> int:
+    return len(text) if text.isascii() else sum(1 + (unicodedata.east_asian_width(one) in "WF") for one in text)
+
+
+def _aligned(cells: list[list[str]], numeric: list[bool], widths: list[int], width_max: int) -> list[str]:
+    """The lines of a table. `widths` are those of the lines before, and grow."""
+    needed = [min(width_max, max(map(_width, column))) for column in zip(*cells)]
+    widths[:] = map(max, itertools.zip_longest(widths, needed, fillvalue=0))
+
+    def padded(cell: str, width: int, is_number: bool) -> str:
+        padding = " " * (width - _width(cell))
+        return padding + cell if is_number else cell + padding
+
+    return ["  ".join(map(padded, row, widths, numeric)).rstrip() for row in cells]

@@ -1,0 +1,100 @@
+"""The tables of one running query, in its own DuckDB."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+from collections.abc import Iterator
+from typing import Any
+
+from ottla.sql.database import Connection, literal
+
+_GARBAGE_MIN = 50_000  # a table with fewer deleted rows is not rewritten
+_PARSED_MAX = 256  # statements that are kept parsed; most of those of a step are the same each time
+
+
+class Store:
+    """Knows how many rows each table has, so that stages can skip the statements that would do nothing.
+
+    state   the tables that a snapshot holds; all others only carry rows within a step
+    marks   numbers that stages keep between steps
+    """
+
+    def __init__(self, db: Connection) -> None:
+        self.db = db
+        self.counts: dict[str, int] = {}
+        self.state: list[str] = []
+        self.marks: dict[str, int] = {}
+        self._garbage: dict[str, int] = {}
+        self._parse = functools.lru_cache(_PARSED_MAX)(db.extract_statements)
+
+    def fetch(self, sql: str) -> list[Any]:
+        (statement,) = self._parse(sql)
+        return self.db.execute(statement).fetchall()
+
+    def create(self, table: str, rows: str, *, is_state: bool = False) -> None:
+        """An empty table with the columns of a query."""
+        self.put(table, f"FROM ({rows}) LIMIT 0")
+        if is_state:
+            self.state.append(table)
+
+    def put(self, table: str, rows: str) -> int:
+        self.counts[table] = count = int(self.fetch(f"CREATE OR REPLACE TABLE {table} AS {rows}")[0][0])
+        self._garbage[table] = 0
+        return count
+
+    def clear(self, table: str) -> None:
+        if self.counts[table]:
+            self.put(table, f"FROM {table} LIMIT 0")
+
+    def insert(self, table: str, rows: str) -> None:
+        self.counts[table] += self.fetch(f"INSERT INTO {table} {rows}")[0][0]
+
+    def delete(self, table: str, condition: str) -> None:
+        """DuckDB keeps deleted rows in memory. So the table is rewritten when most of it is deleted."""
+        if self.counts[table]:
+            count = self.fetch(f"DELETE FROM {table} AS s WHERE {condition}")[0][0]
+            self.counts[table] -= count
+            self._garbage[table] += count
+            if self._garbage[table] > max(self.counts[table], _GARBAGE_MIN):
+                self.put(table, f"FROM {table}")
+
+    def moves(self, mark: str, value: int) -> bool:
+        """Sets a mark, and returns whether that has changed it."""
+        before, self.marks[mark] = self.marks.get(mark), value
+        return before != value
+
+    @contextlib.contextmanager
+    def transaction(self, *, keep: bool = True) -> Iterator[None]:
+        """Undoes all changes after an exception, and without `keep` in any case."""
+        before = dict(self.counts), dict(self.marks), dict(self._garbage)
+        self.fetch("BEGIN")
+        is_kept = False
+        try:
+            yield
+            is_kept = keep
+        finally:
+            self.fetch("COMMIT" if is_kept else "ROLLBACK")
+            if not is_kept:
+                self.counts, self.marks, self._garbage = before
+
+    # A snapshot is a file of DuckDB. Parquet would round HUGEINT, which is the type of sums, and intervals.
+
+    def save(self, path: str) -> None:
+        with self._attached(path, "BLOCK_SIZE 16384"):
+            for table in self.state:
+                self.db.execute(f"CREATE TABLE snapshot.{table} AS FROM {table}")
+
+    def load(self, path: str) -> None:
+        with self._attached(path, "READ_ONLY"):
+            for table in self.state:
+                self.clear(table)
+                self.insert(table, f"BY NAME FROM snapshot.{table}")
+
+    @contextlib.contextmanager
+    def _attached(self, path: str, options: str) -> Iterator[None]:
+        self.db.execute(f"ATTACH {literal(path)} AS snapshot ({options})")
+        try:
+            yield
+        finally:
+            self.db.execute("DETACH snapshot")

@@ -1,0 +1,143 @@
+"""DuckDB's own syntax tree, as JSON values. The parser that plans a query is thus the one that runs it."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar, cast
+
+import duckdb
+
+from ottla.errors import SqlError
+from ottla.sql.database import Connection, quote
+from ottla.sql.model import Select
+
+T = TypeVar("T")
+Node = dict[str, Any]
+"""A query, a table reference or an expression. Only expressions have a "class"."""
+
+_INCIDENTAL = ("alias", "query_location", "query_location_length", "written")
+
+
+def parse(db: Connection, sql: str) -> Node:
+    """The query node of one SELECT."""
+    tree = json.loads(db.execute("SELECT json_serialize_sql($1)", [sql]).fetchall()[0][0])
+    if tree["error"]:
+        db.extract_statements(sql)  # raises a syntax error with its place
+    if tree["error"] or len(tree["statements"]) != 1:
+        raise duckdb.ParserException("expects one SELECT")
+    node: Node = tree["statements"][0]["node"]
+    for part in walk(node):
+        if part["type"] == "TABLE_FUNCTION":
+            part["function"]["query_location"] = part["query_location"]
+    return node
+
+
+def render(db: Connection, node: Node) -> str:
+    """The text of a query or of an expression."""
+    if "class" in node:
+        return render(db, select_of([{**node, "alias": ""}]))[len("SELECT ") :]
+    tree = json.dumps({"error": False, "statements": [{"node": node}]})
+    return str(db.execute("SELECT json_deserialize_sql($1)", [tree]).fetchall()[0][0])
+
+
+def expression(db: Connection, sql: str, *arguments: Node) -> Node:
+    """Parses an expression, in which $1, $2 and so on stand for the arguments."""
+    node: Node = parse(db, f"SELECT {sql}")["select_list"][0]
+    return rewrite(node, lambda part: arguments[int(part["identifier"]) - 1] if part["class"] == "PARAMETER" else None)
+
+
+def select_of(items: list[Node], source: Node | None = None) -> Node:
+    return {
+        "type": "SELECT_NODE",
+        "cte_map": {"map": []},
+        "select_list": items,
+        "from_table": source or {"type": "EMPTY"},
+        "aggregate_handling": "STANDARD_HANDLING",
+    }
+
+
+def column(name: str) -> Node:
+    return {"class": "COLUMN_REF", "type": "COLUMN_REF", "alias": "", "column_names": [name]}
+
+
+def name_of(node: Node) -> str | None:
+    """The name that an expression consists of, if it is no more than that."""
+    names: list[str] = node.get("column_names", [])
+    return names[0] if len(names) == 1 else None
+
+
+def integer_of(node: Node | None) -> int | None:
+    is_integer = node and node["class"] == "CONSTANT" and node["literal"]["kind"] == "INTEGER"
+    return int(node["literal"]["text"]) if node and is_integer else None
+
+
+def arguments_of(call: Node) -> list[Node]:
+    return [argument["expression"] for argument in call["arguments"]]
+
+
+def conjuncts(node: Node | None) -> list[Node]:
+    """The parts of a condition that AND joins."""
+    if node and node["type"] == "CONJUNCTION_AND":
+        return [part for child in node["children"] for part in conjuncts(child)]
+    return [node] if node else []
+
+
+def walk(value: Any) -> Iterator[Node]:
+    """All nodes, each before those inside it."""
+    if isinstance(value, dict):
+        if isinstance(value.get("type"), str):
+            yield value
+        value = list(value.values())
+    if isinstance(value, list):
+        for item in value:
+            yield from walk(item)
+
+
+def rewrite(value: T, replace: Callable[[Node], Node | None]) -> T:
+    """A copy in which `replace` has replaced expressions. Where it returns None, it is asked about their parts."""
+    copy: Any = value
+    if isinstance(value, list):
+        copy = [rewrite(item, replace) for item in value]
+    elif isinstance(value, dict):
+        copy = "class" in value and replace(value) or {name: rewrite(item, replace) for name, item in value.items()}
+    return cast(T, copy)
+
+
+def signature(value: Any) -> Any:
+    """A hashable value that is equal for equal expressions, wherever they stand."""
+    if isinstance(value, dict):
+        return tuple(sorted((name, signature(item)) for name, item in value.items() if name not in _INCIDENTAL))
+    return tuple(map(signature, value)) if isinstance(value, list) else value
+
+
+def refusal(reason: str, select: Select, node: Node | None = None) -> SqlError:
+    """An error that points to the first place that the node or one of its parts has."""
+    text = select.sql.encode()
+    places = [part["query_location"] for part in walk(node) if part.get("query_location", len(text)) < len(text)]
+    at = len(text[: places[0]].decode(errors="ignore")) if places else len(select.sql) - len(select.sql.lstrip())
+    return SqlError(reason, *select.place(at))
+
+
+def reason_of(error: duckdb.Error) -> str:
+    """DuckDB's message, without its kind, its excerpt of the text, and advice to change a setting."""
+    return re.sub(r"^[\w ]+ Error: |, or SET error_on_.*", "", str(error).split("\n\nLINE ")[0]).strip()
+
+
+def sql_error(error: duckdb.Error, select: Select) -> SqlError:
+    """DuckDB's error with its place in the user's text. DuckDB may have run a text that was derived from that."""
+    at = None
+    if excerpt := re.search(r"\n(LINE \d+: .*)\n( *)\^+\s*$", str(error)):
+        line, caret = excerpt[1], len(excerpt[2])
+        for before, after in ((12, 12), (0, 12), (0, len(re.split(r"\W", line[caret:])[0]))):
+            start = max(caret - before, line.index(": ") + 2)
+            if after and (found := select.sql.find(line[start : caret + after])) >= 0:
+                at = found + caret - start
+                break
+    return SqlError(reason_of(error), *select.place(at))
+
+
+def typed_nulls(types: dict[str, str]) -> str:
+    """A subquery with one row of nulls, against which DuckDB can bind expressions."""
+    return f"(SELECT {', '.join(f'NULL::{type} AS {quote(name)}' for name, type in types.items()) or 1})"
