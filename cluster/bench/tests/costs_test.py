@@ -8,13 +8,18 @@ import pathlib
 import re
 import subprocess
 import sys
+import time
 
 import measure
 import peers
 import pytest
 
 REQUESTS = 1000
-BACKGROUND = 0.5  # for each request: indexes that grow, and timers on a slow machine
+BACKGROUND = 0.25  # for each request and node: indexes that grow
+# For each second and link between nodes. The quorum's heartbeats and the timers of replication go by the clock, so a
+# slow machine has more of them for each request.
+SYSTEM_CALLS_PER_SECOND = 200
+ALLOCATIONS_PER_SECOND = 6000
 
 # The mode of load.cc, its options, whether the topic is persisted, and the number of nodes.
 REQUEST_KINDS = {
@@ -32,7 +37,7 @@ SYSTEM_CALLS = {
 }
 # These are made once for each turn of the event loop and for each sync, however many requests those serve.
 # core/broker/tests/allocation_test.cc checks that the broker makes none for a request.
-ALLOCATIONS = {"produce": 4, "persisted produce": 13, "replicated produce": 38, "fetch": 4}
+ALLOCATIONS = {"produce": 4, "persisted produce": 13, "replicated produce": 35.5, "fetch": 4}
 
 
 class WrappedNodes(peers.Ottla):
@@ -49,13 +54,15 @@ class WrappedNodes(peers.Ottla):
 
 
 def during_requests(node, kind, read):
-    """What `read()` returns for each node's file, before and after the requests."""
+    """What `read()` returns for each node's file, before and after the requests, and the seconds in between."""
     mode, options, persisted, _ = REQUEST_KINDS[kind]
     with node, node.topic(1, persisted) as topic:
         load = measure.start_load(topic, mode, in_flight=1, requests_max=REQUESTS, seconds=59, **options)
+        started = time.monotonic()
         before = list(map(read, node.files))
         assert measure.finish_load(load)["requests"] == REQUESTS
-        return zip(before, list(map(read, node.files)))
+        after = list(map(read, node.files))
+        return zip(before, after), time.monotonic() - started
 
 
 @pytest.mark.parametrize("kind", REQUEST_KINDS)
@@ -63,11 +70,12 @@ def test_system_calls_of_a_request(kind, tmp_path):
     if subprocess.run(["strace", "-o", "/dev/null", "true"], capture_output=True).returncode != 0:
         pytest.skip("this machine cannot trace system calls")
     node = WrappedNodes(tmp_path, kind, "strace", "--daemonize", "--follow-forks", "--output", "{}")
-    traces = during_requests(node, kind, lambda trace: re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.M))
+    traces, seconds = during_requests(node, kind, lambda trace: re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.M))
     calls = collections.Counter(call for before, after in traces for call in after[len(before) :])
     assert calls["preadv2"] < REQUESTS / 10 or kind == "fetch", "batches for followers are read back"
     del calls["futex"]  # how often a thread has to wait for a lock does jitter
-    assert REQUESTS <= calls.total() <= REQUESTS * (SYSTEM_CALLS[kind] + BACKGROUND * node.size), calls
+    timed = SYSTEM_CALLS_PER_SECOND * seconds * (node.size - 1)
+    assert REQUESTS <= calls.total() <= REQUESTS * (SYSTEM_CALLS[kind] + BACKGROUND * node.size) + timed, calls
 
 
 @pytest.mark.parametrize("kind", REQUEST_KINDS)
@@ -78,7 +86,8 @@ def test_allocations_of_a_request(kind, tmp_path):
     node = WrappedNodes(tmp_path, kind, "env", f"LD_PRELOAD={library}", "ALLOCATIONS={}")
     for counter in node.files:
         counter.write_bytes(bytes(8))
-    counts = during_requests(node, kind, lambda counter: int.from_bytes(counter.read_bytes(), sys.byteorder))
+    counts, seconds = during_requests(node, kind, lambda counter: int.from_bytes(counter.read_bytes(), sys.byteorder))
     before, after = map(sum, zip(*counts))
     assert before > 0, "the start of a node allocates, so the counter does not work"
-    assert after - before <= REQUESTS * (ALLOCATIONS[kind] + BACKGROUND * node.size)
+    timed = ALLOCATIONS_PER_SECOND * seconds * (node.size - 1)
+    assert after - before <= REQUESTS * (ALLOCATIONS[kind] + BACKGROUND * node.size) + timed
