@@ -112,6 +112,13 @@ def test_counts_disabled_tests_as_skipped(tmp_path):
     ]
 
 
+def test_finds_why_google_test_skipped_a_test(tmp_path):
+    report = ONE_PASSED.replace("COMPLETED", "SKIPPED")
+    output = "[ RUN      ] A.b\na.cc:2: Skipped\nthis machine cannot fly\n[  SKIPPED ] A.b (0 ms)"
+    outcome = program(tmp_path, f"echo '{report}' > $report; echo '{output}'\n")
+    assert outcome.skipped == [("A.b", "this machine cannot fly")]
+
+
 def test_ignores_gtest_filters_in_the_environment(tmp_path, monkeypatch):
     monkeypatch.setenv("GTEST_FILTER", "Nothing.*")
     assert program(tmp_path, f"[ -z \"$GTEST_FILTER\" ] && echo '{ONE_PASSED}' > $report\n").passed == 1

@@ -83,12 +83,19 @@ TEST_F(PosixLog, a_slice_whose_middle_has_left_memory_is_cold) {
   ASSERT_TRUE(warm.ok() && !warm->needs_cold_read);
   EXPECT_EQ(LogWorld::values_of(warm->records).size(), 3U);
   const File& file = *warm->records.file;
-  ASSERT_EQ(::posix_fadvise(file.descriptor(), 5'000'000, 5'000'000, POSIX_FADV_DONTNEED), 0);
+  // A look at missing bytes makes the system read them, and a fast disk may have them before the call returns.
+  const auto ever_after_eviction = [&](const auto& is_missing) {
+    for (int attempt = 0; attempt < 100; ++attempt) {
+      EXPECT_EQ(::posix_fadvise(file.descriptor(), 5'000'000, 5'000'000, POSIX_FADV_DONTNEED), 0);
+      if (is_missing()) return true;
+    }
+    return false;
+  };
   uint8_t byte = 0;
-  if (file.read_cached(7'500'000, {&byte, 1}).ok()) GTEST_SKIP() << "this file system keeps it in memory";
-  const auto cold = log.read(request);
-  ASSERT_TRUE(cold.ok());
-  EXPECT_TRUE(cold->needs_cold_read);
+  if (!ever_after_eviction([&] { return !file.read_cached(7'500'000, {&byte, 1}).ok(); })) {
+    GTEST_SKIP() << "this machine cannot evict a temporary file from memory";
+  }
+  EXPECT_TRUE(ever_after_eviction([&] { return log.read(request).value().needs_cold_read; }));
   ReadRequest blocking = request;
   blocking.may_block = true;
   const auto waited = log.read(blocking);
@@ -116,7 +123,7 @@ TEST_F(PosixLog, reserves_space_ahead_of_a_growing_segment_and_frees_it_when_it_
   const auto probe = disk_->create("probe");
   ASSERT_TRUE(probe.ok());
   if (const auto reserved = (*probe)->preallocate(4096); !reserved.ok() && reserved.error() == IoError::unsupported) {
-    GTEST_SKIP() << "this file system reserves nothing";
+    GTEST_SKIP() << "this machine cannot reserve space in a temporary file";
   }
   EXPECT_GT(marks_.count(Mark::reserved_ahead), 0U);
   EXPECT_GT(allocated(first.c_str()), log.active().size() + 500'000);

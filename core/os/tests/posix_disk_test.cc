@@ -192,7 +192,7 @@ TEST_F(PosixDiskTest, accepted_writes_survive_the_death_of_the_process) {
 
 TEST_F(PosixDiskTest, reports_a_full_file_system_and_recovers_when_files_are_deleted) {
   const SmallFileSystem small;
-  if (!small.mounted()) GTEST_SKIP() << "mounting a small tmpfs is not permitted here";
+  if (!small.mounted()) GTEST_SKIP() << "this machine cannot mount a small tmpfs";
   auto disk = PosixDisk::open(small.path()).value();
   EXPECT_EQ(disk->space()->capacity, 65'536);
   const FilePtr ballast = disk->create("ballast").value();
@@ -217,7 +217,7 @@ TEST_F(PosixDiskTest, reports_a_full_file_system_and_recovers_when_files_are_del
 
 TEST_F(PosixDiskTest, reports_no_space_for_another_name) {
   const SmallFileSystem small;
-  if (!small.mounted()) GTEST_SKIP() << "mounting a small tmpfs is not permitted here";
+  if (!small.mounted()) GTEST_SKIP() << "this machine cannot mount a small tmpfs";
   auto disk = PosixDisk::open(small.path()).value();
   for (int i = 0; i < 19; ++i) {
     const auto made = disk->create(std::to_string(i));
@@ -231,7 +231,7 @@ TEST_F(PosixDiskTest, reports_no_space_for_another_name) {
 
 TEST_F(PosixDiskTest, changes_nothing_on_a_read_only_file_system) {
   const SmallFileSystem small;
-  if (!small.mounted()) GTEST_SKIP() << "mounting a small tmpfs is not permitted here";
+  if (!small.mounted()) GTEST_SKIP() << "this machine cannot mount a small tmpfs";
   auto disk = PosixDisk::open(small.path()).value();
   EXPECT_IO_OK(disk->create("a").value()->write(0, BytesView::of("abc")));
   ASSERT_TRUE(small.make_read_only()) << std::strerror(errno);
@@ -308,7 +308,7 @@ TEST_F(PosixDiskTest, reserves_blocks_and_frees_them_at_a_truncation) {
   const auto reserved = file->preallocate(1 << 20);
   if (!reserved.ok()) {
     EXPECT_IO_ERROR(unsupported, reserved);
-    GTEST_SKIP() << "the file system of " << directory().path() << " cannot reserve space";
+    GTEST_SKIP() << "this machine cannot reserve space in " << directory().path();
   }
   EXPECT_GE(blocks_of(*file), 1 << 20);
   EXPECT_EQ(file->size().value(), 3);
