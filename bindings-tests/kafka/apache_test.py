@@ -29,6 +29,8 @@ SQL = [
     "handles_test.py::test_a_query_runs_pauses_and_continues_on_another_connection",
     "handles_test.py::test_a_push_query_of_a_table_has_the_present_rows_and_then_changes_and_deletions",
     "statements_test.py::test_or_replace_computes_a_table_anew_unless_its_text_is_the_same",
+    "workers_test.py::test_a_paused_worker_wakes_up",
+    "workers_test.py::test_a_query_of_a_program_goes_to_the_workers_when_the_program_ends",
 ]
 SECONDS = 600
 # Otherwise members would get their assignments every five seconds, and those be computed once a second.
@@ -58,6 +60,6 @@ def test_our_client_works_with_apache_kafka(jars, settings, tmp_path):
         folder = fetched.get(jars, again=False)
     except fetched.Missing as missing:
         pytest.skip(str(missing))
-    with ApacheKafka(folder, tmp_path / "kafka", settings) as address:
+    with ApacheKafka(folder, tmp_path / "kafka", {**settings, "group.min.session.timeout.ms": 1000}) as address:
         run_tests(address, [TESTS / file for file in FILES])
         run_tests(address, [TESTS.parent / "sql" / test for test in SQL])

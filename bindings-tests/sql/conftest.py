@@ -5,8 +5,10 @@ import os
 import ottla
 import pytest
 
-# A member gets its assignment with its next heartbeat.
 SETTINGS = {
+    "group.min.session.timeout.ms": 1000,
+    "log.cleaner.backoff.ms": 50,
+    # A member gets its assignment with its next heartbeat.
     "group.consumer.min.heartbeat.interval.ms": 50,
     "group.consumer.heartbeat.interval.ms": 50,
     "group.initial.rebalance.delay.ms": 0,

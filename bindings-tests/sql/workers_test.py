@@ -41,17 +41,6 @@ SHORT_SESSION = "session.timeout.ms=1500", "heartbeat.interval.ms=200"
 
 
 @pytest.fixture
-def cluster():
-    settings = {
-        "group.min.session.timeout.ms": 1000,
-        "group.initial.rebalance.delay.ms": 0,
-        "log.cleaner.backoff.ms": 50,
-    }
-    with ottla.Cluster(settings=settings) as cluster:
-        yield cluster
-
-
-@pytest.fixture
 def spawn(tmp_path):
     """Starts a Python program, by default a worker."""
     started = []
@@ -163,43 +152,43 @@ def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
     assert all(one < TAKE_OVER_SECONDS + SESSION_SECONDS for one in seconds[True])
 
 
-def test_a_source_is_compacted_while_the_worker_is_down(cluster, spawn):
+def test_a_source_is_compacted_while_the_worker_is_down(kafka, servers, spawn):
     compacted = {"segment.ms": 1, "min.cleanable.dirty.ratio": 0}
-    shop = Shop(cluster, ["countries"], run=False, customers=compacted)
-    worker = spawn(cluster.bootstrap_servers, *SHORT_SESSION)
+    shop = Shop(kafka, ["countries"], run=False, customers=compacted)
+    worker = spawn(servers, *SHORT_SESSION)
     shop.send(150)
     shop.wait()
     worker.kill()
-    assert "step" in state_keys(cluster._connect(), "countries")
-    read = {(record.partition, record.offset) for record in cluster.topic("customers").read()}
+    assert "step" in state_keys(kafka, "countries")
+    read = {(record.partition, record.offset) for record in kafka.topic("customers").read()}
 
     shop.send(300)
     time.sleep(0.01)  # longer than segment.ms
     shop.send(90)  # this rolls them
 
     def is_compacted():
-        left = read & {(record.partition, record.offset) for record in cluster.topic("customers").read()}
+        left = read & {(record.partition, record.offset) for record in kafka.topic("customers").read()}
         return len(left) < len(read) / 4
 
     until(is_compacted, "most of what the query has read is removed")
-    spawn(cluster.bootstrap_servers, *SHORT_SESSION)
+    spawn(servers, *SHORT_SESSION)
     shop.check()
 
 
-def test_a_paused_worker_wakes_up(cluster, spawn):
-    shop, catalog = Shop(cluster, ["seconds", "countries"], run=False), Catalog(cluster._connect())
-    zombie = spawn(cluster.bootstrap_servers, *SHORT_SESSION)
+def test_a_paused_worker_wakes_up(kafka, servers, spawn):
+    shop, catalog = Shop(kafka, ["seconds", "countries"], run=False), Catalog(kafka)
+    zombie = spawn(servers, *SHORT_SESSION)
     await_owners(catalog, zombie)
     with flowing(shop):
         shop.wait()
         shop.send(30)
         time.sleep(random.uniform(0, 0.02))  # probably within a step
         zombie.send_signal(signal.SIGSTOP)
-        successor = spawn(cluster.bootstrap_servers, *SHORT_SESSION)
+        successor = spawn(servers, *SHORT_SESSION)
         await_owners(catalog, successor)
         shop.wait()
         zombie.send_signal(signal.SIGCONT)
-        group = cluster.group("_ottla_sql_workers")
+        group = kafka.group("_ottla_sql_workers")
         until(lambda: sum(bool(one.partitions) for one in group.members()) == 2, "both have slots")
         shop.wait()
         successor.terminate()
@@ -217,25 +206,25 @@ while "end" not in kafka.topics():
 """
 
 
-def test_a_query_of_a_program_goes_to_the_workers_when_the_program_ends(cluster, spawn):
-    cluster.create_topic("numbers")
-    cluster.sql("CREATE STREAM numbers (n BIGINT)")
-    catalog = Catalog(cluster._connect())
-    worker = spawn(cluster.bootstrap_servers, *SHORT_SESSION)
-    until(lambda: any(one.partitions for one in cluster.group("_ottla_sql_workers").members()), "it has slots")
-    program = spawn(cluster.bootstrap_servers, program=OWNER)
+def test_a_query_of_a_program_goes_to_the_workers_when_the_program_ends(kafka, servers, spawn):
+    kafka.create_topic("numbers")
+    kafka.sql("CREATE STREAM numbers (n BIGINT)")
+    catalog = Catalog(kafka)
+    worker = spawn(servers, *SHORT_SESSION)
+    until(lambda: any(one.partitions for one in kafka.group("_ottla_sql_workers").members()), "it has slots")
+    program = spawn(servers, program=OWNER)
     until(lambda: owners(catalog) == {("copied", 0): program.pid}, "the program runs its query")
-    query = cluster.sql("CREATE OR REPLACE STREAM copied AS SELECT n FROM numbers", run=False)
+    query = kafka.sql("CREATE OR REPLACE STREAM copied AS SELECT n FROM numbers", run=False)
     for n in range(5):
-        cluster.topic("numbers", value="json").send({"n": n})
+        kafka.topic("numbers", value="json").send({"n": n})
         query.wait(timeout=SECONDS)
     await_owners(catalog, program)
-    cluster.create_topic("end")
+    kafka.create_topic("end")
     assert program.wait(SECONDS) == 0
-    cluster.topic("numbers", value="json").send({"n": 5})
+    kafka.topic("numbers", value="json").send({"n": 5})
     query.wait(timeout=SECONDS)
     await_owners(catalog, worker)
-    assert stream(cluster, "copied") == [{"n": n} for n in range(6)]
+    assert stream(kafka, "copied") == [{"n": n} for n in range(6)]
 
 
 def test_a_worker_needs_only_the_documented_acls(tmp_path):
