@@ -191,7 +191,7 @@ void PeerLinks::want_link(Peer& peer, Instant now) {
   }
   if (peer.address.empty()) {
     if (peer.next == nullptr) give_up(peer, PeerCloseReason::link);
-    return;
+    return ask_for_addresses(now);
   }
   peer.wants_link = true;
   connecting_.insert(peer.id);
@@ -199,6 +199,28 @@ void PeerLinks::want_link(Peer& peer, Instant now) {
   peer.is_refused = false;
   peer.connect_at = std::max(peer.connect_at, now);
   peer.connect_deadline = peer.connect_at + timeout_;
+}
+
+// A node with an empty disk has no metadata. It may hear of a leader that was not among the nodes that it found at its
+// start, and that leader knows only its old address. The node that has named the leader has a link to it. So the linked
+// nodes are asked in turn.
+void PeerLinks::ask_for_addresses(Instant now) {
+  if (now < ask_at_) return;
+  std::vector<const Peer*> linked;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.link != nullptr && !peer.current_address().empty()) linked.push_back(&peer);
+  }
+  if (linked.empty()) return;
+  ask_at_ = Instant::never();
+  const auto take_addresses = [this](const Result<NodeDescription, std::string>& response) {
+    ask_at_ = monotonic_now() + kAskInterval;
+    if (!response.ok() || response->node.cluster != self_.cluster) return;
+    for (const auto& [id, address] : response->others) {
+      const auto known = peers_.find(id);
+      if (known != peers_.end() && known->second.address.empty()) known->second.address = address;
+    }
+  };
+  describe_node(linked[ask_count_++ % linked.size()]->current_address(), take_addresses);
 }
 
 void PeerLinks::start_connect(Peer& peer, Instant now) {

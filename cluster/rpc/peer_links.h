@@ -51,6 +51,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   static constexpr Duration kTimeoutGrace = Duration::from_ms(200);
   static constexpr Duration kBackoffMin = Duration::from_ms(10);  // between attempts to connect
   static constexpr Duration kBackoffMax = Duration::from_ms(500);
+  static constexpr Duration kAskInterval = Duration::from_ms(200);  // between requests for unknown addresses
   static constexpr Duration kTrimInterval = Duration::from_s(1);
   static constexpr size_t kDescribedPeersMax = 100;  // in a NodeDescription
 
@@ -122,6 +123,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   void resolve_address(const std::string& text, OnResolved on_resolved);
   void begin_lookup();
   void want_link(Peer& peer, Instant now);
+  void ask_for_addresses(Instant now);
   void start_connect(Peer& peer, Instant now);
   void connect(Peer& peer, const SocketAddress& address);
   void on_open_response(PeerConnection& control, peer::OpenResponse::Reader response);
@@ -187,6 +189,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   Prng prng_;                                   // for the backoff
   BlockPool blocks_;                            // for what the connections receive
   Instant next_trim_;
+  Instant ask_at_;  // of ask_for_addresses(); never while a request is in flight
+  size_t ask_count_ = 0;
   std::map<BrokerId, Peer> peers_;
   // A turn looks only at these. Both may list some that have no work any more.
   std::set<BrokerId> connecting_;  // peers that want a link, or whose link is being opened

@@ -268,6 +268,24 @@ TEST_F(LinksTest, give_up_a_node_that_does_not_respond) {
   expect_line(*one, "lost the link to 3");
 }
 
+TEST_F(LinksTest, learn_an_unknown_address_from_a_linked_node) {
+  const auto one = node(1);
+  const auto two = node(2);
+  const auto three = node(3);
+  one->add_peer(*two);
+  one->send(2, 1);
+  expect_line(*one, "opened 2 process 1");
+  one->send(3, 2);  // no node knows where it is yet
+  expect_line(*one, "lost the link to 3");
+  three->add_peer(*two);
+  three->send(2, 3);
+  const auto has_arrived = [&] {
+    if (one->recorder.count("opened 3 process 1") == 0) one->send(3, 4);
+    return !three->recorder.numbers.empty();
+  };
+  EXPECT_TRUE(loop_.run_until(has_arrived)) << "node 3 is never found";
+}
+
 TEST_F(LinksTest, take_a_second_process_with_the_same_id_only_when_the_first_is_gone) {
   const auto one = node(1);
   auto first = node(2, 1);
