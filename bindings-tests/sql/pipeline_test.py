@@ -251,6 +251,14 @@ def test_a_partner_that_raises_is_a_dead_letter_when_it_comes(start, join):
     assert list(run.dead) == [("b", 0, 1)]
 
 
+def test_a_record_is_tried_without_the_lookup_that_would_drop_it(start):
+    """DuckDB may compute it in a step and not in a try, which would pause the query (seed 1000544 of the oracle)."""
+    run = start("SELECT x.v FROM (SELECT k, s::INT AS v FROM a) x JOIN dim ON x.k = dim.id")
+    run.send("dim", {"id": 10})
+    assert run.send("a", {"k": 10, "s": "1"}, {"k": 0, "s": "x"}, {"k": 10, "s": "x"}) == ["(1,)"]
+    assert list(run.dead) == [("a", 0, 1), ("a", 0, 2)]
+
+
 def test_state_beyond_its_bound_pauses_and_names_the_stage(start):
     run = start("SELECT s, count(*) FROM a GROUP BY s", state_max=3 << 20)
     with pytest.raises(Paused, match=r"more than state_max; stage \d+ \(computes count\(\*\) by s\)"):

@@ -182,6 +182,8 @@ class Plan:
         combining = {one for one in self.stages if one.rule not in ("source", "constant", "map")} - lookups
         before = [one for one in self.stages if combining.isdisjoint(one.ancestors())]
         read = {self.result, *(source for one in self.stages if one not in before for source in one.inputs)}
+        # Whether DuckDB computes a row without a partner depends on the batch, so rows are tried without the join.
+        read |= {join.inputs[0] for join in before if isinstance(join, LookupJoin)}
         return before, [one for one in before if one in read]
 
     def _can_split(self) -> bool:
