@@ -112,7 +112,7 @@ class Links : public PeerTransport {
                                      Duration timeout = kConnectTimeout);
 
   // Sets the address of a node, "host:port". Nodes that have connected to this one, or that are in the
-  // metadata, need none.
+  // metadata, need none. Without one, a message is lost, and linked nodes are asked for the address.
   virtual void add(BrokerId node, std::string address) = 0;
   template <class T>
   using Callback = std::function<void(const Result<T, std::string>&)>;
