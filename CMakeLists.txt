@@ -82,6 +82,8 @@ set(alone core/wire/internal_records.cc core/wire/registry.cc  # declare what th
           core/wire/tests/allocation_test.cc core/base/tests/alloc_count_testing.cc  # replace operator new
           cluster/node/spdlog_sink.cc cluster/node/run_node.cc cluster/node/node_threads.cc  # need spdlog, which libottla.so does without
           cluster/node/security/invitation.cc cluster/node/security/startup_security.cc  # the same for Cap'n Proto's RPC
+          cluster/node/security/secure_discovery.cc
+          core/metadata/ottla_version.cc  # a test program replaces it
           core/record/batch_check.cc)  # is 8 % faster alone, as the compiler inlines more
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
@@ -122,7 +124,7 @@ ottla_module(cluster/rpc  USES core/base core/model core/http core/io core/os co
 ottla_module(cluster/node USES core/base core/model core/http core/registry cluster/http cluster/schema core/io core/os core/metadata core/access core/broker cluster/net cluster/rpc LINKS spdlog::spdlog nlohmann_json::nlohmann_json TEST_USES core/client core/sim core/sim/world)
 ottla_module(cluster/embedded USES core/base core/model core/io core/os core/broker cluster/net cluster/node TEST_USES core/client)
 ottla_module(cluster/client USES core/base core/model core/os core/record core/wire core/client core/json core/http core/registry cluster/net cluster/http cluster/schema LINKS nlohmann_json::nlohmann_json TEST_USES core/broker cluster/node cluster/embedded)
-ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client core/json core/http core/registry cluster/net cluster/schema cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)
+ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client core/json core/http core/registry cluster/net cluster/http cluster/schema cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)
 ottla_module(capi USES core/base core/model core/client core/record core/os core/json core/registry core/sim/lab cluster/schema cluster/client cluster/embedded LINKS ottla_headers)
 
 if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing
@@ -135,6 +137,10 @@ endif()
 include(.cmake/python.cmake)
 if(OTTLA_TESTS)
   include(.cmake/bench.cmake)
+  # The program as a later release would be, for the tests of upgrades.
+  add_executable(ottla_next cluster/cli/tests/next_release_testing.cc $<TARGET_OBJECTS:cluster_cli>)
+  target_link_libraries(ottla_next PRIVATE $<TARGET_PROPERTY:cluster_cli,LINK_LIBRARIES> ottla_flags)
+  set_target_properties(ottla_next PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")
   add_executable(schema_driver cluster/schema/tests/schema_driver.cc)
   target_link_libraries(schema_driver PRIVATE cluster_schema ottla_flags)
   set_target_properties(schema_driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")

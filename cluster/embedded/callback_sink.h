@@ -21,6 +21,7 @@ class CallbackSink final : public LogSink {
 
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
   [[nodiscard]] bool is_enabled(LogLevel level) const override { return callback_ && level >= least_; }
+  bool set_level(LogLevel level) override { return least_ = level, callback_ != nullptr; }
 
   // Whether the calling thread is inside the callback. It must not wait there for other threads that log, because they
   // wait for the callback to return.
@@ -28,7 +29,7 @@ class CallbackSink final : public LogSink {
 
  private:
   Callback callback_;
-  LogLevel least_;
+  std::atomic<LogLevel> least_;
   std::mutex mutex_;
   std::atomic<std::thread::id> calling_;  // the thread that is inside the callback, if any
 };

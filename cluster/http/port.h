@@ -12,14 +12,14 @@
 namespace ottla {
 
 struct HttpPort {
-  // `tls` is null for plain text. The port has at most `options.connections_max` sockets of clients.
+  // The port has at most `options.connections_max` sockets of clients.
   HttpPort(Loop& loop, JobThreads& threads, LogSink& sink, HttpServer::Options options, FileDescriptor socket,
-           std::shared_ptr<const TlsServer> tls = nullptr)
+           ListenerSecurity security = {})
       : sockets_max(options.connections_max),
         server(with_room_to_evict(std::move(options)), [this] { host.request_turn(); }),
         host(loop, server, threads, nullptr, sink) {
     host.limit_clients(sockets_max);
-    host.listen(ListenerId(0), "HTTP", std::move(socket), {}, {.tls = std::move(tls)});
+    host.listen(ListenerId(0), "HTTP", std::move(socket), {}, std::move(security));
   }
 
   const size_t sockets_max;

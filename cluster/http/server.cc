@@ -37,10 +37,6 @@ std::string_view reason_phrase(int32_t status) {
 
 }  // namespace
 
-HttpResponse plain_error(int32_t status, std::string_view why) {
-  return {.status = status, .content_type = "text/plain; charset=utf-8", .body = std::string(why) + "\n"};
-}
-
 HttpServer::HttpServer(Options options, std::function<void()> request_turn)
     : options_(std::move(options)), request_turn_(std::move(request_turn)) {
   OTTLA_ASSERT(!options_.routes.empty());
@@ -285,7 +281,11 @@ bool HttpServer::dispatch(Connection& connection) {
   connection.parser.reset();
   count_body(connection);
 
-  auto refusal = check_request(request, !connection.is_version_1_0, options_.host_names);
+  const std::string any_host[] = {"*"};
+  const bool takes_any_host = connection.route != nullptr && connection.route->takes_any_host;
+  auto refusal =
+      check_request(request, !connection.is_version_1_0,
+                    takes_any_host ? std::span(any_host) : std::span<const std::string>(options_.host_names));
   if (!refusal && connection.route == nullptr) {
     refusal = HttpRefusal{404, "there is only"};
     for (const HttpRoute& route : options_.routes) refusal->why += " " + route.path;

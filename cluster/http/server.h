@@ -25,10 +25,9 @@ struct HttpRoute {
   std::function<void(HttpCallId, HttpRequest, const ClientAddress&)> handle;
   // The response for what the server itself refuses.
   std::function<HttpResponse(int32_t status, std::string_view why)> error;
+  // Its responses tell nothing, so a client may call the node by any name.
+  bool takes_any_host = false;
 };
-
-// An error as a line of text.
-HttpResponse plain_error(int32_t status, std::string_view why);
 
 class HttpServer final : public ProtocolHandler {
  public:

@@ -33,11 +33,12 @@ class ClientSocket final : public StreamSocket {
 
   // State that the owner keeps here.
   bool reading_stopped = false;
-  bool closing = false;        // the connection ends once everything is sent
-  bool scheduled = false;      // it is in the owner's list of connections with work
-  bool in_handshake = false;   // its TLS handshake is not finished
-  bool may_be_peer = false;    // its first bytes will show whether it comes from another node
-  bool is_over_quota = false;  // it may stay only if it comes from another node
+  bool closing = false;                           // the connection ends once everything is sent
+  bool scheduled = false;                         // it is in the owner's list of connections with work
+  bool in_handshake = false;                      // its TLS handshake is not finished
+  bool may_be_peer = false;                       // its first bytes will show whether it comes from another node
+  bool is_over_quota = false;                     // it may stay only if it comes from another node
+  std::shared_ptr<const TlsServer> optional_tls;  // set until its first byte has shown whether it speaks TLS
 
  private:
   void became_ready() override { owner_.became_ready(*this); }

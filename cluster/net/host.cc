@@ -115,6 +115,7 @@ void Host::run_handshakes() {
     connection->in_handshake = false;
     ClientAddress address = connection->address();
     address.certificate_subject = connection->tls()->peer_name();
+    address.is_encrypted = true;
     handler_.client_opened(connection->id(), connection->listener(), address);
     schedule(*connection);
   }
@@ -172,14 +173,15 @@ void Host::open(Listener& listener, AcceptedSocket accepted, Instant now, bool i
   const TlsServer* const tls = listener.security.tls.get();
   if (tls == nullptr) handler_.client_opened(id, listener.id(), accepted.address);
   ClientSocket::Owner& owner = *this;
-  const int socket = accepted.socket.number();
   auto connection = std::make_unique<ClientSocket>(id, listener.id(), std::move(accepted.address),
                                                    std::move(accepted.socket), loop_.port(), owner);
-  if (tls != nullptr) {
-    connection->encrypt(tls->accept(socket));
+  if (tls != nullptr && listener.security.takes_plain_text) {
+    connection->optional_tls = listener.security.tls;
+  } else if (tls != nullptr) {
+    connection->encrypt(tls->accept(connection->descriptor()));
     connection->in_handshake = true;
-    handler_.client_accepted(id, connection->address());
   }
+  if (tls != nullptr) handler_.client_accepted(id, connection->address());
   connection->is_over_quota = is_over_quota;
   connection->may_be_peer =
       peers_ != nullptr && (peers_->authenticates_peers() || (tls == nullptr && !listener.security.has_sasl));
@@ -213,6 +215,7 @@ void Host::serve(ClientSocket& connection) {
     }
     return drop(connection);
   }
+  if (connection.optional_tls != nullptr) return choose_tls_or_plain_text(connection);
   if (connection.in_handshake) return schedule(connection);
   if (connection.can_send() && !send_to(connection)) return;
   if (connection.closing || connection.reading_stopped || !connection.readable()) return;
@@ -234,6 +237,23 @@ bool Host::try_hand_off_to_peer_transport(ClientSocket& connection) {
   }
   connection.may_be_peer = fits && (seen.size == 0 || connection.wait_for_more());
   return connection.may_be_peer;
+}
+
+void Host::choose_tls_or_plain_text(ClientSocket& connection) {
+  constexpr uint8_t kTlsHandshakeRecord = 22;
+  if (!connection.readable()) return;
+  std::array<uint8_t, 1> first{};
+  const ClientSocket::Read seen = connection.peek(first);
+  if (seen.ended) return drop(connection);
+  if (seen.size == 0) return;
+  const std::shared_ptr<const TlsServer> tls = std::exchange(connection.optional_tls, nullptr);
+  if (first[0] == kTlsHandshakeRecord) {
+    connection.encrypt(tls->accept(connection.descriptor()));
+    connection.in_handshake = true;
+  } else {
+    handler_.client_opened(connection.id(), connection.listener(), connection.address());
+  }
+  schedule(connection);
 }
 
 // Returns false when the connection has ended.

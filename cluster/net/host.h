@@ -104,6 +104,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_over_quota);
   void serve(ClientSocket& connection);
   bool try_hand_off_to_peer_transport(ClientSocket& connection);
+  void choose_tls_or_plain_text(ClientSocket& connection);
   bool read_from(ClientSocket& connection);
   bool send_to(ClientSocket& connection);
   void apply_effects(Instant now);

@@ -19,6 +19,7 @@ namespace ottla {
 struct ListenerSecurity {
   std::shared_ptr<const TlsServer> tls{};  // null: plain text. The handler gets a client after its handshake
   bool has_sasl = false;                   // the handler performs the authentication
+  bool takes_plain_text = false;           // beside TLS. The first byte of a client decides
 };
 
 class Listener {

@@ -85,6 +85,7 @@ namespace ottla {
   USE(SSL_CTX_use_certificate)           \
   USE(SSL_ctrl)                          \
   USE(SSL_do_handshake)                  \
+  USE(SSL_export_keying_material)        \
   USE(SSL_free)                          \
   USE(SSL_get0_peer_certificate)         \
   USE(SSL_get_error)                     \

@@ -39,6 +39,7 @@ class StreamSocket {
   // True also before the first read.
   [[nodiscard]] bool readable() const { return readable_; }
 
+  [[nodiscard]] int descriptor() const { return socket_.number(); }
   OutputQueue& output() { return output_; }
   // Sends as much as the system takes, and then waits until the socket is writable.
   OutputQueue::Sent send(size_t size_max);

@@ -228,7 +228,9 @@ Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& o
   ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
   std::string problem = use_protocols(context, options.enable_tls_1_2, options.enable_tls_1_3, options.cipher_suites);
   if (!problem.empty()) return Failure(std::move(problem));
-  if (!options.pinned.empty()) {
+  if (options.skips_verification) {
+    ssl.SSL_CTX_set_verify(context, SSL_VERIFY_NONE, nullptr);
+  } else if (!options.pinned.empty()) {
     client->pinned_ = options.pinned;
     ssl.SSL_CTX_set_cert_verify_callback(context, &check_pinned, &client->pinned_);
   } else if (!options.trusted.empty()) {
@@ -299,6 +301,16 @@ std::string TlsSession::peer_name() const {
   const X509* certificate = OpenSsl::get().SSL_get0_peer_certificate(ssl_);
   return certificate == nullptr || OpenSsl::get().SSL_get_verify_result(ssl_) != X509_V_OK ? ""
                                                                                            : subject_of(certificate);
+}
+
+std::string TlsSession::channel_binding() const {
+  constexpr std::string_view kLabel = "EXPORTER-Channel-Binding";
+  std::string binding(32, '\0');
+  const int exported =
+      OpenSsl::get().SSL_export_keying_material(ssl_, reinterpret_cast<unsigned char*>(binding.data()), binding.size(),
+                                                kLabel.data(), kLabel.size(), nullptr, 0, 0);
+  OTTLA_ASSERT(exported == 1, "the handshake is done");
+  return binding;
 }
 
 TlsSession::Transfer TlsSession::read(std::span<uint8_t> into) {

@@ -41,6 +41,8 @@ class TlsSession {
   Transfer write(BytesView bytes, bool more_follows = false);
   // The subject of the other side's certificate, which a trusted CA has signed; empty if it has presented none.
   [[nodiscard]] std::string peer_name() const;
+  // The channel binding tls-exporter of RFC 9266. Both ends of a session have the same bytes, and no other session has.
+  [[nodiscard]] std::string channel_binding() const;
   // Why it failed; empty if the other side only went away.
   [[nodiscard]] const std::string& error() const { return error_; }
   // Whether one side has rejected the other. Otherwise a failure is only a lost connection.
@@ -110,6 +112,8 @@ class TlsClient {
     bool enable_tls_1_2 = true;  // these three as for a server
     bool enable_tls_1_3 = true;
     std::vector<std::string> cipher_suites{};
+    // Any server is accepted. The caller must authenticate it in another way, with the session's channel binding.
+    bool skips_verification = false;
   };
   static Result<std::shared_ptr<TlsClient>, std::string> make(const Options& options);
   ~TlsClient();

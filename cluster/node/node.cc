@@ -4,7 +4,6 @@
 #include <filesystem>
 #include <utility>
 
-#include "cluster/http/port.h"
 #include "cluster/net/host.h"
 #include "cluster/net/socket.h"
 #include "cluster/node/broker_handler.h"
@@ -12,10 +11,12 @@
 #include "cluster/node/descriptor_budget.h"
 #include "cluster/node/membership/address_book.h"
 #include "cluster/node/membership/membership.h"
+#include "cluster/node/monitoring_port.h"
 #include "cluster/node/process_metrics.h"
 #include "cluster/node/registry_port.h"
 #include "cluster/node/security/certificate_reloader.h"
 #include "cluster/schema/codec.h"
+#include "core/broker/feature_check.h"
 #include "core/io/io_error.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
@@ -77,7 +78,7 @@ struct Node::Components {
   std::unique_ptr<Host> host;
   std::unique_ptr<CertificateReloader> certificates;
   std::unique_ptr<AddressBook> addresses;  // of the other nodes
-  std::unique_ptr<HttpPort> metrics;
+  std::unique_ptr<MonitoringPort> monitoring;
   RegistryPort* registry = nullptr;  // null: this node does not serve it
   std::vector<std::string> listeners;
   std::string bootstrap;
@@ -85,16 +86,16 @@ struct Node::Components {
   std::string peer_address;
   std::string metrics_address;
   NodeOrigin origin = NodeOrigin::rejoined;
+  const Timestamp started = wall_now();
 
   std::optional<StartError> claimed;  // another cluster treats this node as its member
 
   void use(SettingValues& settings, LockedDirectory own);
-  void on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant started);
+  void on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant begun);
   [[nodiscard]] std::vector<Disk*> all_disks() const;
   void listen(const SettingValues& settings, std::vector<BoundListener> clients,
               std::vector<BoundListener> controllers);
-  void serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address, FileDescriptor socket,
-                     std::vector<std::string> host_names);
+  void write_metrics(std::string& text, const NodeOptions& options) const;
 };
 
 void Node::Components::use(SettingValues& settings, LockedDirectory own) {
@@ -106,8 +107,8 @@ void Node::Components::use(SettingValues& settings, LockedDirectory own) {
 // A node without --join bootstraps a cluster on a new disk, too, although other nodes may have joined it before. They
 // connect to it then. It must not continue as a second cluster that clients mistake for the first. But a foreign node
 // does not stop a cluster that has been running for a while.
-void Node::Components::on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant started) {
-  const bool is_starting = origin == NodeOrigin::bootstrapped || monotonic_now() < started + kStartupPeriod;
+void Node::Components::on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant begun) {
+  const bool is_starting = origin == NodeOrigin::bootstrapped || monotonic_now() < begun + kStartupPeriod;
   // A node that has just started may not know yet which nodes its cluster has.
   if (claimed.has_value() || !is_starting || !broker->ready() || broker->image()->brokers().size() > 1) return;
   const std::string id = std::to_string(settings.get(settings::kNodeId));
@@ -151,14 +152,11 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   if (clients.empty() && (controllers.empty() || has_role(settings, "broker"))) {
     return Failure(StartError{"listeners: none is for clients; expects one", ErrorCode::bad_setting});
   }
-  std::optional<FileDescriptor> metrics;
-  const auto metrics_at = settings.find(settings::kMetricsListener);
-  if (metrics_at.has_value()) {
-    const auto endpoint = read_endpoint(*metrics_at);
-    auto socket = listen_at(std::string(endpoint->host), endpoint->port, {});
-    if (!socket.ok()) return Failure(cannot_listen("ottla.metrics.listener", socket.error()));
-    metrics = std::move(*socket);
-  }
+  const bool needs_login = !clients.empty() && authenticates_over_tls(settings, clients.front());
+  OTTLA_TRY(components->monitoring,
+            MonitoringPort::open(loop, *options.threads, *options.sink, settings,
+                                 {http_host_names(options, clients.empty() ? controllers : clients),
+                                  needs_login ? clients.front().keys.tls : nullptr}));
   if (options.registry != nullptr) OTTLA_TRY_DONE(options.registry->configure(clients));
   // Nodes that join may share a working directory, so each looks for a directory of its own.
   const bool chooses = joins && settings.source(settings::kLogDirs.name) == ConfigSource::default_config;
@@ -169,6 +167,8 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     OTTLA_TRY(LockedDirectory left, find_previous_directory(directory, configured_node_id(settings)));
     if (left.disk != nullptr) components->use(settings, std::move(left));
   }
+
+  if (!components->disks.empty()) OTTLA_TRY_DONE(check_finalized_features(*components->disks.front()));
 
   BrokerOptions broker;
   broker.settings = &settings;
@@ -218,6 +218,14 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
       components->use(settings, std::move(fresh));
     }
   }
+  if (const auto wanted = settings.find(settings::kClusterId)) {
+    if (broker.cluster_id.value_or(std::string(*wanted)) != *wanted) {
+      return Failure(StartError{"ottla.cluster.id: is " + std::string(*wanted) + ", and this node's cluster is " +
+                                    *broker.cluster_id + "; expects that id, or none",
+                                ErrorCode::bad_setting});
+    }
+    broker.cluster_id = *wanted;
+  }
   broker.disks = components->all_disks();
   OTTLA_TRY(components->broker, Broker::start(broker, monotonic_now(), wall_now()));
 
@@ -227,8 +235,8 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
                                                                    std::move(certificates), options.renew_certificate);
 
   Components& all = *components;
-  const auto claimed = [&all, &settings, started = monotonic_now()](const PeerNode& foreign_node) {
-    all.on_foreign_node(foreign_node, settings, started);
+  const auto claimed = [&all, &settings, begun = monotonic_now()](const PeerNode& foreign_node) {
+    all.on_foreign_node(foreign_node, settings, begun);
   };
   components->handler.emplace(*components->broker, settings, claimed);
   components->host = std::make_unique<Host>(loop, *components->handler, *options.threads, &settings, *options.sink);
@@ -249,8 +257,11 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     components->addresses =
         std::make_unique<AddressBook>(loop, *options.threads, *components->disks.front(), *components->broker, find);
   }
-  if (metrics.has_value())
-    components->serve_metrics(loop, options, *metrics_at, std::move(*metrics), http_host_names(options, clients));
+  if (components->monitoring != nullptr) {
+    components->metrics_address = components->monitoring->metrics_url();
+    components->monitoring->attach(*components->broker, *components->host,
+                                   [&all, options](std::string& page) { all.write_metrics(page, options); });
+  }
   if (options.registry != nullptr && !clients.empty()) {
     components->registry = options.registry;
     options.registry->add(*components->handler, *components->host);
@@ -280,28 +291,14 @@ void Node::Components::listen(const SettingValues& settings, std::vector<BoundLi
   }
 }
 
-void Node::Components::serve_metrics(Loop& loop, const NodeOptions& options, std::string_view address,
-                                     FileDescriptor socket, std::vector<std::string> host_names) {
-  metrics_address = endpoint_text("http", std::string(read_endpoint(address)->host), local_port(socket)) + "/metrics";
-  const auto handle = [this, links = options.links](HttpCallId id, const HttpRequest& request, const ClientAddress&) {
-    if (request.method != "GET") {
-      HttpResponse refusal = plain_error(405, "only GET and HEAD");
-      refusal.headers.push_back({"Allow", "GET, HEAD"});
-      return metrics->server.respond(id, std::move(refusal));
-    }
-    std::string text;
-    broker->write_metrics(text);
-    if (request.target.ends_with("?reset=turn")) broker->reset_longest_turn();
-    write_host_metrics(text, host->counts());
-    if (links != nullptr) write_link_metrics(text, links->counts());
-    if (registry != nullptr && registry->server() != nullptr) write_http_metrics(text, registry->server()->counts());
-    write_process_metrics(text);
-    metrics->server.respond(id, {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = std::move(text)});
-  };
-  HttpServer::Options server{.routes = {{.path = "/metrics", .handle = handle, .error = plain_error}},
-                             .host_names = std::move(host_names),
-                             .connections_max = DescriptorBudget::kMetricsClientsMax};
-  metrics = std::make_unique<HttpPort>(loop, *options.threads, *options.sink, std::move(server), std::move(socket));
+void Node::Components::write_metrics(std::string& text, const NodeOptions& options) const {
+  PrometheusPage page(text);
+  write_host_metrics(page, host->counts());
+  if (options.links != nullptr) write_link_metrics(page, options.links->counts());
+  if (registry != nullptr && registry->server() != nullptr) write_http_metrics(page, registry->server()->counts());
+  write_certificate_metrics(page, certificates->listeners());
+  write_node_metrics(page, BrokerId(static_cast<int32_t>(options.settings->get(settings::kNodeId))), *broker, started);
+  write_process_metrics(page);
 }
 
 Node::Node(std::unique_ptr<Components> components) : components_(std::move(components)) {}
@@ -324,7 +321,7 @@ bool Node::stopped() const { return components_->broker->stopped(); }
 
 void Node::pause() {
   components_->host->pause();
-  if (components_->metrics != nullptr) components_->metrics->host.pause();
+  if (components_->monitoring != nullptr) components_->monitoring->host().pause();
   if (components_->registry != nullptr) components_->registry->remove(*components_->handler);
 }
 
@@ -332,7 +329,7 @@ void Node::resume() {
   if (paused() && components_->registry != nullptr)
     components_->registry->add(*components_->handler, *components_->host);
   components_->host->resume();
-  if (components_->metrics != nullptr) components_->metrics->host.resume();
+  if (components_->monitoring != nullptr) components_->monitoring->host().resume();
 }
 
 bool Node::paused() const { return components_->host->paused(); }

@@ -1,4 +1,4 @@
-// A node is a broker on an event loop, with its data directories, its listeners and its metrics endpoint. The program
+// A node is a broker on an event loop, with its data directories, its listeners and its monitoring port. The program
 // runs one node. An embedded cluster can run several on one loop.
 //
 //   start() -> ready() -> stop() -> stopped(), all while the loop runs

@@ -64,6 +64,7 @@ class NodeSupervisor {
   // The node has its id and its ports. `secure` is null for a node that is not secure.
   virtual void on_started(const Node& node, BrokerId id, const SecuritySetup* secure) = 0;
   virtual void on_ready(const Node& node, const SecuritySetup* secure) = 0;
+  virtual void on_caught_up() = 0;  // /health/ready responds with 200
   virtual void on_error(const std::string& text) = 0;
 
  protected:

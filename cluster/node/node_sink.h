@@ -27,6 +27,7 @@ class NodeSink final : public LogSink {
     shared_.write(level, message, all);
   }
   [[nodiscard]] bool is_enabled(LogLevel level) const override { return shared_.is_enabled(level); }
+  bool set_level(LogLevel level) override { return shared_.set_level(level); }
 
  private:
   LogSink& shared_;

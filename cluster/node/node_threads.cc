@@ -21,6 +21,7 @@
 #include "cluster/node/node_sink.h"
 #include "cluster/node/run_node.h"
 #include "cluster/node/security/invitation.h"
+#include "cluster/node/service_notifier.h"
 #include "core/model/settings_handles.h"
 #include "core/os/posix_clock.h"
 #include "core/os/posix_entropy.h"
@@ -55,7 +56,7 @@ struct FirstNode {
 
 class NodeThread final : public NodeSupervisor {
  public:
-  enum class Stage : uint8_t { starting, started, ready, ended };
+  enum class Stage : uint8_t { starting, started, ready, caught_up, ended };
 
   NodeThread(Process& process, size_t number, LoadedSettings settings)
       : process_(process),
@@ -136,6 +137,7 @@ class NodeThread final : public NodeSupervisor {
     ready_line_.add(node, secure);
     reach(Stage::ready);
   }
+  void on_caught_up() override { reach(Stage::caught_up); }
   void on_error(const std::string& text) override {
     const std::lock_guard lock(process_.mutex);
     process_.errors.push_back(sink_.name() + ": " + text);
@@ -229,8 +231,11 @@ class NodeThreads {
       for (const NodeThread& node : nodes_) line.add(node.ready_line());
       const size_t count = nodes_.size();
       line.print(std::to_string(count) + (count == 1 ? " node listens" : " nodes listen"), all_.values, begun);
+      if (std::ranges::all_of(nodes_, [&](const NodeThread& node) { return wait_for(node, Stage::caught_up); }))
+        notifier_.ready();
       loop_.run_until([&] { return must_stop(); });
     }
+    notifier_.stopping();
     process_.is_stopping = true;
     loop_.run_until([&] {
       for (NodeThread& node : nodes_) node.wake();  // at the start, and whenever one has ended
@@ -280,6 +285,7 @@ class NodeThreads {
   const std::unique_ptr<LogSink> sink_;
   Loop loop_;
   StopSignals signals_;
+  ServiceNotifier notifier_{loop_};
   Process process_;
   std::deque<NodeThread> nodes_;
 };

@@ -1,18 +1,22 @@
-// Metrics of the process, its sockets and its links to other nodes, in the text format of Prometheus. The names for the
+// Metrics of the process, its sockets, its certificates and its links to other nodes, in the text format of Prometheus. The names for the
 // process are those that Prometheus' client libraries use.
 #pragma once
 
-#include <string>
+#include <span>
 
 #include "cluster/http/server.h"
 #include "cluster/net/host.h"
+#include "cluster/node/security/listener_keys.h"
 #include "cluster/rpc/links.h"
+#include "core/broker/monitoring/prometheus_page.h"
 
 namespace ottla {
 
-void write_host_metrics(std::string& page, const HostStats& counts);
-void write_link_metrics(std::string& page, const LinkStats& counts);
-void write_http_metrics(std::string& page, const HttpServer::Counts& counts);
-void write_process_metrics(std::string& page);
+void write_host_metrics(PrometheusPage& page, const HostStats& counts);
+void write_link_metrics(PrometheusPage& page, const LinkStats& counts);
+void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts);
+void write_certificate_metrics(PrometheusPage& page, std::span<const ListenerKeys> listeners);
+void write_node_metrics(PrometheusPage& page, BrokerId id, const Broker& broker, Timestamp started);
+void write_process_metrics(PrometheusPage& page);
 
 }  // namespace ottla

@@ -37,9 +37,7 @@ Result<void, StartError> RegistryPort::configure(const std::vector<BoundListener
   const Endpoint& first = clients.front().endpoint;
   advertised_host_ = first.advertised_host;
   tls_ = clients.front().keys.tls;
-  // Without TLS, HTTP would show the passwords that SCRAM keeps secret.
-  const bool is_safe =
-      tls_ != nullptr && (!first.mechanisms.empty() || node.get(settings::kSslClientAuth, first.name) == "required");
+  const bool is_safe = authenticates_over_tls(node, clients.front());
   std::string host = is_safe || is_loopback(first.host) ? first.host : "127.0.0.1";
   bind_port_ = options_.is_embedded ? 0 : kDefaultRegistryPort;
   if (configured.has_value()) {
@@ -83,8 +81,8 @@ Result<RegistryAddress, StartError> RegistryPort::open() {
   HttpServer::Options server{.routes = {std::move(route)},
                              .host_names = host_names_,
                              .connections_max = DescriptorBudget::of_this_process(sharing_count).http_max};
-  port_ =
-      std::make_unique<HttpPort>(loop_, *options_.threads, *options_.sink, std::move(server), std::move(*socket), tls_);
+  port_ = std::make_unique<HttpPort>(loop_, *options_.threads, *options_.sink, std::move(server), std::move(*socket),
+                                     ListenerSecurity{.tls = tls_});
   return address_;
 }
 

@@ -17,6 +17,7 @@
 #include "cluster/node/node_program.h"
 #include "cluster/node/security/node_authenticator.h"
 #include "cluster/node/security/startup_security.h"
+#include "cluster/node/service_notifier.h"
 #include "cluster/node/spdlog_sink.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
@@ -91,7 +92,7 @@ class NodeRunner {
   NodeRunner(LoadedSettings& loaded, StartupSecurity secure, LogSink& sink, Options options)
       : loaded_(loaded), secure_(std::move(secure)), options_(std::move(options)), sink_(sink), threads_(kJobThreads) {
     if (options_.node_count == 1) links_ = Links::make(loop_, threads_, sink_);
-    if (supervisor_ == nullptr) signals_.emplace(loop_);
+    if (supervisor_ == nullptr) signals_.emplace(loop_), notifier_.emplace(loop_);
     if (supervisor_ != nullptr) supervisor_->set_loop(&loop_);
   }
   ~NodeRunner() noexcept(false) {
@@ -100,6 +101,7 @@ class NodeRunner {
 
   int run() {
     for (const std::string& warning : loaded_.warnings) sink_.warn("a setting has no effect", {{"text", warning}});
+    if (notifier_) notifier_->status(text(Readiness::starting));
     if (const auto started = start_nodes(); !started.ok()) {
       if (secure_.files) secure_.files->undo();
       return is_stopping() ? kNodeStopped : report_error(supervisor_, started.error(), kNodeFailed);
@@ -115,11 +117,13 @@ class NodeRunner {
       const auto finished = SecuritySetup::finish(secure, first);
       if (!finished.ok()) return report_error(supervisor_, finished.error(), kNodeFailed);
       supervisor_ != nullptr ? supervisor_->on_ready(first, secure) : print_ready(secure);
+      await_catch_up();
     }
     loop_.run_until([this] { return is_stopping() || failure(); });
     // A node that has failed has already synced what it could, so only the message is left.
     if (failure()) return report_error(supervisor_, failure()->text, kNodeFailed);
     sink_.info("stopping");
+    if (notifier_) notifier_->stopping();
     supervisor_ != nullptr ? stop_beside_others(first) : nodes_->stop(kDrainMax);
     loop_.run_until([this] { return nodes_->stopped(); });
     sink_.info("stopped");
@@ -127,6 +131,16 @@ class NodeRunner {
   }
 
  private:
+  void await_catch_up() {
+    const auto is_caught_up = [nodes = nodes_->nodes()] {
+      return std::ranges::all_of(nodes,
+                                 [](const Node* node) { return node->broker().readiness() == Readiness::ready; });
+    };
+    if (notifier_) notifier_->status(text(Readiness::catching_up));
+    if (!is_caught_up()) loop_.run_until([&] { return is_stopping() || failure() || is_caught_up(); });
+    if (is_caught_up()) notifier_ ? notifier_->ready() : supervisor_->on_caught_up();
+  }
+
   // The only voter stays until the other nodes of its process have ended. Without a controller they could not leave the
   // ISRs, and the other machines could not take writes.
   void stop_beside_others(Node& node) {
@@ -157,10 +171,12 @@ class NodeRunner {
       return options_.open_disk(name);
     };
     options.links = links_.get();
-    options.incarnation = secure_.incarnation;
     options.nodes_in_process = options_.nodes_in_process;
     options.is_cancelled = [this] { return is_stopping(); };
     if (supervisor_ != nullptr) options.registry_elsewhere = supervisor_->registry_elsewhere();
+    if (const auto found = find_cluster_by_secret(secure_, options, loop_); !found.ok())
+      return Failure(found.error().text);
+    options.incarnation = secure_.incarnation;
     if (secure_.files) secure_.files->apply_to(options);
     if (secure_.files && links_ != nullptr) OTTLA_TRY_DONE(secure_links());
     auto nodes = LocalNodes::start(loop_, options, options_.node_count);
@@ -172,7 +188,9 @@ class NodeRunner {
 
   // An invited node has the id that its certificate names.
   Result<void, std::string> secure_links() {
-    OTTLA_TRY_DONE(authenticator_.emplace(loop_, threads_, *links_, *secure_.files, sink_).open());
+    OTTLA_TRY_DONE(
+        authenticator_.emplace(loop_, threads_, *links_, *secure_.files, BootstrapSecret(loaded_.values), sink_)
+            .open());
     SettingValues& node = loaded_.values;
     if (authenticator_->id() == kNoBroker || node.source(settings::kNodeId.name) != ConfigSource::default_config)
       return {};
@@ -198,8 +216,9 @@ class NodeRunner {
   PosixEntropy entropy_;
   JobThreads threads_;
   Loop loop_;
-  std::optional<StopSignals> signals_;  // unless there is a supervisor
-  std::unique_ptr<Links> links_;        // several nodes of one loop have none
+  std::optional<StopSignals> signals_;       // unless there is a supervisor
+  std::optional<ServiceNotifier> notifier_;  // the same
+  std::unique_ptr<Links> links_;             // several nodes of one loop have none
   std::optional<NodeAuthenticator> authenticator_;
   std::unique_ptr<LocalNodes> nodes_;
 };

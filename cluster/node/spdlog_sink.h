@@ -6,6 +6,7 @@
 // Times are in UTC. log_line.h formats the rest.
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "cluster/node/log_line.h"
@@ -23,10 +24,11 @@ class SpdlogSink final : public LogSink {
 
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
   [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= least_; }
+  bool set_level(LogLevel level) override { return least_ = level, true; }
 
  private:
   LogFormat format_;
-  LogLevel least_;
+  std::atomic<LogLevel> least_;
   std::unique_ptr<spdlog::logger> logger_;
 };
 

@@ -22,6 +22,27 @@ void write(const ReplicationMessage& value, peer::Message::Builder to) { write(v
 void write(const RegistryRequest& value, peer::Message::Builder to) { write(value, to.initRegistryRequest()); }
 void write(const RegistryResponse& value, peer::Message::Builder to) { write(value, to.initRegistryResponse()); }
 
+void write(const EndOffsetsRequest& value, peer::Message::Builder to) {
+  auto partitions = to.initEndOffsetsRequest(count_of(value.partitions));
+  for (uint32_t i = 0; i < partitions.size(); ++i) {
+    write(value.partitions[i].topic, partitions[i].initTopic());
+    partitions[i].setPartition(value.partitions[i].index.value());
+  }
+}
+std::optional<EndOffsetsRequest> read_end_offsets(capnp::List<peer::PartitionId>::Reader from) {
+  return EndOffsetsRequest{read_list(from, limits::kEndOffsetsPartitionsMax, [](peer::PartitionId::Reader one) {
+    return EndOffsetsRequest::Partition{read_uuid(one.getTopic()), PartitionIndex(one.getPartition())};
+  })};
+}
+
+void write(const EndOffsetsResponse& value, peer::Message::Builder to) {
+  auto ends = to.initEndOffsetsResponse(count_of(value.ends));
+  for (uint32_t i = 0; i < ends.size(); ++i) ends.set(i, value.ends[i].value());
+}
+std::optional<EndOffsetsResponse> read_end_offsets(capnp::List<int64_t>::Reader from) {
+  return EndOffsetsResponse{read_list(from, limits::kEndOffsetsPartitionsMax, [](int64_t end) { return Offset(end); })};
+}
+
 template <class T>
 bool take(std::optional<T> read, PeerMessage& message) {
   if (!read.has_value()) return false;
@@ -41,6 +62,8 @@ bool read_kind(peer::Message::Reader from, PeerMessage& message) {
     case peer::Message::REPLICATION: return take(read_replication(from.getReplication()), message);
     case peer::Message::REGISTRY_REQUEST: return take(read_registry_request(from.getRegistryRequest()), message);
     case peer::Message::REGISTRY_RESPONSE: return take(read_registry_response(from.getRegistryResponse()), message);
+    case peer::Message::END_OFFSETS_REQUEST: return take(read_end_offsets(from.getEndOffsetsRequest()), message);
+    case peer::Message::END_OFFSETS_RESPONSE: return take(read_end_offsets(from.getEndOffsetsResponse()), message);
   }
   return false;
 }

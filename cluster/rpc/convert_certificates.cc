@@ -19,7 +19,7 @@ void write(const CertificateRequest& value, peer::CertificateRequest::Builder to
 
 CertificateRequest read(peer::CertificateRequest::Reader from) {
   const auto node = read(from.getNode());
-  KJ_REQUIRE(node.has_value() && from.getWhat() <= peer::CertificateRequest::What::FETCH_AUTHORITIES);
+  KJ_REQUIRE(node.has_value() && from.getWhat() <= peer::CertificateRequest::What::BOOTSTRAP);
   KJ_REQUIRE(from.getNames().size() <= limits::kCertificateNamesMax);
   CertificateRequest value{.what = static_cast<CertificateRequest::What>(from.getWhat()),
                            .secret = from.getSecret().cStr(),
@@ -34,7 +34,7 @@ CertificateRequest read(peer::CertificateRequest::Reader from) {
 
 void write(const CertificateResponse& value, peer::CertificateResponse::Builder to) {
   const auto& [refusal, controller, node_certificate, server_certificate, nodes_authority, clients_authority,
-               sasl_secret] = value;
+               sasl_secret, proof, newcomer] = value;
   to.setRefusal(refusal);
   to.setController(controller);
   to.setNodeCertificate(node_certificate);
@@ -42,16 +42,24 @@ void write(const CertificateResponse& value, peer::CertificateResponse::Builder 
   to.setNodesAuthority(nodes_authority);
   to.setClientsAuthority(clients_authority);
   to.setSaslSecret(sasl_secret);
+  to.setProof(proof);
+  if (!newcomer.has_value()) return;
+  write(
+      PeerNode{.cluster = {}, .id = newcomer->id, .incarnation = newcomer->incarnation, .features = {}, .address = {}},
+      to.initNewcomer());
 }
 
 CertificateResponse read(peer::CertificateResponse::Reader from) {
+  const auto node = from.hasNewcomer() ? read(from.getNewcomer()) : std::nullopt;
   return {.refusal = from.getRefusal().cStr(),
           .controller = from.getController().cStr(),
           .node_certificate = from.getNodeCertificate().cStr(),
           .server_certificate = from.getServerCertificate().cStr(),
           .nodes_authority = from.getNodesAuthority().cStr(),
           .clients_authority = from.getClientsAuthority().cStr(),
-          .sasl_secret = from.getSaslSecret().cStr()};
+          .sasl_secret = from.getSaslSecret().cStr(),
+          .proof = from.getProof().cStr(),
+          .newcomer = node ? std::optional(CertificateResponse::Newcomer{node->id, node->incarnation}) : std::nullopt};
 }
 
 }  // namespace ottla

@@ -47,8 +47,12 @@
 # and EPOCH.
 # The Node in PeerService.open() and in its response must match the sender's certificate.
 #
-# A caller without such a certificate can do one thing: PeerService.requestCertificate() with `join`. Nobody can call
-# PeerService.allocateId().
+# A caller without such a certificate can do one thing: PeerService.requestCertificate() with `join` or `bootstrap`.
+# Nobody can call PeerService.allocateId().
+#
+# With `bootstrap`, neither end checks a certificate. Each proves that it has the cluster's bootstrap secret instead, the
+# caller first. A proof is the HMAC-SHA-256, in hexadecimal digits, of "ottla bootstrap caller " or "ottla bootstrap
+# callee " and the session's tls-exporter (RFC 9266), with the secret as the key. So it is worthless in another session.
 #
 # Versions
 # --------
@@ -56,6 +60,9 @@
 # Version 1 is the one that is described here. A later version may add fields, kinds of messages and methods. A node
 # sends none that the version in use does not have. `features` names abilities that do not depend on the version. Both
 # nodes use a feature only if both have it. Unknown ones are ignored. There are none yet.
+#
+# These two cover how a link is opened. What is sent on it depends on the cluster's level of the feature ottla.version
+# (core/metadata/features.h): a node sends a new kind of message only when that level is finalized.
 #
 # Order
 # -----
@@ -126,9 +133,10 @@ struct CertificateRequest @0x9e8aadf42b5ef6e3 {
     join @1;              # the controller uses it up, registers the caller, and responds with everything
     renew @2;             # a voter responds with a serverCertificate
     fetchAuthorities @3;  # a voter gives another voter both authorities with their private keys
+    bootstrap @4;         # as join, with a proof in place of an invitation. Without keys it only asks for the controller
   }
   what @0 :What;
-  secret @1 :Text;       # join: that of the invitation. invite: its SHA-256, in hexadecimal digits
+  secret @1 :Text;       # join: that of the invitation. invite: its SHA-256, in hexadecimal digits. bootstrap: the proof
   node @2 :Node;         # join: id (-1: any), incarnation and address
   nodeKey @3 :Text;      # join: a public key in PEM, for links
   serverKey @4 :Text;    # join, renew: another one, for clients
@@ -137,12 +145,14 @@ struct CertificateRequest @0x9e8aadf42b5ef6e3 {
 
 struct CertificateResponse @0x99ee836989381be3 {
   refusal @0 :Text;          # an error message; empty: it is done
-  controller @1 :Text;       # invite, also if it is refused: where the controller is, "host:port"
+  controller @1 :Text;       # invite and bootstrap, also if refused: where the controller is, "host:port"
   nodeCertificate @2 :Text;  # this and the next three are PEM
   serverCertificate @3 :Text;
   nodesAuthority @4 :Text;
   clientsAuthority @5 :Text;
   saslSecret @6 :Text;  # from which all nodes invent the same salts for unknown users
+  proof @7 :Text;       # bootstrap: the callee's. Without it nothing in the response counts
+  newcomer @8 :Node;    # bootstrap: the callee, if it has no cluster yet either; otherwise null
 }
 
 struct Neighbour {
@@ -193,7 +203,14 @@ struct Message {
     replication @8 :ReplicationMessage;                 # one-way, as above
     registryRequest @10 :RegistryRequest;               # a request
     registryResponse @11 :RegistryResponse;             # its response
+    endOffsetsRequest @12 :List(PartitionId);           # a request, from ottla.version 1 on
+    endOffsetsResponse @13 :List(Int64);                # its response: the high watermarks; -1: unknown
   }
+}
+
+struct PartitionId {
+  topic @0 :Uuid;
+  partition @1 :Int32;
 }
 
 # --- The metadata quorum. core/raft/messages.h says who sends what when.

@@ -25,10 +25,10 @@ struct NodeIdentity {
 
 // A request about certificates, which needs no link. Keys are public ones, in PEM.
 struct CertificateRequest {
-  enum class What : uint8_t { invite, join, renew, fetch_authorities };
+  enum class What : uint8_t { invite, join, renew, fetch_authorities, bootstrap };
   What what = What::invite;
-  std::string secret{};  // of an invitation; to invite, its hash
-  // To join:
+  std::string secret{};  // of an invitation; to invite, its hash. For bootstrap the links fill in the proof
+  // To join, and for bootstrap:
   BrokerId id = kNoBroker;  // kNoBroker: any free one
   Incarnation incarnation{};
   std::string address{};
@@ -40,13 +40,20 @@ struct CertificateRequest {
 
 struct CertificateResponse {
   std::string refusal{};     // an error message; empty on success
-  std::string controller{};  // to an invite, also a refused one: its "host:port"
+  std::string controller{};  // to an invite or a bootstrap, also a refused one: its "host:port"
   std::string node_certificate{};
   std::string server_certificate{};
   // Their certificates. Only fetch_authorities gets their private keys, too.
   std::string nodes_authority{};
   std::string clients_authority{};
   std::string sasl_secret{};
+  // To a bootstrap request:
+  struct Newcomer {
+    BrokerId id;
+    Incarnation incarnation;
+  };
+  std::string proof{};                 // the links fill it in, and check it
+  std::optional<Newcomer> newcomer{};  // the callee, if it has no cluster yet
 };
 
 class PeerAuthenticator {
@@ -55,13 +62,18 @@ class PeerAuthenticator {
   // The node that a trusted certificate names, if it belongs to the cluster now.
   [[nodiscard]] virtual std::optional<NodeIdentity> find_member(const std::string& subject) const = 0;
 
+  // The proof that one side of a TLS session has the bootstrap secret; empty if this node has none.
+  virtual std::string bootstrap_proof(TlsSession::Side, const std::string& /*channel_binding*/) { return {}; }
+
   // Only an authenticator whose node accepts connections needs the rest.
   // A member reports that this node is no member any more.
   virtual void on_membership_revoked(const std::string& /*why*/) {}
   virtual CertificateResponse serve(const NodeIdentity& /*asker*/, const CertificateRequest&) {
     return {.refusal = "nobody serves here"};
   }
-  // A new node joins in two steps. This uses up its invitation, and returns how the controller is to register it.
+  // The response to a caller that has proved the bootstrap secret, if this node does not admit it now.
+  virtual std::optional<CertificateResponse> defer_bootstrap(const CertificateRequest&) { return std::nullopt; }
+  // A new node joins in two steps. This uses up its invitation, if it needs one, and returns how the controller is to register it.
   virtual Result<RegisterBroker, std::string> redeem(const CertificateRequest&) {
     return Failure(std::string("nobody serves here"));
   }

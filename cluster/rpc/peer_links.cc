@@ -8,6 +8,7 @@
 #include <kj/debug.h>
 
 #include "cluster/rpc/convert.h"
+#include "core/base/sha2.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_load.h"
@@ -826,8 +827,10 @@ void PeerLinks::continue_handshakes() {
     const std::string subject = stream.tls()->peer_name();
     connection->identity = authenticator_->find_member(subject);
     if (connection->identity && unlinked_.contains(number)) unlinked_.at(number).from.clear();
-    if (connection->identity.has_value() || !connection->is_outbound()) {
+    const auto on_handshake = unlinked_.contains(number) ? unlinked_.at(number).on_handshake : nullptr;
+    if (connection->identity.has_value() || !connection->is_outbound() || on_handshake != nullptr) {
       stream.start_messages();
+      if (on_handshake != nullptr) on_handshake(*connection);
     } else {
       reject(*connection, "its certificate is not that of the node that is wanted: " + subject);
     }
@@ -869,32 +872,59 @@ void PeerLinks::drop_former_members() {
 void PeerLinks::send_certificate_request(const std::string& address, const CertificateRequest& certificate_request,
                                          Callback<CertificateResponse> callback) {
   OTTLA_ASSERT(authenticator_ != nullptr);
-  const auto on_response = [this, callback](PeerConnection& connection, const CertificateResponse& response) {
+  const bool needs_proofs = certificate_request.what == CertificateRequest::What::bootstrap;
+  const auto on_response = [this, callback, needs_proofs](PeerConnection& connection,
+                                                          const CertificateResponse& response) {
     if (connection.is_closed) return;
+    if (needs_proofs && !has_valid_proof(connection, TlsSession::Side::server, response.proof))
+      return close_unlinked(connection, "has another bootstrap secret, or none");
     unlinked_.at(connection.number()).failed = nullptr;
     on_closed(connection);
     callback(response);
   };
-  const auto send_request = [this, on_response, certificate_request](PeerConnection& connection) {
+  const auto send_request = [this, on_response, certificate_request, needs_proofs](PeerConnection& connection) {
+    CertificateRequest complete = certificate_request;
+    if (needs_proofs)
+      complete.secret =
+          authenticator_->bootstrap_proof(TlsSession::Side::client, connection.stream().tls()->channel_binding());
     auto request = connection.service().requestCertificateRequest();
-    write(certificate_request, request.initRequest());
+    write(complete, request.initRequest());
     connection.add(request.send().then(
         [&connection, on_response](auto&& received) { on_response(connection, read(received.getResponse())); },
         [this, &connection](kj::Exception&&) { on_closed(connection); }));
   };
   if (!is_address(address)) return callback(Failure("\"" + address + "\" is no address"));
+  const auto on_connected = [this, send_request, needs_proofs](PeerConnection& connection) {
+    if (!needs_proofs) return send_request(connection);
+    unlinked_.at(connection.number()).on_handshake = send_request;
+  };
   connect_unlinked(
-      address, send_request, [callback](std::string why) { callback(Failure(std::move(why))); }, kUnlinkedTimeout);
+      address, on_connected, [callback](std::string why) { callback(Failure(std::move(why))); }, kUnlinkedTimeout);
+}
+
+bool PeerLinks::has_valid_proof(PeerConnection& connection, TlsSession::Side of, const std::string& proof) {
+  const std::string expected = authenticator_->bootstrap_proof(of, connection.stream().tls()->channel_binding());
+  return !expected.empty() && constant_time_equal(BytesView::of(expected), BytesView::of(proof));
 }
 
 kj::Promise<void> PeerLinks::on_certificate_request(PeerConnection& connection, RequestCertificateContext context) {
   KJ_REQUIRE(authenticator_ != nullptr && !connection.is_closed);
   const CertificateRequest certificate_request = read(context.getParams().getRequest());
-  auto respond = [context](const CertificateResponse& received) mutable {
-    write(received, context.getResults().initResponse());
+  const bool is_bootstrap = certificate_request.what == CertificateRequest::What::bootstrap;
+  const bool is_proven =
+      is_bootstrap && has_valid_proof(connection, TlsSession::Side::client, certificate_request.secret);
+  const std::string proof = is_proven ? authenticator_->bootstrap_proof(TlsSession::Side::server,
+                                                                        connection.stream().tls()->channel_binding())
+                                      : "";
+  auto respond = [context, proof](CertificateResponse response) mutable {
+    response.proof = proof;
+    write(response, context.getResults().initResponse());
     return kj::Promise<void>(kj::READY_NOW);
   };
-  if (certificate_request.what != CertificateRequest::What::join) {
+  if (is_bootstrap) {
+    if (!is_proven) return respond({.refusal = "the proof of the bootstrap secret is wrong"});
+    if (auto deferred = authenticator_->defer_bootstrap(certificate_request)) return respond(std::move(*deferred));
+  } else if (certificate_request.what != CertificateRequest::What::join) {
     return respond(connection.identity ? authenticator_->serve(*connection.identity, certificate_request)
                                        : CertificateResponse{.refusal = "only a node of the cluster may ask this"});
   }

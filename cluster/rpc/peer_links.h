@@ -99,10 +99,13 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     [[nodiscard]] std::string current_address() const;
   };
   // A connection without a link.
+  bool has_valid_proof(PeerConnection& connection, TlsSession::Side of, const std::string& proof);
   struct UnlinkedConnection {
     Instant deadline;
     std::function<void(std::string)> failed;  // set while a request of this node awaits its response
     std::string from{};                       // the address of an inbound connection that is not authenticated yet
+    // Sends a request that needs the TLS session. The other end may have any certificate then.
+    std::function<void(PeerConnection&)> on_handshake = nullptr;
   };
   using OnResolved = std::function<void(const Result<SocketAddress, NetError>&)>;
   struct Lookup {

@@ -35,6 +35,8 @@ class LogSink {
   // `message` is a constant phrase, so that people can search for it. Everything that varies goes into the fields.
   virtual void write(LogLevel level, std::string_view message, std::span<const LogField> fields) = 0;
   [[nodiscard]] virtual bool is_enabled(LogLevel level) const = 0;
+  // Changes the lowest level that is written. Returns false if this sink's level is fixed.
+  virtual bool set_level(LogLevel) { return false; }
 
   void debug(std::string_view message, std::initializer_list<LogField> fields = {}) {
     write_if_enabled(LogLevel::debug, message, fields);

@@ -4,21 +4,22 @@
 #include <utility>
 
 #include "core/access/authorizer.h"
+#include "core/broker/auth/http_authenticator.h"
 #include "core/broker/auth/password_verifier.h"
 #include "core/broker/broker_parts.h"
 #include "core/broker/coordinators/markers.h"
 #include "core/broker/dynamic_settings.h"
-#include "core/broker/feature_check.h"
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/file_budget.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
-#include "core/broker/metrics_page.h"
+#include "core/broker/monitoring/metrics_page.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/peers/transaction_router.h"
 #include "core/broker/produce/append_queue.h"
+#include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/schema_registry.h"
 #include "core/broker/topic_log_config.h"
 #include "core/io/whole_file.h"
@@ -120,12 +121,6 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   auto id = node.get(settings::kNodeId);
   if (id < 0) id = node.get(settings::kBrokerId);
   if (id < 0) return Failure(StartError{"node.id is not set", ErrorCode::bad_setting});
-  Disk& first = *options.disks.front();
-  if (const std::string features = find_unsupported_features(first); !features.empty()) {
-    return Failure(StartError{std::string(first.name()) + ": uses features that Ottla does not support: " + features +
-                                  ". Nothing was changed; kafka-features.sh changes them while Kafka runs on it",
-                              ErrorCode::unsupported_setting});
-  }
   auto parts = std::make_unique<Parts>(options, BrokerId(static_cast<int32_t>(id)), now, wall);
 
   DataDirectoryOptions directories;
@@ -220,6 +215,8 @@ void Broker::Parts::open(OpenDirectories opened) {
       now, wall);
   if (options.schema_parser != nullptr)
     schema_registry = std::make_unique<SchemaRegistry>(*this, *options.schema_parser, options.turn_work_max);
+  group_lag = std::make_unique<GroupLagMonitor>(*this, node.find(settings::kMetricsListener).has_value(),
+                                                options.turn_work_max);
   make_registration(incarnation);
   cluster_id = directories->cluster_id;
   sasl_secret = options.sasl_secret.empty() ? Uuid::random(*options.entropy).text() : options.sasl_secret;
@@ -311,6 +308,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.groups->tick(now, wall);
   p.transactions->tick(now, wall);
   if (p.schema_registry != nullptr) p.schema_registry->tick();
+  if (p.stage == Parts::Stage::ready) p.group_lag->tick();
   // Three kinds of requests get a budget each, so that none can starve another: those that earlier turns left undone,
   // those whose deadline has come, and those that begin or are woken in the rest of this turn.
   p.parking->wake_deferred();
@@ -391,6 +389,7 @@ void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
   p.replicas->peer_closed(peer);
   if (p.transaction_router != nullptr) p.transaction_router->peer_closed(peer);
   if (p.schema_registry != nullptr) p.schema_registry->peer_closed(peer);
+  p.group_lag->peer_closed(peer);
   p.node_liveness->link_closed(peer, p.now);
   if (loss != PeerCloseReason::process) return;
   p.on_peer_process_exited(peer, p.last_known(peer));
@@ -423,6 +422,9 @@ void Broker::peer_message(BrokerId from, PeerMessage message) {
     if (p.schema_registry != nullptr) p.schema_registry->receive(from, std::move(message));
     return;
   }
+  if (std::holds_alternative<EndOffsetsRequest>(message.what) ||
+      std::holds_alternative<EndOffsetsResponse>(message.what))
+    return p.group_lag->receive(from, message);
   if (p.transaction_router != nullptr) p.transaction_router->receive(from, std::move(message));
 }
 
@@ -435,6 +437,7 @@ void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
     messages.push_back({.to = envelope.to, .message = {.what = std::move(envelope.message)}});
   replication_messages.clear();
   route->collect(messages);
+  group_lag->collect(messages);
   if (transaction_router != nullptr) transaction_router->collect(messages);
 }
 
@@ -521,6 +524,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     write_boot_id();
   } else {
     if (is_awaited(delta)) registration->report(image->end());
+    metrics->count_partition_changes(delta, self, quorum->leading().has_value());
   }
   if (delta.credentials_changed()) {
     connections.revoke_sessions(
@@ -646,6 +650,7 @@ Instant Broker::next_deadline() const {
                            p.registration->next_deadline(), p.replicas->next_deadline()});
   if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
+  if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());
   // The stop may have waited for the last response to be sent, which the host reports after the turn.
   if (p.stage == Parts::Stage::draining) next = p.drained() ? p.now : std::min(next, p.drain_until);
   if (p.stage == Parts::Stage::controlled_shutdown) {
@@ -694,11 +699,44 @@ void Broker::turn_ended(Instant now) {
   parts_->metrics->turn_took(now - parts_->now);
 }
 
+// --- Monitoring
+
+// A broker is unfenced only when it votes, if it is going to. A node that is only a controller is never unfenced.
+Readiness Broker::readiness() const {
+  Parts& p = *parts_;
+  if (p.stage > Parts::Stage::ready || p.failure.has_value()) return Readiness::stopping;
+  if (p.stage == Parts::Stage::starting) return Readiness::starting;
+  if (p.has_done_its_part) return Readiness::ready;
+  if (p.quorum->awaits_vote()) return Readiness::awaits_vote;
+  p.has_done_its_part = p.initial_catch_up.is_done(*p.image, p.self);
+  return p.has_done_its_part ? Readiness::ready : Readiness::catching_up;
+}
+
+std::shared_ptr<void> Broker::authorize_scrape(const HttpRequest& request, ListenerId listener,
+                                               const ClientAddress& address,
+                                               std::function<void(std::optional<HttpResponse>)> done) {
+  using Outcome = HttpAuthenticator::Outcome;
+  Parts& p = *parts_;
+  if (!p.has_served) return done(plain_error(503, "the node does not know the cluster's users yet")), nullptr;
+  const auto authorize = [&p, listener, host = address.text, done = std::move(done)](const Outcome& outcome) {
+    if (outcome.what == Outcome::What::overloaded)
+      return done(plain_error(503, "too many passwords are being checked"));
+    if (outcome.what == Outcome::What::refused)
+      return done(
+          p.http_authenticator->refusal(listener, [](const std::string& why) { return plain_error(401, why); }));
+    if (RegistryPermissions(p, outcome.principal, host).on_cluster(AclOperation::describe)) return done(std::nullopt);
+    done(plain_error(403, "the metrics need the permission to describe the cluster"));
+  };
+  return p.http_authenticator->authenticate(request, listener, address, authorize);
+}
+
 void Broker::reset_longest_turn() { parts_->metrics->reset_longest_turn(); }
 
 void Broker::write_metrics(std::string& page) const {
   write_metrics_page(page, *parts_->metrics, parts_->image.get(), parts_->replicas.get(),
                      static_cast<size_t>(parts_->settings->get(settings::kMetricsPartitionsMax)));
+  write_replication_metrics(page, *parts_, parts_->quorum->leading().has_value());
+  write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);
   if (parts_->schema_registry != nullptr) write_registry_metrics(page, *parts_->schema_registry);

@@ -24,6 +24,7 @@
 #include "core/base/time.h"
 #include "core/base/turn_budget.h"
 #include "core/broker/effects.h"
+#include "core/broker/monitoring/readiness.h"
 #include "core/broker/start_error.h"
 #include "core/io/disk.h"
 #include "core/metadata/image.h"
@@ -49,6 +50,7 @@ struct ClientAddress {
   std::string text;  // "127.0.0.1", without the port
   uint16_t port = 0;
   std::string certificate_subject{};  // the subject of a trusted client certificate: "CN=billing"
+  bool is_encrypted = false;
 };
 
 // The cluster and the node that a node's data directories belong to.
@@ -105,7 +107,8 @@ class Replica;
 
 class Broker {
  public:
-  // Locks and reads the data directories, formats empty ones. Blocks for that long.
+  // Locks and reads the data directories, formats empty ones. Blocks for that long. A host on whose directories another
+  // program may have run calls check_finalized_features() first (feature_check.h).
   static Result<std::unique_ptr<Broker>, StartError> start(const BrokerOptions& options, Instant now, Timestamp wall);
   // Nothing if all data directories are new. Blocks.
   static Result<std::optional<DirectoryOwner>, StartError> find_meta_properties(const std::vector<Disk*>& disks);
@@ -137,6 +140,15 @@ class Broker {
   // --- The schema registry. The host serves HTTP, and chooses the ids. The client must authenticate as those of the
   // listener do. Each request gets one response in the effects within a bounded time, unless the broker is destroyed.
   void registry_request(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
+
+  // --- Monitoring
+  // Checks that an HTTP client authenticates as those of the listener do, and may describe the cluster. `done` gets
+  // nothing if so, and otherwise the refusal. It is called at once or from completed(), unless the result is dropped
+  // before. A turn must follow.
+  [[nodiscard]] std::shared_ptr<void> authorize_scrape(const HttpRequest& request, ListenerId listener,
+                                                       const ClientAddress& address,
+                                                       std::function<void(std::optional<HttpResponse>)> done);
+  [[nodiscard]] Readiness readiness() const;
 
   // --- Other nodes (core/broker/peers/peer_message.h)
   // A link to this process of the node is open, whichever side has opened it. The host takes no link from a second

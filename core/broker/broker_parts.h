@@ -13,6 +13,7 @@
 #include "core/broker/connection/connections.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/monitoring/group_lag.h"
 #include "core/broker/peers/alter_partition_manager.h"
 #include "core/broker/peers/controller_router.h"
 #include "core/broker/peers/quorum_requests.h"
@@ -71,6 +72,9 @@ struct Broker::Parts final : RequestSink, Services {
   std::map<BrokerId, Incarnation> peers;  // the last known incarnation of each node
   Connections connections;
   std::unique_ptr<Registration> registration;
+  std::unique_ptr<GroupLagMonitor> group_lag;
+  InitialCatchUp initial_catch_up;
+  bool has_done_its_part = false;                         // see Readiness
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
   bool has_served = false;             // it has been ready

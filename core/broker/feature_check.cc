@@ -4,7 +4,6 @@
 #include <map>
 
 #include "core/io/whole_file.h"
-#include "core/log/files/checkpoints.h"
 #include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
@@ -14,13 +13,6 @@
 
 namespace ottla {
 namespace {
-
-// Whether Kafka has used or formatted the directory since Ottla did. Otherwise the features are our own, and the start
-// need not read the metadata log twice.
-bool was_written_by_kafka(Disk& disk) {
-  if (disk.status(kHighWatermarkFile).ok()) return true;
-  return disk.status("bootstrap.checkpoint").ok() && !disk.status(kDirectoryCheckpointFile).ok();
-}
 
 // Takes the levels from the batches that end after `from`. Like recovery, it stops at a torn batch.
 void read_feature_levels(BytesView batches, Offset from, FeatureMap& levels) {
@@ -74,20 +66,30 @@ bool is_supported(std::string_view name, int16_t level) {
   const auto covers = [&](const SupportedFeature& one) {
     return one.name == name && one.first <= level && level <= one.last;
   };
-  return level == 0 || name == kSecure || std::ranges::any_of(kSupportedFeatures, covers);
+  return level == 0 || name == kSecure || std::ranges::any_of(supported_features(), covers);
 }
 
 }  // namespace
 
-std::string find_unsupported_features(Disk& disk) {
-  if (!was_written_by_kafka(disk)) return "";
+Result<void, StartError> check_finalized_features(Disk& disk) {
   const auto levels = read_finalized_features(disk);
-  if (!levels.ok()) return "";
-  std::string text;
+  if (!levels.ok()) return {};
+  const auto refuse = [&](const std::string& why) {
+    return Failure(StartError{std::string(disk.name()) + ": " + why, ErrorCode::unsupported_setting});
+  };
+  std::string unsupported;
   for (const auto& [name, level] : *levels) {
-    if (!is_supported(name, level)) text += (text.empty() ? "" : ", ") + name + "=" + std::to_string(level);
+    if (is_supported(name, level)) continue;
+    if (name == kOttlaVersion) {
+      return refuse("a newer release has finalized ottla.version " + std::to_string(level) +
+                    ", and Ottla " OTTLA_VERSION " supports levels 0 to " + std::to_string(highest_ottla_version()) +
+                    ". Nothing was changed; expects a release that supports level " + std::to_string(level));
+    }
+    unsupported += (unsupported.empty() ? "" : ", ") + name + "=" + std::to_string(level);
   }
-  return text;
+  if (unsupported.empty()) return {};
+  return refuse("uses features that Ottla does not support: " + unsupported +
+                ". Nothing was changed; kafka-features.sh changes them while Kafka runs on it");
 }
 
 }  // namespace ottla

@@ -1,15 +1,15 @@
-// Finds the features that Apache Kafka has finalized in a data directory and that this program does not support. A
-// start refuses such a directory before it writes anything, so that Kafka can go on with it.
+// Finds the features that a newer Ottla or Apache Kafka has finalized in a data directory, and that this program does
+// not support. A start refuses such a directory before it writes anything, so that the other program can go on with it.
 #pragma once
 
-#include <string>
-
+#include "core/base/result.h"
+#include "core/broker/start_error.h"
 #include "core/io/disk.h"
 
 namespace ottla {
 
-// As "share.version=1, streams.version=1". Empty if there are none, if Kafka has never run on the directory, or if its
-// metadata log cannot be read; the start reports that. Blocks, and writes nothing.
-std::string find_unsupported_features(Disk& disk);
+// `disk` is the first data directory. A metadata log that cannot be read passes, because the start reports that.
+// Blocks, and writes nothing.
+Result<void, StartError> check_finalized_features(Disk& disk);
 
 }  // namespace ottla

@@ -27,6 +27,14 @@ class LimitMonitor final : public LogSink {
   [[nodiscard]] bool is_enabled(LogLevel level) const override {
     return level == LogLevel::warn || sink_.is_enabled(level);
   }
+  bool set_level(LogLevel level) override { return sink_.set_level(level); }
+  // The lowest level that the host writes.
+  [[nodiscard]] LogLevel level() const {
+    for (const LogLevel level : {LogLevel::debug, LogLevel::info, LogLevel::warn}) {
+      if (sink_.is_enabled(level)) return level;
+    }
+    return LogLevel::error;
+  }
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override {
     if (message != kLimitReached) {
       if (sink_.is_enabled(level)) sink_.write(level, message, fields);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/metadata/delta.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -38,6 +39,29 @@ void Metrics::turn_ended(Instant now) {
   for (const Completed& request : completed_)
     apis_[static_cast<size_t>(request.api_key)].time.add(now - request.received);
   completed_.clear();
+  for (const Instant since : served_fetches_) fetch_service_.add(now - since);
+  served_fetches_.clear();
+}
+
+void Metrics::count_partition_changes(const MetadataDelta& delta, BrokerId self, bool is_controller) {
+  const auto has_more = [](std::span<const BrokerId> one, std::span<const BrokerId> other) {
+    return std::ranges::any_of(one, [&](BrokerId id) { return std::ranges::count(other, id) == 0; });
+  };
+  for (const TopicChange& change : delta.topics()) {
+    if (change.before == nullptr) continue;
+    for (const PartitionIndex index : change.partitions) {
+      const PartitionImage* before = change.before->find(index);
+      const PartitionImage& after = *change.after->find(index);
+      if (before == nullptr) continue;
+      if (after.leader == self) {
+        partition_changes_.isr_shrinks += has_more(before->isr(), after.isr()) ? 1 : 0;
+        partition_changes_.isr_expands += has_more(after.isr(), before->isr()) ? 1 : 0;
+      }
+      if (!is_controller || after.leader == kNoBroker || after.leader == before->leader) continue;
+      ++partition_changes_.elections;
+      partition_changes_.unclean_elections += after.recovering ? 1 : 0;
+    }
+  }
 }
 
 TopicMetrics& Metrics::topic(std::string_view name) {

@@ -1,5 +1,5 @@
 // The counters of a broker: plain numbers that only the loop writes, and histograms with fixed buckets. Counting costs
-// an addition, and rates are left to the reader. metrics_page.h writes them as Prometheus' text.
+// an addition, and rates are left to the reader. monitoring/metrics_page.h writes them as Prometheus' text.
 //
 // The numbers mean the same as Kafka's: bytes in are counted as clients sent them, bytes out as they were returned, and
 // a request's time ends when its response was handed to the system.
@@ -10,13 +10,17 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "core/base/time.h"
+#include "core/model/ids.h"
 
 namespace ottla {
+
+class MetadataDelta;
 
 // Counts durations in buckets, whose bounds are 1, 2 and 5 times the powers of ten, from 50 us to 50 s.
 class Histogram {
@@ -52,12 +56,27 @@ struct TopicMetrics {
   uint64_t failed_fetches = 0;
 };
 
+// A change of an ISR is counted by the partition's leader, and an election by the controller. So the sums over all
+// nodes count each once.
+struct PartitionChangeMetrics {
+  uint64_t isr_shrinks = 0;
+  uint64_t isr_expands = 0;
+  uint64_t elections = 0;
+  uint64_t unclean_elections = 0;  // they are among the elections
+};
+
 class Metrics {
  public:
   // A request's header was read; its frame is `size` bytes.
   void request(int16_t api_key, size_t size);
   // The request was answered in `size` bytes, or needs no response. Its time is taken at the end of the turn.
   void responded(int16_t api_key, Instant received, size_t size);
+  // A response has these error codes: its own, and those of its topics and partitions.
+  void count_errors(int16_t api_key, std::span<const int16_t> codes) {
+    for (const int16_t code : codes) ++errors_[{api_key, code}];
+  }
+  // A fetch was answered. It came, or last waited for records, at `since`.
+  void fetch_served(Instant since) { served_fetches_.push_back(since); }
   // The host has begun to send the turn's responses.
   void turn_ended(Instant now);
   void turn_took(Duration took) {
@@ -77,12 +96,18 @@ class Metrics {
   TopicMetrics& topic(std::string_view name);
   void forget(std::string_view name);  // the topic was deleted
 
+  void count_partition_changes(const MetadataDelta& delta, BrokerId self, bool is_controller);
+
   void sync_round(Duration took) { sync_rounds_.add(took); }
   // A fetch read a partition.
   void fetch_read() { ++fetch_reads_; }
 
   [[nodiscard]] const ApiMetrics& api(int16_t key) const { return apis_.at(static_cast<size_t>(key)); }
   [[nodiscard]] const std::map<std::string, TopicMetrics, std::less<>>& topics() const { return topics_; }
+  // By API key and error code.
+  [[nodiscard]] const std::map<std::pair<int16_t, int16_t>, uint64_t>& errors() const { return errors_; }
+  [[nodiscard]] const PartitionChangeMetrics& partition_changes() const { return partition_changes_; }
+  [[nodiscard]] const Histogram& fetch_service() const { return fetch_service_; }
   [[nodiscard]] uint64_t connections() const { return connections_; }
   [[nodiscard]] uint64_t connections_opened() const { return connections_opened_; }
   [[nodiscard]] uint64_t frames_refused() const { return frames_refused_; }
@@ -103,7 +128,11 @@ class Metrics {
 
   std::array<ApiMetrics, kApiKeysMax> apis_{};
   std::map<std::string, TopicMetrics, std::less<>> topics_;
-  std::vector<Completed> completed_;  // in this turn
+  std::vector<Completed> completed_;     // in this turn
+  std::vector<Instant> served_fetches_;  // the same
+  std::map<std::pair<int16_t, int16_t>, uint64_t> errors_;
+  PartitionChangeMetrics partition_changes_;
+  Histogram fetch_service_;
   uint64_t connections_ = 0;
   uint64_t connections_opened_ = 0;
   uint64_t frames_refused_ = 0;

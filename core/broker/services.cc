@@ -2,6 +2,7 @@
 
 #include "core/access/authorizer.h"
 #include "core/access/denial_log.h"
+#include "core/broker/auth/http_authenticator.h"
 #include "core/broker/auth/password_verifier.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/markers.h"
@@ -45,6 +46,7 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       rejected_batches(std::make_unique<RejectedBatches>(*sink)),
       topics(std::make_unique<TopicConfigCache>(node, node.profile(), log_sink)),
       password_checks(std::make_unique<PasswordVerifier>(*jobs)),
+      http_authenticator(std::make_unique<HttpAuthenticator>(*this)),
       denials(std::make_unique<DenialLog>()),
       markers(std::make_unique<Markers>(*this)),
       schema_lookup(std::make_unique<SchemaLookup>(*this)) {}

@@ -27,6 +27,7 @@ class DenialLog;
 struct FetchScratch;
 class FetchSessions;
 class GroupCoordinators;
+class HttpAuthenticator;
 class LimitMonitor;
 class NodeLiveness;
 class Markers;
@@ -94,6 +95,7 @@ struct Services {
   const std::unique_ptr<RejectedBatches> rejected_batches;
   const std::unique_ptr<TopicConfigCache> topics;
   const std::unique_ptr<PasswordVerifier> password_checks;
+  const std::unique_ptr<HttpAuthenticator> http_authenticator;
   const std::unique_ptr<DenialLog> denials;
   const std::unique_ptr<Markers> markers;
   const std::unique_ptr<SchemaLookup> schema_lookup;

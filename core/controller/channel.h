@@ -15,6 +15,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/time.h"
+#include "core/metadata/features.h"
 #include "core/metadata/image.h"
 #include "core/model/errors.h"
 #include "core/model/principal.h"
@@ -44,8 +45,8 @@ struct RegisterBroker {
   Incarnation incarnation;
   std::optional<std::string> rack;
   std::vector<ListenerImage> listeners;
-  std::vector<Uuid> directories;       // for partitions; none: the node is only a controller, and stays fenced
-  std::vector<FeatureRange> features;  // empty: all that this binary supports (core/metadata/features.h)
+  std::vector<Uuid> directories;  // for partitions; none: the node is only a controller, and stays fenced
+  std::vector<FeatureRange> features = registered_features();  // empty: a release from before ottla.version
   // How the broker's previous incarnation ended, which decides in which ELRs it stays.
   ShutdownKind last_shutdown = ShutdownKind::power_lost;
   bool is_invited = false;  // the controller's own node has checked its invitation; never sent to another node

@@ -196,7 +196,7 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
     case ConfigResource::Type::group: return name.empty() ? invalid("A group needs a name.") : ApiError{};
   }
   constexpr int8_t kBrokerLogger = 8;
-  if (type == kBrokerLogger) return invalid("Log levels cannot be changed while a broker runs.");
+  if (type == kBrokerLogger) return invalid("A log level is changed with IncrementalAlterConfigs, at its broker.");
   return invalid("Unknown resource type " + std::to_string(type) + ".");
 }
 

@@ -30,6 +30,7 @@ struct GroupContext {
   // The topics that were created in images that end after `created_after`, each with that end, the oldest first.
   std::deque<std::pair<Offset, std::string>> created_topics = {};
   Offset created_after{0};
+  uint64_t rebalance_count = 0;  // generations of classic groups, and epochs of consumer groups
 
   // Replaces `image` by the one after the delta.
   void apply(const MetadataDelta& delta);

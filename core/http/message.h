@@ -1,6 +1,7 @@
 // HTTP requests and responses as values. A host reads and writes their bytes (cluster/http).
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +29,11 @@ struct HttpResponse {
   std::string body{};
   std::vector<HttpField> headers{};  // beyond the content's type and length
 };
+
+// An error as a line of text.
+inline HttpResponse plain_error(int32_t status, std::string_view why) {
+  return {.status = status, .content_type = "text/plain; charset=utf-8", .body = std::string(why) + "\n"};
+}
 
 // A request's target, split and then decoded.
 struct HttpTarget {

@@ -2,8 +2,10 @@
 // feature is listed only when all of it is implemented.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "core/metadata/image.h"
 #include "core/metadata/records.h"
@@ -21,16 +23,35 @@ inline constexpr std::string_view kTransactionVersion = "transaction.version";
 // super user. `ottla node --secure` sets it. Requests cannot, so it is not among the supported features.
 inline constexpr std::string_view kSecure = "ottla.secure";
 
+// Gates what an earlier release of Ottla could not read: records of the metadata log, files, and messages between nodes.
+// A node writes or sends such a thing only if its image has the level. Only an operator raises the level of a cluster,
+// and nobody lowers it. docs/internals/compatibility.md says how to add one.
+inline constexpr std::string_view kOttlaVersion = "ottla.version";
+namespace ottla_version {
+inline constexpr int16_t kEndOffsets = 1;  // the message EndOffsetsRequest
+}  // namespace ottla_version
+int16_t highest_ottla_version();
+
 struct SupportedFeature {
   std::string_view name;
   int16_t first;
   int16_t last;
 };
 
-inline constexpr SupportedFeature kSupportedFeatures[] = {
-    {kMetadataVersion, kMetadataVersionMin, kMetadataVersionLevel},
-    {kGroupVersion, 0, 1},
-    {kTransactionVersion, 0, 2},
-};
+inline std::array<SupportedFeature, 4> supported_features() {
+  return {{{kMetadataVersion, kMetadataVersionMin, kMetadataVersionLevel},
+           {kGroupVersion, 0, 1},
+           {kTransactionVersion, 0, 2},
+           {kOttlaVersion, 0, highest_ottla_version()}}};
+}
+
+// What a node names in its registration: these, and kSecure.
+inline std::vector<FeatureRange> registered_features() {
+  std::vector<FeatureRange> all;
+  for (const SupportedFeature& feature : supported_features())
+    all.push_back({std::string(feature.name), feature.first, feature.last});
+  all.push_back({std::string(kSecure), 0, 1});
+  return all;
+}
 
 }  // namespace ottla

@@ -65,7 +65,10 @@ inline constexpr size_t kRecordErrorSizeMax = 1000;  // a longer message is cut
 inline constexpr size_t kRejectedBatchesMax = 50'000;
 // Partitions in all fetch sessions together. When they are full, further clients fetch without a session.
 inline constexpr size_t kFetchSessionPartitionsMax = 500'000;
-inline constexpr size_t kTopicsWithMetricsMax = 1000;  // the other topics of a node share one series
+inline constexpr size_t kTopicsWithMetricsMax = 1000;       // the other topics of a node share one series
+inline constexpr size_t kGroupTopicsWithMetricsMax = 5000;  // the same for the lag of a group in a topic
+inline constexpr size_t kCountedErrorsBodySizeMax =
+    64 * kKiB;  // errors in a larger response of the controller are not counted
 inline constexpr size_t kCachedTopicConfigsMax = 200'000;
 
 // --- Names
@@ -182,6 +185,7 @@ inline constexpr size_t kUnauthenticatedPeerSizeMax = 64 * kKiB;         // all 
 inline constexpr size_t kPeersMax = 10'000;                              // nodes that a node knows
 inline constexpr size_t kUnauthenticatedPeersMax = 64;                   // connections that have not authenticated yet
 inline constexpr size_t kPeerPartitionsMax = 100;                        // in a request about a transaction
+inline constexpr size_t kEndOffsetsPartitionsMax = 1000;                 // in a request for the lag of groups
 inline constexpr size_t kPeerInFlightSizeMax = 2 * kPeerMessageSizeMax;  // unacknowledged bytes sent to one node
 inline constexpr size_t kPeerOutOfOrderMax = 10'000;                     // messages of a node that arrived out of order
 
@@ -276,7 +280,7 @@ inline constexpr size_t kParsedSchemasSizeMax = 8 * kMiB;        // the texts of
 
 inline constexpr size_t kRegistryRequestsMax = 4096;           // that wait at a node, and as many at the leader
 inline constexpr size_t kRegistryRequestsSizeMax = 64 * kMiB;  // of these requests
-inline constexpr size_t kRegistryPasswordChecksMax = 1024;     // requests that wait for the check of a password
+inline constexpr size_t kHttpPasswordChecksMax = 1024;         // requests that wait for the check of a password
 inline constexpr size_t kRegistryFetchSizeMax = 256 * kKiB;    // that a view gets at a time, but at least one batch
 inline constexpr size_t kSchemaJobsMax = 2;                    // that run at a time
 

@@ -184,6 +184,11 @@ inline constexpr TextSetting kLogLevel{SettingScope::node, "ottla.log.level"};
 inline constexpr TextSetting kMachine{SettingScope::node, "ottla.machine"};
 inline constexpr ListSetting kHttpHostNames{SettingScope::node, "ottla.http.host.names"};
 inline constexpr TextSetting kSchemaRegistryListener{SettingScope::node, "ottla.schema.registry.listener"};
+inline constexpr TextSetting kAdminPasswordFile{SettingScope::node, "ottla.admin.password.file"};
+inline constexpr TextSetting kBootstrapSecretFile{SettingScope::node, "ottla.bootstrap.secret.file"};
+inline constexpr TextSetting kClusterId{SettingScope::node, "ottla.cluster.id"};
+inline constexpr IntegerSetting kInitialVersion{SettingScope::node, "ottla.initial.version"};
+inline constexpr IntegerSetting kMetricsLagIntervalMs{SettingScope::node, "ottla.metrics.lag.interval.ms"};
 inline constexpr TextSetting kMetricsListener{SettingScope::node, "ottla.metrics.listener"};
 inline constexpr IntegerSetting kMetricsPartitionsMax{SettingScope::node, "ottla.metrics.partitions.max"};
 

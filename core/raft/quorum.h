@@ -96,6 +96,13 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] BrokerId leader() const;                                // kNoBroker if it knows none
   [[nodiscard]] const VoterSet& voters() const { return context_.voters(); }
   [[nodiscard]] bool is_voter() const { return voters().has(context_.self); }
+  // Whether this node was a voter with another directory, and the change that gives it its vote back is not committed.
+  [[nodiscard]] bool awaits_vote() const {
+    if (is_voter()) return !voters_committed();
+    const VoterSet& replaced = context_.log.history().latest().members.replaced;
+    const BrokerId id = context_.self.id;
+    return context_.options.may_vote && (voters().find(id) != nullptr || replaced.find(id) != nullptr);
+  }
   [[nodiscard]] const Log* log() const { return context_.log.local(); }  // null before it was created
 
   // --- ReplicatedLog. append() fails with not_ready for a while after a failed sync.

@@ -71,6 +71,23 @@ class PartitionLeader {
   [[nodiscard]] bool has_min_isr() const { return ottla::has_min_isr(known_, min_isr_); }
   [[nodiscard]] Offset next_high_watermark(const LocalState& local);
 
+  [[nodiscard]] bool is_under_replicated() const {
+    return static_cast<size_t>(std::ranges::count(known_, true, &KnownReplica::in_sync)) <
+           replica_count_ - adding_count_;
+  }
+  // Calls visit(follower, in_sync, records, time): what it lacks, and for how long it has been behind. A follower that
+  // has not reported in this epoch lacks all records, or if it is in the ISR those above the high watermark.
+  template <class Visit>
+  void for_each_lag(const LocalState& local, Visit visit) const {
+    for (size_t i = 0; i < followers_.size(); ++i) {
+      const KnownReplica& one = known_[i + 1];
+      const Offset end = std::max(one.ends.log_end, one.in_sync ? local.high_watermark : local.log_start);
+      const int64_t records = std::max<int64_t>(local.ends.log_end - end, 0);
+      const Instant since = records == 0 ? local.now : std::min(followers_[i].behind_since, local.now);
+      visit(followers_[i].id, one.in_sync, records, local.now - since);
+    }
+  }
+
   // --- Streams (replication_messages.h)
 
   ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch,

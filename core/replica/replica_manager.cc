@@ -587,6 +587,27 @@ std::vector<ReplicaLogInfo> ReplicaManager::log_infos() {
   return infos;
 }
 
+ReplicationStats ReplicaManager::replication_stats() const {
+  ReplicationStats stats{.followers = {}, .throttled_time = traffic_.throttled_time()};
+  for (const std::unique_ptr<Replica>& replica : replicas_) {
+    const PartitionLeader* leader = replica->as_leader_.get();
+    if (leader == nullptr) continue;
+    stats.under_replicated_count += leader->is_under_replicated() ? 1 : 0;
+    stats.under_min_isr_count += leader->has_min_isr() ? 0 : 1;
+    if (!replica->ready()) continue;
+    leader->for_each_lag(replica->local_state(), [&](BrokerId id, bool in_sync, int64_t records, Duration time) {
+      ReplicationStats::Follower& follower = stats.followers[id];
+      follower.lag_records += records;
+      follower.lag_time = std::max(follower.lag_time, time);
+      if (in_sync || records == 0) return;
+      const double share =
+          static_cast<double>(records) / static_cast<double>(replica->log_end() - replica->log_start());
+      follower.catch_up_size += static_cast<int64_t>(share * static_cast<double>(replica->log().size()));
+    });
+  }
+  return stats;
+}
+
 void ReplicaManager::receive(BrokerId from, const ReplicationMessage& message) {
   if (stopping_) return;
   contacted_.insert(from);

@@ -49,6 +49,20 @@ struct ReplicaNotice {
   LogNumber number;
 };
 
+// The state of the partitions that a broker leads and that have other replicas.
+struct ReplicationStats {
+  struct Follower {
+    int64_t lag_records = 0;  // in all partitions
+    Duration lag_time{};      // the longest
+    // What it lacks of the partitions in whose ISR it is not, estimated from the average size of their records.
+    int64_t catch_up_size = 0;
+  };
+  size_t under_replicated_count = 0;
+  size_t under_min_isr_count = 0;
+  std::map<BrokerId, Follower> followers;
+  Duration throttled_time{};  // see ReplicationTraffic
+};
+
 class ReplicaManager final : private LogMaintenance::ReplicaLookup, private ReplicationTraffic::ReplicaLookup {
  public:
   // A data directory that was started (LogDirectory::start) with a range of log numbers of its own, and its
@@ -117,6 +131,8 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
 
   // --- Replication
 
+  // Looks at each replica in use, and loads no log.
+  [[nodiscard]] ReplicationStats replication_stats() const;
   void receive(BrokerId from, const ReplicationMessage& message);
   void peer_closed(BrokerId peer);
   // Appends the messages to send to other brokers.

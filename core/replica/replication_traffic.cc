@@ -253,6 +253,7 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
                               node_.get(settings::kReplicationCatchUpRate);
       if (context_.now - sender.paused_until > kCatchUpBurst) sender.paused_until = context_.now - kCatchUpBurst;
       sender.paused_until = sender.paused_until + Duration::from_ns(time_ns);
+      if (sender.paused_until > context_.now) throttled_time_ = throttled_time_ + (sender.paused_until - context_.now);
     }
     message.partitions.push_back(std::move(chunk.next));
     if (size >= chunk_size || message.partitions.size() == limits::kReplicationPartitionsMax) send();

@@ -46,6 +46,8 @@ class ReplicationTraffic {
   // When the next turn is due, for work that is left or a message that was delayed.
   [[nodiscard]] Instant next_deadline() const { return inbox_.empty() ? send_at_ : context_.now; }
   [[nodiscard]] int64_t work() const;  // since tick()
+  // For how long the rate for catching up has held batches back, since the start.
+  [[nodiscard]] Duration throttled_time() const { return throttled_time_; }
 
  private:
   struct Window {
@@ -109,6 +111,7 @@ class ReplicationTraffic {
   std::vector<BrokerId> to_notify_;
   std::array<Sender, kReplicationWindowCount> senders_;
   Instant send_at_ = Instant::never();
+  Duration throttled_time_{};
   StreamNumber last_stream_;
   Timestamp wall_;
 };

@@ -78,6 +78,18 @@ class TransactionCoordinator final : public CoordinatorShard {
     });
   }
 
+  // Calls visit(const Transaction&) for those that are ongoing or ending, without looking at the others.
+  template <class Visit>
+  void for_each_open(Visit&& visit) const {
+    for (const auto& [id, deadline] : soft_state_.deadlines) {
+      if (soft_state_.pending_markers.contains(id)) continue;
+      if (const TransactionPtr transaction = find(id)) visit(*transaction);
+    }
+    for (const auto& [id, markers] : soft_state_.pending_markers) {
+      if (const TransactionPtr transaction = find(id)) visit(*transaction);
+    }
+  }
+
   [[nodiscard]] const TransactionState& hard_state() const { return hard_state_; }
   [[nodiscard]] LeaderEpoch epoch() const { return writer_.epoch(); }
 

@@ -67,8 +67,10 @@ struct Gap {
 //
 // A field that the version does not have is dropped, whatever its value. A client must check that it asks for nothing
 // that the version cannot express.
+//
+// If `error_codes` is given, the message's error codes other than 0 are appended to it, at whatever depth they are.
 Result<void, Error> encode(const Message& message, const void* structure, Version version, BytesBuffer& out,
-                           std::vector<Gap>* gaps = nullptr);
+                           std::vector<Gap>* gaps = nullptr, std::vector<int16_t>* error_codes = nullptr);
 
 // The number of bytes that encode() would append, including the gaps.
 size_t encoded_size(const Message& message, const void* structure, Version version);

@@ -2,6 +2,7 @@
 // that writing failed. Space is reserved piece by piece, so that a message is walked only once.
 #include <algorithm>
 #include <bit>
+#include <string_view>
 
 #include "core/base/endian.h"
 #include "core/base/varint.h"
@@ -19,6 +20,7 @@ struct EncodeState {
   BytesBuffer& out;
   Cursor end;  // the end of the memory that `out` has
   std::vector<Gap>* gaps;
+  std::vector<int16_t>* error_codes;
   Version version;
   size_t begin;  // where the message begins in `out`
   bool too_large;
@@ -45,6 +47,11 @@ struct EncodeState {
   w.out.reserve(std::max(used + size, w.out.capacity() * 2));
   w.end = w.out.data() + w.out.capacity();
   return w.out.data() + used;
+}
+
+// Kafka names them errorCode, partitionErrorCode and so on.
+[[gnu::noinline]] void note_if_error_code(EncodeState& w, const Field& field, int16_t value) {
+  if (std::string_view(field.name).ends_with("rrorCode")) w.error_codes->push_back(value);
 }
 
 inline Cursor reserve(EncodeState& w, Cursor at, size_t size) {
@@ -174,6 +181,9 @@ inline Cursor put_value(EncodeState& w, Cursor at, const Field& field, const voi
     case Kind::boolean:
     case Kind::int8: return put_number(w, at, value_at<int8_t>(member));
     case Kind::int16:
+      if (value_at<int16_t>(member) != 0 && w.error_codes != nullptr) [[unlikely]]
+        note_if_error_code(w, field, value_at<int16_t>(member));
+      [[fallthrough]];
     case Kind::uint16: return put_number(w, at, value_at<uint16_t>(member));
     case Kind::int32:
     case Kind::uint32: return put_number(w, at, value_at<uint32_t>(member));
@@ -229,11 +239,11 @@ Cursor put_struct(EncodeState& w, Cursor at, const Schema& schema, const void* s
 }  // namespace
 
 Result<void, Error> encode(const Message& message, const void* structure, Version version, BytesBuffer& out,
-                           std::vector<Gap>* gaps) {
+                           std::vector<Gap>* gaps, std::vector<int16_t>* error_codes) {
   OTTLA_ASSERT(message.versions.contains(version), message.name(), version);
   const size_t size_before = out.size();
   const size_t gaps_before = gaps == nullptr ? 0 : gaps->size();
-  EncodeState w{out, out.data() + out.capacity(), gaps, version, size_before, false, {}};
+  EncodeState w{out, out.data() + out.capacity(), gaps, error_codes, version, size_before, false, {}};
   Cursor begin = reserve(w, out.data() + size_before, 1);
   Cursor at = message.flexible.contains(version) ? put_struct<true>(w, begin, *message.schema, structure)
                                                  : put_struct<false>(w, begin, *message.schema, structure);

@@ -24,9 +24,10 @@ void end_frame(BytesBuffer& out, size_t begin, size_t external_size = 0);
 // set from the message.
 Result<void, Error> encode_request(const Message& message, const void* structure, RequestHeader header,
                                    BytesBuffer& out);
-// The gaps are positions in `out`. The prefix counts their bytes.
+// The gaps are positions in `out`. The prefix counts their bytes. `error_codes` is as for encode().
 Result<void, Error> encode_response(const Message& message, const void* structure, Version version,
-                                    int32_t correlation_id, BytesBuffer& out, std::vector<Gap>* gaps = nullptr);
+                                    int32_t correlation_id, BytesBuffer& out, std::vector<Gap>* gaps = nullptr,
+                                    std::vector<int16_t>* error_codes = nullptr);
 
 template <WireMessage M>
 Result<void, Error> encode_request(const M& structure, const RequestHeader& header, BytesBuffer& out) {

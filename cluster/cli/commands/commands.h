@@ -26,6 +26,7 @@ void add_schema_command(CLI::App& program);
 void add_group_command(CLI::App& program);
 void add_config_command(CLI::App& program);
 void add_transaction_command(CLI::App& program);
+void add_health_command(CLI::App& program);
 void add_invite_command(CLI::App& program);
 void add_user_command(CLI::App& program);
 void add_acl_command(CLI::App& program);

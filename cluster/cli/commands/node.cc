@@ -7,6 +7,7 @@
 //   ottla node --dev 3                                           three nodes at the ports 9092, 9093 and 9094
 //   ottla node --config server.properties                        with a file of Kafka's settings
 //   ottla node --set listeners=PLAINTEXT://127.0.0.1:0           with one setting, which overrides the file's
+//   ottla node --env                                             with settings from KAFKA_* and OTTLA_*
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -14,6 +15,7 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/node/config/environment.h"
 #include "cluster/node/node_threads.h"
 #include "cluster/node/run_node.h"
 #include "core/model/limits.h"
@@ -27,6 +29,20 @@ void add_node_command(CLI::App& program, int& exit_code) {
   command->add_option("--set", source->assignments, "One setting, which overrides the file's. May be repeated.")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false);
+  command->add_flag_callback(
+      "--env", [source] { source->environment = environment_of_process(); },
+      "Takes settings from the variables KAFKA_* and OTTLA_*, as the image apache/kafka does: KAFKA_NODE_ID is "
+      "node.id. "
+      "They override the file's, and --set overrides them.");
+  command
+      ->add_option(
+          "--port", source->port,
+          "The port for clients, in place of 9092. Other nodes connect at the next one, unless the node is secure.")
+      ->type_name("PORT")
+      ->check(CLI::Range(0, UINT16_MAX - 1));
+  auto data = std::make_shared<std::optional<std::string>>();
+  command->add_option("--data", *data, "The data directory, in place of ./ottla-data. The same as log.dirs.")
+      ->type_name("DIR");
   auto join = std::make_shared<std::string>();
   command
       ->add_option(
@@ -65,7 +81,8 @@ void add_node_command(CLI::App& program, int& exit_code) {
       ->type_name("NUMBER")
       ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax))
       ->excludes("--dev");
-  command->callback([source, join, secure, nodes, threads, &exit_code] {
+  command->callback([source, data, join, secure, nodes, threads, &exit_code] {
+    if (data->has_value()) source->assignments.push_back("log.dirs=" + **data);
     if (!join->empty()) {
       (void)read_addresses(*join, "--join");
       source->assignments.push_back("ottla.join=" + *join);

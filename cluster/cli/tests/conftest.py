@@ -2,6 +2,7 @@ import concurrent.futures
 import signal
 
 import pytest
+from fleet import Fleet
 from node_program import Node, stable_port
 
 
@@ -17,6 +18,19 @@ def node(tmp_path):
     for each in made:
         if each.process.poll() is None:
             each.stop(signal.SIGKILL)
+
+
+@pytest.fixture
+def fleet(tmp_path):
+    made = []
+
+    def make(*arguments, **options):
+        made.append(Fleet(tmp_path, *arguments, **options))
+        return made[-1]
+
+    yield make
+    for each in made:
+        each.close()
 
 
 @pytest.fixture

@@ -36,7 +36,7 @@ void with_echo_port(std::shared_ptr<const TlsServer> tls, const std::function<vo
     port->server.respond(id, {.body = client.certificate_subject + request.body});
   };
   port.emplace(loop, threads, sink, HttpServer::Options{.routes = {{"", echo, plain_error}}, .connections_max = 16},
-               std::move(socket), std::move(tls));
+               std::move(socket), ListenerSecurity{.tls = std::move(tls)});
   std::atomic<bool> is_done = false;
   std::thread user([&] {
     use(number);

@@ -11,6 +11,8 @@
 
 namespace ottla {
 
+inline constexpr uint16_t kDefaultClientPort = 9092;
+
 // A node that runs beside another uses the default ports plus a multiple of this.
 inline constexpr int kPortStride = 2;
 

@@ -1,45 +1,123 @@
 #include "cluster/node/config/load_settings.h"
 
+#include <set>
+
+#include "cluster/node/config/endpoints.h"
+#include "cluster/node/config/environment.h"
+#include "cluster/node/config/references.h"
+#include "cluster/node/security/security_setup.h"
 #include "core/model/limits.h"
+#include "core/model/settings/rules.h"
+#include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 #include "core/os/named_file.h"
 
 namespace ottla {
 namespace {
 
-void load_file(const std::string& path, LoadedSettings& loaded) {
-  const auto text = read_user_file(path, limits::kPropertiesSizeMax);
-  if (!text.ok()) {
-    loaded.errors.push_back(text.error());
-    return;
-  }
-  const auto properties = parse_properties(*text);
-  if (!properties.ok()) {
-    const std::string line =
-        properties.error().line == 0 ? "" : " line " + std::to_string(properties.error().line) + ":";
-    loaded.errors.push_back(path + ":" + line + " " + properties.error().text);
-    return;
-  }
-  const SettingReport report = load_settings(loaded.values, *properties);
-  for (const SettingError& error : report.errors) loaded.errors.push_back(path + ": " + error.text);
-  for (const std::string& warning : report.warnings) loaded.warnings.push_back(path + ": " + warning);
-}
+class SettingsLoader {
+ public:
+  explicit SettingsLoader(const SettingsSource& source) : source_(source) {}
 
-void assign(const std::string& assignment, LoadedSettings& loaded) {
-  const size_t equals = assignment.find('=');
-  if (equals == std::string::npos || equals == 0) {
-    loaded.errors.push_back("--set " + assignment + ": expects name=value");
-    return;
+  LoadedSettings load() && {
+    if (source_.file) load_file(*source_.file);
+    if (source_.environment) load_environment(*source_.environment);
+    for (const std::string& assignment : source_.assignments) assign(assignment);
+    report_unknown_variables();
+    if (loaded_.errors.empty()) complete_listeners();
+    return std::move(loaded_);
   }
-  const std::string_view name = trim_whitespace(std::string_view(assignment).substr(0, equals));
-  const std::string_view value = trim_whitespace(std::string_view(assignment).substr(equals + 1));
-  const auto set = loaded.values.set(name, value, ConfigSource::static_broker);
-  if (!set.ok()) {
-    loaded.errors.push_back("--set: " + set.error().text);
-  } else if (const std::string warning = setting_warning(**set, name); !warning.empty()) {
-    loaded.warnings.push_back("--set: " + warning);
+
+ private:
+  // `where` begins each message.
+  void set(const std::string& where, std::string_view name, std::string_view text) {
+    if (declares_built_in_provider(name, text)) return;
+    const auto value = resolve_references(text, &referenced_);
+    if (!value.ok()) return loaded_.errors.push_back(where + std::string(name) + ": " + value.error());
+    const auto row = loaded_.values.set(name, *value, ConfigSource::static_broker);
+    if (!row.ok()) return loaded_.errors.push_back(where + row.error().text);
+    if (const std::string warning = setting_warning(**row, name); !warning.empty())
+      loaded_.warnings.push_back(where + warning);
   }
-}
+
+  void load_file(const std::string& path) {
+    const auto text = read_user_file(path, limits::kPropertiesSizeMax);
+    if (!text.ok()) return loaded_.errors.push_back(text.error());
+    const auto where = [&](auto line) {
+      return path + ": " + (line == 0 ? "" : "line " + std::to_string(line) + ": ");
+    };
+    const auto properties = parse_properties(*text);
+    if (!properties.ok()) return loaded_.errors.push_back(where(properties.error().line) + properties.error().text);
+    for (const Property& property : *properties) set(where(property.line), property.name, property.value);
+  }
+
+  void load_environment(const std::map<std::string, std::string>& environment) {
+    for (const auto& [variable, value] : environment) {
+      const std::optional<std::string> name = setting_of_variable(variable, value);
+      if (!name.has_value() || declares_built_in_provider(*name, value)) continue;
+      const auto known = parse_setting_name(SettingScope::node, *name);
+      if (known.ok() || name->starts_with("config.providers.")) {
+        set(variable + ": ", *name, trim_whitespace(value));
+      } else {
+        unknown_.emplace_back(variable, *name);
+      }
+    }
+  }
+
+  // Other software sets variables with the same prefixes. So an unknown one does not keep the node from starting,
+  // unless it may be meant to protect it.
+  void report_unknown_variables() {
+    for (const auto& [variable, name] : unknown_) {
+      if (referenced_.contains(variable)) continue;
+      UnknownVariable unknown = explain_unknown_variable(variable, name);
+      (unknown.concerns_security ? loaded_.errors : loaded_.warnings).push_back(std::move(unknown.text));
+    }
+  }
+
+  void assign(std::string_view assignment) {
+    const size_t equals = assignment.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return loaded_.errors.push_back("--set " + std::string(assignment) + ": expects name=value");
+    set("--set: ", trim_whitespace(assignment.substr(0, equals)), trim_whitespace(assignment.substr(equals + 1)));
+  }
+
+  void complete_listeners() {
+    SettingValues& node = loaded_.values;
+    const auto is_set = [&](const auto& setting) { return node.source(setting.name) != ConfigSource::default_config; };
+    if (is_set(settings::kListeners)) {
+      if (source_.port)
+        loaded_.errors.emplace_back("--port: the setting listeners names the ports; expects only one of the two");
+      return;
+    }
+    const bool is_secure = SecuritySetup::is_enabled(node) || !source_.token.empty() || !source_.token_file.empty() ||
+                           SecretsDirectory(secure_node_directory(first_directory(node))).exists();
+    // In a container, loopback is out of the clients' reach.
+    const bool is_open = source_.environment && !is_secure && node.get(settings::kInsecureListeners);
+    std::string listeners;
+    const auto add = [&](std::string_view name, const std::string& host, int port) {
+      listeners += (listeners.empty() ? "" : ",") + endpoint_text(std::string(name), host, static_cast<uint16_t>(port));
+    };
+    if (source_.environment && is_set(settings::kAdvertisedListeners) && !source_.port) {
+      SettingList advertised = node.get(settings::kAdvertisedListeners);
+      while (const auto one = advertised.next()) add(read_listener(*one)->name, "0.0.0.0", read_listener(*one)->port);
+    } else if (source_.port && is_secure) {
+      add("SASL_SSL", "0.0.0.0", *source_.port);
+    } else if (source_.port || is_open) {
+      const int port = source_.port.value_or(kDefaultClientPort);
+      if (has_role(node, "broker")) add("PLAINTEXT", is_open ? "0.0.0.0" : "127.0.0.1", port);
+      if (has_role(node, "controller")) add("CONTROLLER", is_open ? "0.0.0.0" : "127.0.0.1", port == 0 ? 0 : port + 1);
+      if (is_open && has_role(node, "broker") && !is_set(settings::kAdvertisedListeners))
+        set("", settings::kAdvertisedListeners.name,
+            endpoint_text("PLAINTEXT", "localhost", static_cast<uint16_t>(port)));
+    }
+    if (!listeners.empty()) set("", settings::kListeners.name, listeners);
+  }
+
+  const SettingsSource& source_;
+  LoadedSettings loaded_;
+  std::set<std::string> referenced_;                          // the variables that ${env:...} has read
+  std::vector<std::pair<std::string, std::string>> unknown_;  // variables, with the settings that they would name
+};
 
 }  // namespace
 
@@ -49,12 +127,7 @@ LoadedSettings load_node_settings(const SettingsSource& source) {
   return loaded;
 }
 
-LoadedSettings read_node_settings(const SettingsSource& source) {
-  LoadedSettings loaded;
-  if (source.file) load_file(*source.file, loaded);
-  for (const std::string& assignment : source.assignments) assign(assignment, loaded);
-  return loaded;
-}
+LoadedSettings read_node_settings(const SettingsSource& source) { return SettingsLoader(source).load(); }
 
 void validate_combined_settings(LoadedSettings& loaded) {
   if (!loaded.errors.empty()) return;

@@ -1,7 +1,8 @@
-// Reads a node's settings from a file in Kafka's properties syntax, and from single
-// assignments, which take precedence.
+// Reads a node's settings from a file in Kafka's properties syntax, from environment variables, and from single
+// assignments. The later of these take precedence. References in their values are resolved (references.h).
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -17,6 +18,9 @@ struct SettingsSource {
   // The token of an invitation to a secure cluster. The file is read only if the node still needs one.
   std::string token{};
   std::string token_file{};
+  // The variables of the process, if those that name settings apply (environment.h).
+  std::optional<std::map<std::string, std::string>> environment{};
+  std::optional<uint16_t> port{};  // of the default listener for clients. That for other nodes has the next one
 };
 
 struct LoadedSettings {

@@ -78,9 +78,21 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
       sink.warn("ssl.client.auth does not apply to a SASL listener; listener.name.<name>.ssl.client.auth does",
                 {{"listener", endpoint.name}});
     }
-    bound.push_back({std::move(endpoint), std::move(*socket), std::move(*keys)});
+    const BoundListener& added =
+        bound.emplace_back(BoundListener{std::move(endpoint), std::move(*socket), std::move(*keys)});
+    if (!authenticates_over_tls(node, added) && !is_loopback(added.endpoint.host)) {
+      sink.warn(
+          "a listener lacks TLS or authentication, and is not on loopback; ottla.insecure.listeners allows that",
+          {{"listener", added.endpoint.name}, {"address", address_text(added.endpoint.host, added.endpoint.port)}});
+    }
   }
   return bound;
+}
+
+bool authenticates_over_tls(const SettingValues& node, const BoundListener& listener) {
+  const Endpoint& at = listener.endpoint;
+  return listener.keys.tls != nullptr &&
+         (!at.mechanisms.empty() || node.get(settings::kSslClientAuth, at.name) == "required");
 }
 
 std::string inter_node_address(const SettingValues& node, const std::vector<BoundListener>& controllers,

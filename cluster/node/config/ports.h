@@ -34,4 +34,8 @@ StartError cannot_listen(const std::string& what, const NetError& error);
 std::string inter_node_address(const SettingValues& node, const std::vector<BoundListener>& controllers,
                                const std::vector<BoundListener>& clients);
 
+// Whether HTTP can authenticate clients as this listener does. Without TLS it would show the passwords that SCRAM keeps
+// secret.
+bool authenticates_over_tls(const SettingValues& node, const BoundListener& listener);
+
 }  // namespace ottla

@@ -119,7 +119,8 @@ Result<void, StartError> LocalNodes::find_cluster_id(Entropy& entropy) {
     if (found.has_value()) cluster_.id = found->cluster_id;
     if (found.has_value()) return {};
   }
-  cluster_.id = Uuid::random(entropy).text();
+  const auto wanted = members_.front()->settings->find(settings::kClusterId);
+  cluster_.id = wanted.has_value() ? std::string(*wanted) : Uuid::random(entropy).text();
   return {};
 }
 

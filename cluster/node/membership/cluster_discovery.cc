@@ -1,40 +1,13 @@
 #include "cluster/node/membership/cluster_discovery.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace ottla {
 
-// Closes the connections of clients that come before the broker has started. They retry.
-class ClusterDiscovery::RejectingHandler final : public ProtocolHandler {
- public:
-  void tick(Instant, Timestamp) override {}
-  [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
-  void client_opened(ConnectionId, ListenerId, const ClientAddress&) override {}
-  std::span<uint8_t> receive_buffer(ConnectionId) override { return buffer_; }
-  void client_received(ConnectionId connection, size_t) override { effects_.close.push_back(connection); }
-  void client_sent(ConnectionId, size_t) override {}
-  void client_closed(ConnectionId) override {}
-  void completed(JobId, JobResult) override {}
-  void take_effects(Effects& effects) override {
-    effects.clear();
-    std::swap(effects, effects_);
-  }
-  void turn_ended(Instant) override {}
-
- private:
-  std::array<uint8_t, 4096> buffer_{};
-  Effects effects_;
-};
-
 ClusterDiscovery::ClusterDiscovery(Loop& loop, Links& links, Options options)
-    : loop_(loop),
-      links_(links),
-      options_(std::move(options)),
-      is_member_(!options_.self.cluster.empty()),
-      handler_(std::make_unique<RejectingHandler>()) {
-  host_ = std::make_unique<Host>(loop, *handler_, *options_.threads, nullptr, *options_.sink);
+    : loop_(loop), links_(links), options_(std::move(options)), is_member_(!options_.self.cluster.empty()) {
+  host_ = std::make_unique<Host>(loop, handler_, *options_.threads, nullptr, *options_.sink);
   host_->connect_peers(links);
   for (const VoterAddress& voter : options_.voters) voters_.push_back({.at = voter});
   links.set_self(options_.self);
@@ -128,7 +101,8 @@ void ClusterDiscovery::finish_discovery() {
     const bool is_first = all([&](const Voter& voter) { return voter.at.id >= self; }) &&
                           !all([&](const Voter& voter) { return voter.at.id != self; });
     if (!all_responded || !is_first) return;
-    options_.self.cluster = Uuid::random(*options_.entropy).text();
+    options_.self.cluster =
+        options_.new_cluster_id.empty() ? Uuid::random(*options_.entropy).text() : options_.new_cluster_id;
     links_.set_self(options_.self);
   }
   const bool ids_known = all([](const Voter& voter) { return voter.at.id != kNoBroker; });

@@ -14,6 +14,7 @@
 
 #include "cluster/net/host.h"
 #include "cluster/node/config/endpoints.h"
+#include "cluster/node/membership/rejecting_handler.h"
 #include "cluster/rpc/links.h"
 #include "core/base/entropy.h"
 
@@ -27,6 +28,7 @@ class ClusterDiscovery final : private EventHandler {
   struct Options {
     PeerNode self;                     // with the cluster that its directories name, if they do
     std::vector<VoterAddress> voters;  // as the settings name them
+    std::string new_cluster_id{};      // if this node has to name the cluster; empty: a random one
     Entropy* entropy = nullptr;        // this and the next two outlive the finder
     JobThreads* threads = nullptr;
     LogSink* sink = nullptr;
@@ -53,7 +55,6 @@ class ClusterDiscovery final : private EventHandler {
   static constexpr Duration kDuplicateIdTimeout = Duration::from_s(10);  // as in ClusterJoiner
   // How long a node that belongs to a cluster waits for the ids of the others. It can also learn them later.
   static constexpr Duration kMemberTimeout = Duration::from_s(2);
-  class RejectingHandler;
   struct Voter {
     VoterAddress at;
     bool is_in_flight = false;  // a request to it awaits its response
@@ -74,7 +75,7 @@ class ClusterDiscovery final : private EventHandler {
   Options options_;
   const bool is_member_;          // the node belonged to a cluster when it started
   bool is_bootstrapped_ = false;  // there is a cluster, so it need not wait for all
-  std::unique_ptr<RejectingHandler> handler_;
+  RejectingHandler handler_;
   std::unique_ptr<Host> host_;
   std::vector<Voter> voters_;
   std::optional<DiscoveredCluster> found_;

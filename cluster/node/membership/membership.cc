@@ -39,6 +39,7 @@ Result<ClusterDiscovery::DiscoveredCluster, StartError> find_cluster(Loop& loop,
   ClusterDiscovery finder(loop, *options.links,
                           {.self = self,
                            .voters = std::move(voters),
+                           .new_cluster_id = std::string(options.settings->find(settings::kClusterId).value_or("")),
                            .entropy = options.entropy,
                            .threads = options.threads,
                            .sink = options.sink});
@@ -67,8 +68,7 @@ Result<ClusterJoiner::DiscoveredCluster, StartError> join_cluster(Loop& loop, co
                                                                   const std::vector<BoundListener>& clients,
                                                                   const std::vector<BoundListener>& controllers) {
   // The broker registers again under its new id, with the directories that it has then.
-  RegisterBroker broker{
-      .incarnation = self.incarnation, .rack = {}, .listeners = {}, .directories = {}, .features = {}};
+  RegisterBroker broker{.incarnation = self.incarnation, .rack = {}, .listeners = {}, .directories = {}};
   for (const auto* listeners : {&clients, &controllers}) {
     for (const BoundListener& listener : *listeners) {
       const Endpoint& at = listener.endpoint;

@@ -48,8 +48,8 @@ CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const 
       renew_(std::move(renew)),
       submitter_(threads, [&loop] { loop.wake(); }),
       check_at_(monotonic_now()) {
-  std::erase_if(listeners_, [](const ListenerKeys& one) { return one.files.empty(); });
-  if (listeners_.empty()) check_at_ = Instant::never();
+  if (std::ranges::all_of(listeners_, [](const ListenerKeys& one) { return one.files.empty(); }))
+    check_at_ = Instant::never();
   loop_.add_handler(*this);
 }
 

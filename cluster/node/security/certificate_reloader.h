@@ -23,6 +23,8 @@ class CertificateReloader final : private EventHandler {
                       std::vector<ListenerKeys> listeners, std::function<std::string()> renew = nullptr);
   ~CertificateReloader() override;
 
+  [[nodiscard]] const std::vector<ListenerKeys>& listeners() const { return listeners_; }
+
  private:
   static constexpr Duration kInterval = Duration::from_s(10);
 

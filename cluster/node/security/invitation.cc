@@ -103,30 +103,41 @@ Result<Invitation, std::string> invite(const SecretsDirectory& secrets, Entropy&
   return Invitation{token.text(), response->controller};
 }
 
-Result<void, std::string> accept_invitation(const std::string& text, const SettingValues& node,
-                                            const SecuritySetup& files, const Incarnation& incarnation) {
-  OTTLA_TRY(const Token token, read_token(text));
-  OTTLA_TRY(const KeyPair for_links, make_key_pair());
-  OTTLA_TRY(const KeyPair for_clients, make_key_pair());
+Result<JoinRequest, std::string> JoinRequest::make(const SettingValues& node, const SecuritySetup& files,
+                                                   const Incarnation& incarnation) {
+  JoinRequest join;
+  OTTLA_TRY(join.for_links, make_key_pair());
+  OTTLA_TRY(join.for_clients, make_key_pair());
   const Endpoint endpoint = client_endpoints(node).front();
-  const CertificateRequest request{
-      .what = CertificateRequest::What::join,
-      .secret = token.secret,
-      .id = configured_node_id(node),
-      .incarnation = incarnation,
-      .address = address_text(endpoint.advertised_host.empty() ? machine_name() : endpoint.advertised_host,
-                              endpoint.advertised_port),
-      .node_key = for_links.public_key,
-      .server_key = for_clients.public_key,
-      .names = files.names()};
-  OTTLA_TRY(const CertificateResponse response, redeem_token(token, join_addresses(node), request));
+  join.port = endpoint.port;
+  join.request = {.what = CertificateRequest::What::join,
+                  .id = configured_node_id(node),
+                  .incarnation = incarnation,
+                  .address = address_text(endpoint.advertised_host.empty() ? machine_name() : endpoint.advertised_host,
+                                          endpoint.advertised_port),
+                  .node_key = join.for_links.public_key,
+                  .server_key = join.for_clients.public_key,
+                  .names = files.names()};
+  return join;
+}
+
+Result<void, std::string> JoinRequest::store(const CertificateResponse& response, const SecuritySetup& files) const {
   return files.secrets().make(
-      {{secure_file::kInvited, std::to_string(endpoint.port)},
+      {{secure_file::kInvited, std::to_string(port)},
        {secure_file::kNode, response.node_certificate + for_links.private_key},
        {secure_file::kNodeTruststore, response.nodes_authority},
        {secure_file::kServerKeystore, files.server_file(response.server_certificate, for_clients.private_key)},
        {secure_file::kClientTruststore, response.clients_authority},
        {secure_file::kSaslSecret, response.sasl_secret}});
+}
+
+Result<void, std::string> accept_invitation(const std::string& text, const SettingValues& node,
+                                            const SecuritySetup& files, const Incarnation& incarnation) {
+  OTTLA_TRY(const Token token, read_token(text));
+  OTTLA_TRY(JoinRequest join, JoinRequest::make(node, files, incarnation));
+  join.request.secret = token.secret;
+  OTTLA_TRY(const CertificateResponse response, redeem_token(token, join_addresses(node), join.request));
+  return join.store(response, files);
 }
 
 }  // namespace ottla

@@ -8,6 +8,7 @@
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 #include "core/os/named_file.h"
+#include "core/os/posix_clock.h"
 
 namespace ottla {
 namespace {
@@ -97,6 +98,12 @@ class KeyReader {
   ListenerKeys& keys_;
 };
 
+// The server has taken these certificates, so the first one can be read.
+Timestamp expiry_of(const TlsServer::Options& options) {
+  const auto info = read_certificate(options.certificates);
+  return info.ok() ? wall_now() + info->time_left : Timestamp();
+}
+
 }  // namespace
 
 bool ignores_client_auth(const SettingValues& node, std::string_view listener) {
@@ -118,6 +125,7 @@ Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, 
       return Failure((names_setting ? "" : "its key store or trust store: ") + server.error());
     }
     keys.tls = std::move(*server);
+    keys.expires_at = expiry_of(options);
   }
   if (std::ranges::count(endpoint.mechanisms, kBearerMechanism) != 0) {
     OTTLA_TRY(JwtValidator::Options options, reader.tokens());
@@ -134,6 +142,7 @@ Result<void, std::string> ListenerKeys::renew(const SettingValues& node) {
   if (tls != nullptr) {
     const auto options = reader.tls();
     problem = options.ok() ? tls->renew(*options) : options.error();
+    if (problem.empty()) expires_at = expiry_of(*options);
   }
   if (tokens != nullptr) OTTLA_TRY_DONE(reader.load_token_keys());
   if (!problem.empty()) return Failure(std::move(problem));

@@ -9,6 +9,7 @@
 #include "cluster/net/tls.h"
 #include "cluster/node/config/endpoints.h"
 #include "cluster/node/security/jwt_validator.h"
+#include "core/base/time.h"
 
 namespace ottla {
 
@@ -23,6 +24,7 @@ struct ListenerKeys {
   std::string listener;
   Files files;                           // all that the keys came from
   std::shared_ptr<TlsServer> tls;        // null: plain text
+  Timestamp expires_at;                  // its certificate
   std::shared_ptr<JwtValidator> tokens;  // null: it offers no OAUTHBEARER
 };
 

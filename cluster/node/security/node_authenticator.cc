@@ -37,8 +37,10 @@ class WriteSecretsJob final : public Job {
 }  // namespace
 
 NodeAuthenticator::NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecuritySetup& files,
-                                     LogSink& sink)
-    : loop_(loop), links_(links), files_(files), sink_(sink), submitter_(threads, [&loop] { loop.wake(); }) {
+                                     BootstrapSecret secret, LogSink& sink)
+    : loop_(loop), links_(links), files_(files), secret_(std::move(secret)), sink_(sink), submitter_(threads, [&loop] {
+        loop.wake();
+      }) {
   links_.set_authenticator(*this);
   loop_.add_handler(*this);
 }
@@ -218,8 +220,26 @@ CertificateResponse NodeAuthenticator::invite(const NodeIdentity& requester, con
   return {.controller = node_->address_of(self_.id), .node_certificate = certificate_};
 }
 
-Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateRequest& request) {
-  const auto invitation = invitations_.extract(hash_of_invitation(request.secret));
+std::string NodeAuthenticator::bootstrap_proof(TlsSession::Side side, const std::string& channel_binding) {
+  if (const auto read = secret_.refresh(); !read.ok())
+    warn_once("admits no node by the bootstrap secret", read.error());
+  return secret_.proof(side, channel_binding);
+}
+
+std::optional<CertificateResponse> NodeAuthenticator::defer_bootstrap(const CertificateRequest& request) {
+  if (node_ == nullptr || !node_->ready())
+    return CertificateResponse{.refusal = "has a cluster, and is starting or stopping"};
+  const BrokerId controller = node_->broker().quorum().leader;
+  if (controller == kNoBroker)
+    return CertificateResponse{.refusal = "has a cluster, which has no controller at the moment"};
+  if (controller != self_.id || request.node_key.empty())
+    return CertificateResponse{.refusal = "has a cluster", .controller = node_->address_of(controller)};
+  if (!holds_ca_keys()) return CertificateResponse{.refusal = "does not have the CA keys yet"};
+  return std::nullopt;
+}
+
+Result<void, std::string> NodeAuthenticator::use_invitation(const std::string& secret) {
+  const auto invitation = invitations_.extract(hash_of_invitation(secret));
   // A node that was removed must not come back by an invitation that it has made before.
   if (!invitation || invitation.mapped().ends <= monotonic_now() || !members_.has(invitation.mapped().host)) {
     if (refused_invitations_.try_acquire(monotonic_now()))
@@ -228,6 +248,12 @@ Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateR
     return Failure(std::string(
         "the invitation was used already, is older than 30 minutes, or ended with a restart of the controller"));
   }
+  return {};
+}
+
+// The links have checked the proof of a bootstrap request.
+Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateRequest& request) {
+  if (request.what != CertificateRequest::What::bootstrap) OTTLA_TRY_DONE(use_invitation(request.secret));
   const auto address = read_endpoint(request.address);
   if (!address) return Failure(std::string("the new node has no address"));
   if (request.id == self_.id)
@@ -238,7 +264,6 @@ Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateR
                         .rack = {},
                         .listeners = {{.name = "SASL_SSL", .host = std::string(address->host), .port = address->port}},
                         .directories = {},
-                        .features = {},
                         .is_invited = true};
 }
 

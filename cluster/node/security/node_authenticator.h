@@ -3,7 +3,7 @@
 //   every node       knows whose certificates are valid, and closes the links of nodes that were removed
 //   a voter          holds the keys of both CAs, which it fetches from another voter
 //   any other node   requests a new server certificate from a voter when its own is due for renewal
-//   the controller   keeps invitations, in memory only, and admits a node that presents one
+//   the controller   keeps invitations, in memory only, and admits a node that presents one or has the bootstrap secret
 #pragma once
 
 #include <map>
@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "cluster/node/security/bootstrap_secret.h"
 #include "cluster/node/security/members.h"
 #include "cluster/node/security/security_setup.h"
 #include "cluster/rpc/links.h"
@@ -25,7 +26,8 @@ std::string hash_of_invitation(const std::string& secret);
 class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
  public:
   // All outlive this object.
-  NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecuritySetup& files, LogSink& sink);
+  NodeAuthenticator(Loop& loop, JobThreads& threads, Links& links, const SecuritySetup& files, BootstrapSecret secret,
+                    LogSink& sink);
   ~NodeAuthenticator() override;
 
   // Reads the node's files, before the links are used. Errors are messages for the user.
@@ -43,6 +45,8 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override;
   void on_membership_revoked(const std::string& why) override { removal_reason_ = why; }
   CertificateResponse serve(const NodeIdentity& requester, const CertificateRequest& request) override;
+  std::string bootstrap_proof(TlsSession::Side side, const std::string& channel_binding) override;
+  std::optional<CertificateResponse> defer_bootstrap(const CertificateRequest& request) override;
   Result<RegisterBroker, std::string> redeem(const CertificateRequest& request) override;
   CertificateResponse admit(const CertificateRequest& request, const ControllerResponse& registration) override;
 
@@ -61,6 +65,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   void warn_once(std::string_view what, const std::string& why);
   [[nodiscard]] bool votes(BrokerId node) const;
   [[nodiscard]] bool holds_ca_keys() const { return !nodes_authority_.empty(); }
+  Result<void, std::string> use_invitation(const std::string& secret);
   CertificateResponse invite(const NodeIdentity& requester, const std::string& hash);
   [[nodiscard]] Result<CertificateResponse, std::string> issue_certificates(const CertificateRequest& request,
                                                                             const NodeIdentity& identity) const;
@@ -68,6 +73,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   Loop& loop_;
   Links& links_;
   const SecuritySetup& files_;
+  BootstrapSecret secret_;
   LogSink& sink_;
   const Node* node_ = nullptr;
 

@@ -12,8 +12,10 @@
 
 #include "cluster/net/certificates.h"
 #include "cluster/node/config/ports.h"
+#include "cluster/node/security/bootstrap_secret.h"
 #include "cluster/node/security/client_config_file.h"
 #include "core/model/data_directory.h"
+#include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 
@@ -21,7 +23,6 @@ namespace ottla {
 namespace {
 
 constexpr Duration kRenewalThreshold = Duration::from_s(int64_t{kServerCertificateValidityDays} * 24 * 3600 / 3);
-constexpr uint16_t kDefaultPort = 9092;
 
 bool is_chosen(const SettingValues& node, std::string_view name) {
   return node.source(name) != ConfigSource::default_config;
@@ -37,16 +38,19 @@ Result<void, std::string> set_default(SettingValues& node, std::string_view name
 // A node that joins on the machine of another takes the next free port, and keeps it.
 uint16_t default_port(const SettingValues& node, const SecretsDirectory& secrets) {
   if (const auto noted = secrets.read(secure_file::kInvited); noted.ok())
-    return static_cast<uint16_t>(read_integer(*noted).value_or(kDefaultPort));
-  return secrets.exists() || join_addresses(node).empty() ? kDefaultPort : find_free_port(kDefaultPort);
+    return static_cast<uint16_t>(read_integer(*noted).value_or(kDefaultClientPort));
+  return secrets.exists() || join_addresses(node).empty() ? kDefaultClientPort : find_free_port(kDefaultClientPort);
 }
 
 Result<void, std::string> set_listeners(SettingValues& node, const SecretsDirectory& secrets,
                                         const std::vector<std::string>& names) {
   if (node.profile() == SettingProfile::embedded)
     return set_default(node, settings::kListeners.name, "SASL_SSL://127.0.0.1:0");
-  if (is_chosen(node, settings::kListeners.name)) return {};
-  const uint16_t port = default_port(node, secrets);
+  // The names apply to the default listener, also at another port (--port).
+  const auto chosen = read_listener(node.get(settings::kListeners).next().value_or(""));
+  const bool is_default = !is_chosen(node, settings::kListeners.name);
+  if (!is_default && (!chosen.has_value() || chosen->name != "SASL_SSL" || chosen->host != "0.0.0.0")) return {};
+  const uint16_t port = is_default ? default_port(node, secrets) : chosen->port;
   if (!names.empty())
     OTTLA_TRY_DONE(
         set_default(node, settings::kAdvertisedListeners.name, endpoint_text("SASL_SSL", names.front(), port)));
@@ -96,7 +100,8 @@ std::string first_directory(const SettingValues& node) {
 }
 
 bool SecuritySetup::is_enabled(const SettingValues& node) {
-  return node.get(settings::kSecure) || SecretsDirectory(first_directory(node)).exists();
+  return node.get(settings::kSecure) || node.find(settings::kBootstrapSecretFile).has_value() ||
+         SecretsDirectory(first_directory(node)).exists();
 }
 
 Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node, std::vector<std::string> names) {
@@ -113,6 +118,7 @@ Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node,
     for (std::string name; lines >> name;) names.push_back(name);
   }
   files.given_names_ = names;
+  files.password_file_ = node.find(settings::kAdminPasswordFile).value_or("");
   OTTLA_TRY_DONE(set_default(node, settings::kSecure.name, "true"));
   OTTLA_TRY_DONE(set_listeners(node, files.directory_, names));
   OTTLA_TRY_DONE(set_default(node, settings::kSaslEnabledMechanisms.name, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"));
@@ -147,7 +153,11 @@ Result<void, std::string> SecuritySetup::close_new_directories() const {
 Result<void, std::string> SecuritySetup::make(Entropy& entropy) {
   OTTLA_TRY_DONE(close_new_directories());
   if (!directory_.exists()) {
-    OTTLA_TRY_DONE(directory_.make({{secure_file::kNewPassword, make_password(entropy)}}));
+    std::string password = make_password(entropy);
+    if (!password_file_.empty()) {
+      OTTLA_TRY(password, read_secret_file(settings::kAdminPasswordFile.name, password_file_));
+    }
+    OTTLA_TRY_DONE(directory_.make({{secure_file::kNewPassword, password}}));
     created_directory_ = true;
   }
   if (directory_.has(secure_file::kNewPassword)) {

@@ -62,6 +62,7 @@ class SecuritySetup {
   std::vector<std::string> names_;
   bool created_directory_ = false;
   bool has_own_certificate_ = false;
+  std::string password_file_;
   std::string password_;  // empty: the cluster has it already
   std::string sasl_secret_;
 };

@@ -48,7 +48,7 @@ class FetchOperation {
   enum class WaitPolicy : uint8_t { for_records, for_disk, no_wait };
 
   FetchOperation(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
-      : services_(&services), context_(std::move(context)), request_(&request) {}
+      : services_(&services), context_(std::move(context)), request_(&request), served_since_(context_->received()) {}
 
   // Reads the requested partitions and the session. False: the request was answered with an error.
   bool read_request();
@@ -64,6 +64,10 @@ class FetchOperation {
   // --- For the request while it is parked
   [[nodiscard]] bool awaits_confirmation() const { return unconfirmed_count_ > 0; }
   [[nodiscard]] bool is_paused() const { return paused_.has_value(); }
+  // The time so far was long polling, unless the fetch has waited for the disk, a confirmation or its turn.
+  void note_woken() {
+    if (cold_count_ == 0 && !awaits_confirmation() && !is_paused()) served_since_ = services_->now;
+  }
   bool resume() { return attempt(paused_->wait_policy); }
   [[nodiscard]] Parking& parking() const { return *services_->parking; }
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
@@ -119,6 +123,7 @@ class FetchOperation {
   Services* services_;
   RequestContextPtr context_;
   const wire::FetchRequest* request_;
+  Instant served_since_;
   std::span<FetchPartition> items_;  // what the request names: everything, unless it goes on with a session
   int32_t session_id_ = 0;           // of the session it goes on with; 0: none
   bool begins_session_ = false;
@@ -421,6 +426,7 @@ class DelayedFetch final : public Parked {
 
   bool wake(Wake why, LogNumber log) override {
     leave_session();
+    operation_.note_woken();
     switch (why) {
       case Wake::advanced: {
         if (operation_.abandoned()) return true;
@@ -540,6 +546,7 @@ void FetchOperation::respond() {
   std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
   slices.insert(slices.begin(), std::make_move_iterator(slices_.begin()), std::make_move_iterator(slices_.end()));
   count_metrics(parts);
+  services_->metrics->fetch_served(served_since_);
   wire::FetchResponse response;
   response.session_id = update_session(parts);
   if (refused_ && context_->version() >= kLeaderHintsMinVersion) response.node_endpoints = add_leader_hints(parts);

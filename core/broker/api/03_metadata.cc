@@ -25,6 +25,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/metadata_cache.h"
+#include "core/broker/metrics.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
@@ -106,13 +107,15 @@ size_t topic_count_size(size_t count, wire::Version version) {
                                                    : sizeof(int32_t);
 }
 
-Bytes encode_topics(std::span<const Response::Topic> topics, wire::Version version) {
+Bytes encode_topics(std::span<const Response::Topic> topics, wire::Version version, Metrics& metrics) {
   Response response;
   const size_t start = wire::encoded_size(response, version) - size_after_topics(version) -
                        topic_count_size(0, version) + topic_count_size(topics.size(), version);
   response.topics = topics;
   BytesBuffer out;
-  const auto encoded = wire::encode(response, version, out);
+  std::vector<int16_t> errors;
+  const auto encoded = wire::encode(wire::message_of<Response>(), &response, version, out, nullptr, &errors);
+  metrics.count_errors(Response::kApi.key, errors);
   OTTLA_ASSERT(encoded.ok(), "names are from the image, or from a request of this version");
   return Bytes::copy_of(out.view().slice(start, out.size() - start - size_after_topics(version)));
 }
@@ -160,7 +163,7 @@ class ResponseBuilder {
 
   void encode_pending_topics() {
     if (topics_.empty()) return;
-    draft_.pieces.push_back(encode_topics(topics_, context_.version()));
+    draft_.pieces.push_back(encode_topics(topics_, context_.version(), *services_.metrics));
     draft_.topic_count += topics_.size();
     topics_.clear();
   }

@@ -74,9 +74,9 @@ void handle(Services& services, RequestContextPtr context, const wire::ApiVersio
   }
   response.api_keys = apis.first(count);
 
-  const auto supported = arena.array<Response::SupportedFeature>(std::size(kSupportedFeatures));
+  const auto supported = arena.array<Response::SupportedFeature>(supported_features().size());
   count = 0;
-  for (const SupportedFeature& feature : kSupportedFeatures) {
+  for (const SupportedFeature& feature : supported_features()) {
     if (feature.first == 0 && context->version() < 4) continue;  // older clients take 0 for an error
     supported[count++] = {feature.name, feature.first, feature.last};
   }

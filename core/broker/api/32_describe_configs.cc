@@ -5,14 +5,16 @@
 // ran. Each setting comes with its value and where that was set, and on request with every place where it could be set
 // and with its description. Sensitive settings have no value. A resource that is named twice is answered once.
 //
-// Not supported: broker loggers (the log level is an option of the start). Listener-prefixed settings are not listed.
+// Listener-prefixed settings are not listed. broker_loggers.h explains the loggers.
 #include <charconv>
 #include <span>
 #include <vector>
 
+#include "core/broker/api/broker_loggers.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/broker/limit_monitor.h"
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
@@ -54,8 +56,7 @@ class ConfigDescriber {
       case kBroker: return describe_broker(resource, result);
       case kGroup: return describe_group(resource, result);
       case kClientMetrics: return describe_client_metrics(resource, result);
-      case kBrokerLogger:
-        return refuse(result, ErrorCode::invalid_request, "Broker loggers cannot be described or set.");
+      case kBrokerLogger: return describe_loggers(resource, result);
       default: return refuse(result, ErrorCode::invalid_request, "Unknown resource type.");
     }
   }
@@ -110,16 +111,32 @@ class ConfigDescriber {
     const std::string_view name = resource.resource_name;
     if (name.empty())
       return describe_overrides(ConfigResource::Type::broker, ConfigSource::dynamic_default_broker, resource, result);
+    if (names_this_broker(name, result)) describe_all(*services_.settings, SettingScope::node, resource, result);
+  }
+
+  void describe_loggers(const Request::Resource& resource, Response::Resource& result) {
+    if (!names_this_broker(resource.resource_name, result)) return;
+    const auto keys = resource.configuration_keys.or_empty();
+    if (!keys.empty() && std::ranges::count(keys, wire::String(broker_loggers::kRoot)) == 0) return;
+    const auto configs = arena_.array<Response::Config>(1);
+    configs[0].name = broker_loggers::kRoot;
+    configs[0].value = broker_loggers::kLevelNames[static_cast<size_t>(services_.limit_monitor->level())];
+    configs[0].config_source = broker_loggers::kConfigSource;
+    configs[0].documentation = wire::null;
+    result.configs = configs;
+  }
+
+  // Refuses any other name.
+  bool names_this_broker(std::string_view name, Response::Resource& result) {
     int32_t id = 0;
     const auto [end, problem] = std::from_chars(name.data(), name.data() + name.size(), id);
     if (problem != std::errc() || end != name.data() + name.size()) {
-      return refuse(result, ErrorCode::invalid_request, join("A broker id must be a number, not ", name));
+      refuse(result, ErrorCode::invalid_request, join("A broker id must be a number, not ", name));
+    } else if (id != services_.self.value()) {
+      refuse(result, ErrorCode::invalid_request,
+             join("A broker describes only itself; this one is ", std::to_string(services_.self.value())));
     }
-    if (id != services_.self.value()) {
-      return refuse(result, ErrorCode::invalid_request,
-                    join("A broker describes only itself; this one is ", std::to_string(services_.self.value())));
-    }
-    describe_all(*services_.settings, SettingScope::node, resource, result);
+    return result.error_code == 0;
   }
 
   void describe_group(const Request::Resource& resource, Response::Resource& result) {

@@ -1,8 +1,8 @@
 // ListConfigResources, versions 0 to 1: the names of the resources that have settings.
 //
 // Version 0 lists only the subscriptions of client metrics. In version 1 an empty list of types means all types. Every
-// topic and every broker that is up is listed, but only those groups and subscriptions for which something was set.
-// Broker loggers have no settings here. An unknown type is UNSUPPORTED_VERSION.
+// topic and every broker that is up, with its loggers, is listed, but only those groups and subscriptions for which something was set.
+// An unknown type is UNSUPPORTED_VERSION.
 #include <string>
 #include <vector>
 
@@ -29,6 +29,7 @@ void add(const RequestAuthorizer& auth, const MetadataImage& image, int8_t type,
       });
       return;
     case kBroker:
+    case kBrokerLogger:
       for (const auto& [id, broker] : image.brokers()) {
         if (!broker->fenced) into.push_back({arena.copy(std::to_string(id.value())), type});
       }

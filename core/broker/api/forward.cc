@@ -2,13 +2,29 @@
 
 #include <algorithm>
 
+#include "core/broker/metrics.h"
+
 namespace ottla {
 namespace {
 
+// The response is passed on as it is. So it is decoded and encoded only to find its errors.
+void count_errors_in_body(RequestContext& context, BytesView body, Metrics& metrics) {
+  if (body.size() > limits::kCountedErrorsBodySizeMax) return;
+  const wire::Message& message = context.api().response();
+  void* response = context.arena().allocate(message.schema->size);
+  message.schema->set_defaults(response);
+  BytesBuffer scratch;
+  std::vector<int16_t> errors;
+  if (wire::decode(message, body, context.version(), context.arena(), response).ok() &&
+      wire::encode(message, response, context.version(), scratch, nullptr, &errors).ok()) {
+    metrics.count_errors(message.key, errors);
+  }
+}
+
 class DelayedForward final : public Parked {
  public:
-  DelayedForward(RequestContextPtr context, const void* request, ForwardErrorResponder refuse)
-      : context_(std::move(context)), request_(request), refuse_(refuse) {}
+  DelayedForward(RequestContextPtr context, const void* request, ForwardErrorResponder refuse, Metrics& metrics)
+      : context_(std::move(context)), request_(request), refuse_(refuse), metrics_(metrics) {}
 
   // The controller may still carry out the request, so the client has to check before it repeats it.
   bool wake(Wake why, LogNumber) override {
@@ -20,6 +36,7 @@ class DelayedForward final : public Parked {
 
   bool on_response(const ControllerResponse& reply) override {
     if (reply.error == ErrorCode::none) {
+      count_errors_in_body(*context_, reply.body, metrics_);
       context_->respond_with_body(reply.body);
     } else {
       refuse_(*context_, request_, reply.error, context_->arena().copy(reply.message));
@@ -31,6 +48,7 @@ class DelayedForward final : public Parked {
   RequestContextPtr context_;
   const void* request_;  // in the request's arena
   ForwardErrorResponder refuse_;
+  Metrics& metrics_;
 };
 
 }  // namespace
@@ -46,9 +64,9 @@ void forward(Services& services, RequestContextPtr context, const void* request,
   forwarded.client_id = context->client_id();
   forwarded.client_host = context->client_host();
   forwarded.timeout_ms = wait.ms();
-  services.parking->send_to_controller({std::move(forwarded)},
-                                       std::make_unique<DelayedForward>(std::move(context), request, refuse),
-                                       services.now + wait);
+  services.parking->send_to_controller(
+      {std::move(forwarded)}, std::make_unique<DelayedForward>(std::move(context), request, refuse, *services.metrics),
+      services.now + wait);
 }
 
 }  // namespace ottla

@@ -96,6 +96,7 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
   const int32_t correlation_id = context.header().correlation_id;
   const int16_t key = context.header().api_key;
   const wire::Version version = context.response_version();
+  error_codes_.clear();
   if (!response.body.empty()) {
     const size_t begin = wire::begin_frame(out);
     wire::encode_response_header(key, version, correlation_id, out);
@@ -114,11 +115,15 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
   if (response.message == nullptr) return true;
   OTTLA_ASSERT(response.message->key == key, response.message->key, key);
   if (response.slices.empty()) {
-    return wire::encode_response(*response.message, response.response, version, correlation_id, out).ok();
+    return wire::encode_response(*response.message, response.response, version, correlation_id, out, nullptr,
+                                 &error_codes_)
+        .ok();
   }
 
   left_out_.clear();
-  if (!wire::encode_response(*response.message, response.response, version, correlation_id, out, &left_out_).ok()) {
+  if (!wire::encode_response(*response.message, response.response, version, correlation_id, out, &left_out_,
+                             &error_codes_)
+           .ok()) {
     return false;
   }
   size_t used = 0;

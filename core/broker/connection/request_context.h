@@ -169,8 +169,11 @@ class ResponseEncoder {
   // response, for example because a string is too long for it; then nothing was appended.
   bool encode(const RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);
+  // Those of the last response, unless its body was encoded already.
+  [[nodiscard]] std::span<const int16_t> error_codes() const { return error_codes_; }
 
  private:
+  std::vector<int16_t> error_codes_;
   std::vector<wire::Gap> left_out_;  // used during one call; kept for its memory
 };
 

@@ -52,6 +52,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   // One for each partition that this broker leads; those that cannot serve now have an error.
   std::vector<Access> all();
   void wake_after_load(ParkedId waiting) { shards_.wake_after_load(waiting); }
+  [[nodiscard]] uint64_t rebalance_count() const { return context_.rebalance_count; }
   [[nodiscard]] std::string error() const { return shards_.error(); }
 
   // Refuses requests that wait for other members. Requests that wait for a commit are still answered.

@@ -16,6 +16,7 @@
 
 #include "core/base/time.h"
 #include "core/broker/coordinators/transaction_check.h"
+#include "core/broker/monitoring/end_offsets.h"
 #include "core/broker/registry/registry_messages.h"
 #include "core/controller/channel.h"
 #include "core/raft/messages.h"
@@ -38,7 +39,8 @@ struct PeerMessage {
   LeaderEpoch quorum_epoch = kNoLeaderEpoch;
   // A TransactionCheckResult is the response to both a TransactionCheck and WriteMarkersRequest.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, WriteMarkersRequest,
-               TransactionCheckResult, ReplicationMessage, RegistryRequest, RegistryResponse>
+               TransactionCheckResult, ReplicationMessage, RegistryRequest, RegistryResponse, EndOffsetsRequest,
+               EndOffsetsResponse>
       what;
 };
 

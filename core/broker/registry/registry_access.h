@@ -1,24 +1,12 @@
-// Authenticates and authorizes the clients of the schema registry, with the users and the ACLs of Kafka's clients.
+// Authorizes the clients of the schema registry, with the ACLs of Kafka's clients.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "core/broker/services.h"
 #include "core/registry/registry.h"
 
 namespace ottla {
-
-// An Authorization header, as the first message of a SASL mechanism.
-struct HttpCredentials {
-  std::string_view mechanism;
-  std::string message;
-};
-
-// Basic needs a listener with PLAIN or SCRAM, and Bearer one with OAUTHBEARER. The error is for the log.
-Result<HttpCredentials, std::string> read_credentials(const BrokerListener& listener, std::string_view authorization);
-// 401. It never says whether a user exists.
-HttpResponse unauthenticated_response(const BrokerListener& listener);
 
 class RegistryPermissions final : public registry::Permissions {
  public:

@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "core/access/credentials.h"
-#include "core/broker/auth/sasl_authenticator.h"
-#include "core/broker/auth/sasl_servers.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_times.h"
 
@@ -32,8 +29,8 @@ struct RegistryRequests::Request {
   size_t size = 0;
   ListenerId listener{0};
   ClientAddress address;
-  HttpRequest http;                                    // until the call has it
-  std::shared_ptr<SaslAuthenticator> authenticator{};  // while its password is checked
+  HttpRequest http;                             // until the call has it
+  HttpAuthenticator::Pending authentication{};  // while its password is checked
   Principal principal{};
   std::optional<registry::Call> call{};  // once the client is authenticated
   View view = View::unconfirmed;
@@ -110,50 +107,26 @@ void RegistryRequests::stop() {
 
 void RegistryRequests::authenticate(Request& request) {
   constexpr int64_t kTokenCost = 50;  // of its signature
-  const BrokerListener& listener = (*services_.listeners)[request.listener.value()];
-  if (listener.mechanisms.empty()) {
-    const std::string& name = request.address.certificate_subject;
-    return accept(request, name.empty() ? Principal::anonymous() : Principal{"User", name});
-  }
-  const std::optional<std::string_view> header = request.http.header("authorization");
-  // Many clients send their credentials only after this response, so it is not logged.
-  if (!header.has_value()) return respond(request, unauthenticated_response(listener));
-  const auto credentials = read_credentials(listener, *header);
-  if (!credentials.ok()) return refuse_authentication(request, {}, credentials.error());
-  if (credentials->mechanism != kPlainMechanism) budget_.spend(kTokenCost);
-
-  const auto authenticator = std::make_shared<SaslAuthenticator>(request.address.text);
-  authenticator->begin(std::string(credentials->mechanism),
-                       make_sasl_server(services_, listener, credentials->mechanism), *services_.password_checks,
-                       false);
-  request.authenticator = authenticator;
-  ++password_check_count_;
-  authenticator->evaluate(credentials->message,
-                          [this, number = request.number, image = services_.image](const SaslStep& step) {
-                            if (Request* found = find(number)) end_authentication(*found, step, *image);
-                          });
-  // Clients that know no password must not take the places of those whose passwords are cached.
-  if (authenticator->waits() && password_check_count_ > limits::kRegistryPasswordChecksMax)
-    respond(request, registry_unavailable("Too many passwords are being checked at this node"));
+  if (HttpAuthenticator::has_token(request.http)) budget_.spend(kTokenCost);
+  const uint64_t number = request.number;
+  auto pending = services_.http_authenticator->authenticate(request.http, request.listener, request.address,
+                                                            [this, number](HttpAuthenticator::Outcome outcome) {
+                                                              if (Request* found = find(number))
+                                                                end_authentication(*found, std::move(outcome));
+                                                            });
+  if (pending != nullptr) request.authentication = std::move(pending);
 }
 
-void RegistryRequests::end_authentication(Request& request, const SaslStep& step, const MetadataImage& image_before) {
-  const std::string user(std::exchange(request.authenticator, nullptr)->user());
-  --password_check_count_;
-  if (step.outcome != SaslStep::Outcome::done) return refuse_authentication(request, user, step.why);
-  if (&image_before != services_.image.get() && !has_same_password(image_before, *services_.image, user))
-    return refuse_authentication(request, user, "its user's password has changed");
-  accept(request, {"User", user});
-}
-
-void RegistryRequests::refuse_authentication(Request& request, std::string_view user, std::string_view why) {
-  if (failure_log_.try_acquire(services_.now)) {
-    services_.sink->warn("authentication failed", {{"user", user},
-                                                   {"client", request.address.text},
-                                                   {"why", why},
-                                                   {"suppressed", failure_log_.take_suppressed_count()}});
-  }
-  respond(request, unauthenticated_response((*services_.listeners)[request.listener.value()]));
+void RegistryRequests::end_authentication(Request& request, HttpAuthenticator::Outcome outcome) {
+  using What = HttpAuthenticator::Outcome::What;
+  constexpr int32_t kUnauthenticated = 40101;
+  request.authentication = nullptr;
+  if (outcome.what == What::authenticated) return accept(request, std::move(outcome.principal));
+  if (outcome.what == What::overloaded)
+    return respond(request, registry_unavailable("Too many passwords are being checked at this node"));
+  respond(request, services_.http_authenticator->refusal(request.listener, [](const std::string& why) {
+    return registry::error_response(kUnauthenticated, why);
+  }));
 }
 
 void RegistryRequests::accept(Request& request, Principal principal) {
@@ -267,7 +240,6 @@ void RegistryRequests::give_up(Request& request, std::string_view why) {
 void RegistryRequests::respond(Request& request, HttpResponse response) {
   send(request.id, std::move(response));
   router_.cancel(request.forwarded_as);
-  if (request.authenticator != nullptr) --password_check_count_;
   requests_size_ -= request.size;
   const uint64_t number = request.number;
   requests_.erase(number);

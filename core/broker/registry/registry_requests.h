@@ -12,8 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/access/sasl.h"
-#include "core/base/log_rate_limiter.h"
+#include "core/broker/auth/http_authenticator.h"
 #include "core/broker/registry/registry_view.h"
 #include "core/broker/registry/schema_jobs.h"
 
@@ -50,8 +49,7 @@ class RegistryRequests {
 
   [[nodiscard]] Request* find(uint64_t number) const;
   void authenticate(Request& request);
-  void end_authentication(Request& request, const SaslStep& step, const MetadataImage& image_before);
-  void refuse_authentication(Request& request, std::string_view user, std::string_view why);
+  void end_authentication(Request& request, HttpAuthenticator::Outcome outcome);
   void accept(Request& request, Principal principal);
   void advance(Request& request);
   void wait_for_view(Request& request);
@@ -70,12 +68,10 @@ class RegistryRequests {
   uint64_t last_number_ = 0;
   std::map<uint64_t, std::shared_ptr<Request>> requests_;  // by number, which is the order of arrival
   size_t requests_size_ = 0;
-  size_t password_check_count_ = 0;
   std::list<uint64_t> runnable_;  // these two lists may name requests that have ended
   std::list<uint64_t> retrying_;
   Instant next_retry_;
   std::vector<std::pair<HttpCallId, HttpResponse>> responses_;
-  LogRateLimiter failure_log_;
   Counts counts_;
   bool is_ready_ = false;
   bool is_stopped_ = false;

@@ -65,10 +65,8 @@ ApiError check(const Operation& operation, const RegisterBroker& request, Broker
   if (ApiError error = check_directories(operation.image, request, broker.directories)) return error;
   broker.features = request.features;
   if (broker.features.empty()) {
-    for (const SupportedFeature& feature : kSupportedFeatures) {
-      broker.features.push_back({std::string(feature.name), feature.first, feature.last});
-    }
-    if (operation.image.feature(kSecure) != 0) broker.features.push_back({std::string(kSecure), 0, 1});
+    broker.features = registered_features();
+    std::erase_if(broker.features, [](const FeatureRange& each) { return each.name == kOttlaVersion; });
   }
   return check_features(operation.image, broker.features);
 }

@@ -4,6 +4,7 @@
 
 #include "core/controller/operations/operations.h"
 #include "core/metadata/features.h"
+#include "core/model/settings_handles.h"
 #include "core/wire/records/metadata_settings.h"
 
 namespace ottla::operations {
@@ -24,9 +25,9 @@ ApiError check_support(const MetadataImage& image, const FeatureUpdate& requeste
   const auto range_text = [](int16_t first, int16_t last) {
     return "levels " + std::to_string(first) + " to " + std::to_string(last) + ".";
   };
-  const auto known = std::find_if(std::begin(kSupportedFeatures), std::end(kSupportedFeatures),
-                                  [&](const SupportedFeature& each) { return each.name == requested.feature.view(); });
-  if (known == std::end(kSupportedFeatures)) return refuse(requested, "the controller does not know it.");
+  const auto supported = supported_features();
+  const auto known = std::ranges::find(supported, requested.feature.view(), &SupportedFeature::name);
+  if (known == supported.end()) return refuse(requested, "the controller does not know it.");
   const bool removal = requested.max_version_level == 0 && requested.feature.view() != kMetadataVersion;
   const int16_t level = requested.max_version_level;
   if (removal) return {};
@@ -53,6 +54,9 @@ ApiError update(Operation& operation, const FeatureUpdate& requested) {
   if (requested.max_version_level < 0) return refuse(requested, "levels cannot be negative.");
   if (ApiError error = check_support(operation.image, requested)) return error;
   const int16_t existing = operation.image.feature(requested.feature.view());
+  if (requested.max_version_level < existing && requested.feature.view() == kOttlaVersion) {
+    return refuse(requested, "level " + std::to_string(existing) + " is finalized, and the nodes may have used it.");
+  }
   if (requested.max_version_level < existing && type == kUpgrade) {
     return refuse(requested, "that is lower than the present level, and the request is an upgrade.");
   }
@@ -98,14 +102,16 @@ wire::UpdateFeaturesResponse update_features(Operation& operation, const wire::U
   return response;
 }
 
-// A new cluster has all features at their highest levels. metadata.version is the first row of the table, because the
-// other records are read at that level.
+// A new cluster has all features at their highest levels, unless ottla.initial.version names a lower one.
+// metadata.version is the first row of the table, because the other records are read at that level.
 void bootstrap(Operation& operation) {
-  for (const SupportedFeature& feature : kSupportedFeatures) {
+  for (const SupportedFeature& feature : supported_features()) {
     wire::FeatureLevelRecord record;
     record.name = feature.name;
     record.feature_level = feature.last;
-    operation.records.add(record);
+    if (const auto initial = operation.node.find(settings::kInitialVersion); initial && feature.name == kOttlaVersion)
+      record.feature_level = static_cast<int16_t>(std::min<int64_t>(*initial, feature.last));
+    if (record.feature_level != 0) operation.records.add(record);
   }
 }
 

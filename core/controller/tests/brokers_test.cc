@@ -78,7 +78,7 @@ TEST_F(Brokers, stay_fenced_until_they_have_read_their_registration) {
   EXPECT_TRUE(broker.fenced);
   EXPECT_EQ(broker.rack, "r1");
   EXPECT_EQ(broker.listener("PLAINTEXT")->port, 9093);
-  ASSERT_EQ(broker.features.size(), 3U);
+  ASSERT_EQ(broker.features.size(), 5U);
   EXPECT_EQ(broker.features[0].name, kMetadataVersion);
   EXPECT_EQ(broker.features[1].name, "group.version");
   EXPECT_EQ(broker.features[2].name, "transaction.version");

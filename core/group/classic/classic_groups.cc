@@ -373,6 +373,7 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
     return;
   }
   group.begin_generation(wall_);
+  ++context_.rebalance_count;
   if (group.state == ClassicGroupState::empty) {
     CoordinatorRecords records;
     add_classic_group(records, group.id(), group.record());

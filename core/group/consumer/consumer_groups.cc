@@ -247,6 +247,7 @@ void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
   changes.topics_changed = context_.topics_changed;
   if (group != nullptr && !changed && hash == group->metadata_hash) return;
   ++update.group_epoch;
+  ++context_.rebalance_count;
   add_consumer_group(update.records, update.group, {.epoch = update.group_epoch, .metadata_hash = hash});
   changes.changed = now_;
   changes.epoch_bumped = true;
@@ -516,6 +517,7 @@ bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
   if (const ConsumerGroup* known = hard_state_.consumer_groups.find(group)) {
     ConsumerGroup next = *known;
     ++next.epoch;
+    ++context_.rebalance_count;
     add_consumer_group(records, group, next);
   }
   if (writer_.write(records) != ErrorCode::none) return false;

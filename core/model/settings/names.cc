@@ -23,7 +23,7 @@ constexpr FormerName kFormerNames[] = {
     {"confluent.", "it belongs to another product"},
     {"rsm.config.", "tiered storage is not built; data is on local disks only"},
     {"rlmm.config.", "tiered storage is not built; data is on local disks only"},
-    {"config.providers.", "values are used as they are written; no provider is called"},
+    {"config.providers.", "no Java class is loaded; the program ottla resolves ${env:...} and ${file:...} itself"},
     {"producer.", "it is a setting of clients, not of the node"},
     {"consumer.", "it is a setting of clients or of a group, not of the node"},
     {"admin.", "it is a setting of clients, not of the node"},

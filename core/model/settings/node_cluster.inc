@@ -99,4 +99,4 @@ node("early.start.listeners", list, nullptr, "Listeners that open before the nod
     .follows(setting_validators::kListenerNames)
     .not_yet(kOneNode),
 everywhere("config.providers", list, "", "Classes that fetch values from elsewhere, as ${file:...}.")
-    .refused("values are used as they are written; a reference to a provider would become the value"),
+    .refused("no Java class is loaded; the program ottla resolves ${env:...} and ${file:...} itself, and takes only these two names here"),

@@ -1,5 +1,14 @@
 // Ottla's own settings. The first default is what Kafka does without having such a setting.
 
+node("ottla.admin.password.file", string, nullptr,
+     "A file with the password that the admin gets when this node makes the cluster secure. Without it the node "
+     "generates one. Later changes of the file have no effect."),
+node("ottla.bootstrap.secret.file", string, nullptr,
+     "A file with a secret of at least 32 characters that all nodes share. With it they form or join a secure cluster "
+     "without invitations. The file is read again when it has changed."),
+node("ottla.cluster.id", string, nullptr,
+     "The id of the cluster that this node bootstraps. A node does not start in a cluster with another id. Without a "
+     "value the id is random."),
 node("ottla.default.durability", string, "replicated",
      "The value of ottla.durability for topics that do not set it. The bootstrapping node's value holds for the whole cluster.")
     .one_of("replicated persisted")
@@ -9,6 +18,10 @@ node("ottla.default.durability", string, "replicated",
 node("ottla.http.host.names", list, "",
      "Further names by which HTTP clients may call this node, or * for any. IP addresses, localhost, the machine's name "
      "and the advertised names always work. Others are refused, because a web page could use them to reach the node."),
+node("ottla.initial.version", int32, nullptr,
+     "The level of the feature ottla.version in a cluster that this node bootstraps. By default it is the highest that "
+     "the node supports. A lower one lets an older release run on the cluster's data.")
+    .between(0, 32767),
 node("ottla.insecure.listeners", boolean, "false",
      "Allows listeners without TLS or authentication on addresses other than loopback. Everyone who can reach them can read and write."),
 node("ottla.join", list, "",
@@ -19,16 +32,20 @@ node("ottla.log.format", string, "logfmt", "Format of the program's log lines.")
 node("ottla.log.idle.ms", int64, "300000",
      "Time without use after which a partition's memory and file descriptors are freed. The next use loads it again.")
     .at_least(1),
-node("ottla.log.level", string, "info", "Lowest level of log lines that the program writes.")
+node("ottla.log.level", string, "info", "Lowest level of log lines that the program writes. The broker logger root changes it while the node runs.")
     .one_of("debug info warn error"),
 node("ottla.machine", string, nullptr,
      "The machine that this node shares with others. Replicas and voters are spread over machines. Without a name, a "
      "node counts as a machine of its own. With ottla node --nodes, the default is the host name."),
+node("ottla.metrics.lag.interval.ms", int32, "5000",
+     "Time between two measurements of the lag of consumer groups, by a node that has ottla.metrics.listener.")
+    .at_least(100),
 node("ottla.metrics.listener", string, nullptr,
-     "Address for metrics over HTTP, as host:port. The page /metrics has the format of Prometheus and needs no authentication.")
-    .follows(setting_validators::kLoopbackEndpoint),
+     "Address for /metrics, /health/live and /health/ready over HTTP, as host:port. If the first client listener has "
+     "TLS and authentication, /metrics needs both, too.")
+    .follows(setting_validators::kEndpoint),
 node("ottla.metrics.partitions.max", int32, "0",
-     "Number of partitions whose size and offsets are listed in the metrics. They are taken in the order of their names.")
+     "Number of partitions whose size, offsets and lags are listed in the metrics. They are taken in the order of their names.")
     .between(0, 10000),
 node("ottla.replication.catch.up.bytes.per.second", int64, kNever,
      "Maximum rate at which a node sends batches to all followers that are not in the ISR. A follower never catches up "

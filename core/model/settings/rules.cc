@@ -140,10 +140,7 @@ bool are_endpoints(std::string_view value) {
   });
 }
 
-bool is_loopback_endpoint(std::string_view value) {
-  const auto endpoint = read_endpoint(value);
-  return endpoint && is_loopback(endpoint->host);
-}
+bool is_endpoint(std::string_view value) { return read_endpoint(value).has_value(); }
 
 bool is_endpoint_or_off(std::string_view value) { return value == "off" || read_endpoint(value).has_value(); }
 

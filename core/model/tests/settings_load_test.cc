@@ -146,13 +146,13 @@ TEST(SettingsLoad, keeps_unencrypted_listeners_on_loopback_unless_allowed) {
   }
 }
 
-TEST(SettingsLoad, keeps_metrics_on_loopback) {
+TEST(SettingsLoad, takes_any_address_for_metrics) {
   SettingValues node(SettingScope::node, SettingProfile::node);
-  for (const char* open : {":9100", "0.0.0.0:9100", "10.0.0.1:9100", "127.0.0.1", "metrics"}) {
-    EXPECT_FALSE(node.set("ottla.metrics.listener", open, ConfigSource::static_broker).ok()) << open;
+  for (const char* wrong : {"127.0.0.1", "metrics"}) {
+    EXPECT_FALSE(node.set("ottla.metrics.listener", wrong, ConfigSource::static_broker).ok()) << wrong;
   }
-  for (const char* safe : {"127.0.0.1:0", "localhost:9100", "[::1]:9100"}) {
-    EXPECT_TRUE(node.set("ottla.metrics.listener", safe, ConfigSource::static_broker).ok()) << safe;
+  for (const char* address : {"127.0.0.1:0", "localhost:9100", "[::1]:9100", ":9100", "0.0.0.0:9100"}) {
+    EXPECT_TRUE(node.set("ottla.metrics.listener", address, ConfigSource::static_broker).ok()) << address;
   }
 }
 

@@ -107,12 +107,13 @@ TEST(ApiVersions, lists_features_with_the_end_of_the_metadata) {
   ASSERT_EQ(response.finalized_features.size(), 1U);
   EXPECT_EQ(response.finalized_features[0].name.view(), "metadata.version");
   EXPECT_EQ(response.finalized_features[0].max_version_level, 30);
-  ASSERT_EQ(response.supported_features.size(), 3U);
+  ASSERT_EQ(response.supported_features.size(), 4U);
   EXPECT_EQ(response.supported_features[0].max_version, 30);
   EXPECT_EQ(response.supported_features[1].name.view(), "group.version");
   EXPECT_EQ(response.supported_features[1].max_version, 1);
   EXPECT_EQ(response.supported_features[2].name.view(), "transaction.version");
   EXPECT_EQ(response.supported_features[2].max_version, 2);
+  EXPECT_EQ(response.supported_features[3].name.view(), "ottla.version");
   EXPECT_FALSE(response.zk_migration_ready);
   const int64_t before = response.finalized_features_epoch;
   EXPECT_EQ(before, broker.services.image->end().value() - 1);

@@ -184,10 +184,10 @@ TEST(DescribeConfigs, describes_groups_and_client_metrics) {
   EXPECT_EQ(describe(kClientMetrics, "").error_code, static_cast<int16_t>(ErrorCode::invalid_request));
 }
 
-TEST(DescribeConfigs, refuses_loggers_and_unknown_types) {
+TEST(DescribeConfigs, refuses_unknown_types) {
   Handlers broker;
   Describe describe(broker);
-  for (const int type : {0, 8, 3, -1, 127}) {
+  for (const int type : {0, 3, -1, 127}) {
     EXPECT_EQ(describe(static_cast<int8_t>(type), "1").error_code, static_cast<int16_t>(ErrorCode::invalid_request));
   }
 }

@@ -26,7 +26,7 @@ TwoNodeHost::TwoNodeHost(Settings settings)
                                                                            .rack = "there",
                                                                            .listeners = {{"PLAINTEXT", "there", 9092}},
                                                                            .directories = {Uuid{{2}}},
-                                                                           .features = {}}});
+                                                                           .features = registered_features()}});
   epoch_ = std::get<BrokerRegistered>(registered.what).epoch;
   heartbeat();
 }

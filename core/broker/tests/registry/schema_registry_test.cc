@@ -68,7 +68,7 @@ TEST_F(BrokerRegistry, checks_a_password_in_a_job_and_then_remembers_it) {
   EXPECT_EQ(status_of(send({"GET", "/subjects"}, "root", BrokerHost::kSaslListener)), 401);
 
   host_.jobs_run = false;
-  for (size_t i = 0; i < limits::kRegistryPasswordChecksMax; ++i)
+  for (size_t i = 0; i < limits::kHttpPasswordChecksMax; ++i)
     send(with_password("wrong"), "", BrokerHost::kSaslListener);
   EXPECT_EQ(status_of(HttpCallId(last_id_)), 0);
   EXPECT_EQ(status_of(send(with_password("wrong"), "", BrokerHost::kSaslListener)), 503);

@@ -123,6 +123,8 @@ std::string text_of(const PeerMessage& message) {
   if (const auto* wanted = std::get_if<WriteMarkersRequest>(&message.what)) return number + text(*wanted);
   if (const auto* request = std::get_if<RegistryRequest>(&message.what)) return number + text(*request);
   if (const auto* response = std::get_if<RegistryResponse>(&message.what)) return number + text(*response);
+  if (std::holds_alternative<EndOffsetsRequest>(message.what)) return number + "list end offsets";
+  if (std::holds_alternative<EndOffsetsResponse>(message.what)) return number + "end offsets";
   return number + text(std::get<TransactionCheckResult>(message.what));
 }
 

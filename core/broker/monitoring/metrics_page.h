@@ -8,6 +8,7 @@
 #include "core/broker/job_queue.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metrics.h"
+#include "core/broker/monitoring/group_lag.h"
 #include "core/metadata/image.h"
 #include "core/raft/quorum.h"
 #include "core/replica/replica_manager.h"
@@ -21,6 +22,10 @@ class SchemaRegistry;
 void write_metrics_page(std::string& page, const Metrics& metrics, const MetadataImage* image,
                         const ReplicaManager* replicas, size_t partitions_max = 0);
 
+// The same for leaders, ISRs and followers. It looks at each replica in use.
+void write_replication_metrics(std::string& page, const Services& services, bool is_controller);
+// The same for groups and transactions.
+void write_coordinator_metrics(std::string& page, const Services& services, const GroupLagMonitor::Result& lags);
 // The same for the jobs under way, and for the limits that were reached.
 void write_load_metrics(std::string& page, const JobQueue& jobs, const LimitMonitor& monitor);
 // The same for the metadata quorum. The leader also reports the lag of the others.

@@ -1,78 +1,20 @@
-#include "core/broker/metrics_page.h"
+#include "core/broker/monitoring/metrics_page.h"
 
-#include <charconv>
-#include <concepts>
 #include <utility>
 #include <vector>
 
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/registry/schema_registry.h"
+#include "core/metadata/features.h"
 #include "core/model/topic_name.h"
 #include "core/wire/registry.h"
 
 namespace ottla {
 namespace {
 
-class PrometheusPage {
- public:
-  explicit PrometheusPage(std::string& text) : text_(text) {}
-
-  void describe(std::string_view name, std::string_view type, std::string_view help) {
-    add({"# HELP ", name, " ", help, "\n# TYPE ", name, " ", type, "\n"});
-  }
-  template <std::integral T>
-  void value(std::string_view name, std::string_view labels, T number) {
-    add({name, labels.empty() ? "" : "{", labels, labels.empty() ? " " : "} "});
-    add_number(number);
-    text_ += '\n';
-  }
-  template <std::integral T>
-  void one(std::string_view name, std::string_view type, std::string_view help, T number) {
-    describe(name, type, help);
-    value(name, "", number);
-  }
-  void seconds(std::string_view name, std::string_view labels, Duration time) {
-    add({name, labels.empty() ? "" : "{", labels, labels.empty() ? " " : "} "});
-    add_seconds(time.ns());
-    text_ += '\n';
-  }
-  // The caller has described it.
-  void histogram(std::string_view name, std::string_view labels, const Histogram& histogram) {
-    const std::string_view comma = labels.empty() ? "" : ",";
-    for (size_t at = 0; at <= Histogram::kBoundsUs.size(); ++at) {
-      add({name, "_bucket{", labels, comma, "le=\""});
-      at < Histogram::kBoundsUs.size() ? add_seconds(Histogram::kBoundsUs[at] * 1000) : add({"+Inf"});
-      add({"\"} "});
-      add_number(histogram.at_most(at));
-      text_ += '\n';
-    }
-    const std::string_view open = labels.empty() ? "" : "{";
-    const std::string_view close = labels.empty() ? " " : "} ";
-    add({name, "_sum", open, labels, close});
-    add_seconds(histogram.sum_ns());
-    add({"\n", name, "_count", open, labels, close});
-    add_number(histogram.count());
-    text_ += '\n';
-  }
-
- private:
-  void add(std::initializer_list<std::string_view> parts) {
-    for (const std::string_view part : parts) text_ += part;
-  }
-  void add_number(std::integral auto number) {
-    char digits[24];
-    text_.append(digits, std::to_chars(digits, digits + sizeof(digits), number).ptr);
-  }
-  void add_seconds(int64_t ns) {
-    char digits[32];
-    text_.append(digits, std::to_chars(digits, digits + sizeof(digits), static_cast<double>(ns) * 1e-9).ptr);
-  }
-
-  std::string& text_;
-};
-
-std::string label(std::string_view name, std::string_view value) {
-  return std::string(name).append("=\"").append(value).append("\"");
-}
+std::string label(std::string_view name, std::string_view value) { return PrometheusPage::label(name, value); }
 
 void write_requests(PrometheusPage& page, const Metrics& metrics) {
   const auto each = [&](std::string_view name, std::string_view type, std::string_view help, auto write) {
@@ -90,6 +32,16 @@ void write_requests(PrometheusPage& page, const Metrics& metrics) {
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.value(name, labels, api.response_bytes); });
   each("ottla_request_seconds", "histogram", "Time from a complete request to its response, waiting included.",
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.histogram(name, labels, api.time); });
+  page.describe("ottla_request_errors_total", "counter",
+                "Error codes in responses. Those of topics and partitions count one by one.");
+  for (const auto& [key, count] : metrics.errors()) {
+    const std::string labels =
+        label("api", wire::find_api(key.first)->name) + "," + label("error", error_name(error_from_wire(key.second)));
+    page.value("ottla_request_errors_total", labels, count);
+  }
+  page.describe("ottla_fetch_service_seconds", "histogram",
+                "Time of a fetch without the time for which it has waited for new records.");
+  page.histogram("ottla_fetch_service_seconds", "", metrics.fetch_service());
 }
 
 void write_connections(PrometheusPage& page, const Metrics& metrics) {
@@ -120,6 +72,29 @@ void write_metadata(PrometheusPage& page, const MetadataImage& image) {
            static_cast<uint64_t>(image.end().value()));
   page.one("ottla_topics", "gauge", "Topics of the cluster.", image.topic_count());
   page.one("ottla_partitions", "gauge", "Partitions of the cluster.", image.partition_count());
+  const auto is_down = [](const auto& each) { return each.second->fenced && !each.second->directories.empty(); };
+  const auto is_up = [](const auto& each) { return !each.second->fenced; };
+  page.one("ottla_brokers_up", "gauge", "Brokers of the cluster that serve clients.",
+           std::ranges::count_if(image.brokers(), is_up));
+  page.one("ottla_brokers_fenced", "gauge", "Brokers of the cluster that are registered, and down or starting.",
+           std::ranges::count_if(image.brokers(), is_down));
+  page.one("ottla_version_finalized", "gauge", "The cluster's level of the feature ottla.version.",
+           image.feature(kOttlaVersion));
+  page.one("ottla_version_supported", "gauge", "The highest level of that feature that this node supports.",
+           highest_ottla_version());
+}
+
+void write_disks(PrometheusPage& page, const ReplicaManager& replicas) {
+  std::vector<std::pair<std::string, DiskSpace>> disks;
+  for (const ReplicaManager::Directory& directory : replicas.directories()) {
+    Disk& disk = directory.logs->disk;
+    if (const auto space = disk.space(); space.ok()) disks.emplace_back(label("directory", disk.name()), *space);
+  }
+  page.describe("ottla_disk_free_bytes", "gauge",
+                "Space that the node can still use on a data directory's file system.");
+  for (const auto& [labels, space] : disks) page.value("ottla_disk_free_bytes", labels, space.available);
+  page.describe("ottla_disk_size_bytes", "gauge", "Size of that file system.");
+  for (const auto& [labels, space] : disks) page.value("ottla_disk_size_bytes", labels, space.capacity);
 }
 
 void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t partitions_max) {
@@ -160,6 +135,8 @@ void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t par
   known("ottla_log_size_bytes", "Bytes of a log's segments.", [](const Log& log) { return log.size(); });
   known("ottla_log_start_offset", "First offset of a log.", [](const Log& log) { return log.log_start().value(); });
   known("ottla_log_end_offset", "End offset of a log.", [](const Log& log) { return log.log_end().value(); });
+  known("ottla_log_high_watermark", "High watermark of a log: consumers read up to it.",
+        [](const Log& log) { return log.last_high_watermark().value(); });
 }
 
 }  // namespace
@@ -177,12 +154,85 @@ void write_metrics_page(std::string& text, const Metrics& metrics, const Metadat
   write_topics(page, metrics);
   if (image != nullptr) write_metadata(page, *image);
   if (image != nullptr && replicas != nullptr) write_logs(page, *replicas, partitions_max);
+  if (replicas != nullptr) write_disks(page, *replicas);
   page.describe("ottla_turn_duration_seconds", "histogram",
                 "Time of a turn of the event loop. All clients wait meanwhile.");
   page.histogram("ottla_turn_duration_seconds", "", metrics.turns());
   page.describe("ottla_turn_longest_seconds", "gauge",
                 "The longest turn since the start, or since a scrape of /metrics?reset=turn.");
-  page.seconds("ottla_turn_longest_seconds", "", metrics.longest_turn());
+  page.value("ottla_turn_longest_seconds", "", metrics.longest_turn());
+}
+
+void write_replication_metrics(std::string& text, const Services& services, bool is_controller) {
+  PrometheusPage page(text);
+  const ClusterCounts& counts = services.image->counts();
+  const ReplicationStats stats = services.replicas->replication_stats();
+  const PartitionChangeMetrics& changes = services.metrics->partition_changes();
+  page.one("ottla_partitions_led", "gauge", "Partitions that this node leads.", counts.of(services.self).leaders);
+  page.one("ottla_partitions_under_replicated", "gauge",
+           "Partitions that this node leads, and whose ISR lacks a replica.", stats.under_replicated_count);
+  page.one("ottla_partitions_under_min_isr", "gauge",
+           "Partitions that this node leads, and whose ISR is smaller than min.insync.replicas.",
+           stats.under_min_isr_count);
+  page.one("ottla_partitions_offline", "gauge", "Partitions without a leader. It is 0 on all nodes but the controller.",
+           is_controller ? counts.partitions().leaderless : 0);
+  page.one("ottla_partitions_reassigning", "gauge",
+           "Partitions whose replicas are being moved. It is 0 on all nodes but the controller.",
+           is_controller ? counts.partitions().reassigning : 0);
+  page.one("ottla_isr_shrinks_total", "counter",
+           "Times that the ISR of a partition that this node leads has lost replicas.", changes.isr_shrinks);
+  page.one("ottla_isr_expands_total", "counter", "Times that such an ISR has gained replicas.", changes.isr_expands);
+  page.one("ottla_leader_elections_total", "counter",
+           "Leaders of partitions that this node has elected as the controller.", changes.elections);
+  page.one("ottla_leader_elections_unclean_total", "counter", "Those of them that may lack acknowledged records.",
+           changes.unclean_elections);
+  const auto each = [&](std::string_view name, std::string_view help, auto ReplicationStats::Follower::*number) {
+    page.describe(name, "gauge", help);
+    for (const auto& [id, follower] : stats.followers)
+      page.value(name, label("follower", std::to_string(id.value())), follower.*number);
+  };
+  each("ottla_replica_lag_records", "Records that a follower lacks, in all partitions that this node leads.",
+       &ReplicationStats::Follower::lag_records);
+  each("ottla_replica_lag_seconds", "The longest time for which that follower has been behind in one of them.",
+       &ReplicationStats::Follower::lag_time);
+  each("ottla_replica_catch_up_bytes",
+       "An estimate of the bytes that it has to get before it is in their ISRs, after a restart or in a reassignment.",
+       &ReplicationStats::Follower::catch_up_size);
+  page.one("ottla_replica_throttled_seconds_total", "counter",
+           "Time for which ottla.replication.catch.up.bytes.per.second has held batches back.", stats.throttled_time);
+}
+
+void write_coordinator_metrics(std::string& text, const Services& services, const GroupLagMonitor::Result& lags) {
+  using Lag = GroupLagMonitor::Lag;
+  PrometheusPage page(text);
+  const auto each = [&](std::string_view name, std::string_view help, const std::vector<Lag>& all, auto Lag::*number) {
+    page.describe(name, "gauge", help);
+    for (const Lag& lag : all) page.value(name, lag.labels, lag.*number);
+  };
+  each("ottla_group_lag_records",
+       "Offsets between a group's committed ones and the high watermarks. The group's coordinator reports it.",
+       lags.topics, &Lag::records);
+  each("ottla_group_lag_seconds", "A lower bound for the age of the oldest record that the group has not committed.",
+       lags.topics, &Lag::time);
+  if (!lags.partitions.empty())
+    each("ottla_group_partition_lag_records", "The lag of a group in one partition.", lags.partitions, &Lag::records);
+  page.one("ottla_group_rebalances_total", "counter", "Rebalances of the groups that this node coordinates.",
+           services.groups->rebalance_count());
+
+  size_t open_count = 0;
+  Duration oldest;
+  for (const TransactionCoordinators::Access& access : services.transactions->all()) {
+    if (access.coordinator == nullptr) continue;
+    access.coordinator->for_each_open([&](const Transaction& transaction) {
+      ++open_count;
+      if (transaction.started_at != Timestamp::none())
+        oldest = std::max(oldest, services.wall - transaction.started_at);
+    });
+  }
+  page.one("ottla_transactions_open", "gauge", "Transactions that this node coordinates, and that are not complete.",
+           open_count);
+  page.one("ottla_transaction_oldest_seconds", "gauge",
+           "Age of the oldest of them. Consumers with read_committed wait for it.", oldest);
 }
 
 void write_load_metrics(std::string& text, const JobQueue& jobs, const LimitMonitor& monitor) {
@@ -226,7 +276,7 @@ void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now
        });
   each("ottla_quorum_last_contact_seconds", "Time since the controller last received a message from a node.",
        [&](auto name, const auto& labels, const QuorumNode& node) {
-         page.seconds(name, labels, std::max(now - node.last_contact, Duration()));
+         page.value(name, labels, std::max(now - node.last_contact, Duration()));
        });
 }
 

@@ -1,0 +1,140 @@
+"""A secure cluster that forms without a person, from a list of initial voters and a shared secret."""
+
+import base64
+import json
+import signal
+import ssl
+import subprocess
+import time
+
+import pytest
+from fleet import get, samples
+from node_program import eventually
+
+PASSWORD = "the admin's password"
+
+
+@pytest.fixture
+def secure(fleet, tmp_path):
+    (tmp_path / "secret").write_text("a" * 32 + "\n")
+    (tmp_path / "password").write_text(PASSWORD + "\n")
+    settings = {"ottla.bootstrap.secret.file": tmp_path / "secret", "ottla.admin.password.file": tmp_path / "password"}
+    return lambda **options: fleet(settings, **options)
+
+
+def admin(nodes, *words, **options):
+    config = nodes[1].folder / "admin.properties"
+    if not config.exists():
+        config.write_text((nodes[1].data / "ottla.secure/admin.properties").read_text())
+    return nodes.run(*words, "--command-config", config, **options)
+
+
+def has_three_voters(nodes):
+    return admin(nodes, "cluster", "--check", check=False).returncode == 0 and "voter" in admin(nodes, "cluster")
+
+
+def cluster_id(node):
+    return next(line for line in (node.data / "meta.properties").read_text().split() if line.startswith("cluster.id"))
+
+
+def keeps_waiting(node, reason):
+    assert eventually(lambda: reason in node.log() or node.is_ready()), node.log()
+    time.sleep(1)
+    assert not node.is_ready() and not (node.data / "meta.properties").exists(), "the attack succeeded"
+    assert node.probe("live")[0] == 200
+
+
+def test_nodes_form_one_cluster_and_come_back_together(secure):
+    nodes = secure(count=4).start()
+    assert len({cluster_id(node) for node in nodes}) == 1
+    assert eventually(lambda: has_three_voters(nodes))
+    admin(nodes, "produce", "orders", input="tea\n")
+    assert PASSWORD in (nodes[1].folder / "admin.properties").read_text()
+    for node in nodes:
+        node.stop(signal.SIGKILL)
+    nodes.start()
+    assert admin(nodes, "consume", "orders") == "tea\n"
+
+
+def test_the_first_node_with_an_empty_disk_bootstraps_no_second_cluster(secure):
+    nodes = secure().start()
+    assert eventually(lambda: has_three_voters(nodes))
+    admin(nodes, "produce", "orders", input="tea\n")
+    before = cluster_id(nodes[1])
+    nodes[1].wipe()
+    nodes[2].wipe()
+    nodes[3].stop(signal.SIGKILL)
+    (nodes[1].folder / "log").unlink()
+    nodes[1].start(), nodes[2].start()
+    keeps_waiting(nodes[1], "has no cluster yet")
+    nodes[3].start()  # it has no majority, so it can admit nobody
+    (nodes[1].folder / "log").write_text("")
+    time.sleep(2)
+    keeps_waiting(nodes[1], "")
+    assert cluster_id(nodes[3]) == before
+
+
+def test_the_first_node_rejoins_with_an_empty_disk_and_votes_again(secure):
+    nodes = secure().start()
+    assert eventually(lambda: has_three_voters(nodes))
+    admin(nodes, "produce", "orders", input="tea\n")
+    nodes[1].wipe()
+    nodes[1].start().await_ready()
+    nodes[2].stop(signal.SIGKILL)
+    assert cluster_id(nodes[1]) == cluster_id(nodes[3])
+    admin(nodes, "topic", "create", "later", "--replication-factor", "2")
+    assert admin(nodes, "consume", "orders") == "tea\n"
+
+
+def test_a_node_with_another_secret_is_not_admitted_and_trusts_nobody(secure, tmp_path):
+    nodes = secure(count=4)
+    (tmp_path / "other").write_text("b" * 32)
+    nodes[4].settings["ottla.bootstrap.secret.file"] = tmp_path / "other"
+    for node in nodes:
+        node.start()
+    for id in (1, 2, 3):
+        nodes[id].await_ready()
+    keeps_waiting(nodes[4], "has another bootstrap secret")
+    assert nodes[4].stop() == 0
+    assert "node=4" not in nodes[1].log(), "the attack succeeded"
+
+    # The secret is replaced without a restart.
+    (tmp_path / "secret").write_text("b" * 32)
+    nodes[4].start().await_ready()
+
+
+def test_a_short_or_missing_secret_stops_a_new_node(secure, tmp_path):
+    node = secure()[1]
+    (tmp_path / "secret").write_text("hunter2")
+    done = subprocess.run(node.command(), capture_output=True, text=True, timeout=60)
+    assert done.returncode == 2 and "at least 32 random characters" in done.stderr and "hunter2" not in done.stderr
+    (tmp_path / "secret").unlink()
+    done = subprocess.run(node.command(), capture_output=True, text=True, timeout=60)
+    assert done.returncode == 2 and "ottla.bootstrap.secret.file" in done.stderr
+
+
+def test_metrics_need_tls_a_login_and_a_permission_and_probes_need_nothing(secure):
+    nodes = secure(count=1, voter_count=1).start()
+    node = nodes[1]
+    trust = ssl.create_default_context(cafile=node.data / "ottla.secure/trust.pem")
+
+    def scrape(user=None, password=None, scheme="https"):
+        login = {"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()} if user else {}
+        return get(f"{scheme}://127.0.0.1:{node.probe_port}/metrics", trust, login)
+
+    assert scrape()[0] == 401, "the attack succeeded"
+    assert scrape("admin", "wrong")[0] == 401, "the attack succeeded"
+    assert scrape("admin", PASSWORD, "http")[0] == 403, "the attack succeeded"
+    status, page = scrape("admin", PASSWORD)
+    assert status == 200
+    days = (samples(page)['ottla_certificate_expiry_timestamp_seconds{listener="SASL_SSL"}'] - time.time()) / 86400
+    assert 360 < days < 366
+
+    file = node.folder / "prometheus.properties"
+    admin(nodes, "user", "add", "prometheus", "--file", file)
+    password = json.loads(file.read_text().split("password=")[1].split(";")[0])
+    assert scrape("prometheus", password)[0] == 403, "the attack succeeded"
+    admin(nodes, "acl", "allow", "prometheus", "describe", "--cluster")
+    assert scrape("prometheus", password)[0] == 200
+    assert node.probe("ready") == (200, "ready\n")
+    assert get(f"https://127.0.0.1:{node.probe_port}/health/live", trust)[0] == 200

@@ -1,0 +1,69 @@
+"""Rolling upgrades: the feature ottla.version, with a build of the program that supports a higher level."""
+
+import signal
+import subprocess
+
+from fleet import NEXT_RELEASE
+from node_program import OTTLA, eventually
+
+
+def roll(nodes, program):
+    for node in nodes:
+        assert node.stop() == 0
+        node.program = program
+        node.start().await_ready()
+
+
+def contents(folder):
+    return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in folder.rglob("*")}
+
+
+def levels(nodes):
+    return {node.metrics()["ottla_version_finalized"] for node in nodes.running()}
+
+
+def test_a_rollback_is_possible_until_an_operator_finalizes(fleet):
+    nodes = fleet().start()
+    nodes.run("produce", "orders", input="tea\n")
+    [first] = levels(nodes)
+    assert first == nodes[1].metrics()["ottla_version_supported"]
+    roll(nodes, NEXT_RELEASE)
+    assert levels(nodes) == {first}
+    assert "ottla upgrade finalize" in " ".join(nodes.run("cluster", "--check").split())
+    roll(nodes, OTTLA)
+    assert "finalize" not in nodes.run("cluster")
+
+    roll([nodes[1], nodes[2]], NEXT_RELEASE)
+    refused = nodes.run("upgrade", "finalize", "--level", "100", check=False)
+    assert refused.returncode == 1 and "3" in refused.stderr and levels(nodes) == {first}
+    roll([nodes[3]], NEXT_RELEASE)
+    nodes.run("upgrade", "finalize")
+    assert eventually(lambda: levels(nodes) == {100})
+
+    nodes[2].stop(signal.SIGKILL)
+    nodes[2].program = OTTLA
+    before = contents(nodes[2].data)
+    done = subprocess.run(nodes[2].command(), capture_output=True, text=True, timeout=30)
+    assert contents(nodes[2].data) == before, "the directory was changed"
+    assert done.returncode == 1
+    assert "has finalized ottla.version 100, and Ottla " in done.stderr and f"levels 0 to {first:.0f}." in done.stderr
+
+    # With an empty directory, the controller refuses it.
+    nodes[2].data = nodes[2].folder / "empty"
+    done = subprocess.run(nodes[2].command(), capture_output=True, text=True, timeout=30)
+    assert done.returncode == 1 and "does not support ottla.version at level 100" in done.stderr
+    assert nodes.run("consume", "orders") == "tea\n"
+
+
+def test_nodes_send_no_end_offsets_before_their_level_is_finalized(fleet):
+    nodes = fleet({"ottla.initial.version": 0, "ottla.metrics.lag.interval.ms": 100}).start()
+    lag = 'ottla_group_lag_records{group="billing",topic="orders"}'
+    nodes.run("topic", "create", "orders", "--partitions", "3")
+    nodes.run("group", "reset", "billing", "--topic", "orders", "--to", "earliest")
+    for partition in range(3):
+        nodes.run("produce", "orders", "--partition", str(partition), input="tea\n")
+    turns = nodes[1].metrics()["ottla_turns_total"]
+    assert eventually(lambda: nodes[1].metrics()["ottla_turns_total"] > turns + 100)
+    assert levels(nodes) == {0} and nodes.total(lag) == 0, "a message was sent before its level"
+    nodes.run("upgrade", "finalize")
+    assert eventually(lambda: nodes.total(lag) == 3)

@@ -1,0 +1,117 @@
+#include "core/broker/auth/http_authenticator.h"
+
+#include <algorithm>
+
+#include "core/access/bearer.h"
+#include "core/access/credentials.h"
+#include "core/access/plain.h"
+#include "core/base/base64.h"
+#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/auth/sasl_servers.h"
+
+namespace ottla {
+namespace {
+
+// An Authorization header, as the first message of a SASL mechanism.
+struct HttpCredentials {
+  std::string_view mechanism;
+  std::string message;
+};
+
+bool takes_tokens(const BrokerListener& listener) {
+  return std::ranges::find(listener.mechanisms, kBearerMechanism) != listener.mechanisms.end();
+}
+
+bool takes_passwords(const BrokerListener& listener) {
+  return std::ranges::any_of(listener.mechanisms, [](const std::string& one) { return one != kBearerMechanism; });
+}
+
+std::string scheme_of(std::string_view authorization) {
+  std::string scheme(authorization.substr(0, authorization.find(' ')));
+  for (char& c : scheme) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return scheme;
+}
+
+// Basic needs a listener with PLAIN or SCRAM, and Bearer one with OAUTHBEARER. The error is for the log.
+Result<HttpCredentials, std::string> read_credentials(const BrokerListener& listener, std::string_view authorization) {
+  const std::string scheme = scheme_of(authorization);
+  const std::string_view value =
+      authorization.substr(std::min(authorization.size(), authorization.find_first_not_of(' ', scheme.size())));
+  if (scheme == "bearer" && takes_tokens(listener)) return HttpCredentials{kBearerMechanism, bearer_message(value)};
+  if (scheme != "basic" || !takes_passwords(listener))
+    return Failure(std::string("this listener does not offer the scheme"));
+  const Bytes decoded = base64_decode(value).value_or(Bytes());
+  const std::string_view pair = decoded.view().text();
+  const size_t colon = pair.find(':');
+  if (colon == std::string_view::npos) return Failure(std::string("a malformed message"));
+  return HttpCredentials{kPlainMechanism, plain_message(pair.substr(0, colon), pair.substr(colon + 1))};
+}
+
+}  // namespace
+
+bool HttpAuthenticator::has_token(const HttpRequest& request) {
+  return scheme_of(request.header("authorization").value_or("")) == "bearer";
+}
+
+HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& request, ListenerId listener_id,
+                                                           const ClientAddress& address,
+                                                           std::function<void(Outcome)> done) {
+  const BrokerListener& listener = (*services_.listeners)[listener_id.value()];
+  if (listener.mechanisms.empty()) {
+    const std::string& name = address.certificate_subject;
+    done({Outcome::What::authenticated, name.empty() ? Principal::anonymous() : Principal{"User", name}});
+    return nullptr;
+  }
+  const std::optional<std::string_view> header = request.header("authorization");
+  // Many clients send their credentials only after a refusal, so this one is not logged.
+  if (!header.has_value()) return done({}), nullptr;
+  const auto credentials = read_credentials(listener, *header);
+  if (!credentials.ok()) return done(refuse({}, address.text, credentials.error())), nullptr;
+
+  ++*pending_count_;
+  const std::shared_ptr<SaslAuthenticator> sasl(new SaslAuthenticator(address.text),
+                                                [count = pending_count_](const SaslAuthenticator* ended) {
+                                                  --*count;
+                                                  delete ended;
+                                                });
+  sasl->begin(std::string(credentials->mechanism), make_sasl_server(services_, listener, credentials->mechanism),
+              *services_.password_checks, false);
+  sasl->evaluate(credentials->message,
+                 [this, done, running = sasl.get(), image = services_.image, client = address.text](
+                     const SaslStep& step) { done(conclude(step, std::string(running->user()), *image, client)); });
+  if (!sasl->waits()) return nullptr;
+  // Clients that know no password must not take the places of those whose passwords are cached.
+  if (*pending_count_ <= limits::kHttpPasswordChecksMax) return sasl;
+  return done({Outcome::What::overloaded}), nullptr;
+}
+
+HttpAuthenticator::Outcome HttpAuthenticator::conclude(const SaslStep& step, std::string user,
+                                                       const MetadataImage& image_before, std::string_view client) {
+  if (step.outcome != SaslStep::Outcome::done) return refuse(user, client, step.why);
+  if (&image_before != services_.image.get() && !has_same_password(image_before, *services_.image, user))
+    return refuse(user, client, "its user's password has changed");
+  return {Outcome::What::authenticated, {"User", std::move(user)}};
+}
+
+HttpAuthenticator::Outcome HttpAuthenticator::refuse(std::string_view user, std::string_view client,
+                                                     std::string_view why) {
+  if (failure_log_.try_acquire(services_.now)) {
+    services_.sink->warn(
+        "authentication failed",
+        {{"user", user}, {"client", client}, {"why", why}, {"suppressed", failure_log_.take_suppressed_count()}});
+  }
+  return {};
+}
+
+HttpResponse HttpAuthenticator::refusal(ListenerId listener_id,
+                                        const std::function<HttpResponse(const std::string& why)>& error) const {
+  const BrokerListener& listener = (*services_.listeners)[listener_id.value()];
+  std::string expected = takes_passwords(listener) ? "Basic with a user of the cluster and its password" : "";
+  if (takes_tokens(listener)) expected += std::string(expected.empty() ? "" : ", or ") + "Bearer with a valid token";
+  HttpResponse response = error("The header Authorization is missing or was refused; expects " + expected);
+  if (takes_passwords(listener)) response.headers.push_back({"WWW-Authenticate", R"(Basic realm="Ottla")"});
+  if (takes_tokens(listener)) response.headers.push_back({"WWW-Authenticate", R"(Bearer realm="Ottla")"});
+  return response;
+}
+
+}  // namespace ottla

@@ -1,0 +1,50 @@
+// Authenticates the clients of a node's HTTP ports as a listener authenticates Kafka's clients: Basic with the password
+// of a user, Bearer with a token, or by the certificate of the connection.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "core/access/sasl.h"
+#include "core/base/log_rate_limiter.h"
+#include "core/broker/services.h"
+#include "core/http/message.h"
+
+namespace ottla {
+
+class SaslAuthenticator;
+
+class HttpAuthenticator {
+ public:
+  struct Outcome {
+    enum class What : uint8_t { authenticated, refused, overloaded };
+    What what = What::refused;  // it never says whether a user exists
+    Principal principal{};
+  };
+  // Dropping it cancels the authentication. It may outlive the authenticator.
+  using Pending = std::shared_ptr<void>;
+
+  // The services outlive this object.
+  explicit HttpAuthenticator(Services& services) : services_(services) {}
+
+  // Calls `done` once: at once, and then the result is null, or when a job has checked the password.
+  [[nodiscard]] Pending authenticate(const HttpRequest& request, ListenerId listener, const ClientAddress& address,
+                                     std::function<void(Outcome)> done);
+  // Whether that would check the signature of a token, which takes long.
+  [[nodiscard]] static bool has_token(const HttpRequest& request);
+
+  // The status 401, with the schemes that the listener takes. `error` makes the body.
+  [[nodiscard]] HttpResponse refusal(ListenerId listener,
+                                     const std::function<HttpResponse(const std::string& why)>& error) const;
+
+ private:
+  Outcome conclude(const SaslStep& step, std::string user, const MetadataImage& image_before, std::string_view client);
+  Outcome refuse(std::string_view user, std::string_view client, std::string_view why);
+
+  Services& services_;
+  const std::shared_ptr<size_t> pending_count_ = std::make_shared<size_t>(0);
+  LogRateLimiter failure_log_;
+};
+
+}  // namespace ottla

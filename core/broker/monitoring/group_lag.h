@@ -1,0 +1,116 @@
+// Measures the lag of the groups that this broker coordinates, in the background. A scrape only reads the result.
+//
+// A round walks through all committed offsets in batches. For each batch it asks the leaders for their high watermarks,
+// and waits for their responses. No log is loaded or read for this. If a leader does not respond, the last known end of
+// its partitions counts.
+//
+// The lag in seconds is the time since this broker first saw an end offset above the committed one. So it is a lower
+// bound for the age of the oldest unread record, and begins again at 0 when another broker becomes the coordinator.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/base/turn_budget.h"
+#include "core/broker/monitoring/end_offsets.h"
+#include "core/broker/peers/peer_message.h"
+#include "core/broker/services.h"
+#include "core/group/state/group_state.h"
+
+namespace ottla {
+
+// When a partition's end offset was first seen at some of its values. It forgets the least telling ones.
+class EndOffsetHistory {
+ public:
+  static constexpr size_t kSamplesMax = 32;  // over a week, neighbours then differ in age by about half
+
+  void add(Offset end, Instant now);
+  [[nodiscard]] std::optional<Offset> end() const {
+    return samples_.empty() ? std::nullopt : std::optional(samples_.back().end);
+  }
+  // For how long the record at this offset has existed at least; 0 if it does not exist yet.
+  [[nodiscard]] Duration age_of(Offset offset, Instant now) const;
+  // Nobody will ask for the ages of records below this offset.
+  void forget_below(Offset offset);
+
+ private:
+  struct Sample {
+    Offset end;
+    Instant seen_at;
+  };
+  std::vector<Sample> samples_;  // both members rise
+};
+
+class GroupLagMonitor {
+ public:
+  struct Lag {
+    std::string labels;  // of its series
+    int64_t records = 0;
+    Duration time{};
+  };
+  struct Result {
+    // For each group and topic. Those beyond limits::kGroupTopicsWithMetricsMax share the last one.
+    std::vector<Lag> topics;
+    std::vector<Lag> partitions;  // the first ottla.metrics.partitions.max
+  };
+
+  // The services outlive this object. Unless `is_enabled`, it only responds to other nodes.
+  GroupLagMonitor(Services& services, bool is_enabled, int64_t turn_work_max);
+
+  void tick();
+  [[nodiscard]] Instant next_deadline() const;
+  void receive(BrokerId from, const PeerMessage& message);
+  void peer_closed(BrokerId peer);
+  // Appends what has to be sent to other nodes.
+  void collect(std::vector<PeerEnvelope>& messages);
+
+  // Of the last complete round.
+  [[nodiscard]] const Result& result() const { return result_; }
+
+ private:
+  using Partition = EndOffsetsRequest::Partition;
+  struct Commit {
+    OffsetKey key;
+    Partition partition;
+    Offset offset;
+  };
+  struct Watched {
+    EndOffsetHistory history;
+    uint64_t round = 0;      // the last in which a group had an offset here
+    Offset least_committed;  // in that round
+  };
+  struct Round {
+    PartitionIndex coordinator{0};  // where the walk continues
+    OffsetKey from = first_key_of({});
+    bool has_walked = false;
+    std::vector<Commit> batch;
+    std::map<BrokerId, std::vector<Partition>> awaited;  // the requests for the batch that have no response yet
+    std::set<BrokerId> unresponsive;
+    Result result;
+    std::pair<std::string, std::string> last_summed;  // the group and the topic of result.topics.back()
+    std::optional<Partition> pruned_to;
+  };
+
+  [[nodiscard]] bool may_ask_others() const;
+  [[nodiscard]] Offset local_end(const Partition& partition) const;
+  void read_batch(Round& round);
+  void request_ends(Round& round);
+  void add_batch(Round& round);
+  bool prune(Round& round);
+
+  Services& services_;
+  const size_t batch_count_max_;
+  Instant due_;  // of the next step; while responses are awaited, their deadline
+  std::optional<Round> round_;
+  uint64_t round_number_ = 0;
+  uint64_t correlation_id_ = 0;  // of the requests for the current batch
+  std::map<Partition, Watched> watched_;
+  Result result_;
+  std::vector<PeerEnvelope> outgoing_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,55 @@
+// Writes Prometheus' text format 0.0.4. The caller describes a name once, before its samples.
+#pragma once
+
+#include <charconv>
+#include <concepts>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+
+#include "core/base/time.h"
+
+namespace ottla {
+
+class Histogram;
+
+class PrometheusPage {
+ public:
+  // Appends to `text`.
+  explicit PrometheusPage(std::string& text) : text_(text) {}
+
+  // name="value". The value may have any bytes: one that is not UTF-8 becomes the text \xNN.
+  static std::string label(std::string_view name, std::string_view value);
+
+  void describe(std::string_view name, std::string_view type, std::string_view help) {
+    add({"# HELP ", name, " ", help, "\n# TYPE ", name, " ", type, "\n"});
+  }
+  // `labels` are results of label(), with commas between them. A Duration is written in seconds.
+  template <class T>
+  void value(std::string_view name, std::string_view labels, T number) {
+    add({name, labels.empty() ? "" : "{", labels, labels.empty() ? " " : "} "});
+    add_number(number);
+    text_ += '\n';
+  }
+  // A name with a single sample.
+  template <class T>
+  void one(std::string_view name, std::string_view type, std::string_view help, T number) {
+    describe(name, type, help);
+    value(name, "", number);
+  }
+  void histogram(std::string_view name, std::string_view labels, const Histogram& histogram);
+
+ private:
+  void add(std::initializer_list<std::string_view> parts) {
+    for (const std::string_view part : parts) text_ += part;
+  }
+  void add_number(std::integral auto number) {
+    char digits[24];
+    text_.append(digits, std::to_chars(digits, digits + sizeof(digits), number).ptr);
+  }
+  void add_number(Duration time);
+
+  std::string& text_;
+};
+
+}  // namespace ottla
