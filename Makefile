@@ -1,7 +1,7 @@
 # Ottla. `make help` lists the targets. CMake presets build everything under build/, and make only starts them.
 .DEFAULT_GOAL := build
-.PHONY: build wheel wheels demo notebooks docs docs-serve docs-update test test-all mutants check-layers asan tsan bench microbench fuzz sim histories sql-cases soak fault-test \
-        sql-fault-test flink-test bench-failover format lint clean help
+.PHONY: build wheel wheels image deb demo notebooks docs docs-serve docs-update test test-all mutants check-layers asan tsan bench microbench fuzz sim histories sql-cases soak fault-test \
+        sql-fault-test flink-test deploy-test bench-failover format lint clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
 
@@ -38,6 +38,16 @@ wheel: ## make the Python wheel, into dist/; PYTHONS="python3.9 python3.13" make
 wheels: ## make the wheels that run on every Linux with glibc 2.28 or newer, for each of PROCESSORS (x86_64), into dist/
 	@.ci/setup build python portable
 	@.ci/portable $(PROCESSORS)
+
+image: ## make the container image, as an archive in dist/
+	@.ci/setup build package
+	@.ci/build release cluster_cli
+	@cluster/deploy/package.py image build/release/bin/ottla dist
+
+deb: ## make the Debian package with the systemd unit, into dist/
+	@.ci/setup build package
+	@.ci/build release cluster_cli
+	@cluster/deploy/package.py deb build/release/bin/ottla dist
 
 demo: ## install what is missing, build the program, and show the main job
 	@.ci/setup build
@@ -159,10 +169,15 @@ flink-test: ## run queries of SQL on Ottla and on a local Apache Flink, and comp
 	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
 	@build/python-env/bin/python -m pytest -q bindings-tests/sql/flink_jobs.py
 
-bench-failover: ## measure the failover time when nodes are killed, paused or restarted, ROUNDS (20) times each
-	@.ci/setup build test clients
+deploy-test: ## test the image, the Compose files, the chart, the .deb, the alerts and the release workflow; it needs root and micromamba
+	@.ci/setup build clients deploy
 	@.ci/build release cluster_cli
-	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s bindings-tests/kafka/failover_bench.py
+	@OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q cluster/deploy/tests
+
+bench-failover: ## measure the failover time when nodes are killed, paused, restarted or upgraded, ROUNDS (20) times each
+	@.ci/setup build test clients
+	@.ci/build test cluster_cli ottla_next
+	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s bindings-tests/kafka/failover_bench.py bindings-tests/kafka/rolling_test.py
 
 format: ## rewrite the sources with clang-format, and with the Ruff that `make test` has installed
 	@.ci/setup lint

@@ -26,15 +26,18 @@ in bytes. A metric with the label `api` or `topic` has a series only for the API
 """
 METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Requests": "ottla_(request|response|fetch)",
-    "Connections": "ottla_(connections|frames|sockets)",
+    "Connections": "ottla_(connections|frames|sockets|certificate)",
+    "Replication": "ottla_(partitions_|isr|leader|replica_)",
     "Topics": "ottla_(topic|partitions)",
-    "Logs": "ottla_(log|replicas|segment|sync)",
-    "Metadata and its quorum": "ottla_(metadata|quorum)",
+    "Groups and transactions": "ottla_(group|transaction)",
+    "Logs and disks": "ottla_(log|replicas|segment|sync|disk)",
+    "Metadata and its quorum": "ottla_(metadata|quorum|brokers|version)",
     "Links between nodes": "ottla_link",
     "The schema registry": "ottla_registry",
     "The schema registry's port": "ottla_http",
-    "Process": "ottla_(turn|jobs|limit)|process",
+    "Process": "ottla_(node|turn|jobs|limit)|process",
 }
+CERTIFICATE = "ottla_certificate_expiry_timestamp_seconds"
 APIS = """\
 # Kafka APIs and versions
 
@@ -99,13 +102,17 @@ def scrape(node):
 
 
 def metrics(folder):
-    with contextlib.closing(Nodes(folder, {"ottla.metrics.partitions.max": 10})) as nodes:
+    settings = {"ottla.metrics.partitions.max": 10, "ottla.metrics.lag.interval.ms": 100}
+    with contextlib.closing(Nodes(folder, settings)) as nodes:
         address = ("--bootstrap-server", nodes.address)
         subprocess.run([PROGRAM, "produce", "orders", *address], input=b"tea\n", check=True)
+        subprocess.run([PROGRAM, "group", "reset", "billing", "orders", "--to", "earliest", *address], check=True)
+        assert subprocess.run([PROGRAM, "topic", "create", "orders", *address], capture_output=True).returncode == 1
         deadline, found = time.monotonic() + 60, {}
         while True:  # until every metric has shown its labels, and one node is the controller
             pages = [scrape(nodes[id]) for id in (1, 2, 3)]
             found |= {name: facts for page in pages for name, facts in page.items() if facts[2] is not None}
+            found[CERTIFICATE] = (*pages[0][CERTIFICATE][:2], ["listener"])  # these nodes have no TLS
             if all(page.keys() <= found.keys() for page in pages) and len({len(page) for page in pages}) > 1:
                 break
             assert time.monotonic() < deadline, pages

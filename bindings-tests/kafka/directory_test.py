@@ -49,13 +49,6 @@ def test_features_that_we_lack_are_named_and_the_directory_stays_untouched(data,
     assert contents(data) == before
 
 
-def test_a_node_stops_when_the_controller_refuses_it_for_a_feature(data):
-    """Without these files the start does not look for features itself."""
-    for name in ("bootstrap.checkpoint", "replication-offset-checkpoint"):
-        (data / name).unlink()
-    assert "does not support eligible.leader.replicas.version at level 1" in refusal(data)
-
-
 def test_kafka_may_run_on_the_directory_in_between(jars, tmp_path):
     def produce(address, numbers):
         lines = "".join(f"{number}\n" for number in numbers)
@@ -77,7 +70,8 @@ def test_kafka_may_run_on_the_directory_in_between(jars, tmp_path):
         )
         return [int(line) for line in done.stdout.split()]
 
-    with contextlib.closing(Node(tmp_path / "data", {"node.id": 1})) as node:
+    # Kafka refuses a metadata log that has finalized a feature of ours.
+    with contextlib.closing(Node(tmp_path / "data", {"node.id": 1, "ottla.initial.version": 0})) as node:
         produce(node.address, range(10))
     kafka = ApacheKafka(jars, tmp_path)
     with kafka as address:

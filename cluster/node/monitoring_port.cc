@@ -50,9 +50,11 @@ Result<std::unique_ptr<MonitoringPort>, StartError> MonitoringPort::open(Loop& l
   return made;
 }
 
-void MonitoringPort::attach(Broker& broker, Host& host, std::function<void(std::string&)> write_more) {
+void MonitoringPort::attach(Broker& broker, Host& host, std::function<Readiness()> readiness,
+                            std::function<void(std::string&)> write_more) {
   broker_ = &broker;
   broker_host_ = &host;
+  readiness_ = std::move(readiness);
   write_more_ = std::move(write_more);
 }
 
@@ -62,7 +64,7 @@ void MonitoringPort::probe(HttpCallId id, const HttpRequest& request) {
   const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
   if (path == "/health/live") return respond(plain_error(200, "live"));
   if (path != "/health/ready") return respond(plain_error(404, "there is only /health/live /health/ready"));
-  const Readiness readiness = broker_ == nullptr ? Readiness::starting : broker_->readiness();
+  const Readiness readiness = readiness_();
   respond(plain_error(readiness == Readiness::ready ? 200 : 503, text(readiness)));
 }
 

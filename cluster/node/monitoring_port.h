@@ -32,7 +32,8 @@ class MonitoringPort {
                                                                   const SettingValues& settings, Options options);
 
   // The node has a broker now. It and its host outlive this object. `write_more` appends the metrics of the host.
-  void attach(Broker& broker, Host& host, std::function<void(std::string& page)> write_more);
+  void attach(Broker& broker, Host& host, std::function<Readiness()> readiness,
+              std::function<void(std::string& page)> write_more);
 
   // "http://127.0.0.1:9404/metrics", or the same with https.
   [[nodiscard]] const std::string& metrics_url() const { return metrics_url_; }
@@ -48,6 +49,7 @@ class MonitoringPort {
   std::string metrics_url_;
   Broker* broker_ = nullptr;
   Host* broker_host_ = nullptr;
+  std::function<Readiness()> readiness_ = [] { return Readiness::starting; };
   std::function<void(std::string&)> write_more_;
   std::unique_ptr<HttpPort> port_;
   std::map<HttpCallId, std::shared_ptr<void>> authorizing_;  // scrapes whose passwords are being checked

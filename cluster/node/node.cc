@@ -86,6 +86,7 @@ struct Node::Components {
   std::string peer_address;
   std::string metrics_address;
   NodeOrigin origin = NodeOrigin::rejoined;
+  std::function<bool()> awaits_ca_keys;  // null once the node was ready
   const Timestamp started = wall_now();
 
   std::optional<StartError> claimed;  // another cluster treats this node as its member
@@ -95,7 +96,8 @@ struct Node::Components {
   [[nodiscard]] std::vector<Disk*> all_disks() const;
   void listen(const SettingValues& settings, std::vector<BoundListener> clients,
               std::vector<BoundListener> controllers);
-  void write_metrics(std::string& text, const NodeOptions& options) const;
+  Readiness readiness();
+  void write_metrics(std::string& text, const NodeOptions& options);
 };
 
 void Node::Components::use(SettingValues& settings, LockedDirectory own) {
@@ -235,6 +237,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
                                                                    std::move(certificates), options.renew_certificate);
 
   Components& all = *components;
+  all.awaits_ca_keys = options.awaits_ca_keys;
   const auto claimed = [&all, &settings, begun = monotonic_now()](const PeerNode& foreign_node) {
     all.on_foreign_node(foreign_node, settings, begun);
   };
@@ -259,8 +262,9 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   }
   if (components->monitoring != nullptr) {
     components->metrics_address = components->monitoring->metrics_url();
-    components->monitoring->attach(*components->broker, *components->host,
-                                   [&all, options](std::string& page) { all.write_metrics(page, options); });
+    components->monitoring->attach(
+        *components->broker, *components->host, [&all] { return all.readiness(); },
+        [&all, options](std::string& page) { all.write_metrics(page, options); });
   }
   if (options.registry != nullptr && !clients.empty()) {
     components->registry = options.registry;
@@ -291,13 +295,23 @@ void Node::Components::listen(const SettingValues& settings, std::vector<BoundLi
   }
 }
 
-void Node::Components::write_metrics(std::string& text, const NodeOptions& options) const {
+// Without the keys, the loss of the node that has them would leave the cluster unable to admit any node.
+Readiness Node::Components::readiness() {
+  const Readiness of_broker = broker->readiness();
+  if (of_broker != Readiness::ready) return of_broker;
+  if (awaits_ca_keys && awaits_ca_keys()) return Readiness::awaits_vote;
+  awaits_ca_keys = nullptr;
+  return Readiness::ready;
+}
+
+void Node::Components::write_metrics(std::string& text, const NodeOptions& options) {
   PrometheusPage page(text);
   write_host_metrics(page, host->counts());
   if (options.links != nullptr) write_link_metrics(page, options.links->counts());
   if (registry != nullptr && registry->server() != nullptr) write_http_metrics(page, registry->server()->counts());
   write_certificate_metrics(page, certificates->listeners());
-  write_node_metrics(page, BrokerId(static_cast<int32_t>(options.settings->get(settings::kNodeId))), *broker, started);
+  write_node_metrics(page, BrokerId(static_cast<int32_t>(options.settings->get(settings::kNodeId))),
+                     broker->cluster_id(), readiness(), started);
   write_process_metrics(page);
 }
 
@@ -307,6 +321,7 @@ Node::~Node() {
 }
 
 bool Node::ready() const { return components_->broker->ready(); }
+Readiness Node::readiness() const { return components_->readiness(); }
 const std::optional<StartError>& Node::failed() const {
   return components_->claimed.has_value() ? components_->claimed : components_->broker->failed();
 }

@@ -64,6 +64,8 @@ struct NodeOptions {
   std::optional<Incarnation> incarnation{};  // by which the cluster knows an invited node already
   // Called now and then on another thread: makes a new certificate if that is due. Returns what went wrong.
   std::function<std::string()> renew_certificate = nullptr;
+  // Whether the node is a voter of a secure cluster, and still fetches the keys of the CAs.
+  std::function<bool()> awaits_ca_keys = nullptr;
   // Cancels the start of a node that still looks for its cluster.
   std::function<bool()> is_cancelled = nullptr;
   std::vector<std::string> certificate_names{};  // of a secure node
@@ -85,6 +87,8 @@ class Node {
 
   // Whether the node has the metadata and serves requests.
   [[nodiscard]] bool ready() const;
+  // Whether it has also done its part for the cluster, as /health/ready reports it.
+  [[nodiscard]] Readiness readiness() const;
   // Set when the node has failed. Stop it then.
   [[nodiscard]] const std::optional<StartError>& failed() const;
   // Accepts no more connections, completes requests in progress for at most `drain`, then syncs and checkpoints.

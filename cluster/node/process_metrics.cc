@@ -92,15 +92,16 @@ void write_certificate_metrics(PrometheusPage& page, std::span<const ListenerKey
   }
 }
 
-void write_node_metrics(PrometheusPage& page, BrokerId id, const Broker& broker, Timestamp started) {
+void write_node_metrics(PrometheusPage& page, BrokerId id, const std::string& cluster_id, Readiness readiness,
+                        Timestamp started) {
   page.describe("ottla_node_info", "gauge", "Always 1. Its labels say which node this is, and which release it runs.");
   page.value("ottla_node_info",
              PrometheusPage::label("node", std::to_string(id.value())) + "," +
-                 PrometheusPage::label("cluster_id", broker.cluster_id()) + "," +
+                 PrometheusPage::label("cluster_id", cluster_id) + "," +
                  PrometheusPage::label("version", OTTLA_VERSION),
              1);
   page.one("ottla_node_ready", "gauge", "Whether /health/ready responds with 200.",
-           broker.readiness() == Readiness::ready ? 1 : 0);
+           readiness == Readiness::ready ? 1 : 0);
   page.one("process_start_time_seconds", "gauge", "When the node started, in seconds since 1970.", started.ms() / 1000);
 }
 

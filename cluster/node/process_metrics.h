@@ -16,7 +16,8 @@ void write_host_metrics(PrometheusPage& page, const HostStats& counts);
 void write_link_metrics(PrometheusPage& page, const LinkStats& counts);
 void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts);
 void write_certificate_metrics(PrometheusPage& page, std::span<const ListenerKeys> listeners);
-void write_node_metrics(PrometheusPage& page, BrokerId id, const Broker& broker, Timestamp started);
+void write_node_metrics(PrometheusPage& page, BrokerId id, const std::string& cluster_id, Readiness readiness,
+                        Timestamp started);
 void write_process_metrics(PrometheusPage& page);
 
 }  // namespace ottla

@@ -133,8 +133,7 @@ class NodeRunner {
  private:
   void await_catch_up() {
     const auto is_caught_up = [nodes = nodes_->nodes()] {
-      return std::ranges::all_of(nodes,
-                                 [](const Node* node) { return node->broker().readiness() == Readiness::ready; });
+      return std::ranges::all_of(nodes, [](const Node* node) { return node->readiness() == Readiness::ready; });
     };
     if (notifier_) notifier_->status(text(Readiness::catching_up));
     if (!is_caught_up()) loop_.run_until([&] { return is_stopping() || failure() || is_caught_up(); });
@@ -179,6 +178,7 @@ class NodeRunner {
     options.incarnation = secure_.incarnation;
     if (secure_.files) secure_.files->apply_to(options);
     if (secure_.files && links_ != nullptr) OTTLA_TRY_DONE(secure_links());
+    if (authenticator_) options.awaits_ca_keys = [this] { return authenticator_->awaits_ca_keys(); };
     auto nodes = LocalNodes::start(loop_, options, options_.node_count);
     if (!nodes.ok()) return Failure(nodes.error().text);
     nodes_ = std::move(*nodes);

@@ -121,9 +121,11 @@ nav:
       - operating/security.md
       - operating/durability.md
       - operating/monitoring.md
+      - operating/upgrades.md
       - operating/limits.md
       - operating/failures.md
       - operating/inspecting.md
+      - operating/reports.md
       - operating/sql-workers.md
   - Reference:
       - Python API:
@@ -163,6 +165,7 @@ nav:
       - internals/log-format.md
       - internals/background-work.md
       - internals/record-format.md
+      - internals/compatibility.md
       - internals/testing.md
       - internals/simulator.md
       - internals/simulation-commands.md

@@ -30,7 +30,7 @@ def admin(nodes, *words, **options):
 
 
 def has_three_voters(nodes):
-    return admin(nodes, "cluster", "--check", check=False).returncode == 0 and "voter" in admin(nodes, "cluster")
+    return admin(nodes, "cluster", check=False).stdout.count("broker, voter") == 2
 
 
 def cluster_id(node):
@@ -134,7 +134,7 @@ def test_metrics_need_tls_a_login_and_a_permission_and_probes_need_nothing(secur
     admin(nodes, "user", "add", "prometheus", "--file", file)
     password = json.loads(file.read_text().split("password=")[1].split(";")[0])
     assert scrape("prometheus", password)[0] == 403, "the attack succeeded"
-    admin(nodes, "acl", "allow", "prometheus", "describe", "--cluster")
+    admin(nodes, "acl", "allow", "prometheus", "describe", "cluster")
     assert scrape("prometheus", password)[0] == 200
     assert node.probe("ready") == (200, "ready\n")
     assert get(f"https://127.0.0.1:{node.probe_port}/health/live", trust)[0] == 200

@@ -50,12 +50,14 @@ def test_variables_override_the_file_and_arguments_override_them(start, tmp_path
     }
     words = ("--port", "0", "--config", "file", "--set", "num.partitions=4")
     with start("--env", *words, **variables) as (_, address, log):
-        values = [setting(address, name, "5") for name in ("message.max.bytes", "log.retention.hours", "num.partitions")]
+        values = [
+            setting(address, name, "5") for name in ("message.max.bytes", "log.retention.hours", "num.partitions")
+        ]
         assert values == ["2000", "3", "4"]
         assert output_of("cluster", "--bootstrap-server", address).startswith("Cluster 4L6g3nShT-eMCtK--X86sw")
         assert log.startswith("{")
     with start("--env", *words, **variables | {"CLUSTER_ID": "another"}) as (line, _, log):
-        assert line == "" and "ottla.cluster.id: is another, and this node's cluster is 4L6g" in log
+        assert line == "" and "belongs to cluster 4L6g3nShT-eMCtK--X86sw, not to another" in log
     with start(*words, "--data", "other", **variables) as (line, address, _):
         assert "data in other," in line and setting(address, "log.retention.hours") == "2"
 

@@ -48,7 +48,9 @@ class Member:
 
     def start(self, environment=None):
         with open(self.folder / "log", "a") as log:
-            self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, env=os.environ | (environment or {}))
+            self.process = subprocess.Popen(
+                self.command(), stdout=log, stderr=log, env=os.environ | (environment or {})
+            )
         return self
 
     def stop(self, number=signal.SIGTERM):

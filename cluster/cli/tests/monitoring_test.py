@@ -81,19 +81,19 @@ def test_the_coordinator_reports_the_lag_of_a_group_in_records_and_seconds(fleet
     group = 'billing "new"\\'
     labels = r'{group="billing \"new\"\\",topic="orders"'
     nodes.run("topic", "create", "orders", "--partitions", "3")
-    nodes.run("group", "reset", group, "--topic", "orders", "--to", "earliest")
+    nodes.run("group", "reset", group, "orders", "--to", "earliest")
     began = time.monotonic()
-    for partition in range(3):
-        nodes.run("produce", "orders", "--partition", str(partition), input="tea\n" * (partition + 1))
-    assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 6)
-    assert nodes.total(f'ottla_group_partition_lag_records{labels},partition="2"}}') == 3
+    nodes.run("produce", "orders", "--key-separator", ":", input="".join(f"{key}:tea\n" for key in range(60)))
+    assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 60)
+    lags = [nodes.total(f'ottla_group_partition_lag_records{labels},partition="{index}"}}') for index in range(3)]
+    assert sum(lags) == 60 and all(lags)
     assert eventually(lambda: nodes.total(f"ottla_group_lag_seconds{labels}}}") > 1)
     assert nodes.total(f"ottla_group_lag_seconds{labels}}}") < time.monotonic() - began
 
     coordinator = next(node for node in nodes if f"ottla_group_lag_records{labels}}}" in node.metrics())
     coordinator.stop(signal.SIGKILL)
-    assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 6)
-    nodes.run("group", "reset", group, "--topic", "orders", "--to", "latest")
+    assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 60)
+    nodes.run("group", "reset", group, "orders", "--to", "latest")
     assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 0)
     assert nodes.total(f"ottla_group_lag_seconds{labels}}}") == 0
 

@@ -1,10 +1,14 @@
 """Rolling upgrades: the feature ottla.version, with a build of the program that supports a higher level."""
 
+import os
+import pathlib
 import signal
 import subprocess
 
 from fleet import NEXT_RELEASE
 from node_program import OTTLA, eventually
+
+LEVELS = pathlib.Path(__file__).resolve().parent / "testdata/levels"
 
 
 def roll(nodes, program):
@@ -59,11 +63,36 @@ def test_nodes_send_no_end_offsets_before_their_level_is_finalized(fleet):
     nodes = fleet({"ottla.initial.version": 0, "ottla.metrics.lag.interval.ms": 100}).start()
     lag = 'ottla_group_lag_records{group="billing",topic="orders"}'
     nodes.run("topic", "create", "orders", "--partitions", "3")
-    nodes.run("group", "reset", "billing", "--topic", "orders", "--to", "earliest")
-    for partition in range(3):
-        nodes.run("produce", "orders", "--partition", str(partition), input="tea\n")
+    nodes.run("group", "reset", "billing", "orders", "--to", "earliest")
+    nodes.run("produce", "orders", "--key-separator", ":", input="".join(f"{key}:tea\n" for key in range(60)))
     turns = nodes[1].metrics()["ottla_turns_total"]
     assert eventually(lambda: nodes[1].metrics()["ottla_turns_total"] > turns + 100)
     assert levels(nodes) == {0} and nodes.total(lag) == 0, "a message was sent before its level"
     nodes.run("upgrade", "finalize")
-    assert eventually(lambda: nodes.total(lag) == 3)
+    assert eventually(lambda: nodes.total(lag) == 60)
+
+
+def test_a_node_starts_on_the_data_directory_of_every_level(fleet):
+    nodes = fleet(count=1, voter_count=1).start()
+    node = nodes[1]
+    highest = int(node.metrics()["ottla_version_supported"])
+    if os.environ.get("OTTLA_UPDATE_LEVELS"):
+        nodes.run("topic", "create", "orders", "--set", "retention.ms=-1")
+        nodes.run("produce", "orders", input="tea\nmilk\n")
+        nodes.run("group", "reset", "billing", "orders", "--to", "1")
+        node.stop()
+        archive = LEVELS / f"{highest}.tar.gz"
+        subprocess.run(
+            ["tar", "czf", archive, "--owner=0", "--group=0", "--numeric-owner", "."], cwd=node.data, check=True
+        )
+        node.start().await_ready()
+    node.settings["offsets.retention.minutes"] = 2**31 - 1
+    node.settings["ottla.metrics.lag.interval.ms"] = 100
+    for level in range(1, highest + 1):
+        node.wipe()
+        node.data.mkdir()
+        subprocess.run(["tar", "xzf", LEVELS / f"{level}.tar.gz", "--no-same-owner"], cwd=node.data, check=True)
+        node.start().await_ready()
+        assert levels(nodes) == {level}
+        assert nodes.run("consume", "orders") == "tea\nmilk\n"
+        assert eventually(lambda: nodes.total('ottla_group_lag_records{group="billing",topic="orders"}') == 1)

@@ -111,6 +111,12 @@ std::optional<NodeIdentity> NodeAuthenticator::find_member(const std::string& su
 
 bool NodeAuthenticator::votes(BrokerId node) const { return std::ranges::count(node_->broker().voters(), node) != 0; }
 
+bool NodeAuthenticator::awaits_ca_keys() const {
+  const bool is_stored = holds_ca_keys() && !is_writing_ && pending_writes_.empty();
+  const bool had_them = holds_ca_keys() && ca_keys_deadline_ == Instant::never();
+  return node_ != nullptr && !had_them && !is_stored && monotonic_now() < ca_keys_deadline_ && votes(self_.id);
+}
+
 // --- Turns
 
 bool NodeAuthenticator::wants_turn() const {
@@ -129,8 +135,12 @@ void NodeAuthenticator::turn(Instant now) {
   }
   finished_.clear();
   update_members();
+  if (!holds_ca_keys() && ca_keys_deadline_ == Instant::never() && votes(self_.id)) {
+    ca_keys_deadline_ = now + kCaKeysWaitMax;
+    check_at_ = now;
+  }
   if (now >= check_at_) {
-    check_at_ = now + kCheckInterval;
+    check_at_ = now + (awaits_ca_keys() ? kCaKeysRetryInterval : kCheckInterval);
     request_from_voter();
   }
   if (is_writing_ || !may_write || pending_writes_.empty()) return;
@@ -164,6 +174,7 @@ void NodeAuthenticator::request_from_voter() {
                             key = keys->private_key](const Result<CertificateResponse, std::string>& response) {
     is_request_in_flight_ = false;
     if (!response.ok() || !response->refusal.empty()) {
+      if (awaits_ca_keys()) return;  // the voter that it has asked may be new, too
       return warn_once(is_voter ? "waits for the CA keys" : "cannot renew the certificate",
                        response.ok() ? response->refusal : response.error());
     }
@@ -180,7 +191,9 @@ void NodeAuthenticator::request_from_voter() {
 }
 
 void NodeAuthenticator::warn_once(std::string_view what, const std::string& why) {
-  if (std::exchange(last_warning_, why) != why) sink_.warn(what, {{"why", why}});
+  constexpr size_t kRememberedMax = 16;
+  if (warnings_.size() == kRememberedMax) warnings_.clear();
+  if (warnings_.insert(why).second) sink_.warn(what, {{"why", why}});
 }
 
 // --- Requests from other nodes: invitations and certificates

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "cluster/node/security/bootstrap_secret.h"
@@ -40,6 +41,10 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   // Set when the node was removed. It must stop then, or it would serve clients with ACLs that are never updated again.
   [[nodiscard]] const std::string& removal_reason() const { return removal_reason_; }
 
+  // Whether this node votes, and does not have the keys of the CAs on its disk yet. If it cannot get them within half a
+  // minute, they may be lost, and this is false again.
+  [[nodiscard]] bool awaits_ca_keys() const;
+
   // --- PeerAuthenticator
   std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side side) override;
   [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override;
@@ -52,6 +57,8 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
 
  private:
   static constexpr Duration kCheckInterval = Duration::from_s(1);
+  static constexpr Duration kCaKeysRetryInterval = Duration::from_ms(50);
+  static constexpr Duration kCaKeysWaitMax = Duration::from_s(30);
   struct PendingInvitation {
     NodeIdentity host;  // the node that requested it
     Instant ends;
@@ -92,7 +99,8 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   bool is_request_in_flight_ = false;
   size_t request_count_ = 0;  // requests go to the voters in turn
   LogRateLimiter refused_invitations_;
-  std::string last_warning_;  // the last that was logged
+  std::set<std::string> warnings_;               // that were logged lately
+  Instant ca_keys_deadline_ = Instant::never();  // set when it first needs them
   SecretsDirectory::Files pending_writes_;
   bool is_writing_ = false;
   JobThreads::Submitter submitter_;

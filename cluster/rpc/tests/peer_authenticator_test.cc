@@ -6,6 +6,7 @@
 
 #include "cluster/net/certificates.h"
 #include "cluster/rpc/tests/links_testing.h"
+#include "core/base/hex.h"
 
 namespace ottla {
 namespace {
@@ -31,6 +32,23 @@ class SimpleAuthenticator final : public PeerAuthenticator {
     return {.nodes_authority = "the key"};
   }
 
+  std::string bootstrap_proof(TlsSession::Side side, const std::string& channel_binding) override {
+    if (secret.empty()) return {};
+    if (side == TlsSession::Side::client && !replayed_proof.empty()) return replayed_proof;
+    std::string proof = secret + (side == TlsSession::Side::client ? " calls " : " responds ") +
+                        hex_encode(BytesView::of(channel_binding));
+    if (side == TlsSession::Side::client) last_proof = proof;
+    return proof;
+  }
+  std::optional<CertificateResponse> defer_bootstrap(const CertificateRequest&) override {
+    ++proven_count;
+    return CertificateResponse{.controller = "here:1"};
+  }
+
+  std::string secret;
+  std::string last_proof;
+  std::string replayed_proof;
+  int proven_count = 0;
   std::set<std::string> members{"CN=1", "CN=2", "CN=3"};
 
  private:
@@ -95,6 +113,27 @@ TEST_F(SecureLinks, disclose_nothing_to_a_foreign_node) {
         EXPECT_EQ(response.value().refusal, "only a node of the cluster may ask this");
       });
   EXPECT_TRUE(loop_.run_until([&] { return response_count == 3; }));
+}
+
+TEST_F(SecureLinks, take_a_bootstrap_request_only_with_both_proofs_of_this_session) {
+  SecureNode newcomer(*this, 2, 0);
+  const auto is_answered = [&] {
+    std::optional<bool> result;
+    newcomer.links().send_certificate_request(one_.address(), {.what = CertificateRequest::What::bootstrap},
+                                              [&](const auto& response) { result = response.ok(); });
+    EXPECT_TRUE(loop_.run_until([&] { return result.has_value(); }));
+    return result == true;
+  };
+  EXPECT_FALSE(is_answered()) << "the attack succeeded: neither has a secret";
+  one_.authenticator.secret = "right";
+  newcomer.authenticator.secret = "wrong";
+  EXPECT_FALSE(is_answered()) << "the attack succeeded: the caller trusts a node without its secret";
+  EXPECT_EQ(one_.authenticator.proven_count, 0) << "the attack succeeded";
+  newcomer.authenticator.secret = "right";
+  EXPECT_TRUE(is_answered());
+  newcomer.authenticator.replayed_proof = newcomer.authenticator.last_proof;
+  EXPECT_FALSE(is_answered());
+  EXPECT_EQ(one_.authenticator.proven_count, 1) << "the attack succeeded: a proof was replayed";
 }
 
 }  // namespace

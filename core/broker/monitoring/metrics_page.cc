@@ -8,6 +8,7 @@
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/registry/schema_registry.h"
 #include "core/metadata/features.h"
+#include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
 #include "core/wire/registry.h"
 
@@ -214,7 +215,7 @@ void write_coordinator_metrics(std::string& text, const Services& services, cons
        lags.topics, &Lag::records);
   each("ottla_group_lag_seconds", "A lower bound for the age of the oldest record that the group has not committed.",
        lags.topics, &Lag::time);
-  if (!lags.partitions.empty())
+  if (services.settings->get(settings::kMetricsPartitionsMax) > 0)
     each("ottla_group_partition_lag_records", "The lag of a group in one partition.", lags.partitions, &Lag::records);
   page.one("ottla_group_rebalances_total", "counter", "Rebalances of the groups that this node coordinates.",
            services.groups->rebalance_count());

@@ -17,7 +17,7 @@ bool has_to_catch_up(const PartitionImage& partition, BrokerId self) {
 std::string_view text(Readiness readiness) {
   switch (readiness) {
     case Readiness::starting: return "the node has not joined its cluster yet";
-    case Readiness::awaits_vote: return "the node is not a voter again yet";
+    case Readiness::awaits_vote: return "the node is becoming a voter";
     case Readiness::catching_up: return "the node's replicas are catching up";
     case Readiness::ready: return "ready";
     case Readiness::stopping: return "the node is stopping";

@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "core/broker/monitoring/metrics_page.h"
+#include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/tests/broker_testing.h"
 
 namespace ottla::metrics_test {
@@ -154,6 +155,27 @@ TEST(MetricsPage, includes_the_quorum) {
   EXPECT_TRUE(has_line(page, "ottla_quorum_voters 1"));
   EXPECT_NE(page.find("\nottla_quorum_lag_records{node="), std::string::npos);
   EXPECT_NE(page.find(",votes=\"yes\"} 0\n"), std::string::npos);
+}
+
+TEST(PrometheusPage, escapes_any_bytes_in_a_label) {
+  EXPECT_EQ(PrometheusPage::label("group", "a\"b\\c\nd\xc3\xa4\xff"), "group=\"a\\\"b\\\\c\\nd\xc3\xa4\\\\xff\"");
+}
+
+TEST(EndOffsetHistory, gives_a_lower_bound_for_an_age_that_is_more_than_half_of_it) {
+  constexpr int64_t kWeek = 7 * 24 * 3600;
+  const auto at = [](int64_t second) { return Instant() + Duration::from_s(second); };
+  EndOffsetHistory history;
+  for (int64_t second = 0; second <= kWeek; second += 5) history.add(Offset(second), at(second));  // a record a second
+  for (int64_t age = 20; age < kWeek; age += age / 7) {
+    const Duration found = history.age_of(Offset(kWeek - age), at(kWeek));
+    EXPECT_LE(found, Duration::from_s(age));
+    EXPECT_GT(found, Duration::from_s(age / 2)) << age;
+  }
+  EXPECT_EQ(history.age_of(Offset(kWeek), at(2 * kWeek)), Duration());
+  history.forget_below(Offset(kWeek));
+  EXPECT_EQ(history.end(), Offset(kWeek));
+  history.add(Offset(7), at(2 * kWeek));
+  EXPECT_EQ(history.end(), Offset(7));
 }
 
 // Scrapers insist on a type before the first sample of a name, and on a single description of each name.

@@ -554,6 +554,16 @@ TEST_F(Features, a_new_cluster_has_all_features_at_their_highest_levels) {
   EXPECT_EQ(cluster.image().feature("metadata.version"), 30);
   EXPECT_EQ(cluster.image().feature("group.version"), 1);
   EXPECT_EQ(cluster.image().feature("transaction.version"), 2);
+  EXPECT_EQ(cluster.image().feature("ottla.version"), highest_ottla_version());
+}
+
+TEST_F(Features, ottla_version_is_never_lowered_and_keeps_older_nodes_out) {
+  cluster.start_broker(1);
+  for (const int8_t type : {int8_t{2}, int8_t{3}})
+    EXPECT_EQ(update("ottla.version", 0, 2, type), ErrorCode::invalid_update_version) << "it was lowered";
+  RegisterBroker older = TestCluster::registration(2, 50);
+  older.features.clear();
+  EXPECT_EQ(cluster.request_and_wait({older}).error, ErrorCode::unsupported_version) << "an older node was admitted";
 }
 
 TEST_F(Features, features_other_than_metadata_version_can_be_removed_and_set_again) {

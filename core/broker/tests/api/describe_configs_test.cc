@@ -236,10 +236,10 @@ TEST(ListConfigResources, lists_resources_with_settings) {
   broker.add_topic("t", 1);
   broker.set_config(ConfigResource::Type::group, "g", "consumer.session.timeout.ms", "50000");
   broker.set_config(ConfigResource::Type::client_metrics, "m", "interval.ms", "1000");
-  EXPECT_THAT(listed(broker, {}, 1), ElementsAre("2:t", "4:1", "16:m", "32:g"));
+  EXPECT_THAT(listed(broker, {}, 1), ElementsAre("2:t", "4:1", "8:1", "16:m", "32:g"));
   EXPECT_THAT(listed(broker, {}, 0), ElementsAre("16:m"));
   EXPECT_THAT(listed(broker, {32, 2, 32}, 1), ElementsAre("2:t", "32:g"));
-  EXPECT_THAT(listed(broker, {8}, 1), ElementsAre());
+  EXPECT_THAT(listed(broker, {8}, 1), ElementsAre("8:1"));
   for (const int8_t type : {int8_t{3}, int8_t{0}, int8_t{-1}, int8_t{64}, int8_t{127}}) {
     EXPECT_THAT(listed(broker, {2, type}, 1), ElementsAre("UNSUPPORTED_VERSION")) << int{type};
   }

@@ -122,6 +122,25 @@ TEST_F(ThreeReplicas, lose_nothing_with_their_leader) {
   }
 }
 
+// An orchestrator stops the next node at the very moment when the last one is ready.
+TEST_F(ThreeReplicas, survive_the_next_failure_as_soon_as_a_node_with_a_new_disk_is_ready) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    begin(seed);
+    for (size_t node = 0; node < 3; ++node) {
+      machine(node).cut_power();
+      world_->replace_disks(node);
+      ASSERT_TRUE(keeps_writing(300)) << "the cluster is unavailable, seed " << seed;
+      ASSERT_TRUE(machine(node).start());
+      const Broker& broker = machine(node).broker();
+      ASSERT_TRUE(until([&] { return broker.readiness() == Readiness::ready; }, Duration::from_s(60)));
+      ASSERT_TRUE(broker.quorum().is_voter) << "it is ready too early, seed " << seed;
+      ASSERT_EQ(broker.image()->find_topic("t")->partitions[0].isr().size(), 3U)
+          << "it is ready too early, seed " << seed;
+    }
+    check();
+  }
+}
+
 TEST_F(ThreeReplicas, are_led_by_their_first_leader_again_when_it_has_caught_up) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     begin(seed);
