@@ -70,8 +70,9 @@ int run(int argc, char** argv) {
   ottla::cli::add_node_command(program, exit_code);
   ottla::cli::add_produce_command(program);
   ottla::cli::add_consume_command(program);
-  ottla::cli::add_cluster_command(program);
+  ottla::cli::add_cluster_command(program, exit_code);
   ottla::cli::add_quorum_command(program);
+  ottla::cli::add_upgrade_command(program);
   ottla::cli::add_topic_command(program);
   ottla::cli::add_schema_command(program);
   ottla::cli::add_group_command(program);
@@ -81,6 +82,7 @@ int run(int argc, char** argv) {
   ottla::cli::add_invite_command(program);
   ottla::cli::add_user_command(program);
   ottla::cli::add_acl_command(program);
+  ottla::cli::add_report_command(program);
   ottla::cli::add_demo_command(program);
   ottla::cli::add_log_command(program);
   ottla::cli::add_wire_command(program);

@@ -24,21 +24,16 @@ void check(const Result<void, SettingError>& result) {
 }  // namespace
 
 void add_client_options(CLI::App& command, RecordClientOptions& options) {
-  options.bootstrap = kDefaultBootstrap;
-  command.add_option(kBootstrapOption, options.bootstrap, "addresses of some nodes, as host:port,...")
-      ->capture_default_str();
-  add_config_option(command, options.config);
+  add_connection_options(command, options.bootstrap, options.config);
   add_registry_option(command, options.registry);
   command.add_option("--set", options.settings, "a setting of Kafka's producers or consumers, as name=value")
       ->allow_extra_args(false);
 }
 
 ClientSettings read_client_settings(const RecordClientOptions& options) {
-  ClientSettings settings;
-  std::string bootstrap = options.bootstrap;
-  if (const std::string file = client_file(options.config, bootstrap); !file.empty())
-    load_client_file(settings, file, bootstrap);
-  check(settings.set("bootstrap.servers", bootstrap));
+  const ClientConfig config = find_client_config(options.bootstrap, options.config);
+  ClientSettings settings = config.settings();
+  check(settings.set("bootstrap.servers", config.bootstrap));
   for (const std::string& one : options.settings) {
     const size_t equals = one.find('=');
     if (equals == one.npos) throw CommandError("--set: expects name=value, not \"" + one + "\"");

@@ -3,8 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cstdio>
+
+#include "cluster/admin/diagnosis.h"
 
 namespace ottla::cli {
 namespace {
@@ -70,16 +71,6 @@ std::string ids_text(std::span<const int32_t> ids, bool all) {
   return count == ids.size() ? text : text + " +" + std::to_string(ids.size() - count);
 }
 
-std::string count_text(size_t count, std::string_view thing) {
-  return std::to_string(count) + " " + std::string(thing) + (count == 1 ? "" : "s");
-}
-
-std::string lower_case(std::string_view text) {
-  std::string lowered(text);
-  for (char& c : lowered) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lowered;
-}
-
 std::string cut(std::string_view line, size_t width) {
   constexpr std::string_view kMore = "...";
   size_t end = 0;
@@ -108,6 +99,14 @@ std::string wrapped(std::string_view first, std::string_view text) {
     column += word.size();
   }
   return all + '\n';
+}
+
+void print_wrapped(std::string_view text) { std::fputs(wrapped("", text).c_str(), stdout); }
+
+void print_diagnoses(const std::vector<admin::Diagnosis>& diagnoses) {
+  for (const admin::Diagnosis& one : diagnoses) {
+    std::printf("\n%s%s", wrapped("! ", one.what).c_str(), wrapped("  ", one.remedy).c_str());
+  }
 }
 
 }  // namespace ottla::cli

@@ -8,7 +8,16 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/admin/text.h"
+
+namespace ottla::admin {
+struct Diagnosis;
+}
+
 namespace ottla::cli {
+
+using admin::count_text;
+using admin::lower_case;
 
 // Columns as wide as their widest cell, with two spaces between them. Numbers are right-aligned.
 //
@@ -57,13 +66,11 @@ std::string cut(std::string_view line, size_t width);
 
 // "1, 2, 3". Unless `all` is set, a long list is "1, 2, 3, 4 +96".
 std::string ids_text(std::span<const int32_t> ids, bool all);
-// "1 node", "3 nodes".
-std::string count_text(size_t count, std::string_view thing);
-
-// Kafka's words for states begin with capitals; ours do not.
-std::string lower_case(std::string_view text);
 
 // The text in lines of at most 80 columns. The first one begins with `first`, the others with as many spaces.
 std::string wrapped(std::string_view first, std::string_view text);
+void print_wrapped(std::string_view text);
+// Prints each after an empty line, with its remedy.
+void print_diagnoses(const std::vector<admin::Diagnosis>& diagnoses);
 
 }  // namespace ottla::cli

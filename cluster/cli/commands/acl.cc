@@ -5,9 +5,9 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
-#include <tuple>
 
-#include "cluster/cli/admin/acl_requests.h"
+#include "cluster/admin/access.h"
+#include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
 #include "core/access/credentials.h"
@@ -58,7 +58,7 @@ StandardAcl read_acl(const AclOptions& options, AclPermission permission) {
                            ? "a cluster has no name"
                            : "expects the name of the " + lower_case(resource_type_name(type)) + "; * means all");
   return {.id = {},
-          .resource = read_pattern(type, is_cluster ? std::string(kClusterResourceName) : options.name),
+          .resource = admin::read_pattern(type, is_cluster ? std::string(kClusterResourceName) : options.name),
           .principal = *principal,
           .host = options.host,
           .operation = read_word<AclOperation>("the operation", options.operation, 15, &acl_operation_name),
@@ -68,54 +68,35 @@ StandardAcl read_acl(const AclOptions& options, AclPermission permission) {
 std::string acl_text(const StandardAcl& acl) {
   const bool allows = acl.permission == AclPermission::allow;
   return acl.principal.name + (allows ? " may " : " may not ") + lower_case(acl_operation_name(acl.operation)) + " " +
-         lower_case(resource_type_name(acl.resource.type)) + " " + pattern_text(acl.resource) +
+         lower_case(resource_type_name(acl.resource.type)) + " " + admin::pattern_text(acl.resource) +
          (acl.host == "*" ? "" : " from " + acl.host);
 }
 
 void add_acl(const AclOptions& options, AclPermission permission) {
   ClusterClient client(options);
   const StandardAcl acl = read_acl(options, permission);
-  create_acls(client, {acl});
+  client.call(admin::create_acls, {acl});
   print_message(options, acl_text(acl) + ".");
 }
 
 void remove_acl(const AclOptions& options) {
   ClusterClient client(options);
-  const size_t count =
-      delete_acls(client, {read_acl(options, AclPermission::allow), read_acl(options, AclPermission::deny)});
+  const size_t count = client.call(admin::delete_acls,
+                                   {read_acl(options, AclPermission::allow), read_acl(options, AclPermission::deny)});
   if (count == 0) throw CommandError("there is no such ACL. `ottla acl list` shows all that there are");
   print_message(options, "The ACL is removed.");
 }
 
 void print_acls(const AclOptions& options) {
-  ClusterClient client(options);
+  const std::vector<admin::AclInfo> acls = ClusterClient(options).call(admin::fetch_acls);
+  if (options.json) return print_json(acls);
   TextTable table({"USER", "PERMISSION", "OPERATION", "RESOURCE-TYPE", "NAME", "HOST"});
-  std::vector<StandardAcl> acls = list_acls(client);  // in the order of their random ids
-  std::ranges::sort(acls, {}, [](const StandardAcl& acl) {
-    return std::tie(acl.principal.name, acl.resource.type, acl.resource.pattern, acl.resource.name, acl.permission,
-                    acl.operation, acl.host);
-  });
   for (const StandardAcl& acl : acls) {
-    const bool allows = acl.permission == AclPermission::allow;
-    if (!options.json) {
-      table.add({acl.principal.name, allows ? "allow" : "deny", lower_case(acl_operation_name(acl.operation)),
-                 lower_case(resource_type_name(acl.resource.type)), pattern_text(acl.resource), acl.host});
-      continue;
-    }
-    std::string text;
-    JsonWriter json(text);
-    json.begin_object();
-    json.key("principal"), json.string(acl.principal.text());
-    json.key("permission"), json.string(acl_permission_name(acl.permission));
-    json.key("operation"), json.string(acl_operation_name(acl.operation));
-    json.key("resourceType"), json.string(resource_type_name(acl.resource.type));
-    json.key("patternType"), json.string(pattern_type_name(acl.resource.pattern));
-    json.key("resourceName"), json.string(acl.resource.name);
-    json.key("host"), json.string(acl.host);
-    json.end_object();
-    std::puts(text.c_str());
+    table.add({acl.principal.name, acl.permission == AclPermission::allow ? "allow" : "deny",
+               lower_case(acl_operation_name(acl.operation)), lower_case(resource_type_name(acl.resource.type)),
+               admin::pattern_text(acl.resource), acl.host});
   }
-  if (!options.json) std::printf("%s", table.text().c_str());
+  std::printf("%s", table.text().c_str());
 }
 
 // Authorizes as a node does (core/access/authorizer.h). It cannot see the nodes' super users.
@@ -124,8 +105,8 @@ void explain(AclOptions options) {
       options.name.empty() && !find_word<ResourceType>(options.type, kLastType, &resource_type_name);
   if (names_only_topic) options.name = std::exchange(options.type, "topic");
   const StandardAcl wanted = read_acl(options, AclPermission::allow);
-  ClusterClient client(options);
-  const std::vector<StandardAcl> acls = list_acls(client);
+  const std::vector<admin::AclInfo> listed = ClusterClient(options).call(admin::fetch_acls);
+  const std::vector<StandardAcl> acls(listed.begin(), listed.end());
   const Authorizer authorizer(acls);
   const auto verdict = authorizer.authorize({wanted.principal, options.host}, wanted.operation, wanted.resource.type,
                                             wanted.resource.name);

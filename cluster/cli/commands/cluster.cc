@@ -2,6 +2,8 @@
 //
 //   ottla cluster --bootstrap-server 127.0.0.1:9092
 //   ottla cluster --partitions                the leader, replicas and ISR of each partition
+//   ottla cluster --wait                      until nothing is wrong; --check only answers, with its exit code
+//   ottla cluster can-stop 2                  whether the cluster can do without node 2 now
 //   ottla cluster remove 4                    unregisters a node that is permanently gone
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
@@ -9,66 +11,35 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <thread>
 
-#include "cluster/cli/admin/cluster_description.h"
+#include "cluster/admin/diagnosis.h"
+#include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/net/socket.h"
-#include "core/wire/messages/64_unregister_broker.h"
+#include "core/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {
 
+using admin::BrokerInfo;
+using admin::ClusterDescription;
+using admin::NodeInfo;
+using admin::PartitionInfo;
+
+// The exit codes of a check. 2 is that of a wrong command line.
+constexpr int kCheckPassed = 0;
+constexpr int kCheckHasNoAnswer = 1;
+constexpr int kCheckFailed = 3;
+
 struct ClusterCommandOptions : ConnectionOptions {
   bool partitions = false;
+  bool check = false;
+  std::optional<int32_t> wait_s;
   int32_t node = -1;
+  std::vector<int32_t> nodes;
 };
-
-// A node of the cluster, which may be a broker, a member of the quorum, or both.
-struct NodeLine {
-  int32_t id;
-  const BrokerInfo* broker = nullptr;
-  const QuorumMember* member = nullptr;
-};
-
-std::vector<NodeLine> nodes_of(const ClusterDescription& info) {
-  std::map<int32_t, NodeLine> nodes;
-  for (const auto& [id, broker] : info.brokers) nodes[id] = {.id = id, .broker = &broker};
-  if (info.quorum.has_value()) {
-    for (const QuorumMember& member : info.quorum->members) {
-      NodeLine& node = nodes[member.id];
-      node.id = member.id;
-      if (node.member == nullptr || member.votes) node.member = &member;
-    }
-  }
-  std::vector<NodeLine> list;
-  for (const auto& [id, node] : nodes) list.push_back(node);
-  return list;
-}
-
-std::vector<std::string> roles_of(const ClusterDescription& info, const NodeLine& node) {
-  std::vector<std::string> roles;
-  if (node.broker != nullptr) roles.emplace_back("broker");
-  if (node.member != nullptr && node.member->votes) {
-    roles.emplace_back(info.quorum->leader == node.id ? "controller" : "voter");
-  }
-  return roles;
-}
-
-std::string address_of(const NodeLine& node) {
-  if (node.broker != nullptr && !node.broker->endpoint.host.empty()) {
-    return address_text(node.broker->endpoint.host, node.broker->endpoint.port);
-  }
-  if (node.member == nullptr || node.member->listeners.empty()) return "-";
-  const auto& listener = node.member->listeners.front();
-  return address_text(std::string(listener.host.view()), listener.port);
-}
-
-const char* state_of(const ClusterDescription& info, const NodeLine& node) {
-  if (std::count(info.unreachable.begin(), info.unreachable.end(), node.id) != 0) return "unreachable";
-  if (node.broker != nullptr) return node.broker->is_up ? "up" : "down";
-  return info.quorum->is_responsive(*node.member) ? "up" : "unreachable";
-}
 
 std::string joined(const std::vector<std::string>& parts) {
   std::string text;
@@ -89,33 +60,30 @@ std::string range_text(const ClusterDescription& info, size_t BrokerInfo::*count
 }
 
 // What a reader would see in the whole table of nodes.
-std::string summarize_nodes(const ClusterDescription& info, const std::vector<NodeLine>& nodes) {
+std::string summarize_nodes(const ClusterDescription& info, const std::vector<NodeInfo>& nodes) {
   std::map<std::string, size_t, std::greater<>> by_state;
-  for (const NodeLine& node : nodes) ++by_state[state_of(info, node)];
+  for (const NodeInfo& node : nodes) ++by_state[node.state];
   std::vector<std::string> counts;
   for (const auto& [state, count] : by_state) counts.push_back(std::to_string(count) + " " + state);
   return wrapped("", "Nodes: " + joined(counts) + ". Leaders on each: " + range_text(info, &BrokerInfo::leader_count) +
                          ". Replicas on each: " + range_text(info, &BrokerInfo::replica_count) + ".");
 }
 
-void print_nodes(const ClusterDescription& info, const std::vector<NodeLine>& nodes, bool all) {
-  const ShownRows rows(nodes.size(), all, [&](size_t row) {
-    const NodeLine& node = nodes[row];
-    return (node.member != nullptr && node.member->votes ? 2 : 0) +
-           (std::string_view(state_of(info, node)) != "up" ? 1 : 0);
-  });
+void print_nodes(const ClusterDescription& info, const std::vector<NodeInfo>& nodes, bool all) {
+  const ShownRows rows(nodes.size(), all,
+                       [&](size_t row) { return (nodes[row].votes ? 2 : 0) + (nodes[row].state != "up" ? 1 : 0); });
   if (rows.is_cut()) std::printf("%s", summarize_nodes(info, nodes).c_str());
   const bool has_machines = std::ranges::any_of(info.brokers, [](auto& each) { return !each.second.machine.empty(); });
   std::vector<std::string> header{"NODE", "ROLES", "ADDRESS", "STATE", "LEADERS", "REPLICAS"};
   if (has_machines) header.emplace_back("MACHINE");
   TextTable table(std::move(header));
   for (const size_t row : rows) {
-    const NodeLine& node = nodes[row];
-    const bool is_broker = node.broker != nullptr;
+    const NodeInfo& node = nodes[row];
+    const bool is_broker = node.broker.has_value();
     std::vector<std::string> cells{std::to_string(node.id),
-                                   joined(roles_of(info, node)),
-                                   address_of(node),
-                                   state_of(info, node),
+                                   joined(node.roles),
+                                   node.address,
+                                   node.state,
                                    is_broker ? std::to_string(node.broker->leader_count) : "-",
                                    is_broker ? std::to_string(node.broker->replica_count) : "-"};
     if (has_machines) cells.push_back(is_broker && !node.broker->machine.empty() ? node.broker->machine : "-");
@@ -139,7 +107,7 @@ void print_partitions(const ClusterDescription& info, bool all) {
 }
 
 void print_text(const ClusterDescription& info, const ClusterCommandOptions& options) {
-  const std::vector<NodeLine> nodes = nodes_of(info);
+  const std::vector<NodeInfo> nodes = info.nodes();
   std::printf("Cluster %s: %s, %s, %s.\n", info.id.c_str(), count_text(nodes.size(), "node").c_str(),
               count_text(info.topic_count, "topic").c_str(), count_text(info.partitions.size(), "partition").c_str());
   if (info.quorum.has_value()) {
@@ -147,94 +115,122 @@ void print_text(const ClusterDescription& info, const ClusterCommandOptions& opt
   }
   print_nodes(info, nodes, options.all);
   if (options.partitions && !info.partitions.empty()) print_partitions(info, options.all);
-  std::vector<Diagnosis> diagnoses;
-  diagnose(info, diagnoses);
-  std::printf("%s", diagnoses.empty() ? "\nNothing is wrong.\n" : describe(diagnoses).c_str());
+  const std::vector<admin::Diagnosis> diagnoses = admin::diagnose(info);
+  diagnoses.empty() ? void(std::puts("\nNothing is wrong.")) : print_diagnoses(diagnoses);
 }
 
-void write_ids(JsonWriter& json, std::span<const int32_t> ids) {
-  json.begin_array();
-  for (const int32_t id : ids) json.number(id);
-  json.end_array();
+// Asks until the answer passes, or the time of --wait is over. Then the last answer or error counts. Each attempt has
+// a new client, because the node that has answered may be gone, or cut off from the others.
+template <class Ask, class Passes>
+auto ask_until(const ClusterCommandOptions& options, Ask ask, Passes passes) {
+  const Instant deadline = monotonic_now() + Duration::from_s(options.wait_s.value_or(0));
+  while (true) {
+    const Instant began = monotonic_now();
+    try {
+      ClusterClient client(options);
+      auto answer = ask(client);
+      if (passes(answer) || monotonic_now() >= deadline) return answer;
+    } catch (const OperationError& error) {
+      if (!is_retriable(error.code) || monotonic_now() >= deadline) throw;
+    } catch (const CommandError&) {
+      if (monotonic_now() >= deadline) throw;
+    }
+    // A large cluster is asked less often, because its description is costly.
+    const Duration pause = std::clamp(monotonic_now() - began, Duration::from_ms(200), Duration::from_s(2));
+    std::this_thread::sleep_for(std::chrono::nanoseconds(std::min(pause, deadline - monotonic_now()).ns()));
+  }
 }
 
-void print_json(const ClusterDescription& info) {
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("clusterId"), json.string(info.id);
-  json.key("controllerId"), json.number(info.quorum.has_value() ? info.quorum->leader : -1);
-  json.key("controllerEpoch"), json.number(info.quorum.has_value() ? info.quorum->epoch : -1);
-  json.key("nodes"), json.begin_array();
-  for (const NodeLine& node : nodes_of(info)) {
-    json.begin_object();
-    json.key("id"), json.number(node.id);
-    json.key("roles"), json.begin_array();
-    for (const std::string& role : roles_of(info, node)) json.string(role);
-    json.end_array();
-    json.key("address"), json.string(address_of(node));
-    if (node.broker != nullptr && !node.broker->machine.empty()) json.key("machine"), json.string(node.broker->machine);
-    json.key("state"), json.string(state_of(info, node));
-    json.key("leaderCount"), json.number(node.broker == nullptr ? 0 : node.broker->leader_count);
-    json.key("replicaCount"), json.number(node.broker == nullptr ? 0 : node.broker->replica_count);
-    json.end_object();
+int show_cluster(const ClusterCommandOptions& options) {
+  using enum admin::Health;
+  const auto health_of = [](const ClusterDescription& cluster) {
+    return admin::health_of(cluster, admin::diagnose(cluster));
+  };
+  ClusterDescription info = ask_until(
+      options, [](ClusterClient& client) { return client.call(admin::inspect_cluster); },
+      [&](const ClusterDescription& cluster) {
+        return !options.wait_s || cluster.hides_quorum || health_of(cluster) == healthy;
+      });
+  for (const auto& [id, endpoint] : info.endpoints_of_live_brokers()) info.unresolved_hosts.insert(endpoint.host);
+  std::erase_if(info.unresolved_hosts, [](const std::string& host) { return look_up(host, 0).ok(); });
+  options.json ? print_json(info) : print_text(info, options);
+  if (!options.check && !options.wait_s) return info.quorum || info.hides_quorum ? kCheckPassed : kCheckHasNoAnswer;
+  const admin::Health health = health_of(info);
+  if (health == unknown) {
+    std::fflush(stdout);
+    throw CommandError("cannot check the metadata quorum: this user needs the ACL describe for the cluster");
   }
-  json.end_array();
-  json.key("partitions"), json.begin_array();
-  for (const PartitionInfo& partition : info.partitions) {
-    json.begin_object();
-    json.key("topic"), json.string(partition.topic);
-    json.key("partition"), json.number(partition.index);
-    json.key("leader"), json.number(partition.leader);
-    json.key("leaderEpoch"), json.number(partition.leader_epoch);
-    json.key("replicas"), write_ids(json, partition.replicas);
-    json.key("isr"), write_ids(json, partition.isr);
-    json.end_object();
+  return health == healthy ? kCheckPassed : health == degraded ? kCheckFailed : kCheckHasNoAnswer;
+}
+
+int show_can_stop(const ClusterCommandOptions& options) {
+  const std::set<int32_t> nodes(options.nodes.begin(), options.nodes.end());
+  const admin::StopVerdict verdict = ask_until(
+      options, [&](ClusterClient& client) { return client.call(admin::can_stop, nodes); },
+      [](const admin::StopVerdict& answer) { return answer.obstacles.empty(); });
+  const bool can = verdict.obstacles.empty();
+  if (options.json) {
+    print_json(verdict);
+  } else {
+    print_wrapped((can ? "Yes, " : "No, ") + admin::nodes_text(nodes) + (can ? " can stop now." : " cannot stop now."));
+    print_diagnoses(verdict.obstacles);
   }
-  json.end_array();
-  std::vector<Diagnosis> diagnoses;
-  diagnose(info, diagnoses);
-  write(diagnoses, json);
-  json.end_object();
-  std::puts(text.c_str());
+  return can ? kCheckPassed : kCheckFailed;
 }
 
 // Unregisters a broker that is down and has no replicas. Otherwise it would be reported as down for ever.
 void remove_node(const ClusterCommandOptions& options) {
   ClusterClient client(options);
-  const ClusterDescription info = fetch_cluster(client);
+  const ClusterDescription info = client.call(admin::fetch_cluster, {});
   const std::string node = "node " + std::to_string(options.node);
   const auto found = info.brokers.find(options.node);
   if (found == info.brokers.end()) throw CommandError("the cluster has no " + node);
   if (found->second.is_up) throw CommandError(node + " is up. Stop it first");
   if (found->second.replica_count > 0) {
     throw CommandError(node + " has replicas of " + count_text(found->second.replica_count, "partition") + ". " +
-                       replacement_text(options.node));
+                       admin::replacement_text(options.node));
   }
-  wire::UnregisterBrokerRequest request;
-  request.broker_id = options.node;
-  const auto response = client.send<wire::UnregisterBrokerResponse>(request);
-  if (!response.has_value()) throw CommandError("the cluster does not respond. The request may still take effect");
-  if (response->error_code != 0) throw CommandError(error_text(response->error_code, response->error_message));
+  client.call(admin::unregister_broker, options.node);
   print_message(options, "The cluster has unregistered " + node + ".");
 }
 
 }  // namespace
 
-void add_cluster_command(CLI::App& program) {
-  CLI::App* command =
-      program.add_subcommand("cluster", "Shows the nodes of a cluster, its problems and their remedies.");
+void add_cluster_command(CLI::App& program, int& exit_code) {
+  CLI::App* command = program.add_subcommand("cluster",
+                                             "Shows the nodes of a cluster, its problems and their remedies. Exits "
+                                             "with 1 if the cluster cannot be reached or has no quorum.");
   auto options = std::make_shared<ClusterCommandOptions>();
   add_cluster_options(*command, *options);
   add_all_option(*command, *options);
   command->add_flag("--partitions", options->partitions, "List each partition with its leader, replicas and ISR.");
+  command->add_flag("--check", options->check,
+                    "Also exit with 3 if there are other problems. Advice does not count: on the number and the "
+                    "machines of voters and replicas, on host names, and on finalizing an upgrade.");
+  const auto add_wait = [&](CLI::App* to, const char* what) {
+    to->add_option("--wait", options->wait_s, what)
+        ->type_name("SECONDS")
+        ->expected(0, 1)
+        ->default_str("60")
+        ->check(CLI::NonNegativeNumber);
+  };
+  add_wait(command,
+           "Wait until --check would pass, also while no node responds, and exit as --check does. The number may be "
+           "left out.");
   command->require_subcommand(0, 1);
-  command->callback([options, command] {
-    if (!command->get_subcommands().empty()) return;
-    ClusterClient client(*options);
-    const ClusterDescription info = fetch_cluster(client);
-    options->json ? print_json(info) : print_text(info, *options);
+  command->callback([options, command, &exit_code] {
+    if (command->get_subcommands().empty()) exit_code = show_cluster(*options);
   });
+  CLI::App* stop = command->add_subcommand(
+      "can-stop",
+      "Tells whether nodes can stop now, so that no partition goes offline or falls below min.insync.replicas, and the "
+      "quorum keeps its majority. Exits with 0 if they can, with 3 if not, and with 1 if that is not known.");
+  stop->fallthrough();
+  stop->add_option("NODE", options->nodes, "The ids of the nodes that would be down together.")
+      ->required()
+      ->check(CLI::NonNegativeNumber);
+  add_wait(stop, "Wait until they can. The number may be left out.");
+  stop->callback([options, &exit_code] { exit_code = show_can_stop(*options); });
   CLI::App* removal = command->add_subcommand("remove", "Unregisters a node that is permanently gone.");
   removal->fallthrough();
   removal->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::NonNegativeNumber);

@@ -17,7 +17,10 @@ class CommandError : public std::runtime_error {
 void add_wire_command(CLI::App& program);
 void add_log_command(CLI::App& program);
 void add_demo_command(CLI::App& program);
-void add_cluster_command(CLI::App& program);
+// With --check or can-stop, its exit code is its answer.
+void add_cluster_command(CLI::App& program, int& exit_code);
+void add_upgrade_command(CLI::App& program);
+void add_report_command(CLI::App& program);
 void add_quorum_command(CLI::App& program);
 void add_produce_command(CLI::App& program);
 void add_consume_command(CLI::App& program);

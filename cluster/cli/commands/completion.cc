@@ -14,8 +14,7 @@
 #include <memory>
 #include <set>
 
-#include "cluster/cli/admin/cluster_description.h"
-#include "cluster/cli/admin/group_description.h"
+#include "cluster/admin/groups.h"
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/commands/commands.h"
 #include "core/model/settings.h"
@@ -69,11 +68,11 @@ complete -c ottla -f -a '(__ottla_words)'
 
 // The parts of the command line that determine the candidates.
 struct CommandLine {
-  const CLI::App* command;                    // the innermost
-  std::vector<std::string> given;             // its arguments without the options
-  std::set<const CLI::Option*> used;          // options
-  const CLI::Option* option = nullptr;        // wants the last word as its value
-  std::string bootstrap = kDefaultBootstrap;  // the cluster that is meant
+  const CLI::App* command;              // the innermost
+  std::vector<std::string> given;       // its arguments without the options
+  std::set<const CLI::Option*> used;    // options
+  const CLI::Option* option = nullptr;  // wants the last word as its value
+  std::string bootstrap{};              // the cluster that is meant
   std::string config{};
   std::string registry{};
 };
@@ -132,12 +131,12 @@ void add_names(const CommandLine& line, bool of_groups, Candidates& candidates) 
   try {
     ClusterClient client({.bootstrap = line.bootstrap, .config = line.config});
     if (of_groups) {
-      for (const auto& [name, group] : fetch_groups(client).groups) candidates.push_back({name, group.state});
+      const admin::GroupList list = client.call(admin::fetch_groups);
+      for (const admin::GroupListing& group : list.groups) candidates.push_back({group.name, group.state});
       return;
     }
-    std::set<std::string> topics;
-    for (const PartitionInfo& partition : fetch_cluster(client).partitions) topics.insert(partition.topic);
-    for (const std::string& topic : topics) candidates.push_back({topic, ""});
+    const admin::Metadata metadata = client.call(admin::fetch_metadata, {});
+    for (const admin::TopicInfo& topic : metadata.topics) candidates.push_back({topic.name, ""});
   } catch (const CommandError&) {
   }
 }
@@ -175,13 +174,15 @@ void add_values(const CommandLine& line, const CLI::Option& option, Candidates& 
     }
   } else if (name == "FILE") {
     candidates.push_back({kFiles, ""});
+  } else if (name == "SETTING" && !line.given.empty() && line.given[0] == "logger") {
+    candidates.push_back({"root=", "The level: TRACE, DEBUG, INFO, WARN, ERROR or FATAL."});
   } else if (option.check_name("--set") || name == "SETTING") {
     add_settings(scope_of(line), candidates);
   } else if (name == "TOPIC" || name == "GROUP") {
     add_names(line, name == "GROUP", candidates);
   } else if (name == "SUBJECT") {
     add_subjects(line, candidates);
-  } else if (name == "NAME" && !line.given.empty() && line.given[0] != "node") {  // of a topic or group
+  } else if (name == "NAME" && !line.given.empty() && (line.given[0] == "topic" || line.given[0] == "group")) {
     add_names(line, line.given[0] == "group", candidates);
   }
 }

@@ -303,9 +303,7 @@ void delete_schema(RegistryClient& registry, const SchemaOptions& options) {
 }
 
 void import_registry(RegistryClient& registry, const SchemaOptions& options) {
-  ClientSettings settings;
-  std::string unused_bootstrap;
-  if (!options.source_config.empty()) load_client_file(settings, options.source_config, unused_bootstrap);
+  ClientSettings settings = read_client_config(options.source_config).settings();
   if (const auto set = settings.set("schema.registry.url", options.source); !set.ok()) {
     throw CommandError(set.error().text);
   }

@@ -12,14 +12,16 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/cli/admin/cluster_description.h"
+#include "cluster/admin/diagnosis.h"
+#include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "core/wire/messages/19_create_topics.h"
-#include "core/wire/messages/20_delete_topics.h"
 
 namespace ottla::cli {
 namespace {
+
+using admin::ClusterDescription;
+using admin::PartitionInfo;
 
 struct TopicOptions : ConnectionOptions {
   std::vector<std::string> topics;
@@ -28,11 +30,10 @@ struct TopicOptions : ConnectionOptions {
   std::vector<std::string> settings;
 };
 
-void print_diagnoses(ClusterDescription& info) {
+void print_topic_diagnoses(ClusterDescription& info) {
   std::erase_if(info.brokers, [](const auto& each) { return each.second.replica_count == 0; });
-  std::vector<Diagnosis> diagnoses;
-  diagnose_partitions(info, diagnoses);
-  std::printf("%s", diagnoses.empty() ? "\nNothing is wrong.\n" : describe(diagnoses).c_str());
+  const std::vector<admin::Diagnosis> diagnoses = admin::diagnose_partitions(info);
+  diagnoses.empty() ? void(std::puts("\nNothing is wrong.")) : print_diagnoses(diagnoses);
 }
 
 // What a reader would see in the whole table.
@@ -45,49 +46,10 @@ void print_summary(const ClusterDescription& info) {
 
 // ---- list
 
-struct TopicLine {
-  std::string name;
-  size_t partitions = 0;
-  size_t replication_factor = 0;  // of the partition that has most
-  size_t offline = 0;             // partitions without a leader
-  size_t under_replicated = 0;    // other partitions whose ISR lacks a replica
-};
-
-std::vector<TopicLine> topics_of(const ClusterDescription& info) {
-  std::vector<TopicLine> lines;
-  for (const PartitionInfo& partition : info.partitions) {
-    if (lines.empty() || lines.back().name != partition.topic) lines.push_back({.name = partition.topic});
-    TopicLine& line = lines.back();
-    ++line.partitions;
-    line.replication_factor = std::max(line.replication_factor, partition.replicas.size());
-    if (partition.leader < 0) {
-      ++line.offline;
-    } else if (partition.is_under_replicated()) {
-      ++line.under_replicated;
-    }
-  }
-  return lines;
-}
-
 void list_topics(const TopicOptions& options) {
-  ClusterClient client(options);
-  ClusterDescription info = fetch_cluster(client);
-  const std::vector<TopicLine> topics = topics_of(info);
-  if (options.json) {
-    for (const TopicLine& topic : topics) {
-      std::string text;
-      JsonWriter json(text);
-      json.begin_object();
-      json.key("topic"), json.string(topic.name);
-      json.key("partitions"), json.number(topic.partitions);
-      json.key("replicationFactor"), json.number(topic.replication_factor);
-      json.key("offlinePartitions"), json.number(topic.offline);
-      json.key("underReplicatedPartitions"), json.number(topic.under_replicated);
-      json.end_object();
-      std::puts(text.c_str());
-    }
-    return;
-  }
+  ClusterDescription info = ClusterClient(options).call(admin::fetch_cluster, {});
+  const std::vector<admin::TopicSummary> topics = admin::summarize_topics(info.partitions);
+  if (options.json) return print_json(topics);
   if (topics.empty()) return void(std::puts("There are no topics."));
   TextTable table({"TOPIC", "PARTITIONS", "REPLICATION-FACTOR", "OFFLINE", "UNDER-REPLICATED"});
   const ShownRows rows(topics.size(), options.all || is_read_by_program(), [&](size_t row) {
@@ -95,19 +57,15 @@ void list_topics(const TopicOptions& options) {
   });
   if (rows.is_cut()) print_summary(info);
   for (const size_t row : rows) {
-    const TopicLine& topic = topics[row];
+    const admin::TopicSummary& topic = topics[row];
     table.add({topic.name, std::to_string(topic.partitions), std::to_string(topic.replication_factor),
                std::to_string(topic.offline), std::to_string(topic.under_replicated)});
   }
   rows.print(table, "topics, those with problems first");
-  print_diagnoses(info);
+  print_topic_diagnoses(info);
 }
 
 // ---- describe
-
-bool is_in_isr(const PartitionInfo& partition, int32_t id) {
-  return std::ranges::find(partition.isr, id) != partition.isr.end();
-}
 
 // "node 3: 120", or "node 3: unknown" if its node does not respond. A replica in the ISR is only named if it is known
 // to lag.
@@ -118,7 +76,7 @@ std::string lag_text(const PartitionInfo& partition, bool all) {
   size_t count = 0;
   for (const int32_t id : partition.replicas) {
     const int64_t lag = partition.lag_of(id);
-    if (id == partition.leader || (is_in_isr(partition, id) && lag <= 0)) continue;
+    if (id == partition.leader || (partition.is_in_isr(id) && lag <= 0)) continue;
     if (++count > kNamedMax && !all) continue;
     text += (text.empty() ? "node " : ", node ") + std::to_string(id) +
             (lag < 0 ? ": unknown" : ": " + std::to_string(lag));
@@ -140,116 +98,45 @@ void print_text(const ClusterDescription& info, const ShownRows& rows, bool all)
   rows.print(table, "partitions, those with problems first");
 }
 
-void print_json(const PartitionInfo& partition) {
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("topic"), json.string(partition.topic);
-  json.key("partition"), json.number(partition.index);
-  json.key("leader"), json.number(partition.leader);
-  json.key("leaderEpoch"), json.number(partition.leader_epoch);
-  json.key("replicas"), json.begin_array();
-  for (const int32_t id : partition.replicas) {
-    const auto end = partition.log_ends.find(id);
-    json.begin_object();
-    json.key("node"), json.number(id);
-    json.key("inSync"), json.boolean(is_in_isr(partition, id));
-    json.key("logEndOffset"), json.number(end == partition.log_ends.end() ? -1 : end->second);
-    json.key("lag"), json.number(partition.lag_of(id));
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
-  std::puts(text.c_str());
-}
-
 void describe_topics(const TopicOptions& options) {
   ClusterClient client(options);
-  ClusterDescription info = fetch_cluster(client, options.topics);
+  ClusterDescription info = client.call(admin::fetch_cluster, options.topics);
   const ShownRows rows(info.partitions.size(), options.all || options.json,
                        [&](size_t row) { return info.partitions[row].urgency(); });
-  std::vector<PartitionInfo*> shown;
-  for (const size_t row : rows) shown.push_back(&info.partitions[row]);
-  fetch_log_end_offsets(client, info, shown);
-  if (options.json) {
-    for (const PartitionInfo& partition : info.partitions) print_json(partition);
-    return;
-  }
+  std::vector<PartitionInfo> shown;
+  for (const size_t row : rows) shown.push_back(std::move(info.partitions[row]));
+  shown = client.call(admin::fetch_log_ends, info.endpoints_of_live_brokers(), std::move(shown));
+  if (options.json) return print_json(shown);
+  for (auto next = shown.begin(); const size_t row : rows) info.partitions[row] = std::move(*next++);
   if (info.partitions.empty()) return void(std::puts("There are no topics."));
   print_text(info, rows, options.all);
-  print_diagnoses(info);
+  print_topic_diagnoses(info);
 }
 
 // ---- create and delete
 
-constexpr int32_t kChangeMaxMs = 30'000;
-
-void print_change(const TopicOptions& options, const std::string& topic, const char* what) {
-  if (!options.json) return void(std::printf("Topic %s is %s.\n", topic.c_str(), what));
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("topic"), json.string(topic);
-  json.end_object();
-  std::puts(text.c_str());
-}
-
-// A request that timed out may have been done, so it is not repeated.
-int16_t retriable_topic_error(int16_t error) {
-  const ErrorCode code = error_from_wire(error);
-  return code == ErrorCode::request_timed_out || code == ErrorCode::unknown_topic_or_partition ? int16_t{0} : error;
+void print_change(const TopicOptions& options, const admin::ChangedTopic& topic, const char* what) {
+  options.json ? print_json(topic) : void(std::printf("Topic %s is %s.\n", topic.name.c_str(), what));
 }
 
 void create_topics(const TopicOptions& options) {
-  using Request = wire::CreateTopicsRequest;
-  using Response = wire::CreateTopicsResponse;
-  ClusterClient client(options);
-  const auto configs = client.arena().array<Request::Config>(options.settings.size());
-  for (size_t i = 0; i < configs.size(); ++i) {
-    const std::string_view setting = options.settings[i];
+  NewTopic topic{.name = {}, .partition_count = options.partitions, .replication_factor = options.replication_factor};
+  for (const std::string& setting : options.settings) {
     const size_t equals = setting.find('=');
-    if (equals == setting.npos) throw CommandError("--set: expects name=value, not \"" + options.settings[i] + "\"");
-    configs[i] = {.name = setting.substr(0, equals), .value = setting.substr(equals + 1)};
+    if (equals == setting.npos) throw CommandError("--set: expects name=value, not \"" + setting + "\"");
+    topic.settings[setting.substr(0, equals)] = setting.substr(equals + 1);
   }
+  ClusterClient client(options);
   for (const std::string& name : options.topics) {
-    const auto topic = client.arena().array<Request::Topic>(1);
-    topic[0].name = std::string_view(name);
-    topic[0].num_partitions = options.partitions;
-    topic[0].replication_factor = options.replication_factor;
-    topic[0].configs = configs;
-    Request request;
-    request.topics = topic;
-    request.timeout_ms = kChangeMaxMs;
-    const auto response = client.send_to<Response>({}, request, [](const Response& received) {
-      return received.topics.size() == 1 ? retriable_topic_error(received.topics[0].error_code) : int16_t{0};
-    });
-    if (response.topics.size() != 1) throw CommandError("the response has no result for topic " + name);
-    if (const int16_t error = response.topics[0].error_code) {
-      throw CommandError("topic " + name + ": " + error_text(error, response.topics[0].error_message));
-    }
-    print_change(options, name, "created");
+    topic.name = name;
+    print_change(options, client.call(admin::create_topic, topic, false), "created");
   }
 }
 
 void delete_topics(const TopicOptions& options) {
-  using Request = wire::DeleteTopicsRequest;
-  using Response = wire::DeleteTopicsResponse;
   ClusterClient client(options);
-  for (const std::string& name : options.topics) {
-    const auto topic = client.arena().array<Request::Topic>(1);
-    topic[0].name = std::string_view(name);
-    Request request;
-    request.topics = topic;
-    request.timeout_ms = kChangeMaxMs;
-    const auto response = client.send_to<Response>({}, request, [](const Response& received) {
-      return received.responses.size() == 1 ? retriable_topic_error(received.responses[0].error_code) : int16_t{0};
-    });
-    if (response.responses.size() != 1) throw CommandError("the response has no result for topic " + name);
-    const int16_t error = response.responses[0].error_code;
-    if (error_from_wire(error) == ErrorCode::unknown_topic_or_partition) throw_unknown_topic(name);
-    if (error != 0) throw CommandError("topic " + name + ": " + error_text(error, response.responses[0].error_message));
-    print_change(options, name, "deleted");
-  }
+  for (const std::string& name : options.topics)
+    print_change(options, client.call(admin::delete_topic, name, false), "deleted");
 }
 
 }  // namespace

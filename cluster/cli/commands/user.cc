@@ -7,7 +7,8 @@
 #include <CLI/Formatter.hpp>
 #include <filesystem>
 
-#include "cluster/cli/admin/acl_requests.h"
+#include "cluster/admin/access.h"
+#include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/net/socket.h"
@@ -15,13 +16,10 @@
 #include "cluster/node/security/members.h"
 #include "cluster/node/security/security_setup.h"
 #include "core/access/scram.h"
-#include "core/base/json_writer.h"
 #include "core/model/data_directory.h"
 #include "core/model/settings/rules.h"
 #include "core/os/posix_disk.h"
 #include "core/os/posix_entropy.h"
-#include "core/wire/messages/50_describe_user_scram_credentials.h"
-#include "core/wire/messages/51_alter_user_scram_credentials.h"
 
 namespace ottla::cli {
 namespace {
@@ -37,16 +35,11 @@ struct UserOptions : ConnectionOptions {
   std::string data = kDefaultData;
 };
 
-// The cluster has changed nothing.
-struct Rejection : CommandError {
-  using CommandError::CommandError;
-};
-
 std::map<std::string, std::string> own_settings(const UserOptions& options) {
   std::map<std::string, std::string> own;
-  if (const std::string file = client_file(options.config, options.bootstrap); !file.empty()) {
-    for (const Property& line : read_client_file(file)) own[line.name] = line.value;
-  }
+  const ClientConfig config = find_client_config(options.bootstrap, options.config);
+  for (const Property& line : config.properties) own[line.name] = line.value;
+  own["bootstrap.servers"] = config.bootstrap;
   return own;
 }
 
@@ -60,12 +53,12 @@ std::array<ScramMechanism, 2> mechanisms_in_order(const UserOptions& options) {
 // The user's client configuration, without a password. It names the listener of --at, or else the administrator's. The
 // administrator's own keys are not copied.
 ClientConfigFile base_client_config(const UserOptions& options) {
-  ClientConfigFile config{.user = options.name, .password = {}, .address = options.bootstrap, .is_encrypted = false};
+  ClientConfigFile config{.user = options.name, .password = {}, .address = {}, .is_encrypted = false};
   const std::map<std::string, std::string> own = own_settings(options);
   const bool trusts_pem = !own.contains("ssl.truststore.password");
   for (const auto& [name, value] : own) {
     config.is_encrypted |= name == "security.protocol" && value.ends_with("SSL");
-    if (name == "bootstrap.servers" && options.bootstrap == kDefaultBootstrap) config.address = value;
+    if (name == "bootstrap.servers") config.address = value;
     if (name == "ssl.truststore.location" && trusts_pem) config.trusted = value;
     if (name == "ssl.truststore.certificates" && trusts_pem) config.trusted_pem = value;
     if (name.starts_with("ssl.endpoint.") || (name.starts_with("ssl.truststore.") && !trusts_pem))
@@ -87,18 +80,9 @@ ClientConfigFile base_client_config(const UserOptions& options) {
   return config;
 }
 
-// Returns false if there was nothing to delete. Each change has a connection of its own, because a change of one's own
-// password closes it.
-bool change(const UserOptions& options, const wire::AlterUserScramCredentialsRequest& request) {
-  ClusterClient client(options);
-  const auto response = client.send<wire::AlterUserScramCredentialsResponse>(request, Duration::from_s(40));
-  if (!response || response->results.size() != 1)
-    throw CommandError("the response has no result for user " + options.name);
-  const int16_t error = response->results[0].error_code;
-  if (error == 0 || error_from_wire(error) == ErrorCode::resource_not_found) return error == 0;
-  const std::string text = "user " + options.name + ": " + error_text(error, response->results[0].error_message);
-  if (is_retriable(error_from_wire(error))) throw CommandError(text);
-  throw Rejection(text);
+// Each change has a connection of its own, because a change of one's own password closes it.
+bool change(const UserOptions& options, ScramMechanism mechanism, std::optional<admin::SaltedPassword> password) {
+  return ClusterClient(options).call(admin::change_credential, options.name, mechanism, std::move(password));
 }
 
 void set_password(const UserOptions& options, ScramMechanism mechanism, const std::string& password) {
@@ -106,15 +90,8 @@ void set_password(const UserOptions& options, ScramMechanism mechanism, const st
   PosixEntropy().fill(salt);
   const BytesView salt_bytes(salt, sizeof salt);
   const Digest salted = pbkdf2(hash_of(mechanism), BytesView::of(password), salt_bytes, kScramIterationsMin);
-  wire::AlterUserScramCredentialsRequest::Upsertion one;
-  one.name = std::string_view(options.name);
-  one.mechanism = static_cast<int8_t>(mechanism);
-  one.iterations = kScramIterationsMin;
-  one.salt = wire::Bytes(salt_bytes);
-  one.salted_password = wire::Bytes(salted.view());
-  wire::AlterUserScramCredentialsRequest request;
-  request.upsertions = std::span(&one, 1);
-  change(options, request);
+  change(options, mechanism,
+         admin::SaltedPassword{std::string(salt_bytes.text()), kScramIterationsMin, std::string(salted.view().text())});
 }
 
 std::vector<StandardAcl> acls_of(const UserOptions& options) {
@@ -122,7 +99,7 @@ std::vector<StandardAcl> acls_of(const UserOptions& options) {
   const auto add = [&](const std::vector<std::string>& patterns, ResourceType type, AclOperation operation) {
     for (const std::string& pattern : patterns) {
       acls.push_back({.id = {},
-                      .resource = read_pattern(type, pattern),
+                      .resource = admin::read_pattern(type, pattern),
                       .principal = {"User", options.name},
                       .host = "*",
                       .operation = operation,
@@ -152,7 +129,7 @@ void add_user(const UserOptions& options) {
     if (std::filesystem::exists(name)) throw CommandError(name + ": File exists; --file names another one");
   }
   ClusterClient client(options);
-  if (const auto acls = acls_of(options); !acls.empty()) create_acls(client, acls);
+  if (const auto acls = acls_of(options); !acls.empty()) client.call(admin::create_acls, acls);
   // The files come first: a password that nobody knows would lock the user out.
   for (const auto& [name, text] : files) {
     if (const auto written = write_secret(name, text); !written.ok()) throw CommandError(written.error());
@@ -160,7 +137,8 @@ void add_user(const UserOptions& options) {
   const auto [first, last] = mechanisms_in_order(options);
   try {
     set_password(options, first, config.password);
-  } catch (const Rejection&) {  // after other failures the password may have been set
+  } catch (const OperationError& error) {
+    if (is_local(error.code) || is_retriable(error.code)) throw;  // the password may have been set
     for (const auto& [name, text] : files) ::unlink(name.c_str());
     throw;
   }
@@ -178,14 +156,8 @@ void remove_user(const UserOptions& options) {
     throw CommandError(
         "without its admin, a secure cluster may lock everybody out. `ottla user add admin` replaces the password");
   bool was_there = false;
-  for (const ScramMechanism mechanism : mechanisms_in_order(options)) {
-    wire::AlterUserScramCredentialsRequest::Deletion one;
-    one.name = std::string_view(options.name);
-    one.mechanism = static_cast<int8_t>(mechanism);
-    wire::AlterUserScramCredentialsRequest request;
-    request.deletions = std::span(&one, 1);
-    was_there |= change(options, request);
-  }
+  for (const ScramMechanism mechanism : mechanisms_in_order(options))
+    was_there |= change(options, mechanism, std::nullopt);
   if (!was_there)
     throw CommandError("there is no user " + options.name + ". `ottla user list` shows all that there are");
   print_message(options,
@@ -193,30 +165,11 @@ void remove_user(const UserOptions& options) {
 }
 
 void list_users(const UserOptions& options) {
-  ClusterClient client(options);
-  const auto response = client.send_to<wire::DescribeUserScramCredentialsResponse>(
-      {}, wire::DescribeUserScramCredentialsRequest(), [](const auto& received) { return received.error_code; });
-  if (response.error_code != 0) throw CommandError(error_text(response.error_code, response.error_message));
+  const std::vector<admin::UserInfo> users = ClusterClient(options).call(admin::fetch_users);
+  if (options.json) return print_json(users);
   TextTable table({"USER", "MECHANISMS"});
-  for (const auto& user : response.results) {
-    std::string mechanisms;
-    for (const auto& info : user.credential_infos) {
-      mechanisms +=
-          (mechanisms.empty() ? "" : ", ") + std::string(mechanism_name(static_cast<ScramMechanism>(info.mechanism)));
-    }
-    if (!options.json) {
-      table.add({std::string(user.user.view()), mechanisms});
-      continue;
-    }
-    std::string text;
-    JsonWriter json(text);
-    json.begin_object();
-    json.key("user"), json.string(user.user.view());
-    json.key("mechanisms"), json.string(mechanisms);
-    json.end_object();
-    std::puts(text.c_str());
-  }
-  if (!options.json) std::printf("%s", table.text().c_str());
+  for (const admin::UserInfo& user : users) table.add({user.name, user.mechanisms});
+  std::printf("%s", table.text().c_str());
 }
 
 // The node must not run, or its next start would change the password behind the admin's back.

@@ -52,8 +52,10 @@ def test_three_nodes_and_the_loss_of_one_after_the_other(three):
     unreachable = " and ".join(sorted([str(gone), str(three.index(second) + 1)]))
 
     def text_without_leader():
-        text = output_of("cluster", *at)
-        return " ".join(text.split()) if "The metadata quorum has no leader" in text else None
+        done = ottla("cluster", *at)
+        has_leader = "The metadata quorum has no leader" not in done.stdout
+        assert (done.returncode, done.stderr) == (0 if has_leader else 1, "")
+        return None if has_leader else " ".join(done.stdout.split())
 
     text = eventually(text_without_leader)
     assert f"Nodes {unreachable} cannot be reached" in text

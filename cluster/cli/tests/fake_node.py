@@ -13,7 +13,9 @@ VERSIONS = {
     2: ("ListOffsets", 9),
     3: ("Metadata", 13),
     32: ("DescribeConfigs", 4),
+    44: ("IncrementalAlterConfigs", 1),
     55: ("DescribeQuorum", 2),
+    57: ("UpdateFeatures", 2),
     60: ("DescribeCluster", 2),
     80: ("AddRaftVoter", 1),
     81: ("RemoveRaftVoter", 0),
@@ -75,11 +77,15 @@ def cluster_state(voters, observers=(), partitions=(), fenced=(), min_isr=1):
 
 
 class FakeNode:
-    """`responses` has a body for each API's name. The node does not respond to other requests."""
+    """`responses` has a body for each API's name. The node does not respond to other requests.
+
+    The body of ApiVersions is optional, and has only the features.
+    """
 
     def __init__(self, responses):
         self.responses = responses
         self.requests = []
+        self.frames = {}  # of the last request of each API
         self.socket = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.socket.getsockname()[1]}"
         self.acceptor = threading.Thread(target=self.accept, daemon=True)
@@ -96,20 +102,17 @@ class FakeNode:
     def serve(self, connection):
         stream = connection.makefile("rb")
         while len(prefix := stream.read(4)) == 4:
-            key, version, correlation = struct.unpack(">hhi", stream.read(struct.unpack(">i", prefix)[0])[:8])
+            frame = stream.read(struct.unpack(">i", prefix)[0])
+            key, version, correlation = struct.unpack(">hhi", frame[:8])
             if key == 18:
                 keys = [{"apiKey": known, "minVersion": 0, "maxVersion": last} for known, (_, last) in VERSIONS.items()]
-                connection.sendall(
-                    encode(
-                        "ApiVersions",
-                        version,
-                        correlation,
-                        {"apiKeys": [*keys, {"apiKey": 18, "minVersion": 0, "maxVersion": 3}]},
-                    )
-                )
+                keys.append({"apiKey": 18, "minVersion": 0, "maxVersion": 4})
+                body = {"apiKeys": keys, **self.responses.get("ApiVersions", {})}
+                connection.sendall(encode("ApiVersions", version, correlation, body))
                 continue
             api = VERSIONS[key][0]
             self.requests.append(api)
+            self.frames[api] = frame
             if api in self.responses:
                 connection.sendall(encode(api, version, correlation, self.responses[api]))
 

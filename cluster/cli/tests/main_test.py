@@ -1,5 +1,6 @@
 """The command line as a whole: missing or misspelt commands, and the options that all client commands share."""
 
+import re
 import subprocess
 
 import pytest
@@ -11,8 +12,8 @@ from node_program import OTTLA, ottla
     [
         (
             [],
-            "ottla needs a command: node, produce, consume, cluster, quorum, topic, schema, group, config, "
-            "transaction, invite, user, acl, demo, log, wire, completion; --help says more",
+            "ottla needs a command: node, produce, consume, cluster, quorum, upgrade, topic, schema, group, "
+            "config, transaction, invite, user, acl, report, demo, log, wire, completion; --help says more",
         ),
         (
             ["sim", "--seed", "7"],
@@ -22,8 +23,8 @@ from node_program import OTTLA, ottla
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
         (
             ["nodes", "--config", "x"],
-            'ottla has no command "nodes", only node, produce, consume, cluster, quorum, topic, schema, group, '
-            "config, transaction, invite, user, acl, demo, log, wire, completion",
+            'ottla has no command "nodes", only node, produce, consume, cluster, quorum, upgrade, topic, schema, '
+            "group, config, transaction, invite, user, acl, report, demo, log, wire, completion",
         ),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
@@ -49,6 +50,7 @@ CLIENT_COMMANDS = [
     "consume t",
     "cluster",
     "quorum",
+    "upgrade",
     "topic list",
     "schema list",
     "group list",
@@ -71,3 +73,33 @@ def test_every_client_command_takes_the_bootstrap_servers_under_both_names(comma
 def test_both_names_reach_the_node(node, option):
     done = ottla("topic", "list", option, f"127.0.0.1:{node().port}")
     assert (done.returncode, done.stdout) == (0, "There are no topics.\n")
+
+
+@pytest.mark.parametrize("command", [one for one in CLIENT_COMMANDS if one != "demo"])
+@pytest.mark.parametrize("variable", ["OTTLA_BOOTSTRAP", "OTTLA_COMMAND_CONFIG"])
+def test_the_environment_has_the_defaults_of_every_client_command(command, variable, monkeypatch):
+    monkeypatch.setenv(variable, "nowhere")
+    done = ottla(*command.split())
+    assert done.returncode == 1 and "nowhere" in done.stderr, done.stderr
+
+
+def test_the_command_line_comes_before_the_environment(tmp_path, monkeypatch):
+    def port_tried(*words):
+        return re.search(r"no node responds at 127.0.0.1:(\d+)", ottla("cluster", *words).stderr)[1]
+
+    for port in (1, 2):
+        (tmp_path / str(port)).write_text(f"bootstrap.servers=127.0.0.1:{port}\n")
+    monkeypatch.delenv("OTTLA_BOOTSTRAP", raising=False)
+    monkeypatch.setenv("OTTLA_COMMAND_CONFIG", str(tmp_path / "1"))
+    assert port_tried() == "1"
+    monkeypatch.setenv("OTTLA_BOOTSTRAP", "127.0.0.1:3")
+    assert port_tried() == "3"
+    assert port_tried("--command-config", tmp_path / "2") == "2"
+    assert port_tried("--command-config", tmp_path / "2", "--bootstrap-server", "127.0.0.1:4") == "4"
+    assert "127.0.0.1:3" not in ottla("cluster", "--bootstrap-server", "127.0.0.1:9092").stderr
+
+
+def test_completion_asks_the_cluster_of_the_environment(node, monkeypatch):
+    monkeypatch.setenv("OTTLA_BOOTSTRAP", f"127.0.0.1:{node().port}")
+    assert ottla("topic", "create", "orders").returncode == 0
+    assert ottla("completion", "words", "--", "topic", "describe", "o").stdout == "orders\n"

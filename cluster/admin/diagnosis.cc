@@ -1,33 +1,15 @@
-// What is wrong with a cluster, and what to do about it. The most urgent comes first.
+#include "cluster/admin/diagnosis.h"
+
 #include <algorithm>
-#include <set>
 
-#include "cluster/cli/admin/cluster_description.h"
-#include "cluster/cli/text_table.h"
-#include "cluster/net/socket.h"
+#include "cluster/admin/upgrade.h"
 
-namespace ottla::cli {
+namespace ottla::admin {
 namespace {
 
 constexpr const char* kMetadataUnavailable = "nothing can be created or changed";
 constexpr size_t kNamesMax = 3;
-constexpr size_t kNodesNamedMax = 12;
-constexpr size_t kGroupsMax = 3;       // of partitions that have the same problem because of different nodes
-constexpr int64_t kLagMaxMs = 10'000;  // a node that keeps up has had the whole log within this time
-
-// "node 3", "nodes 2 and 3", "nodes 1, 2 and 3". Of more than kNodesNamedMax, the rest are counted: "... and 30 more".
-template <class Ids>
-std::string nodes_text(const Ids& ids) {
-  std::string text = ids.size() == 1 ? "node " : "nodes ";
-  size_t at = 0;
-  for (const int32_t id : ids) {
-    if (at == kNodesNamedMax) return text + " and " + std::to_string(ids.size() - at) + " more";
-    if (at > 0) text += at + 1 == ids.size() ? " and " : ", ";
-    text += std::to_string(id);
-    ++at;
-  }
-  return text;
-}
+constexpr size_t kGroupsMax = 3;  // of partitions that have the same problem because of different nodes
 
 std::string capital(std::string text) {
   text[0] = static_cast<char>(text[0] - 'a' + 'A');
@@ -190,8 +172,7 @@ void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& 
 
 void find_slow_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
   for (const QuorumMember& member : quorum.members) {
-    const bool is_caught_up = member.id == quorum.leader || quorum.now_ms - member.caught_up_ms < kLagMaxMs;
-    if (!member.votes || is_caught_up || !quorum.is_responsive(member)) continue;
+    if (!member.votes || quorum.is_caught_up(member) || !quorum.is_responsive(member)) continue;
     found.push_back({"Node " + std::to_string(member.id) + " is a voter, and lags the leader by " +
                          std::to_string(quorum.lag_of(member)) + " records.",
                      "Its log may show why. A slow disk is the usual reason."});
@@ -221,7 +202,7 @@ void diagnose_too_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& f
                                     : add + " makes a third node a voter."});
   }
   if (voters.size() != 1 || others.empty()) return;
-  const std::string first = nodes_text(voters);
+  const std::string first = nodes_text({voters.front()});
   if (others.size() == 1) {
     found.push_back(
         {"There are two " + unit + "s, and " + first + " must stay up: without it, " + kMetadataUnavailable + ".",
@@ -237,9 +218,9 @@ void diagnose_too_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& f
 void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   std::map<std::string, Nodes> by_host;
   for (const auto& [id, broker] : cluster.brokers) {
-    if (broker.is_up && !broker.endpoint.host.empty()) by_host[broker.endpoint.host].insert(id);
+    if (broker.is_up && cluster.unresolved_hosts.contains(broker.endpoint.host))
+      by_host[broker.endpoint.host].insert(id);
   }
-  std::erase_if(by_host, [](const auto& each) { return look_up(each.first, 0).ok(); });
   const std::string remedy =
       "Clients and other nodes must know it. If it is wrong, start the node again with another --name or "
       "advertised.listeners.";
@@ -302,6 +283,126 @@ void find_shared_machines(const ClusterDescription& cluster, std::vector<Diagnos
        "Move a vote to another machine, with `ottla quorum add` and `ottla quorum remove`."});
 }
 
+void find_unfinalized_upgrade(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  if (cluster.finalizable_level == 0) return;
+  found.push_back({"All nodes support level " + std::to_string(cluster.finalizable_level) + " of " + kVersionFeature +
+                       ", and it is not finalized. What is new in it stays off.",
+                   "`ottla upgrade finalize` turns it on. No node can go back to an older version afterwards."});
+}
+
+// Marks what was found from `first` on.
+void mark_as_advice(std::vector<Diagnosis>& found, size_t first) {
+  for (Diagnosis& diagnosis : std::span(found).subspan(first)) diagnosis.is_advice = true;
+}
+
+// --- Stopping nodes
+
+// The controller fences a node only after its session timeout. Its fetches of the metadata show sooner that it is gone.
+Nodes find_live_nodes(const ClusterDescription& cluster) {
+  Nodes live;
+  for (const QuorumMember& member : cluster.quorum->members) {
+    if (cluster.quorum->is_responsive(member)) live.insert(member.id);
+  }
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (!broker.is_up) {
+      live.erase(id);
+    } else if (cluster.quorum->find(id, true) == nullptr && cluster.quorum->find(id, false) == nullptr) {
+      live.insert(id);
+    }
+  }
+  return live;
+}
+
+bool depends_on(const PartitionInfo& partition, const Nodes& nodes) {
+  return partition.leader >= 0 && std::ranges::any_of(partition.isr, [&](int32_t id) { return nodes.contains(id); });
+}
+
+void find_lost_majority(const QuorumInfo& quorum, const Nodes& stopping, const Nodes& live,
+                        std::vector<Diagnosis>& found) {
+  size_t voter_count = 0;
+  size_t left_count = 0;
+  bool loses_voter = false;
+  Nodes unfit;
+  for (const QuorumMember& member : quorum.members) {
+    if (!member.votes) continue;
+    ++voter_count;
+    if (stopping.contains(member.id)) {
+      loses_voter |= quorum.is_responsive(member);
+    } else if (live.contains(member.id) && quorum.is_responsive(member) && quorum.is_caught_up(member) &&
+               !has_new_disk(quorum, member.id)) {
+      ++left_count;
+    } else {
+      unfit.insert(member.id);
+    }
+  }
+  if (!loses_voter || left_count * 2 > voter_count) return;
+  found.push_back({"The metadata quorum would lose its majority: " + std::to_string(left_count) + " of " +
+                       count_text(voter_count, "voter") + " would be up and caught up.",
+                   !unfit.empty()    ? "Wait for " + nodes_text(unfit) + " to run and to catch up."
+                   : voter_count < 3 ? "It takes three voters to do without one; `ottla quorum` shows them."
+                                     : "Stop fewer voters at a time."});
+}
+
+StopVerdict judge_stop(const ClusterDescription& cluster, const Nodes& stopping) {
+  const Nodes live = find_live_nodes(cluster);
+  std::vector<const PartitionInfo*> offline;
+  std::vector<const PartitionInfo*> refusing;
+  Nodes awaited_by_offline;
+  Nodes awaited_by_refusing;
+  for (const PartitionInfo& partition : cluster.partitions) {
+    if (!depends_on(partition, stopping)) continue;
+    const auto stays = [&](int32_t id) {
+      return !stopping.contains(id) && live.contains(id) && partition.is_in_isr(id);
+    };
+    const auto left_count = static_cast<size_t>(std::ranges::count_if(partition.replicas, stays));
+    if (left_count > 0 && partition.min_isr == 0) {
+      throw Error(ErrorCode::invalid_state, "cannot tell: min.insync.replicas of topic " + partition.topic +
+                                                " is not known. The user needs the ACL describe_configs for it");
+    }
+    if (left_count > 0 && left_count >= partition.min_isr) continue;
+    (left_count == 0 ? offline : refusing).push_back(&partition);
+    for (const int32_t id : partition.replicas) {
+      if (!stopping.contains(id) && !stays(id)) (left_count == 0 ? awaited_by_offline : awaited_by_refusing).insert(id);
+    }
+  }
+  const auto remedy = [&](const Nodes& awaited) -> std::string {
+    if (!awaited.empty()) return "Wait for the replicas on " + nodes_text(awaited) + " to be in sync.";
+    return std::string(stopping.size() > 1 ? "Stop fewer nodes at a time. " : "") +
+           "`kafka-reassign-partitions.sh` adds replicas on other nodes.";
+  };
+  StopVerdict verdict{stopping, {}};
+  find_lost_majority(*cluster.quorum, stopping, live, verdict.obstacles);
+  if (!offline.empty()) {
+    verdict.obstacles.push_back(
+        {partitions_text(offline) + " would be offline: no other replica is in sync.", remedy(awaited_by_offline)});
+  }
+  if (!refusing.empty()) {
+    verdict.obstacles.push_back({partitions_text(refusing) +
+                                     " would refuse writes with acks=all: the ISR would be smaller than "
+                                     "min.insync.replicas.",
+                                 remedy(awaited_by_refusing)});
+  }
+  return verdict;
+}
+
+void check_can_judge(const ClusterDescription& cluster, const Nodes& stopping) {
+  if (cluster.hides_quorum) {
+    throw Error(
+        ErrorCode::cluster_authorization_failed,
+        "cannot tell: this user may not describe the metadata quorum. It needs the ACL describe for the cluster");
+  }
+  if (!cluster.quorum) {
+    throw Error(ErrorCode::not_controller,
+                "cannot tell: the metadata quorum has no leader, so the state of nodes and partitions is not known");
+  }
+  Nodes known;
+  for (const NodeInfo& node : cluster.nodes()) known.insert(node.id);
+  for (const int32_t id : stopping) {
+    if (known.contains(id)) continue;
+    throw Error(ErrorCode::invalid_argument, "the cluster has no " + nodes_text({id}) + ", only " + nodes_text(known));
+  }
+}
+
 }  // namespace
 
 std::string replacement_text(int32_t node) {
@@ -313,13 +414,18 @@ std::string replacement_text(int32_t node) {
          "invite`.";
 }
 
-void diagnose(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
+std::vector<Diagnosis> diagnose(const QuorumInfo& quorum) {
+  std::vector<Diagnosis> found;
   find_unresponsive_voters(quorum, found);
   find_slow_voters(quorum, found);
+  const size_t problem_count = found.size();
   diagnose_too_few_voters(quorum, found);
+  mark_as_advice(found, problem_count);
+  return found;
 }
 
-void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+std::vector<Diagnosis> diagnose_partitions(const ClusterDescription& cluster) {
+  std::vector<Diagnosis> found;
   if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
     found.push_back(
         {"The metadata quorum has no leader: " + std::string(kMetadataUnavailable) + ", and failures go unnoticed.",
@@ -327,7 +433,7 @@ void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosi
              (cluster.unreachable.empty()
                   ? "The nodes' logs show the cause."
                   : capital(nodes_text(cluster.unreachable)) + " cannot be reached from here.")});
-    return;  // the metadata of nodes and partitions is stale, and advice from it could do harm
+    return found;  // the metadata of nodes and partitions is stale, and advice from it could do harm
   }
   ByNodes by_down;
   ByNodes by_diskless;
@@ -337,33 +443,118 @@ void diagnose_partitions(const ClusterDescription& cluster, std::vector<Diagnosi
   find_down(cluster, by_down, found);
   diagnose_lost_disks(by_diskless, found);
   find_under_replicated(cluster, found);
+  return found;
 }
 
-void diagnose(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
-  diagnose_partitions(cluster, found);
+std::vector<Diagnosis> diagnose(const ClusterDescription& cluster) {
+  std::vector<Diagnosis> found = diagnose_partitions(cluster);
+  if (cluster.quorum.has_value()) {
+    diagnose_changed_node_ids(cluster, found);
+    std::ranges::move(diagnose(*cluster.quorum), std::back_inserter(found));
+  }
+  const size_t first_advice = found.size();
   find_unknown_names(cluster, found);
   find_shared_machines(cluster, found);
-  if (!cluster.quorum.has_value()) return;
-  diagnose_changed_node_ids(cluster, found);
-  diagnose(*cluster.quorum, found);
+  find_unfinalized_upgrade(cluster, found);
+  mark_as_advice(found, first_advice);
+  return found;
 }
 
-std::string describe(const std::vector<Diagnosis>& diagnoses) {
-  std::string text;
-  for (const Diagnosis& diagnosis : diagnoses)
-    text += '\n' + wrapped("! ", diagnosis.what) + wrapped("  ", diagnosis.remedy);
-  return text;
+Health health_of(const ClusterDescription& cluster, const std::vector<Diagnosis>& diagnoses) {
+  if (!cluster.quorum.has_value() && !cluster.hides_quorum) return Health::unavailable;
+  if (!std::ranges::all_of(diagnoses, &Diagnosis::is_advice)) return Health::degraded;
+  return cluster.hides_quorum ? Health::unknown : Health::healthy;
 }
 
-void write(const std::vector<Diagnosis>& diagnoses, JsonWriter& json) {
-  json.key("problems"), json.begin_array();
-  for (const Diagnosis& diagnosis : diagnoses) {
+Future<ClusterDescription> inspect_cluster(Admin admin) {
+  return fetch_cluster(admin, {}).then([admin](ClusterDescription fetched) -> Future<ClusterDescription> {
+    if (!fetched.quorum.has_value()) return fetched;
+    const Future<int16_t> finalizable = find_finalizable_level(admin, fetched);
+    return finalizable.then([cluster = std::move(fetched)](int16_t level) mutable {
+      cluster.finalizable_level = level;
+      return std::move(cluster);
+    });
+  });
+}
+
+Future<StopVerdict> can_stop(Admin admin, std::set<int32_t> nodes) {
+  return fetch_cluster(admin, {})
+      .then([admin, nodes](ClusterDescription cluster) {
+        check_can_judge(cluster, nodes);
+        return fetch_min_isr(admin, std::move(cluster), [&](const PartitionInfo& partition) {
+          return partition.min_isr == 0 && depends_on(partition, nodes);
+        });
+      })
+      .then([nodes](const ClusterDescription& cluster) { return judge_stop(cluster, nodes); });
+}
+
+void write(const Diagnosis& diagnosis, JsonWriter& json) {
+  json.begin_object();
+  json.key("problem"), json.string(diagnosis.what);
+  json.key("remedy"), json.string(diagnosis.remedy);
+  json.key("advice"), json.boolean(diagnosis.is_advice);
+  json.end_object();
+}
+
+void write(const QuorumInfo& quorum, JsonWriter& json) {
+  json.begin_object();
+  json.key("leaderId"), json.number(quorum.leader);
+  json.key("leaderEpoch"), json.number(quorum.epoch);
+  json.key("highWatermark"), json.number(quorum.high_watermark);
+  json.key("nodes"), json.begin_array();
+  for (const QuorumMember& member : quorum.members) {
     json.begin_object();
-    json.key("problem"), json.string(diagnosis.what);
-    json.key("remedy"), json.string(diagnosis.remedy);
+    json.key("id"), json.number(member.id);
+    json.key("directoryId"), json.string(member.directory.text());
+    json.key("role"), json.string(quorum.role_of(member));
+    json.key("logEndOffset"), json.number(member.log_end);
+    json.key("lag"), json.number(quorum.lag_of(member));
+    json.key("lastFetchTimestamp"), json.number(member.last_fetch_ms);
+    json.key("lastCaughtUpTimestamp"), json.number(member.caught_up_ms);
     json.end_object();
   }
   json.end_array();
+  json.key("problems"), write(diagnose(quorum), json);
+  json.end_object();
 }
 
-}  // namespace ottla::cli
+void write(const ClusterDescription& cluster, JsonWriter& json) {
+  constexpr const char* kHealthNames[] = {"healthy", "degraded", "unavailable", "unknown"};
+  const std::vector<Diagnosis> diagnoses = diagnose(cluster);
+  json.begin_object();
+  json.key("clusterId"), json.string(cluster.id);
+  json.key("health"), json.string(kHealthNames[static_cast<size_t>(health_of(cluster, diagnoses))]);
+  json.key("controllerId"), json.number(cluster.quorum.has_value() ? cluster.quorum->leader : -1);
+  json.key("controllerEpoch"), json.number(cluster.quorum.has_value() ? cluster.quorum->epoch : -1);
+  json.key("nodes"), json.begin_array();
+  for (const NodeInfo& node : cluster.nodes()) {
+    const BrokerInfo broker = node.broker.value_or(BrokerInfo());
+    json.begin_object();
+    json.key("id"), json.number(node.id);
+    json.key("roles"), json.begin_array();
+    for (const std::string& role : node.roles) json.string(role);
+    json.end_array();
+    json.key("address"), json.string(node.address);
+    if (!broker.machine.empty()) json.key("machine"), json.string(broker.machine);
+    json.key("state"), json.string(node.state);
+    json.key("leaderCount"), json.number(broker.leader_count);
+    json.key("replicaCount"), json.number(broker.replica_count);
+    json.end_object();
+  }
+  json.end_array();
+  json.key("partitions"), json.begin_array();
+  for (const PartitionInfo& partition : cluster.partitions) write_briefly(partition, json);
+  json.end_array();
+  json.key("problems"), write(diagnoses, json);
+  json.end_object();
+}
+
+void write(const StopVerdict& verdict, JsonWriter& json) {
+  json.begin_object();
+  json.key("nodes"), write_ids(std::vector(verdict.nodes.begin(), verdict.nodes.end()), json);
+  json.key("canStop"), json.boolean(verdict.obstacles.empty());
+  json.key("problems"), write(verdict.obstacles, json);
+  json.end_object();
+}
+
+}  // namespace ottla::admin

@@ -1,0 +1,107 @@
+// The result of an admin operation, which comes later: a value or an Error.
+//
+//   fetch_metadata(admin, {"orders"})
+//       .then([](Metadata metadata) { return metadata.partitions.size(); })
+//       .recover([](const Error& error) -> size_t { if (error.unknown_topic.empty()) throw error; return 0; });
+//
+// A future belongs to the thread that drives its client, and has one consumer: call then(), recover() or finally() once.
+// The operation continues if its future is dropped. A step runs at once if its input is there already, and otherwise
+// inside Scheduler::tick(). So it must own what it captures.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "cluster/admin/error.h"
+#include "core/base/result.h"
+
+namespace ottla::admin {
+
+// The value of an operation that has none.
+struct Done {};
+
+// A future without its type, so that the code for all types is compiled once.
+struct FutureState {
+  using Ptr = std::shared_ptr<FutureState>;
+
+  std::shared_ptr<void> value{};
+  std::optional<Error> error{};
+  std::function<void(FutureState&)> consumer{};
+
+  [[nodiscard]] bool is_ready() const { return value != nullptr || error.has_value(); }
+  // Takes the value or the error of another state, and calls the consumer.
+  void complete(FutureState& outcome);
+  void on_ready(std::function<void(FutureState&)> call);
+  // The state that `step` returns for this one's outcome, or the Error that it throws.
+  Ptr chain(std::function<Ptr(FutureState&)> step);
+};
+
+template <class T>
+class Future;
+
+// The future of a step that returns T.
+template <class T>
+struct FutureOf {
+  using Type = Future<T>;
+};
+template <class T>
+struct FutureOf<Future<T>> : FutureOf<T> {};
+
+template <class T>
+class [[nodiscard]] Future {
+ public:
+  using Value = T;
+
+  // NOLINTNEXTLINE(google-explicit-constructor): a step may return a value in place of a future
+  Future(T value) : state_(std::make_shared<FutureState>()) { state_->value = std::make_shared<T>(std::move(value)); }
+  explicit Future(FutureState::Ptr state) : state_(std::move(state)) {}
+
+  // step(value) returns a value or a future, or throws an Error. It is left out after an error.
+  template <class Step>
+  auto then(Step step) const {
+    using Next = typename FutureOf<std::invoke_result_t<Step&, T>>::Type;
+    return Next(state_->chain([step = std::move(step)](FutureState& outcome) mutable {
+      if (outcome.error) throw Error(*outcome.error);
+      return Next(step(std::move(*static_cast<T*>(outcome.value.get())))).state();
+    }));
+  }
+  // step(error) returns a value or a future in place of the error, or throws an Error.
+  template <class Step>
+  Future recover(Step step) const {
+    return Future(state_->chain([step = std::move(step)](FutureState& outcome) mutable {
+      return outcome.error ? Future(step(*outcome.error)).state() : std::make_shared<FutureState>(outcome);
+    }));
+  }
+  // Ends a chain: calls `done` with the value or the error. It must not throw.
+  void finally(std::function<void(Result<T, Error>)> done) const {
+    state_->on_ready([done = std::move(done)](FutureState& outcome) {
+      outcome.error ? done(Failure(*outcome.error)) : done(std::move(*static_cast<T*>(outcome.value.get())));
+    });
+  }
+
+  [[nodiscard]] const FutureState::Ptr& state() const { return state_; }
+
+ private:
+  FutureState::Ptr state_;
+};
+
+// The values of operations that run at the same time, in their order; or the first error in that order.
+template <class T>
+Future<std::vector<T>> when_all(const std::vector<Future<T>>& futures) {
+  Future<std::vector<T>> all = std::vector<T>();
+  for (const Future<T>& one : futures) {
+    all = all.then([one](std::vector<T> values) {
+      return one.then([values = std::move(values)](T value) mutable {
+        values.push_back(std::move(value));
+        return std::move(values);
+      });
+    });
+  }
+  return all;
+}
+
+}  // namespace ottla::admin

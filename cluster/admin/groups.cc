@@ -1,0 +1,306 @@
+#include "cluster/admin/groups.h"
+
+#include "core/model/topic_name.h"
+#include "core/wire/internal_records.h"
+#include "core/wire/messages/08_offset_commit.h"
+#include "core/wire/messages/09_offset_fetch.h"
+#include "core/wire/messages/15_describe_groups.h"
+#include "core/wire/messages/16_list_groups.h"
+#include "core/wire/messages/42_delete_groups.h"
+#include "core/wire/messages/69_consumer_group_describe.h"
+#include "core/wire/records/consumer_protocol.h"
+
+namespace ottla::admin {
+namespace {
+
+constexpr wire::Version kOffsetsByName = 9;  // later versions of OffsetFetch and OffsetCommit name topics by their ids
+
+using FoundGroup = std::optional<GroupDescription>;
+
+Error unknown_group(const std::string& group) {
+  return {ErrorCode::group_id_not_found,
+          "there is no group \"" + group + "\". `ottla group list` shows all that there are"};
+}
+
+template <class Member>
+void add_member(GroupDescription& info, const Member& member) {
+  std::string_view host = member.client_host.view();
+  if (host.starts_with('/')) host.remove_prefix(1);  // as Java writes an address without a name
+  info.members.push_back(
+      {std::string(member.member_id.view()), std::string(member.client_id.view()), std::string(host)});
+}
+
+void assign(MemberDescription& member, std::string_view topic, const wire::Array<int32_t>& partitions) {
+  for (const int32_t index : partitions) member.partitions.insert({std::string(topic), PartitionIndex(index)});
+}
+
+Future<FoundGroup> fetch_consumer_group(Admin admin, const std::string& name) {
+  using Request = wire::ConsumerGroupDescribeRequest;
+  using Response = wire::ConsumerGroupDescribeResponse;
+  return admin.send<Request, Response>(
+      {.to = CoordinatorKey::of_group(name)},
+      [name](Request& request, wire::Arena& arena) { add_only(request.group_ids, arena) = std::string_view(name); },
+      [name](const Response& response) -> FoundGroup {
+        const Response::Group& group = only_result(response.groups, "group " + name);
+        check_code(group.error_code, "group " + name, group.error_message);
+        GroupDescription info{name, lower_case(group.group_state.view())};
+        for (const Response::Member& member : group.members) {
+          add_member(info, member);
+          for (const auto& topic : member.assignment.topic_partitions) {
+            assign(info.members.back(), topic.topic_name.view(), topic.partitions);
+          }
+        }
+        return info;
+      });
+}
+
+Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
+  using Request = wire::DescribeGroupsRequest;
+  using Response = wire::DescribeGroupsResponse;
+  return admin.send<Request, Response>(
+      {.to = CoordinatorKey::of_group(name)},
+      [name](Request& request, wire::Arena& arena) { add_only(request.groups, arena) = std::string_view(name); },
+      [name](const Response& response) -> FoundGroup {
+        const Response::Group& group = only_result(response.groups, "group " + name);
+        if (error_from_wire(group.error_code) == ErrorCode::group_id_not_found) return std::nullopt;
+        check_code(group.error_code, "group " + name, group.error_message);
+        GroupDescription info{name, lower_case(group.group_state.view())};
+        if (info.state == "dead") return std::nullopt;  // as older versions report it
+        for (const Response::Member& member : group.members) {
+          add_member(info, member);
+          if (group.protocol_type.view() != "consumer") continue;
+          // Any client may have written the assignment.
+          const auto record = wire::parse_record_envelope(wire::message_of<wire::ConsumerProtocolAssignment>(),
+                                                          member.member_assignment.view());
+          wire::Arena arena;
+          wire::ConsumerProtocolAssignment assignment;
+          if (!record.ok() || !wire::decode(record->body, record->version, arena, assignment).ok()) continue;
+          for (const auto& topic : assignment.assigned_partitions) {
+            assign(info.members.back(), topic.topic.view(), topic.partitions);
+          }
+        }
+        return info;
+      });
+}
+
+Future<GroupDescription> add_log_offsets(Admin admin, GroupDescription group) {
+  OffsetQuery query{
+      .topics = {}, .timestamps = {kOffsetEarliest, kOffsetLatest}, .required = OffsetQuery::Required::none};
+  for (const auto& [name, partition] : group.partitions) {
+    if (query.topics.empty() || query.topics.back() != name.topic) query.topics.push_back(name.topic);
+  }
+  if (query.topics.empty()) return group;
+  return fetch_offsets(admin, std::move(query)).then([group = std::move(group)](const Metadata& metadata) mutable {
+    // A partition that was empty so far has no committed offset, but belongs to what the group reads.
+    for (const PartitionInfo& partition : metadata.partitions) {
+      GroupPartitionInfo& info = group.partitions[partition.id()];
+      info.first = partition.offsets[0];
+      info.end = partition.offsets[1];
+    }
+    return std::move(group);
+  });
+}
+
+Future<GroupList> list_groups_once(Admin admin) {
+  const auto found = std::make_shared<std::map<std::string, GroupListing>>();
+  const auto ask = [admin, found](const Route& route) {
+    const int32_t node = std::get<BrokerId>(route.to).value();
+    return admin.send<wire::ListGroupsRequest, wire::ListGroupsResponse>(
+        route, nullptr, [found, node](const wire::ListGroupsResponse& response) {
+          check_code(response.error_code, nodes_text({node}));
+          for (const auto& group : response.groups) {
+            const std::string name(group.group_id.view());
+            (*found)[name] = {name, lower_case(group.group_type.view()), lower_case(group.group_state.view()), node};
+          }
+          return Done();
+        });
+  };
+  return ask_coordinators(admin, std::string(kOffsetsTopic), ask).then([found](MissingNodes missing) {
+    GroupList list{{}, std::move(missing)};
+    for (auto& [name, group] : *found) list.groups.push_back(std::move(group));
+    return list;
+  });
+}
+
+void write_partition_members(const TopicPartition& name, JsonWriter& json) {
+  json.key("topic"), json.string(name.topic);
+  json.key("partition"), json.number(name.partition.value());
+}
+
+}  // namespace
+
+Future<GroupList> fetch_groups(Admin admin) {
+  return admin.retry<GroupList>(list_groups_once, [](const GroupList& list) { return list.missing.is_complete; });
+}
+
+Future<FoundGroup> fetch_members(Admin admin, std::string group) {
+  return fetch_consumer_group(admin, group).recover([admin, group](const Error& error) {
+    // Brokers before 4.0 have no groups of the consumer protocol.
+    if (error.code != ErrorCode::group_id_not_found && error.code != ErrorCode::unsupported_version) throw Error(error);
+    return fetch_classic_group(admin, group);
+  });
+}
+
+Future<GroupDescription> fetch_group(Admin admin, std::string group) {
+  return fetch_members(admin, group).then([admin, group](FoundGroup found) {
+    if (!found) throw unknown_group(group);
+    return fetch_committed_offsets(admin, group, false)
+        .then([admin, info = std::move(*found)](const CommittedOffsets& committed) mutable {
+          for (size_t i = 0; i < info.members.size(); ++i) {
+            for (const TopicPartition& name : info.members[i].partitions) info.partitions[name].member = i + 1;
+          }
+          for (const auto& [name, offset] : committed.offsets) info.partitions[name].committed = offset;
+          return add_log_offsets(admin, std::move(info));
+        });
+  });
+}
+
+Future<CommittedOffsets> fetch_committed_offsets(Admin admin, std::string group, bool requires_stable) {
+  return admin.send<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+      {.to = CoordinatorKey::of_group(group), .highest = kOffsetsByName},
+      [group, requires_stable](wire::OffsetFetchRequest& request, wire::Arena& arena) {
+        auto& entry = add_only(request.groups, arena);
+        entry.group_id = std::string_view(group);
+        entry.topics = wire::null;
+        request.require_stable = requires_stable;
+      },
+      [about = "group " + group](const wire::OffsetFetchResponse& response) {
+        const auto& result = only_result(response.groups, about);
+        check_code(result.error_code, about);
+        CommittedOffsets committed;
+        for (const auto& topic : result.topics) {
+          for (const auto& partition : topic.partitions) {
+            check_code(partition.error_code, about);
+            if (partition.committed_offset < 0) continue;
+            committed.offsets[{std::string(topic.name.view()), PartitionIndex(partition.partition_index)}] =
+                Offset(partition.committed_offset);
+          }
+        }
+        return committed;
+      });
+}
+
+Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets) {
+  using Request = wire::OffsetCommitRequest;
+  return admin.send<Request, wire::OffsetCommitResponse>(
+      {.to = CoordinatorKey::of_group(group), .highest = kOffsetsByName, .is_change = true},
+      [group, offsets = std::move(offsets)](Request& request, wire::Arena& arena) {
+        const auto topics = arena.array<Request::Topic>(offsets.size());
+        size_t count = 0;
+        for (const auto& [name, offset] : offsets) {
+          Request::Partition& partition = add_only(topics[count].partitions, arena);
+          partition.partition_index = name.partition.value();
+          partition.committed_offset = offset.value();
+          topics[count++].name = std::string_view(name.topic);
+        }
+        request.group_id = std::string_view(group);
+        request.topics = topics;
+      },
+      [about = "group " + group](const wire::OffsetCommitResponse& response) {
+        for (const auto& topic : response.topics) {
+          for (const auto& partition : topic.partitions) {
+            // The coordinator may not know of a new topic yet.
+            const bool is_unknown = error_from_wire(partition.error_code) == ErrorCode::unknown_topic_or_partition;
+            if (is_unknown) throw response_error(ErrorCode::unknown_topic_id, about, "its coordinator lacks the topic");
+            check_code(partition.error_code, about);
+          }
+        }
+        return Done();
+      });
+}
+
+Future<DeletedGroup> delete_group(Admin admin, std::string group, bool may_be_missing) {
+  return admin.send<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse>(
+      {.to = CoordinatorKey::of_group(group), .is_change = true},
+      [group](wire::DeleteGroupsRequest& request, wire::Arena& arena) {
+        add_only(request.groups_names, arena) = std::string_view(group);
+      },
+      [group, may_be_missing](const wire::DeleteGroupsResponse& response) {
+        const int16_t code = only_result(response.results, "group " + group).error_code;
+        const ErrorCode error = error_from_wire(code);
+        if (error == ErrorCode::non_empty_group) {
+          throw Error(error, "group " + group + " has members. Stop them first; `ottla group describe " + group +
+                                 "` shows them");
+        }
+        if (error == ErrorCode::group_id_not_found && !may_be_missing) throw unknown_group(group);
+        if (error != ErrorCode::group_id_not_found) check_code(code, "group " + group);
+        return DeletedGroup{group};
+      });
+}
+
+std::vector<GroupRow> rows_of(const GroupDescription& group) {
+  std::vector<GroupRow> rows;
+  std::set<size_t> busy;
+  for (const auto& [name, partition] : group.partitions) {
+    busy.insert(partition.member);
+    rows.push_back({&group, &name, partition.member == 0 ? nullptr : &group.members[partition.member - 1], partition});
+  }
+  for (size_t i = 0; i < group.members.size(); ++i) {
+    if (!busy.contains(i + 1)) rows.push_back({&group, nullptr, &group.members[i], {}});
+  }
+  return rows;
+}
+
+void write(const GroupListing& group, JsonWriter& json) {
+  json.begin_object();
+  json.key("group"), json.string(group.name);
+  json.key("type"), json.string(group.type);
+  json.key("state"), json.string(group.state);
+  json.key("coordinator"), json.number(group.coordinator);
+  json.end_object();
+}
+
+void write(const GroupList& list, JsonWriter& json) {
+  json.begin_object();
+  json.key("groups"), write(list.groups, json);
+  write_members(list.missing, json);
+  json.end_object();
+}
+
+void write(const MemberDescription& member, JsonWriter& json) {
+  json.begin_object();
+  json.key("memberId"), json.string(member.id);
+  json.key("clientId"), json.string(member.client);
+  json.key("clientHost"), json.string(member.host);
+  json.key("partitions"), json.begin_array();
+  for (const auto& name : member.partitions)
+    json.begin_object(), write_partition_members(name, json), json.end_object();
+  json.end_array();
+  json.end_object();
+}
+
+void write(const GroupRow& row, JsonWriter& json) {
+  json.begin_object();
+  json.key("group"), json.string(row.group->name);
+  json.key("state"), json.string(row.group->state);
+  json.key("topic"), row.name == nullptr ? json.null() : json.string(row.name->topic);
+  json.key("partition"), row.name == nullptr ? json.null() : json.number(row.name->partition.value());
+  json.key("offset"), write_offset(row.partition.committed, json);
+  json.key("logEndOffset"), write_offset(row.partition.end, json);
+  json.key("lag"), row.partition.lag() < 0 ? json.null() : json.number(row.partition.lag());
+  json.key("memberId"), row.member == nullptr ? json.null() : json.string(row.member->id);
+  json.key("clientId"), row.member == nullptr ? json.null() : json.string(row.member->client);
+  json.key("clientHost"), row.member == nullptr ? json.null() : json.string(row.member->host);
+  json.end_object();
+}
+
+void write(const GroupDescription& group, JsonWriter& json) { write(rows_of(group), json); }
+
+void write(const CommittedOffsets& committed, JsonWriter& json) {
+  json.begin_array();
+  for (const auto& [name, offset] : committed.offsets) {
+    json.begin_object();
+    write_partition_members(name, json);
+    json.key("offset"), json.number(offset.value());
+    json.end_object();
+  }
+  json.end_array();
+}
+
+void write(const DeletedGroup& group, JsonWriter& json) {
+  json.begin_object();
+  json.key("group"), json.string(group.name);
+  json.end_object();
+}
+
+}  // namespace ottla::admin

@@ -1,0 +1,17 @@
+// The operations by name, with JSON for their arguments and results. So other languages have them all through one
+// function. docs/reference/admin.md documents each.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "cluster/admin/admin.h"
+
+namespace ottla::admin {
+
+// Starts an operation. `arguments` is a JSON object. The error says what is wrong with the name or the arguments, and
+// then nothing was sent.
+Result<Future<std::string>, std::string> start_operation(Admin admin, std::string_view name,
+                                                         std::string_view arguments);
+
+}  // namespace ottla::admin

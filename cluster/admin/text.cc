@@ -1,0 +1,40 @@
+#include "cluster/admin/text.h"
+
+#include <cctype>
+
+namespace ottla::admin {
+
+std::string count_text(size_t count, std::string_view thing) {
+  return std::to_string(count) + " " + std::string(thing) + (count == 1 ? "" : "s");
+}
+
+std::string nodes_text(const std::set<int32_t>& ids) {
+  constexpr size_t kNamedMax = 12;
+  std::string text = ids.size() == 1 ? "node " : "nodes ";
+  size_t at = 0;
+  for (const int32_t id : ids) {
+    if (at == kNamedMax) return text + " and " + std::to_string(ids.size() - at) + " more";
+    if (at > 0) text += at + 1 == ids.size() ? " and " : ", ";
+    text += std::to_string(id);
+    ++at;
+  }
+  return text;
+}
+
+std::string lower_case(std::string_view text) {
+  std::string lowered(text);
+  for (char& c : lowered) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return lowered;
+}
+
+void write_ids(std::span<const int32_t> ids, JsonWriter& json) {
+  json.begin_array();
+  for (const int32_t id : ids) json.number(id);
+  json.end_array();
+}
+
+void write_offset(const std::optional<Offset>& offset, JsonWriter& json) {
+  offset.has_value() ? json.number(offset->value()) : json.null();
+}
+
+}  // namespace ottla::admin

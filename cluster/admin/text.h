@@ -1,0 +1,43 @@
+// Words and JSON for the results of operations. Each result has one JSON form: its overload of write().
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/json_writer.h"
+#include "core/model/ids.h"
+
+namespace ottla::admin {
+
+// "1 node", "3 nodes".
+std::string count_text(size_t count, std::string_view thing);
+// "node 3", "nodes 2 and 3", "nodes 1, 2 and 3". Of more than twelve, the rest are counted: "... and 30 more".
+std::string nodes_text(const std::set<int32_t>& ids);
+// Kafka's words for states begin with capitals; ours do not.
+std::string lower_case(std::string_view text);
+
+void write_ids(std::span<const int32_t> ids, JsonWriter& json);
+// A number, or null.
+void write_offset(const std::optional<Offset>& offset, JsonWriter& json);
+
+template <class T>
+void write(const std::vector<T>& list, JsonWriter& json) {
+  json.begin_array();
+  for (const T& one : list) write(one, json);
+  json.end_array();
+}
+
+template <class T>
+std::string to_json(const T& result) {
+  std::string text;
+  JsonWriter json(text);
+  write(result, json);
+  return text;
+}
+
+}  // namespace ottla::admin
