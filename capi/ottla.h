@@ -369,7 +369,7 @@ OTTLA_API const int32_t* ottla_events_partitions(const ottla_events* events) OTT
 /* For records: the offset where the record is stored; -1 if it is not stored or its offset is unknown. (since 0.1) */
 OTTLA_API const int64_t* ottla_events_offsets(const ottla_events* events) OTTLA_NOEXCEPT;
 
-/* The text of one event: a response as JSON (ottla_client_request), or an error message. "" if there is none.
+/* The text of one event: JSON (ottla_client_admin, ottla_client_request), or an error message. "" if there is none.
  * (since 0.1) */
 OTTLA_API const char* ottla_events_text(const ottla_events* events, size_t index) OTTLA_NOEXCEPT;
 
@@ -397,7 +397,16 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_connect(ottla_client* client
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_notify_connected(ottla_client* client, ottla_queue* queue,
                                                                      uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Sends any request of Kafka's protocol, which includes all admin operations. `api` is its name ("CreateTopics"), and
+/* Starts an admin operation, such as "create_topic", "describe_group", "describe_cluster", "can_stop" or
+ * "finalize_upgrade". docs/reference/admin.md lists them all. `arguments` is a JSON object, or NULL. The operation finds
+ * the responsible nodes, and is retried until the timeout. Its event has the result as JSON, or an error's code and
+ * message. An unknown operation or a wrong argument fails at once with INVALID_ARGUMENT, and no event follows.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_client_admin(ottla_client* client, const char* operation,
+                                                          const char* arguments, int64_t timeout_ms, ottla_queue* queue,
+                                                          uint64_t tag) OTTLA_NOEXCEPT;
+
+/* Sends any request of Kafka's protocol, once and without retries. `api` is its name ("CreateTopics"), and
  * `body` a JSON object with Kafka's field names; missing fields get their defaults. `to` is the destination: "" any
  * broker, "broker 2", "partition 0 of orders" its leader, "group billing" or "transaction t-1" its coordinator. The
  * response is the event's text, as JSON. The event's code reports only whether a response arrived; the broker's error

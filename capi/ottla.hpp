@@ -252,6 +252,17 @@ class Client {
   void notify_connected(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_client_notify_connected(handle_.get(), queue.handle(), tag));
   }
+  // Runs an admin operation and waits for its result. The arguments and the result are JSON (ottla_client_admin).
+  [[nodiscard]] std::string admin(const std::string& operation, const std::string& arguments = "{}",
+                                  int64_t timeout_ms = 30'000) const {
+    const Queue queue(1);
+    admin(operation, arguments, timeout_ms, queue, 0);
+    return response_of(queue.poll(-1));
+  }
+  void admin(const std::string& operation, const std::string& arguments, int64_t timeout_ms, const Queue& queue,
+             uint64_t tag) const {
+    throw_if(ottla_client_admin(handle_.get(), operation.c_str(), arguments.c_str(), timeout_ms, queue.handle(), tag));
+  }
   // Sends any request of Kafka's protocol and waits for the response. Both are JSON (ottla_client_request).
   [[nodiscard]] std::string request(const std::string& api, const std::string& body, const std::string& to = {},
                                     int64_t timeout_ms = 30'000) const {

@@ -90,6 +90,7 @@ SIGNATURE(ottla_events_destroy, void, ottla_events*);
 
 SIGNATURE(ottla_client_open, ottla_error*, const ottla_options*, ottla_client**);
 SIGNATURE(ottla_client_connect, ottla_error*, ottla_client*, int64_t);
+SIGNATURE(ottla_client_admin, ottla_error*, ottla_client*, const char*, const char*, int64_t, ottla_queue*, uint64_t);
 SIGNATURE(ottla_client_request, ottla_error*, ottla_client*, const char*, const char*, const char*, int64_t,
           ottla_queue*, uint64_t);
 SIGNATURE(ottla_client_destroy, void, ottla_client*);

@@ -51,4 +51,14 @@ ottla_error* ottla_client_request(ottla_client* client, const char* api, const c
   return sent.ok() ? nullptr : fail(sent.error());
 }
 
+ottla_error* ottla_client_admin(ottla_client* client, const char* operation, const char* arguments, int64_t timeout_ms,
+                                ottla_queue* queue, uint64_t tag) noexcept {
+  if (ottla_error* error = check(client, __func__)) return error;
+  if (ottla_error* error = check(queue, __func__)) return error;
+  if (operation == nullptr) return null_argument_error(__func__, "the operation's name");
+  const auto started = ottla::call_admin(*client->shared, operation, arguments == nullptr ? "{}" : arguments,
+                                         ottla::capi::wait_duration(timeout_ms), queue->events, tag);
+  return started.ok() ? nullptr : fail(started.error());
+}
+
 void ottla_client_destroy(ottla_client* client) noexcept { ottla::capi::destroy(client, __func__); }

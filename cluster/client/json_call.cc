@@ -4,14 +4,20 @@
 #include <optional>
 #include <utility>
 
+#include "cluster/admin/operations.h"
 #include "cluster/client/message_json.h"
 #include "core/base/json_writer.h"
 #include "core/model/settings.h"
+#include "core/os/posix_clock.h"
 #include "core/wire/codec.h"
 #include "core/wire/registry.h"
 
 namespace ottla {
 namespace {
+
+ClientError full_queue_error() {
+  return {ErrorCode::queue_full, "too many results wait in the queue; take them first"};
+}
 
 // Takes `first` off the front of the text if it is there.
 bool skip(std::string_view& text, std::string_view first) {
@@ -72,8 +78,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
   } catch (const BadJson& error) {
     return refuse(std::string(api) + ": " + error.what());
   }
-  if (!queue->reserve())
-    return Failure(ClientError{ErrorCode::queue_full, "too many results wait in the queue; take them first"});
+  if (!queue->reserve()) return Failure(full_queue_error());
 
   const auto why = std::make_shared<std::string>();
   const auto build = [json, why, row](wire::Version version, wire::Arena& arena) -> const void* {
@@ -94,6 +99,26 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
   };
   const SharedClient::Locked locked = client.lock();
   locked->admin().call(row->request(), timeout, build, done, wire::kVersionLast, *target);
+  locked.wake();
+  return {};
+}
+
+Result<void, ClientError> call_admin(SharedClient& client, std::string_view operation, std::string_view arguments,
+                                     Duration timeout, std::shared_ptr<EventQueue> queue, uint64_t tag) {
+  if (!queue->reserve()) return Failure(full_queue_error());
+  const SharedClient::Locked locked = client.lock();
+  locked->update_time(monotonic_now());
+  const auto started =
+      admin::start_operation(admin::Admin{.scheduler = &locked.scheduler()}.within(timeout), operation, arguments);
+  if (!started.ok()) {
+    queue->release();
+    return Failure(ClientError{ErrorCode::invalid_argument, started.error()});
+  }
+  started->finally([queue = std::move(queue), tag](Result<std::string, admin::Error> outcome) {
+    if (outcome.ok()) return queue->add(tag, ErrorCode::none, std::move(*outcome));
+    const admin::Error& error = outcome.error();
+    queue->add(tag, error.code, error.what() + (error.caveat.empty() ? "" : ". " + error.caveat));
+  });
   locked.wake();
   return {};
 }

@@ -1,5 +1,4 @@
-// Any request of Kafka's protocol as JSON. So other languages have the whole admin API without a function for each
-// request.
+// Any request of Kafka's protocol, and any admin operation, as JSON. So other languages need no function for each.
 #pragma once
 
 #include <memory>
@@ -21,5 +20,10 @@ namespace ottla {
 Result<void, ClientError> call_json(SharedClient& client, std::string_view api, const std::string& body,
                                     std::string_view to, Duration timeout, std::shared_ptr<EventQueue> queue,
                                     uint64_t tag);
+
+// Starts an operation of cluster/admin/operations.h, which is retried until the timeout. The event has its result as
+// JSON, or the code and the text of its error. A returned error was found before anything was sent.
+Result<void, ClientError> call_admin(SharedClient& client, std::string_view operation, std::string_view arguments,
+                                     Duration timeout, std::shared_ptr<EventQueue> queue, uint64_t tag);
 
 }  // namespace ottla

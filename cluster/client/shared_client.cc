@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "cluster/admin/admin.h"
 #include "cluster/net/socket.h"
 #include "cluster/net/thread_without_signals.h"
 #include "core/os/posix_clock.h"
@@ -43,6 +44,7 @@ SharedClient::SharedClient(Client::Options options, FileDescriptor wakeup)
     : bootstrap_(options.network.bootstrap), wakeup_(std::move(wakeup)) {
   client_.emplace(ClientHost::with_entropy(std::move(options)));
   host_.emplace(*client_, static_cast<ClientHost::LockHooks*>(this));
+  scheduler_ = std::make_unique<admin::Scheduler>(*client_);
 }
 
 SharedClient::~SharedClient() {
@@ -61,6 +63,7 @@ void SharedClient::run() {
   const std::lock_guard lock(mutex_);  // sleep() releases it
   host_->run_until(
       [this] {
+        scheduler_->tick();
         for (Observer* observer : observers_) observer->on_turn();
         if (!waiters_.empty()) notify_waiters_if_connected();
         ++turns_;
@@ -72,6 +75,9 @@ void SharedClient::run() {
 
 int SharedClient::sleep(std::vector<pollfd>& sockets, int ms) {
   sockets.push_back({wakeup_.number(), POLLIN, 0});
+  if (const Instant next = scheduler_->next_deadline(); next != Instant::never()) {
+    ms = static_cast<int>(std::clamp<int64_t>((next - monotonic_now() + Duration::from_ns(999'999)).ms(), 0, ms));
+  }
   if (std::exchange(turn_requested_, false)) ms = 0;
   asleep_ = true;
   const auto calls = std::exchange(calls_, {});

@@ -26,6 +26,10 @@
 
 namespace ottla {
 
+namespace admin {
+class Scheduler;
+}
+
 struct ClientError {
   ErrorCode code;
   std::string text;  // for a person: what went wrong, and what would be right
@@ -54,6 +58,8 @@ class SharedClient final : ClientHost::LockHooks {
    public:
     explicit Locked(SharedClient& shared) : shared_(shared), lock_(shared.mutex_) {}
     Client* operator->() const { return &*shared_.client_; }
+    // For admin operations. Their steps run while the lock is held.
+    [[nodiscard]] admin::Scheduler& scheduler() const { return *shared_.scheduler_; }
     // Has the client's thread take a turn soon. Needed after every change that it would not notice by itself.
     void wake() const { shared_.wake(); }
     // Wakes the client, and releases the lock until it has taken a turn. False if the deadline has passed.
@@ -91,6 +97,7 @@ class SharedClient final : ClientHost::LockHooks {
   std::mutex mutex_;             // guards everything below
   std::optional<Client> client_;
   std::optional<ClientHost> host_;
+  std::unique_ptr<admin::Scheduler> scheduler_;
   std::vector<Observer*> observers_;
   std::vector<std::function<void()>> calls_;
   std::vector<Waiter> waiters_;  // for a connection
