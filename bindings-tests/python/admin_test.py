@@ -1,10 +1,15 @@
-"""Admin queries: partitions, groups and their members."""
+"""Admin operations: partitions, groups and their members, and the health of a cluster."""
 
+import asyncio
+import json
+import re
+import subprocess
+import sys
 import time
 
 import ottla
 import pytest
-from conftest import GROUP_PROTOCOLS
+from conftest import GROUP_PROTOCOLS, ROOT
 
 
 def test_a_topic_describes_its_partitions(kafka, name):
@@ -92,3 +97,85 @@ def test_all_groups_are_listed_when_other_nodes_have_taken_those_of_a_dead_one()
         began = time.monotonic()
         assert cluster.groups() == sorted(name for names in groups.values() for name in names)
         assert time.monotonic() - began < 10
+
+
+def test_a_cluster_tells_its_problems_and_which_nodes_can_stop():
+    def wait_until(holds):
+        deadline = time.monotonic() + 60
+        while not holds():
+            assert time.monotonic() < deadline
+            time.sleep(0.02)
+
+    with ottla.Cluster(nodes=3) as cluster:
+        cluster.create_topic("orders", 3, replication_factor=3, settings={"min.insync.replicas": 2})
+        wait_until(lambda: cluster.describe_cluster()["problems"] == [] and cluster.can_stop(3))
+        assert not cluster.can_stop(2, 3)
+        with pytest.raises(ottla.Error, match="INVALID_ARGUMENT: the cluster has no node 7, only nodes 1, 2 and 3"):
+            cluster.can_stop(7)
+        cluster.nodes[2].kill()
+        wait_until(lambda: cluster.describe_cluster()["health"] == "degraded")
+        assert not cluster.can_stop(2)
+        reasons = " ".join(one["problem"] for one in cluster.admin("can_stop", {"nodes": [2]})["problems"])
+        assert "would lose its majority" in reasons and "would refuse writes" in reasons
+
+
+def test_asking_for_a_quorum_without_a_leader_does_not_block_the_connection():
+    with ottla.Cluster(nodes=3) as cluster:
+        cluster.create_topic("orders")
+        for node in cluster.nodes[1:]:
+            node.kill()
+        deadline = time.monotonic() + 60
+        while cluster.admin("describe_cluster", {"requestTimeoutMs": 500})["health"] != "unavailable":
+            assert time.monotonic() < deadline
+        assert cluster.request("Metadata", {"topics": None}, to="broker 1")["topics"]
+        assert time.monotonic() < deadline - 45  # the node holds such a request for longer
+
+
+def test_the_library_returns_what_the_program_prints():
+    with ottla.Cluster() as cluster:
+        cluster.create_topic("orders", 2)
+        with cluster.consumer("billing") as consumer:
+            consumer.assign([("orders", 0)])
+            consumer.commit({("orders", 0): 0})
+
+        def printed(*words):
+            command = [sys.executable, "-m", "ottla", *words, "--json", "--bootstrap-server", cluster.bootstrap_servers]
+            return [json.loads(line) for line in subprocess.check_output(command, text=True).splitlines()]
+
+        assert [cluster.describe_cluster()] == printed("cluster")
+        assert [cluster.admin("describe_upgrade")] == printed("upgrade")
+        assert cluster.admin("list_topics") == printed("topic", "list")
+        assert cluster.admin("describe_topics", {"topics": ["orders"]}) == printed("topic", "describe", "orders")
+        assert cluster.admin("list_groups")["groups"] == printed("group", "list")
+        assert cluster.admin("describe_group", {"group": "billing"}) == printed("group", "describe", "billing")
+        settings = cluster.admin("describe_settings", {"kind": "topic", "name": "orders"})
+        assert settings == printed("config", "show", "topic", "orders", "--all")
+
+
+def test_admin_operations_run_on_an_event_loop(servers, name):
+    async def main():
+        async with ottla.aio.connect(servers) as kafka:
+            await kafka.create_topic(name)
+            await kafka.topic(name).send_many([b"x"] * 3)
+            await kafka.admin("delete_records", {"topic": name, "offsets": {0: 2}})
+            assert [(one.start_offset, one.end_offset) for one in await kafka.topic(name).partitions()] == [(2, 3)]
+            with pytest.raises(ottla.UnknownTopicError, match="has no partition 1; it has 1"):
+                await kafka.admin("delete_records", {"topic": name, "offsets": {1: 0}})
+            with pytest.raises(ottla.Error, match="INVALID_ARGUMENT: .*level: expects a number from 0 to 32767"):
+                await kafka.finalize_upgrade(-1)
+
+    asyncio.run(main())
+
+
+def test_the_reference_has_every_operation_with_its_arguments(kafka):
+    def offered(*arguments):
+        with pytest.raises(ottla.Error) as refusal:
+            kafka.admin(*arguments)
+        return refusal.value.message.partition(", only ")[2].split(", ")
+
+    rows = re.findall(r"^\| `(\w+)` \|(.*?)\|.*\|$", (ROOT / "docs/reference/admin.md").read_text(), re.M)
+    documented = {operation: re.findall(r"`(\w+)`", arguments) for operation, arguments in rows}
+    common = ["node", "requestTimeoutMs", "confirmUnknownTopics"]
+    assert {one: offered(one, {"?": 0}) for one in offered("?")} == {
+        one: arguments + common for one, arguments in documented.items()
+    }

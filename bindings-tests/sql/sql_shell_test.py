@@ -178,11 +178,23 @@ def test_a_query_is_printed_for_flink(servers, kafka, orders):
     assert (code, errors) == (1, "ottla: there is no query spend; did you mean spent?\n")
 
 
-def test_the_file_of_a_secure_nodes_admin_is_found(servers, tmp_path):
+def test_the_file_of_a_secure_nodes_admin_is_found(servers, tmp_path, monkeypatch):
+    monkeypatch.delenv("OTTLA_BOOTSTRAP", raising=False)
     file = tmp_path / "ottla-data/ottla.secure/admin.properties"
     file.parent.mkdir(parents=True)
     file.write_text(f"bootstrap.servers={servers}\n")
     assert run("SHOW STREAMS") == (0, "Streams: 0\n", "")
+
+
+def test_the_environment_names_the_cluster_unless_the_command_line_does(servers, tmp_path, monkeypatch):
+    file = tmp_path / "client.properties"
+    file.write_text(f"bootstrap.servers={servers}\n")
+    monkeypatch.delenv("OTTLA_BOOTSTRAP", raising=False)
+    monkeypatch.setenv("OTTLA_COMMAND_CONFIG", str(file))
+    assert run("SHOW STREAMS") == (0, "Streams: 0\n", "")
+    monkeypatch.setenv("OTTLA_BOOTSTRAP", "nowhere")
+    assert "nowhere" in run("SHOW STREAMS")[2]
+    assert run("--command-config", str(file), "SHOW STREAMS") == (0, "Streams: 0\n", "")
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ import threading
 import time
 import warnings
 import weakref
-from collections.abc import Callable, Collection, Coroutine, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any, NamedTuple, Protocol, TypeVar
 
 from ottla import _native
@@ -22,11 +22,9 @@ from ottla._producer import SLOW_CLOSE_SECONDS, Producer, warn_of_slow_close
 from ottla._record import Record, TopicSerdes
 from ottla._registry import Registry
 from ottla._validation import check_name, milliseconds
-from ottla.errors import ClosedError, Error, UnknownTopicError, error_with
+from ottla.errors import ClosedError, Error, error_with
 
 T = TypeVar("T")
-
-EARLIEST, LATEST = -2, -1  # the special timestamps of ListOffsets
 
 _open: weakref.WeakSet[BaseConnection] = weakref.WeakSet()
 _lock = threading.RLock()  # two threads must not each create a connection's producer: only one would be flushed
@@ -173,6 +171,9 @@ class BaseConnection:
     async def _send_request(self, api: str, body: str, to: str, timeout_ms: int) -> tuple[int, str]:
         return self._client.request(api, body, to, timeout_ms)  # type: ignore[no-any-return]
 
+    async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
+        return self._client.admin(operation, arguments, timeout_ms)  # type: ignore[no-any-return]
+
     async def _sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
@@ -199,104 +200,33 @@ class BaseConnection:
             raise error_with(code, f"{api}: {text or ErrorCode(code).name.lower().replace('_', ' ')}")
         return json.loads(text)
 
-    def _check(self, code: int, about: str, text: str | None = None) -> None:
+    async def _admin(self, operation: str, timeout: float = 30, /, **arguments: Any) -> Any:
+        """Runs an operation of docs/reference/admin.md. The library retries it until the timeout."""
+        code, text = await self._run_admin(operation, json.dumps(arguments), milliseconds(timeout))
         if code:
-            raise error_with(code, f"{about}: {text or _descriptions()[code]}")
+            raise error_with(code, text)
+        return json.loads(text)
 
-    async def _retry(self, attempt: Callable[[], Coroutine[Any, Any, T]], timeout: float = 30) -> T:
-        """Retries after retriable errors, for instance during a leader election."""
-        deadline = time.monotonic() + timeout
-        while True:
-            try:
-                return await attempt()
-            except Error as error:
-                is_unknown = error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-                if not error.retriable or is_unknown or time.monotonic() >= deadline:
-                    raise
-            await self._sleep(0.02)
+    async def _describe_topic(self, topic: str, timeout: float = 30) -> Any:
+        return (await self._admin("metadata", timeout, topics=[topic]))["topics"][0]
 
-    async def _topic_metadata(self, topic: str, *, auto_create: bool = False) -> Any:
-        body = {"topics": [{"name": topic}], "allowAutoTopicCreation": auto_create}
-        return (await self._request("Metadata", body))["topics"][0]
+    async def _list_offsets(self, topic: str, *timestamps: int | str, **arguments: Any) -> Any:
+        """The topic's description, in which each partition has an offset for each timestamp."""
+        return (await self._admin("list_offsets", topics=[topic], timestamps=timestamps, **arguments))["topics"][0]
 
-    async def _describe_topic(self, topic: str) -> Any:
-        metadata = await self._topic_metadata(topic)
-        if metadata["errorCode"] == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-            raise UnknownTopicError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {topic}")
-        self._check(metadata["errorCode"], f"topic {topic}")
-        return metadata
-
-    async def _find_or_create(self, topic: str) -> None:
-        """Raises an UnknownTopicError if the topic does not exist and auto.create.topics.enable is false."""
-        try:
-            await self._describe_topic(topic)
-        except UnknownTopicError:
-            code = (await self._topic_metadata(topic, auto_create=True))["errorCode"]
-            if code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-                raise error_with(code, f"there is no topic {topic}, and this user may not create it") from None
-            await self._await_metadata(topic, exists=True, timeout=2)
-            await self._describe_topic(topic)
-
-    async def _await_metadata(self, topic: str, *, exists: bool, timeout: float = 10) -> None:
-        """Waits until the brokers' metadata show a topic's creation or deletion. Kafka's lag behind the response."""
-        deadline = time.monotonic() + timeout
-        while time.monotonic() < deadline:
-            try:
-                await self._describe_topic(topic)
-                is_known = True
-            except Error as error:
-                is_known = error.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-            if is_known == exists:
-                return
-            await self._sleep(0.02)
-
-    async def _leaders(self, topic: str, only: int | None) -> dict[int, int]:
-        """The leader of each partition, or of only one."""
-        partitions = (await self._describe_topic(topic))["partitions"]
-        if only is not None and not 0 <= only < len(partitions):
-            text = f"topic {topic} has no partition {only}; it has {len(partitions)}, counted from 0"
-            raise UnknownTopicError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, text)
-        wanted = [one for one in partitions if only is None or one["partitionIndex"] == only]
-        for one in wanted:
-            if one["leaderId"] < 0:
-                text = f"topic {topic}: partition {one['partitionIndex']} has no leader"
-                if offline := ", ".join(map(str, one.get("offlineReplicas", []))):
-                    text += f"; its replicas are on nodes that are down: {offline}"
-                raise Error(ErrorCode.LEADER_NOT_AVAILABLE, text, retriable=True)
-        return {one["partitionIndex"]: one["leaderId"] for one in wanted}
-
-    async def _list_offsets(
-        self, topic: str, leaders: dict[int, int], timestamp: int, timeout: float = 30, isolation_level: int = 1
-    ) -> dict[int, int]:
-        """The offsets for a timestamp, by partition; -1 where all records are older. Sends one request per leader."""
-        offsets = {}
-        for leader in sorted(set(leaders.values())):
-            partitions = [
-                {"partitionIndex": partition, "currentLeaderEpoch": -1, "timestamp": timestamp}
-                for partition, node in leaders.items()
-                if node == leader
-            ]
-            topics = [{"name": topic, "partitions": partitions}]
-            body = {"replicaId": -1, "isolationLevel": isolation_level, "topics": topics}
-            response = await self._request("ListOffsets", body, to=f"broker {leader}", timeout=timeout)
-            for one in response["topics"][0]["partitions"]:
-                self._check(one["errorCode"], f"topic {topic}, partition {one['partitionIndex']}")
-                offsets[one["partitionIndex"]] = one["offset"]
-        return offsets
-
-    async def _try_offset_bounds(self, topic: str, only: int | None = None) -> OffsetBounds:
-        """A new leader may reject the requests for a moment, so the caller must retry."""
-        leaders = await self._leaders(topic, only)
-        starts = await self._list_offsets(topic, leaders, EARLIEST)
-        return OffsetBounds(leaders, starts, await self._list_offsets(topic, leaders, LATEST))
+    async def _offsets_at(self, topic: str, timestamp: int | str, **arguments: Any) -> dict[int, int]:
+        """By partition; -1 where all records are older."""
+        found = await self._list_offsets(topic, timestamp, **arguments)
+        return {one["partition"]: one["offsets"][0] for one in found["partitions"]}
 
     async def _offset_bounds(self, topic: str, only: int | None = None) -> OffsetBounds:
         check_name("topic", topic)
-        return await self._retry(lambda: self._try_offset_bounds(topic, only))
-
-
-def _descriptions() -> dict[int, str]:
-    return {code: description for code, _, description, *_ in _native.codes()}
+        bounds = OffsetBounds({}, {}, {})
+        for one in (await self._list_offsets(topic, "earliest", "latest", partition=only))["partitions"]:
+            index = one["partition"]
+            bounds.leaders[index] = one["leader"]
+            bounds.starts[index], bounds.ends[index] = one["offsets"]
+        return bounds
 
 
 @atexit.register

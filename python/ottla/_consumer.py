@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla import _native
 from ottla._arrow import RecordBatch
-from ottla._base_connection import EARLIEST, LATEST, BaseConnection
+from ottla._base_connection import BaseConnection
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
 from ottla._hints import keyword_hints
@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 
 K = TypeVar("K")
 V = TypeVar("V")
+
+_SPECIAL_TIMESTAMPS = {"earliest": -2, "latest": -1}  # of ListOffsets
 
 TopicPartition = tuple[str, int]
 """A partition, as the name of its topic and its number: ("orders", 0)."""
@@ -333,7 +335,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
             check_int("position", position, 0)
             self._native.seek(topic, index, position)
         else:
-            special = {"earliest": EARLIEST, "latest": LATEST}.get(position) if isinstance(position, str) else None
+            special = _SPECIAL_TIMESTAMPS.get(position) if isinstance(position, str) else None
             timestamp = timestamp_of(position, "position") if special is None else special
             self._native.seek_to_timestamp(topic, index, timestamp)
         self._drop_buffered({partition})

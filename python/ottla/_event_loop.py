@@ -132,6 +132,9 @@ class LoopConnection(Connection):
     async def _send_request(self, api: str, body: str, to: str, timeout_ms: int) -> tuple[int, str]:
         return await self.run(self.completions.request, self._client, api, body, to, timeout_ms)
 
+    async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
+        return await self.run(self.completions.admin, self._client, operation, arguments, timeout_ms)
+
     async def _poll_reader(self, reader: _native.Reader, topic: TopicSerdes) -> list[Record[Any, Any]] | None:
         while (records := reader.poll(Record, topic, 0)) is None and not reader.at_end():
             await self.run(self.completions.notify_reader_readable, reader)

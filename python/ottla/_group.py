@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import base64
-import io
 import time
 from typing import NamedTuple
 
@@ -13,7 +11,7 @@ from ottla._error_codes import ErrorCode
 from ottla._summaries import group_page
 from ottla._sync import blocking, run_blocking
 from ottla._validation import check_name
-from ottla.errors import Error, TimedOutError
+from ottla.errors import TimedOutError
 
 
 class GroupMember(NamedTuple):
@@ -35,26 +33,6 @@ class GroupMember(NamedTuple):
     client_id: str
     host: str
     partitions: list[tuple[str, int]]
-
-
-def _classic_partitions(assignment: str) -> list[tuple[str, int]]:
-    """Decodes an assignment of the classic protocol. Any client may have written it, so it may be truncated."""
-    data = io.BytesIO(base64.b64decode(assignment)[2:])  # after the version
-
-    def number(size: int) -> int:
-        part = data.read(size)
-        if len(part) < size:
-            raise EOFError
-        return int.from_bytes(part, "big")
-
-    found = []
-    try:
-        for _ in range(number(4)):
-            topic = data.read(number(2)).decode(errors="replace")
-            found += [(topic, number(4)) for _ in range(number(4))]
-    except EOFError:
-        return []
-    return sorted(found)
 
 
 class Group(Displayable):
@@ -83,13 +61,15 @@ class Group(Displayable):
     @blocking
     async def members(self) -> list[GroupMember]:
         """The current members, and their assignments."""
-        connection = self._connection
-        try:
-            return await connection._retry(self._read_members)
-        except Error as error:
-            if error.code not in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
-                raise
-        return await connection._retry(self._read_classic_members)
+        return sorted(
+            GroupMember(
+                member["memberId"],
+                member["clientId"],
+                member["clientHost"],
+                [(one["topic"], one["partition"]) for one in member["partitions"]],
+            )
+            for member in await self._connection._admin("group_members", group=self.name)
+        )
 
     @blocking
     async def offsets(self) -> dict[tuple[str, int], int]:
@@ -122,56 +102,9 @@ class Group(Displayable):
                 )
             await self._connection._sleep(0.01)
 
-    async def _read_members(self) -> list[GroupMember]:
-        result = (
-            await self._connection._request("ConsumerGroupDescribe", {"groupIds": [self.name]}, to=f"group {self.name}")
-        )["groups"][0]
-        self._connection._check(result["errorCode"], f"group {self.name}")
-        members = []
-        for one in result["members"]:
-            partitions = [
-                (topic["topicName"], index)
-                for topic in one["assignment"]["topicPartitions"]
-                for index in topic["partitions"]
-            ]
-            members.append(
-                GroupMember(one["memberId"], one["clientId"], one["clientHost"].lstrip("/"), sorted(partitions))
-            )
-        return sorted(members)
-
-    async def _read_classic_members(self) -> list[GroupMember]:
-        result = (await self._connection._request("DescribeGroups", {"groups": [self.name]}, to=f"group {self.name}"))[
-            "groups"
-        ][0]
-        if result["errorCode"] != ErrorCode.GROUP_ID_NOT_FOUND:
-            self._connection._check(result["errorCode"], f"group {self.name}")
-        members = []
-        for one in result["members"]:
-            partitions = _classic_partitions(one["memberAssignment"]) if result["protocolType"] == "consumer" else []
-            members.append(GroupMember(one["memberId"], one["clientId"], one["clientHost"].lstrip("/"), partitions))
-        return sorted(members)
-
     async def _committed(self) -> dict[tuple[str, int], int]:
-        return await self._connection._retry(self._read_committed)
-
-    async def _read_committed(self) -> dict[tuple[str, int], int]:
-        # The offsets of a transaction that has just committed may still be pending. requireStable reports that.
-        body = {"groups": [{"groupId": self.name, "topics": None}], "requireStable": True}
-        result = (await self._connection._request("OffsetFetch", body, to=f"group {self.name}"))["groups"][0]
-        self._connection._check(result["errorCode"], f"group {self.name}")
-        for partition in (partition for topic in result["topics"] for partition in topic["partitions"]):
-            self._connection._check(partition["errorCode"], f"group {self.name}")
-        names: dict[str, str] = {}
-        if any("topicId" in topic for topic in result["topics"]):
-            known = await self._connection._request("Metadata", {"topics": None})
-            names = {topic["topicId"]: topic["name"] for topic in known["topics"]}
-        return {
-            (topic.get("name") or names.get(topic["topicId"], "?"), partition["partitionIndex"]): partition[
-                "committedOffset"
-            ]
-            for topic in result["topics"]
-            for partition in topic["partitions"]
-        }
+        offsets = await self._connection._admin("group_offsets", group=self.name)
+        return {(one["topic"], one["partition"]): one["offset"] for one in offsets}
 
     async def _lag(self, topic: str | None) -> int:
         committed = await self._committed()
@@ -188,27 +121,3 @@ class Group(Displayable):
 
     def __repr__(self) -> str:
         return f"<ottla.Group {self.name}>"
-
-
-async def list_groups(connection: BaseConnection, timeout: float) -> tuple[set[str], list[str]]:
-    """The groups that the brokers coordinate, and the reasons why others may be missing."""
-    body = {"topics": [{"name": "__consumer_offsets"}], "allowAutoTopicCreation": False}
-    metadata = await connection._request("Metadata", body)
-    partitions = metadata["topics"][0]["partitions"]
-    down = {node for partition in partitions if partition["leaderId"] < 0 for node in partition["offlineReplicas"]}
-    missing = [f"broker {node} is down" for node in sorted(down)]
-    # A fenced broker stays listed for a while. So requests go only to the leaders, if the user may describe the topic.
-    leaders = {partition["leaderId"] for partition in partitions} - {-1}
-    names: set[str] = set()
-    for node in sorted(leaders if partitions else (broker["nodeId"] for broker in metadata["brokers"])):
-        to = f"broker {node}"
-        try:
-            response = await connection._request("ListGroups", None, to, timeout)
-        except Error as error:
-            if not error.retriable:
-                raise
-            missing.append(f"{to} does not respond")
-            continue
-        connection._check(response["errorCode"], to)
-        names.update(group["groupId"] for group in response["groups"])
-    return names, missing

@@ -38,11 +38,17 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     add("--json", action="store_true", help="print JSON, for programs: an object on each line")
     add("--schema-registry", metavar="URL", help="the schema registry; by default the cluster's own")
     add("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of Kafka's producers or consumers")
-    add("--bootstrap-server", "--bootstrap", metavar="TEXT", help=f"the addresses of some nodes ({_BOOTSTRAP})")
+    add(
+        "--bootstrap-server",
+        "--bootstrap",
+        metavar="TEXT",
+        help=f"the addresses of some nodes; by default those in OTTLA_BOOTSTRAP, or {_BOOTSTRAP}",
+    )
     add(
         "--command-config",
         metavar="FILE",
-        help="a client configuration file, with TLS and SASL settings; by default the admin's in ./ottla-data",
+        help="a client configuration file, with TLS and SASL settings; by default the one in OTTLA_COMMAND_CONFIG, "
+        "or the admin's in ./ottla-data",
     )
     options = parser.parse_args(arguments)
     if options.flink_gateway is not None and options.flink is None:
@@ -57,6 +63,9 @@ def _connect(options: argparse.Namespace) -> Connection:
     """The same rules as those of the program's other commands."""
     settings = dict(one.split("=", 1) for one in options.set)
     servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
+    if servers is None and not (config and "bootstrap.servers" in read_properties(config)):
+        servers = os.environ.get("OTTLA_BOOTSTRAP") or None
+    config = config or os.environ.get("OTTLA_COMMAND_CONFIG")
     if servers in (None, _BOOTSTRAP):
         config = config or next(filter(os.path.exists, _ADMIN_FILES), None)
         servers = (read_properties(config) if config else {}).get("bootstrap.servers", _BOOTSTRAP)

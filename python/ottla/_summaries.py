@@ -6,29 +6,28 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
-from ottla._base_connection import EARLIEST, LATEST, BaseConnection
+from ottla._base_connection import BaseConnection
 from ottla._display import ROWS_MAX, Cell, Grid, Page, bar, count, heights
-from ottla.errors import Error
 
-TIMEOUT_SECONDS = 3  # for each response: a summary is not worth a longer wait
+TIMEOUT_SECONDS = 3  # a summary is not worth a longer wait
 
 
 async def cluster_page(connection: BaseConnection, title: str, states: Mapping[int, str] | None = None) -> Page:
     """`states` has the state of each node, if the cluster is in this process."""
     running = [node for node, state in (states or {}).items() if state == "running"]
-    metadata = await connection._request(
-        "Metadata", {"topics": None}, f"broker {running[0]}" if running else "", TIMEOUT_SECONDS
-    )
+    asked = {"node": running[0], "leaders": running} if running else {}
+    metadata = await connection._admin("metadata", TIMEOUT_SECONDS, node=asked.get("node"))
+    bounds = await _bounds(connection, [one["topic"] for one in metadata["topics"] if not one["internal"]], **asked)
     killed = {node for node, state in (states or {}).items() if state == "killed"}  # the metadata lag behind
     partitions = [
-        partition for topic in metadata["topics"] if not topic["isInternal"] for partition in topic["partitions"]
+        partition for topic in metadata["topics"] if not topic["internal"] for partition in topic["partitions"]
     ]
     for partition in partitions:
-        partition["isrNodes"] = [node for node in partition["isrNodes"] if node not in killed]
-    addresses = {broker["nodeId"]: f"{broker['host']}:{broker['port']}" for broker in metadata["brokers"]}
+        partition["isr"] = [node for node in partition["isr"] if node not in killed]
+    addresses = {node["id"]: node["address"] for node in metadata["nodes"]}
     nodes: list[list[Cell]] = []
-    leads = Counter(partition["leaderId"] for partition in partitions if partition["leaderId"] not in killed)
-    in_sync = Counter(node for partition in partitions for node in partition["isrNodes"])
+    leads = Counter(partition["leader"] for partition in partitions if partition["leader"] not in killed)
+    in_sync = Counter(node for partition in partitions for node in partition["isr"])
     for node in sorted(states or addresses):
         nodes.append([node, (states or {}).get(node, "running"), addresses.get(node, ""), leads[node], in_sync[node]])
     if len(nodes) > ROWS_MAX:  # the middle of the table is omitted, and must not hide a node that does not run
@@ -36,17 +35,15 @@ async def cluster_page(connection: BaseConnection, title: str, states: Mapping[i
         stopped = Counter(row[1] for row in nodes if row[1] != "running")
         title += "".join(f"; {number} {state}" for state, number in stopped.items())
     topics: list[list[Cell]] = []
-    for topic in sorted(metadata["topics"], key=lambda topic: topic["name"]):
-        if topic["isInternal"]:
+    for topic in metadata["topics"]:
+        if topic["internal"]:
             continue
-        sizes = [end - start for start, end in (await _bounds(connection, topic, running or None)).values()]
-        replication_factor = max((len(partition["replicaNodes"]) for partition in topic["partitions"]), default=0)
-        under_replicated = sum(
-            len(partition["isrNodes"]) < len(partition["replicaNodes"]) for partition in topic["partitions"]
-        )
+        sizes = [end - start for start, end in bounds.get(topic["topic"], {}).values()]
+        replication_factor = max((len(partition["replicas"]) for partition in topic["partitions"]), default=0)
+        under_replicated = sum(len(partition["isr"]) < len(partition["replicas"]) for partition in topic["partitions"])
         topics.append(
             [
-                topic["name"],
+                topic["topic"],
                 len(topic["partitions"]),
                 replication_factor,
                 f"{len(topic['partitions']) - under_replicated} of {len(topic['partitions'])}"
@@ -63,16 +60,16 @@ async def cluster_page(connection: BaseConnection, title: str, states: Mapping[i
 
 
 async def topic_page(connection: BaseConnection, name: str) -> Page:
-    topic = await connection._describe_topic(name)
-    bounds = await _bounds(connection, topic, None)
+    topic = await connection._describe_topic(name, TIMEOUT_SECONDS)
+    bounds = (await _bounds(connection, [name])).get(name, {})
     largest = max((end - start for start, end in bounds.values()), default=0)
     rows: list[list[Cell]] = []
-    for partition in sorted(topic["partitions"], key=lambda partition: partition["partitionIndex"]):
-        index = partition["partitionIndex"]
+    for partition in topic["partitions"]:
+        index = partition["partition"]
         start, end = bounds.get(index, (None, None))
-        missing = sorted(set(partition["replicaNodes"]) - set(partition["isrNodes"]))
-        isr = _numbers(partition["isrNodes"]) + (f", not {_numbers(missing)}" if missing else "")
-        leader = partition["leaderId"] if partition["leaderId"] >= 0 else None
+        missing = sorted(set(partition["replicas"]) - set(partition["isr"]))
+        isr = _numbers(partition["isr"]) + (f", not {_numbers(missing)}" if missing else "")
+        leader = partition["leader"] if partition["leader"] >= 0 else None
         rows.append([index, leader, isr, start, end, "" if start is None or end is None else bar(end - start, largest)])
     title = (
         f"Topic {name}: {count(len(rows), 'partition')}, "
@@ -84,8 +81,7 @@ async def topic_page(connection: BaseConnection, name: str) -> Page:
 async def group_page(connection: BaseConnection, name: str, committed: Mapping[tuple[str, int], int]) -> Page:
     rows: list[list[Cell]] = []
     lag = 0
-    for topic in sorted({topic for topic, _ in committed}):
-        bounds = await _bounds(connection, await connection._describe_topic(topic), None)
+    for topic, bounds in (await _bounds(connection, sorted({topic for topic, _ in committed}))).items():
         for index, (start, end) in bounds.items():
             offset = committed.get((topic, index))
             at = start if offset is None else offset
@@ -115,18 +111,16 @@ def _numbers(nodes: Any) -> str:
     return " ".join(str(node) for node in sorted(nodes))
 
 
-async def _bounds(connection: BaseConnection, topic: Any, running: list[int] | None) -> dict[int, tuple[int, int]]:
-    """The start and end offsets of each partition whose leader responds."""
-    leaders = {partition["partitionIndex"]: partition["leaderId"] for partition in topic["partitions"]}
-    found: dict[int, tuple[int, int]] = {}
-    for leader in sorted(set(leaders.values())):
-        if leader < 0 or (running is not None and leader not in running):
-            continue
-        led = {partition: node for partition, node in leaders.items() if node == leader}
-        try:
-            start = await connection._list_offsets(topic["name"], led, EARLIEST, TIMEOUT_SECONDS)
-            end = await connection._list_offsets(topic["name"], led, LATEST, TIMEOUT_SECONDS)
-        except Error:
-            continue  # it has just lost the leadership, or does not respond
-        found.update({partition: (start[partition], end[partition]) for partition in led})
-    return dict(sorted(found.items()))
+async def _bounds(connection: BaseConnection, topics: list[str], **asked: Any) -> dict[str, dict[int, tuple[int, int]]]:
+    """By topic, the start and end offsets of each partition whose leader responds."""
+    if not topics:
+        return {}
+    found = await connection._admin(
+        "list_offsets", TIMEOUT_SECONDS, topics=topics, timestamps=["earliest", "latest"], required="none", **asked
+    )
+    return {
+        topic["topic"]: {
+            one["partition"]: tuple(one["offsets"]) for one in topic["partitions"] if None not in one["offsets"]
+        }
+        for topic in found["topics"]
+    }

@@ -1,9 +1,9 @@
 """Lets the blocking client and the asyncio client share one implementation.
 
-Methods that send requests are coroutines. They wait only through five methods of their connection: `_send_request`,
-`_sleep`, `_poll_reader`, `_flush` and `_call`. Those of `ottla.Connection` block. So its coroutines never suspend, and
-`blocking` turns them into ordinary methods. The connection of `ottla.aio` yields to its event loop instead, and awaits
-the same coroutines.
+Methods that send requests are coroutines. They wait only through six methods of their connection: `_send_request`,
+`_run_admin`, `_sleep`, `_poll_reader`, `_flush` and `_call`. Those of `ottla.Connection` block. So its coroutines never
+suspend, and `blocking` turns them into ordinary methods. The connection of `ottla.aio` yields to its event loop
+instead, and awaits the same coroutines.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
 
 from ottla import _native
-from ottla._base_connection import EARLIEST, LATEST, BaseConnection, Disconnected, OffsetBounds
+from ottla._base_connection import BaseConnection, Disconnected, OffsetBounds
 from ottla._consumer import Consumption
 from ottla._display import Displayable, Page
 from ottla._error_codes import ErrorCode
@@ -358,14 +358,10 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         if bad_rows not in ("raise", "null") or (bad_rows == "null" and not self._typed):
             raise ValueError(f'bad_rows: expects "raise", or "null" for a typed topic, not {bad_rows!r}')
         await self._connection._flush()
-
-        async def attempt() -> Range[K, V]:
-            bounds = await self._connection._try_offset_bounds(self.name, partition)
-            starts = await self._offsets("earliest" if start is None else start, bounds, "start")
-            ends = await self._offsets("latest" if end is None else end, bounds, "end")
-            return Range(self._connection, self, starts, ends, last, follow, bad_rows == "null")
-
-        return await self._connection._retry(attempt)
+        bounds = await self._connection._offset_bounds(self.name, partition)
+        starts = await self._offsets("earliest" if start is None else start, bounds, "start", partition)
+        ends = await self._offsets("latest" if end is None else end, bounds, "end", partition)
+        return Range(self._connection, self, starts, ends, last, follow, bad_rows == "null")
 
     @keyword_hints
     def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
@@ -382,7 +378,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         ['tea', 'milk']
         """
         check_name("group", group)
-        run_blocking(self._connection._find_or_create(self.name))
+        run_blocking(self._connection._admin("find_or_create_topic", topic=self.name))
         if not follow:
             self._connection.flush()  # so the loop includes what this connection has sent
         return Consumption(self._connection, self, group, follow, auto_ack)
@@ -395,24 +391,21 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         >>> [(one.partition, one.isr) for one in kafka.topic("orders").partitions()]
         [(0, [1]), (1, [1])]
         """
-        connection = self._connection
+        found = await self._connection._list_offsets(self.name, "earliest", "latest", required="online")
+        return [
+            PartitionState(
+                one["partition"],
+                None if one["leader"] < 0 else one["leader"],
+                one["replicas"],
+                one["isr"],
+                *one["offsets"],
+            )
+            for one in found["partitions"]
+        ]
 
-        async def attempt() -> list[PartitionState]:
-            metadata = await connection._describe_topic(self.name)
-            partitions = {one["partitionIndex"]: one for one in metadata["partitions"]}
-            leaders = {index: one["leaderId"] for index, one in partitions.items() if one["leaderId"] >= 0}
-            starts = await connection._list_offsets(self.name, leaders, EARLIEST)
-            ends = await connection._list_offsets(self.name, leaders, LATEST)
-            return [
-                PartitionState(
-                    index, leaders.get(index), one["replicaNodes"], one["isrNodes"], starts.get(index), ends.get(index)
-                )
-                for index, one in sorted(partitions.items())
-            ]
-
-        return await connection._retry(attempt)
-
-    async def _offsets(self, position: Position, bounds: OffsetBounds, what: str) -> dict[int, int]:
+    async def _offsets(
+        self, position: Position, bounds: OffsetBounds, what: str, only: int | None = None
+    ) -> dict[int, int]:
         leaders, starts, ends = bounds
         if position in ("earliest", "latest"):
             return starts if position == "earliest" else ends
@@ -426,10 +419,10 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
                     f"{what}: a number is an offset, and {position} looks like a timestamp; give that as a datetime"
                 )
             return {partition: min(max(position, starts[partition]), ends[partition]) for partition in leaders}
-        found = await self._connection._list_offsets(self.name, leaders, timestamp_of(position, what))
+        found = await self._connection._offsets_at(self.name, timestamp_of(position, what), partition=only)
         return {
-            partition: ends[partition] if offset < 0 else min(offset, ends[partition])
-            for partition, offset in found.items()
+            partition: end if found.get(partition, -1) < 0 else min(found[partition], end)
+            for partition, end in ends.items()
         }
 
     def __reduce__(self) -> tuple[Any, ...]:

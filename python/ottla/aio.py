@@ -476,7 +476,7 @@ class Topic(Generic[K, V]):
         check_name("group", group)
 
         async def join() -> LoopConsumption:
-            await self.connection._inner._find_or_create(self.name)
+            await self.connection._inner._admin("find_or_create_topic", topic=self.name)
             if not follow:
                 await self.connection._inner._flush()
             return LoopConsumption(self.connection._inner, self._inner, group, follow, auto_ack)
@@ -684,6 +684,10 @@ class Connection(_Closeable[LoopConnection]):
     topics = awaited(ClientApi.topics)
     groups = awaited(ClientApi.groups)
     subjects = awaited(ClientApi.subjects)
+    describe_cluster = awaited(ClientApi.describe_cluster)
+    can_stop = awaited(ClientApi.can_stop)
+    finalize_upgrade = awaited(ClientApi.finalize_upgrade)
+    admin = awaited(ClientApi.admin)
     request = awaited(ClientApi.request)
 
     def sql(self, text: str, *, run: bool = True) -> Coroutine[Any, Any, Any]:

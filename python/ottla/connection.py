@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import threading
-import time
 import warnings
 from collections.abc import Mapping
 from types import TracebackType
@@ -14,8 +13,7 @@ from ottla import _sql
 from ottla._base_connection import BaseConnection
 from ottla._consumer import Consumer, log_client_warning
 from ottla._display import Displayable, Page
-from ottla._error_codes import ErrorCode
-from ottla._group import Group, list_groups
+from ottla._group import Group
 from ottla._hints import AttributeHints, keyword_hints
 from ottla._serdes import SerdePair, SerdeSpec
 from ottla._settings import SettingValue, client_settings, text_of
@@ -25,7 +23,7 @@ from ottla._sync import blocking, run_blocking
 from ottla._topic import Topic
 from ottla._transactions import TransactionalProducer
 from ottla._validation import check_int, check_name, milliseconds
-from ottla.errors import Error, TopicExistsError
+from ottla.errors import Error
 
 __all__ = ["Connection", "connect"]
 
@@ -119,26 +117,14 @@ class ClientApi(AttributeHints):
         check_int("replication_factor", replication_factor, 1)
         if not isinstance(settings or {}, Mapping):
             raise TypeError(f"settings must be a dictionary, not {type(settings).__name__}")
-        configs = [
-            {"name": key, "value": text_of(key, value)} for key, value in (settings or {}).items() if value is not None
-        ]
-        topic = {
-            "name": name,
-            "numPartitions": partitions or -1,
-            "replicationFactor": replication_factor or -1,
-            "configs": configs,
-        }
-
-        async def attempt() -> None:
-            result = (await connection._request("CreateTopics", {"topics": [topic], "timeoutMs": 30_000}))["topics"][0]
-            connection._check(result["errorCode"], f"topic {name}", result.get("errorMessage"))
-
-        try:
-            await connection._retry(attempt)
-        except TopicExistsError:
-            if not exist_ok:
-                raise
-        await connection._await_metadata(name, exists=True)
+        await connection._admin(
+            "create_topic",
+            topic=name,
+            partitions=partitions,
+            replicationFactor=replication_factor,
+            settings={key: text_of(key, value) for key, value in (settings or {}).items() if value is not None},
+            existOk=bool(exist_ok),
+        )
 
     @blocking
     async def delete_topic(self, name: str, *, missing_ok: bool = False) -> None:
@@ -149,12 +135,7 @@ class ClientApi(AttributeHints):
         >>> kafka.topics()
         []
         """
-        connection = self._connect()
-        response = await connection._request("DeleteTopics", {"topics": [{"name": name}], "timeoutMs": 30_000})
-        result = response["responses"][0]
-        if not (missing_ok and result["errorCode"] == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION):
-            connection._check(result["errorCode"], f"topic {name}", result.get("errorMessage"))
-        await connection._await_metadata(name, exists=False)
+        await self._connect()._admin("delete_topic", topic=name, missingOk=bool(missing_ok))
 
     @blocking
     async def topics(self, *, internal: bool = False) -> list[str]:
@@ -164,8 +145,8 @@ class ClientApi(AttributeHints):
         >>> kafka.topics()
         ['orders']
         """
-        topics = (await self._connect()._request("Metadata", {"topics": None}))["topics"]
-        return sorted(topic["name"] for topic in topics if internal or not topic["isInternal"])
+        topics = (await self._connect()._admin("metadata"))["topics"]
+        return [topic["topic"] for topic in topics if internal or not topic["internal"]]
 
     @blocking
     async def groups(self) -> list[str]:
@@ -174,16 +155,12 @@ class ClientApi(AttributeHints):
         >>> kafka.groups()
         []
         """
-        connection = self._connect()
-        deadline = time.monotonic() + _LIST_SECONDS  # until then another coordinator may take over its groups
-        while True:
-            names, missing = await connection._retry(lambda: list_groups(connection, _LIST_SECONDS * 2 / 3))
-            if not missing or time.monotonic() >= deadline:
-                break
-            await connection._sleep(0.1)
-        if missing:
-            warnings.warn(f"the list of groups may be incomplete: {'; '.join(missing)}", RuntimeWarning, stacklevel=1)
-        return sorted(names)
+        found = await self._connect()._admin("list_groups", _LIST_SECONDS, requestTimeoutMs=_LIST_SECONDS * 2000 // 3)
+        if not found["complete"]:
+            missing = "; ".join(f"broker {one['node']} {one['reason']}" for one in found["missing"])
+            text = f"the list of groups may be incomplete: {missing or 'some have no coordinator'}"
+            warnings.warn(text, RuntimeWarning, stacklevel=1)
+        return [group["group"] for group in found["groups"]]
 
     def group(self, name: str) -> Group:
         """Returns a consumer group, to query its members, committed offsets and lag.
@@ -266,6 +243,55 @@ class ClientApi(AttributeHints):
         [Row(total=7)]
         """
         return self._sql_session().execute(text, run, _sql.variables_of_caller())
+
+    @blocking
+    async def describe_cluster(self) -> dict[str, Any]:
+        """The nodes, partitions and problems of the cluster, as `ottla cluster --json` prints them.
+
+        Its "health" is "healthy", "degraded", "unavailable" without a quorum, or "unknown" if this user may not
+        describe the quorum. Each of its "problems" has a "problem" and a "remedy". Those with "advice" do not count
+        for its health.
+
+        >>> cluster = kafka.describe_cluster()
+        >>> cluster["health"], cluster["problems"], [node["state"] for node in cluster["nodes"]]
+        ('healthy', [], ['up'])
+        """
+        return dict(await self._connect()._admin("describe_cluster"))
+
+    @blocking
+    async def can_stop(self, *nodes: int) -> bool:
+        """Whether the nodes with these ids can stop together now, as `ottla cluster can-stop` tells.
+
+        They can if no partition would go offline or fall below min.insync.replicas, and the quorum would keep its
+        majority. Raises an Error if that is not known. `admin("can_stop", ...)` also returns the reasons.
+
+        >>> kafka.can_stop(1)  # it is the only one
+        False
+        """
+        return bool((await self._connect()._admin("can_stop", nodes=nodes))["canStop"])
+
+    @blocking
+    async def finalize_upgrade(self, level: int | None = None, *, dry_run: bool = False) -> int:
+        """Finalizes a level of the feature ottla.version, and returns it. No rollback is possible afterwards.
+
+        level     by default the highest that all nodes support
+        dry_run   True: it only checks that this is possible
+
+        Raises an Error that names the node if one is down or too old. It does nothing if the level is finalized.
+        """
+        return int((await self._connect()._admin("finalize_upgrade", level=level, dryRun=bool(dry_run)))["level"])
+
+    @blocking
+    async def admin(self, operation: str, arguments: Mapping[str, Any] | None = None, *, timeout: float = 30) -> Any:
+        """Runs any admin operation, and returns its result. The reference of admin operations lists them.
+
+        Unlike `request`, it finds the responsible nodes, retries until the timeout, and raises the brokers' errors.
+
+        >>> kafka.create_topic("orders")
+        >>> kafka.admin("change_settings", {"kind": "topic", "name": "orders", "settings": {"retention.ms": "60000"}})
+        [{'topic': 'orders', 'name': 'retention.ms', 'value': '60000'}]
+        """
+        return await self._connect()._admin(operation, timeout, **(arguments or {}))
 
     @blocking
     async def request(

@@ -29,6 +29,15 @@ Options options_of(const std::vector<std::pair<std::string, std::string>>& setti
   return options;
 }
 
+std::pair<int32_t, std::string> await_only_event(const Queue& queue) {
+  Events events;
+  poll_interruptibly(-1, [&](int64_t slice_ms) {
+    events = queue.poll(slice_ms);
+    return events.size() > 0;
+  });
+  return {events.code(0), std::string(events.text(0))};
+}
+
 class RangeReader {
  public:
   RangeReader(const PythonClient& client, bool follow)
@@ -238,14 +247,16 @@ void PythonClient::connect(int64_t wait_ms) const {
 
 std::pair<int32_t, std::string> PythonClient::request(const std::string& api, const std::string& body,
                                                       const std::string& to, int64_t timeout_ms) const {
-  const auto queue = std::make_shared<Queue>(1);
-  client_->request(api, body, to, timeout_ms, *queue, 0);
-  Events events;
-  poll_interruptibly(-1, [&](int64_t slice_ms) {
-    events = queue->poll(slice_ms);
-    return events.size() > 0;
-  });
-  return {events.code(0), std::string(events.text(0))};
+  const Queue queue(1);
+  client_->request(api, body, to, timeout_ms, queue, 0);
+  return await_only_event(queue);
+}
+
+std::pair<int32_t, std::string> PythonClient::admin(const std::string& operation, const std::string& arguments,
+                                                    int64_t timeout_ms) const {
+  const Queue queue(1);
+  client_->admin(operation, arguments, timeout_ms, queue, 0);
+  return await_only_event(queue);
 }
 
 void add_client(py::module_& module) {
@@ -253,6 +264,7 @@ void add_client(py::module_& module) {
       .def(py::init<const std::vector<std::pair<std::string, std::string>>&, const py::object&>(), py::arg("settings"),
            py::arg("log"))
       .def("connect", &PythonClient::connect, py::arg("wait_ms"))
+      .def("admin", &PythonClient::admin, py::arg("operation"), py::arg("arguments"), py::arg("timeout_ms"))
       .def("request", &PythonClient::request, py::arg("api"), py::arg("body"), py::arg("to"), py::arg("timeout_ms"));
   py::class_<RangeReader>(module, "Reader")
       .def(py::init<const PythonClient&, bool>(), py::arg("client"), py::arg("follow"))

@@ -45,6 +45,9 @@ class PythonClient {
   // The code and the text of the response.
   [[nodiscard]] std::pair<int32_t, std::string> request(const std::string& api, const std::string& body,
                                                         const std::string& to, int64_t timeout_ms) const;
+  // The same for an admin operation.
+  [[nodiscard]] std::pair<int32_t, std::string> admin(const std::string& operation, const std::string& arguments,
+                                                      int64_t timeout_ms) const;
   [[nodiscard]] const std::shared_ptr<Client>& client() const { return client_; }
 
  private:

@@ -22,6 +22,10 @@ class CompletionQueue {
                int64_t timeout_ms, uint64_t tag) const {
     client.client()->request(api, body, to, timeout_ms, queue_, tag);
   }
+  void admin(const PythonClient& client, const std::string& operation, const std::string& arguments, int64_t timeout_ms,
+             uint64_t tag) const {
+    client.client()->admin(operation, arguments, timeout_ms, queue_, tag);
+  }
   void notify_connected(const PythonClient& client, uint64_t tag) const {
     client.client()->notify_connected(queue_, tag);
   }
@@ -70,6 +74,8 @@ void add_completion_queue(py::module_& module) {
   py::class_<CompletionQueue>(module, "CompletionQueue")
       .def(py::init<>())
       .def("request", &CompletionQueue::request, py::arg("client"), py::arg("api"), py::arg("body"), py::arg("to"),
+           py::arg("timeout_ms"), py::arg("tag"))
+      .def("admin", &CompletionQueue::admin, py::arg("client"), py::arg("operation"), py::arg("arguments"),
            py::arg("timeout_ms"), py::arg("tag"))
       .def("notify_connected", &CompletionQueue::notify_connected, py::arg("client"), py::arg("tag"))
       .def("notify_writable", &CompletionQueue::notify_writable, py::arg("producer"), py::arg("tag"))

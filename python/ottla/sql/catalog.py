@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any
 
 import duckdb
 
-from ottla._base_connection import LATEST
 from ottla._error_codes import ErrorCode
 from ottla._range import Range
 from ottla._sync import run_blocking
@@ -153,7 +152,7 @@ class Catalog:
         with self._lock:
             is_stale = time.time() - self._refreshed > _STALE_SECONDS
             try:
-                topic_id, start, end = run_blocking(self._connection._retry(lambda: self._bounds(is_stale)))
+                topic_id, start, end = run_blocking(self._bounds(is_stale))
             except UnknownTopicError:
                 topic_id, start, end = None, 0, 0
             if topic_id != self._topic_id or end < self._offset or is_stale:
@@ -168,15 +167,14 @@ class Catalog:
             self._topic_id, self._offset, self._refreshed = topic_id, end, time.time()
 
     async def _bounds(self, is_stale: bool) -> tuple[str | None, int, int]:
-        """If nothing is new, this takes two requests instead of four. An idle worker does little else."""
-        metadata = await self._connection._describe_topic(TOPIC)
-        topic_id = metadata.get("topicId", "")
-        leader = next(one["leaderId"] for one in metadata["partitions"] if one["partitionIndex"] == 0)
-        if topic_id == self._topic_id and leader >= 0 and not is_stale:
-            if await self._connection._list_offsets(TOPIC, {0: leader}, LATEST) == {0: self._offset}:
-                return topic_id, self._offset, self._offset
-        bounds = await self._connection._try_offset_bounds(TOPIC, 0)
-        return topic_id, bounds.starts[0], bounds.ends[0]
+        """If nothing is new, this takes two requests instead of five. An idle worker does little else."""
+        if not is_stale:
+            found = await self._connection._list_offsets(TOPIC, "latest", partition=0)
+            if (found["topicId"], found["partitions"][0]["offsets"]) == (self._topic_id, [self._offset]):
+                return self._topic_id, self._offset, self._offset
+        found = await self._connection._list_offsets(TOPIC, "earliest", "latest", partition=0)
+        start, end = found["partitions"][0]["offsets"]
+        return found["topicId"], start, end
 
     def change(self, name: str, decide: Callable[[], Definition | None]) -> Definition | None:
         """Stores and returns what `decide` returns for a name. None removes its definition.

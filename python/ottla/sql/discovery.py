@@ -72,10 +72,8 @@ def latest_schema(connection: Any, subject: str) -> Schema | None:
 
 
 def _cleanup_policy(connection: Any, topic: str) -> str:
-    resource = {"resourceType": 2, "resourceName": topic, "configurationKeys": ["cleanup.policy"]}
-    [result] = connection.request("DescribeConfigs", {"resources": [resource]})["results"]
-    connection._check(result["errorCode"], f"topic {topic}", result.get("errorMessage"))
-    return str(result["configs"][0]["value"])
+    [policy] = connection.admin("describe_settings", {"kind": "topic", "name": topic, "settings": ["cleanup.policy"]})
+    return str(policy["value"])
 
 
 def _sample(connection: Any, topic: str) -> list[tuple[bytes, bool]]:

@@ -10,12 +10,12 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from ottla import _base_connection
-from ottla._base_connection import LATEST, BaseConnection
+from ottla import _base_connection, _native
+from ottla._base_connection import BaseConnection
 from ottla._error_codes import ErrorCode
 from ottla._sync import run_blocking
 from ottla.connection import Connection
-from ottla.errors import ClosedError, Error, NotConnectedError, TimedOutError, UnknownTopicError
+from ottla.errors import ClosedError, Error, UnknownTopicError
 from ottla.sql import formats
 from ottla.sql.model import Relation
 from ottla.sql.pipeline import Paused, Pipeline, Step
@@ -31,7 +31,7 @@ POLL_SECONDS = 0.2  # the longest wait for records, because idleness depends on 
 _STEP_RECORDS_MAX = 50_000
 _CHECK_SECONDS = 2  # between searches for new partitions, and for topics that were deleted
 _MISSING_SECONDS = 2  # how long a broker's metadata may lack a topic that exists
-_WITNESSES_MAX = 5  # brokers that are asked for a topic that seems not to exist
+_STOP_CHECK_MS = 500  # how long an admin operation may go on when the query is being stopped
 _ENDS_SECONDS = 0.25  # how old the proof may be that an idle partition is read to its end
 
 _DEFAULTS = {
@@ -91,32 +91,24 @@ class Link(Connection):
         self._stopping.wait(seconds)
         self.check()
 
-    async def _topic_metadata(self, topic: str, *, auto_create: bool = False) -> Any:
-        """A broker may not know yet of a topic that another one has just created. So it asks some others."""
-        body = {"topics": [{"name": topic}], "allowAutoTopicCreation": auto_create}
-        response = await self._request("Metadata", body)
-        found, brokers = response["topics"][0], response["brokers"]
-        for broker in brokers[:_WITNESSES_MAX] if len(brokers) > 1 else ():
-            if found["errorCode"] != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-                break
-            with contextlib.suppress(NotConnectedError, TimedOutError):
-                found = (await self._request("Metadata", body, f"broker {broker['nodeId']}", 1))["topics"][0]
-        return found
+    async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
+        completions = _native.CompletionQueue()
+        completions.admin(self._client, operation, arguments, timeout_ms, 0)
+        while not (done := completions.poll(_STOP_CHECK_MS)):
+            self.check()
+        return done[0][1:]
 
-    async def _list_offsets(self, *args: Any, **kwargs: Any) -> dict[int, int]:
-        """The leader of a new topic may not know of it yet. The retry finds out if it is deleted instead."""
-        try:
-            return await super()._list_offsets(*args, **kwargs)
-        except UnknownTopicError as error:
-            raise Error(ErrorCode.LEADER_NOT_AVAILABLE, error.message, retriable=True) from None
+    async def _admin(self, operation: str, timeout: float = 30, /, **arguments: Any) -> Any:
+        """A broker may not know yet of a topic that another one has just created."""
+        return await super()._admin(operation, timeout, confirmUnknownTopics=True, **arguments)
 
     def describe(self, topic: str) -> TopicInfo:
         """Raises Paused if the topic does not exist."""
         deadline = time.monotonic() + _MISSING_SECONDS
         while True:
             try:
-                found = run_blocking(self._retry(lambda: self._describe_topic(topic)))
-                return TopicInfo(found.get("topicId", ""), len(found["partitions"]))
+                found = run_blocking(self._describe_topic(topic))
+                return TopicInfo(found["topicId"], len(found["partitions"]))
             except UnknownTopicError:
                 if time.monotonic() >= deadline:
                     raise Paused(f"topic {topic} was deleted; drop the query and create it again") from None
@@ -124,11 +116,7 @@ class Link(Connection):
 
     def ends(self, topic: str) -> dict[int, int]:
         """The last stable offsets."""
-
-        async def attempt() -> dict[int, int]:
-            return await self._list_offsets(topic, await self._leaders(topic, None), LATEST, _CHECK_SECONDS)
-
-        return run_blocking(self._retry(attempt))
+        return run_blocking(self._offsets_at(topic, "latest", requestTimeoutMs=1000 * _CHECK_SECONDS))
 
 
 def first_offsets(

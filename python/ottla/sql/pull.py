@@ -187,7 +187,7 @@ class Puller:
         """Brings the copy of a table up to date."""
         connection, now = self._connection, time.time()
         _, starts, ends = run_blocking(connection._offset_bounds(relation.topic))
-        topic_id = run_blocking(connection._retry(lambda: connection._describe_topic(relation.topic))).get("topicId")
+        topic_id = run_blocking(connection._describe_topic(relation.topic))["topicId"]
         copied = relation, columns
         copy = self._copies.get(copied)
         if copy is not None and not self._can_continue(copy, relation.topic, topic_id, ends):

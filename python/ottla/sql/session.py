@@ -172,11 +172,11 @@ class Session:
             position = position.replace(tzinfo=position.tzinfo or datetime.timezone.utc)
 
         async def offsets(topic: str) -> dict[int, int]:
-            return await self.link.topic(topic)._offsets(position, await self.link._try_offset_bounds(topic), "start")
+            return await self.link.topic(topic)._offsets(position, await self.link._offset_bounds(topic), "start")
 
         sources = [source.relation for source in plan.sources]
         return {
-            one.name: run_blocking(self.link._retry(functools.partial(offsets, one.topic)))
+            one.name: run_blocking(offsets(one.topic))
             for one in [one for one in sources if one.kind == "stream"] or sources
         }
 
@@ -402,15 +402,7 @@ class Session:
         ends = worker.latest_offsets(self.link, topic, isolation_level=0)
         self._change(new.name, locked, lambda: self.catalog.get(new.name))
         self._check(new, locked)
-
-        async def attempt() -> None:
-            for partition, leader in (await self.link._leaders(topic, None)).items():
-                every = {"name": topic, "partitions": [{"partitionIndex": partition, "offset": ends.get(partition, 0)}]}
-                body = {"topics": [every], "timeoutMs": 30_000}
-                response = await self.link._request("DeleteRecords", body, f"broker {leader}")
-                self.link._check(response["topics"][0]["partitions"][0]["errorCode"], f"topic {topic}")
-
-        run_blocking(self.link._retry(attempt))
+        self.link.admin("delete_records", {"topic": topic, "offsets": ends})
 
     # --- INSERT
 
@@ -543,12 +535,12 @@ class Session:
             columns = "topic, partitions INTEGER, replicas INTEGER"
             rows = sorted(
                 (
-                    one["name"],
+                    one["topic"],
                     len(one["partitions"]),
-                    max((len(it["replicaNodes"]) for it in one["partitions"]), default=0),
+                    max((len(it["replicas"]) for it in one["partitions"]), default=0),
                 )
-                for one in self.link.request("Metadata", {"topics": None})["topics"]
-                if statement.all or not (one["isInternal"] or one["name"].startswith(TOPIC))
+                for one in self.link.admin("metadata")["topics"]
+                if statement.all or not (one["internal"] or one["topic"].startswith(TOPIC))
             )
         elif statement.what == "queries":
             columns = (

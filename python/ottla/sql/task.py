@@ -103,10 +103,13 @@ def dead_letter_topic(definition: Definition) -> str:
 
 
 def topic_settings(link: Link, topic: str) -> dict[str, str]:
-    """Nothing if the user may not see them."""
-    body = {"resources": [{"resourceType": 2, "resourceName": topic, "configurationKeys": None}]}
-    result = run_blocking(link._retry(lambda: link._request("DescribeConfigs", body)))["results"][0]
-    return {one["name"]: one["value"] for one in result["configs"]}
+    """Nothing if the user may not see them, or the broker does not know the topic."""
+    try:
+        return {one["name"]: one["value"] for one in link.admin("describe_settings", {"kind": "topic", "name": topic})}
+    except Error as error:
+        if error.code not in (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION):
+            raise
+        return {}
 
 
 class Spool:

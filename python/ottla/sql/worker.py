@@ -22,7 +22,7 @@ import zlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from ottla._base_connection import LATEST, BaseConnection
+from ottla._base_connection import BaseConnection
 from ottla._error_codes import ErrorCode
 from ottla._sync import run_blocking
 from ottla.connection import Connection
@@ -425,15 +425,8 @@ def forget(connection: Connection, definition: Definition, *, keeps_group: bool 
     if definition.locked_until:
         connection.transactional(snapshot.transactional_id(definition, "clear")).close()
     connection.delete_topic(snapshot.topic_of(definition), missing_ok=True)
-    group = snapshot.group_of(definition)
-
-    async def delete_group() -> None:
-        response = await connection._request("DeleteGroups", {"groupsNames": [group]}, f"group {group}")
-        if (code := response["results"][0]["errorCode"]) != ErrorCode.GROUP_ID_NOT_FOUND:
-            connection._check(code, f"group {group}")
-
     if not keeps_group:
-        run_blocking(connection._retry(delete_group))
+        connection.admin("delete_group", {"group": snapshot.group_of(definition), "missingOk": True})
 
 
 def pause(connection: Connection, catalog: Catalog, definition: Definition, local: LocalWorker | None = None) -> None:
@@ -556,7 +549,7 @@ def _wait_for(
     ids = {}
     for source in query.sources:
         try:
-            ids[source.topic] = run_blocking(connection._describe_topic(source.topic)).get("topicId", "")
+            ids[source.topic] = run_blocking(connection._describe_topic(source.topic))["topicId"]
             ends = run_blocking(connection._offset_bounds(source.topic)).ends
             goal.update({(source.name, at): end for at, end in ends.items()})
         except UnknownTopicError:
@@ -602,11 +595,7 @@ def _wait_for(
 
 
 def latest_offsets(connection: Connection, topic: str, *, isolation_level: int) -> dict[int, int]:
-    async def ends() -> dict[int, int]:
-        leaders = await connection._leaders(topic, None)
-        return await connection._list_offsets(topic, leaders, LATEST, isolation_level=isolation_level)
-
-    return run_blocking(connection._retry(ends))
+    return run_blocking(connection._offsets_at(topic, "latest", readCommitted=isolation_level == 1))
 
 
 def _wait_until_stable(
