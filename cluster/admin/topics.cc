@@ -265,21 +265,30 @@ std::string MissingNodes::text() const {
 }
 
 Future<MissingNodes> ask_coordinators(Admin admin, std::string topic, std::function<Future<Done>(const Route&)> ask) {
-  return fetch_metadata_with_errors(admin, {topic}).then([admin, topic, ask](const Metadata& metadata) {
+  // Metadata list a fenced node for a while, so partitions have to show that it is down. Those of all topics do, if
+  // this one does not exist yet or the user may not describe it.
+  const auto with_partitions = [admin](Metadata metadata) -> Future<Metadata> {
+    if (metadata.partitions.empty()) return fetch_metadata(admin, {});
+    return metadata;
+  };
+  return fetch_metadata_with_errors(admin, {topic}).then(with_partitions).then([=](const Metadata& metadata) {
     const auto missing = std::make_shared<MissingNodes>();
-    // Metadata list a fenced node for a while. So only the leaders are asked, if this user may know them.
+    std::set<int32_t> leaders;
     std::set<int32_t> nodes;
-    if (metadata.partitions.empty() && !lacks_topic(metadata)) {
-      for (const auto& broker : metadata.brokers) nodes.insert(broker.first);
-    }
     for (const PartitionInfo& partition : metadata.partitions) {
       for (const int32_t node : partition.offline_replicas) missing->reasons[node] = "is down";
-      nodes.insert(partition.leader);
+      leaders.insert(partition.leader);
+      if (partition.topic == topic) nodes.insert(partition.leader);
+    }
+    for (const int32_t node : leaders) missing->reasons.erase(node);
+    if (nodes.empty()) {
+      for (const auto& [node, endpoint] : metadata.brokers) {
+        if (!missing->reasons.contains(node)) nodes.insert(node);
+      }
     }
     if (nodes.erase(-1) > 0) missing->offline_topic = topic, missing->is_complete = false;
     std::vector<Future<Done>> asked;
     for (const int32_t node : nodes) {
-      missing->reasons.erase(node);
       asked.push_back(ask(metadata.route_to(admin, node)).recover([missing, node](const Error& error) {
         if (!should_retry(error)) throw Error(error);
         missing->reasons[node] =
