@@ -115,12 +115,16 @@ nav:
   - Notebooks: []  # hooks.py lists notebooks/*.ipynb here
   - Operating:
       - operating/clusters.md
+      - operating/containers.md
+      - operating/kubernetes.md
+      - operating/systemd.md
       - operating/large-clusters.md
       - operating/sizing.md
       - operating/configuration.md
       - operating/security.md
       - operating/durability.md
       - operating/monitoring.md
+      - operating/runbook.md
       - operating/upgrades.md
       - operating/limits.md
       - operating/failures.md
@@ -145,8 +149,10 @@ nav:
       - reference/cli.md
       - reference/sql.md
       - reference/settings.md
+      - reference/admin.md
       - reference/errors.md
       - reference/metrics.md
+      - reference/jmx.md
       - reference/acls.md
       - reference/apis.md
       - reference/schema-registry.md
@@ -179,4 +185,5 @@ nav:
       - internals/glossary.md
       - contributing.md
       - internals/writing-docs.md
+      - internals/releasing.md
       - Security policy: security.md

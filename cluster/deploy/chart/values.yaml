@@ -1,0 +1,59 @@
+# docs/operating/kubernetes.md explains the chart.
+
+# The number of nodes: 1, or at least 3. A node's id is the ordinal of its pod.
+replicas: 3
+
+image:
+  repository: ottla
+  tag: ""  # the chart's version
+  pullPolicy: IfNotPresent
+  pullSecrets: []  # names
+
+# TLS, authentication and ACLs. It cannot be changed after the installation.
+secure:
+  enabled: true
+  # A Secret with the keys bootstrap-secret (at least 32 characters) and admin-password. Without it the chart generates one.
+  existingSecret: ""
+
+# Further settings of the nodes, such as log.retention.hours. With three nodes or more, min.insync.replicas is 2.
+settings: {}
+
+storage:
+  size: 10Gi
+  className: ""  # the default class
+
+# A Service for each pod, for clients outside Kubernetes.
+external:
+  addresses: []  # host:port for each pod, in the order of the ordinals
+  type: LoadBalancer  # or NodePort; then the ports of the addresses are the node ports
+  annotations: {}  # of each Service; {host} stands for the host of its address
+  allowPlaintext: false
+
+# A node handles requests on one core. Its memory limit includes the page cache that it uses.
+resources:
+  requests:
+    cpu: 500m
+    memory: 512Mi
+
+# Set runAsUser, runAsGroup and fsGroup to null where the platform assigns them.
+podSecurityContext:
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  runAsNonRoot: true
+  seccompProfile:
+    type: RuntimeDefault
+
+clusterDomain: cluster.local
+terminationGracePeriodSeconds: 60
+
+# These go into the pod as they are. Settings can refer to the variables as ${env:NAME}, and to files as ${file:PATH}.
+env: []
+volumes: []
+volumeMounts: []
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""

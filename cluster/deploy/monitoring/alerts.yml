@@ -1,0 +1,113 @@
+# Alert rules for Prometheus. docs/operating/runbook.md has a section for each.
+#
+# The rules expect one scrape job for each cluster, with "ottla" in its name. All times are in minutes, also in
+# thresholds (5 * 60), so that the tests can run the same rules sixty times as fast.
+groups:
+  - name: ottla
+    rules:
+      - alert: OttlaNodeUnreachable
+        expr: up{job=~".*ottla.*"} == 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: Prometheus cannot scrape {{ $labels.instance }}."
+
+      - alert: OttlaBrokerFenced
+        expr: max by (job) (ottla_brokers_fenced) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the controller has fenced {{ $value }} of the brokers."
+
+      - alert: OttlaNoController
+        expr: max by (job) (ottla_quorum_leader_id) < 0 or max by (job) (up{job=~".*ottla.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: no node reports a controller."
+
+      # A rolling restart of three voters causes at most three elections.
+      - alert: OttlaFrequentElections
+        expr: max by (job) (changes(ottla_quorum_epoch[30m])) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the voters have held {{ $value }} elections in 30 minutes."
+
+      - alert: OttlaPartitionsOffline
+        expr: sum by (job) (ottla_partitions_offline) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} of the partitions have no leader."
+
+      - alert: OttlaPartitionsUnderMinIsr
+        expr: sum by (job) (ottla_partitions_under_min_isr) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} of the partitions refuse writes with acks=all."
+
+      - alert: OttlaPartitionsUnderReplicated
+        expr: sum by (job) (ottla_partitions_under_replicated) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} of the partitions lack a replica in their ISR."
+
+      # increase() misses an election between a node's start and its first scrape. The second half covers that.
+      - alert: OttlaUncleanElection
+        expr: >-
+          sum by (job) (
+          increase(ottla_leader_elections_unclean_total[15m]) > 0 or
+          ottla_leader_elections_unclean_total > 0 and time() - process_start_time_seconds < 15 * 60)
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: a partition has a new leader that may lack acknowledged records."
+
+      - alert: OttlaLogsOffline
+        expr: ottla_logs_offline > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} of the logs on {{ $labels.instance }} are damaged, or their disk has failed."
+
+      - alert: OttlaDiskAlmostFull
+        expr: ottla_disk_free_bytes / ottla_disk_size_bytes < 0.15
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of {{ $labels.directory }} on {{ $labels.instance }} is free."
+
+      # The errors of one failover leave the range before the alert fires.
+      - alert: OttlaProduceErrors
+        expr: sum by (job, error) (rate(ottla_request_errors_total{api="Produce"}[3m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: producers keep getting {{ $labels.error }}."
+
+      - alert: OttlaConsumerLag
+        expr: max by (job, group, topic) (ottla_group_lag_seconds) > 5 * 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}."
+
+      - alert: OttlaLongTransaction
+        expr: max by (job) (ottla_transaction_oldest_seconds) > 10 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a transaction has been open for {{ $value | humanizeDuration }}."
+
+      - alert: OttlaCertificateExpires
+        expr: ottla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the certificate of {{ $labels.listener }} on {{ $labels.instance }} has less than 14 days left."
+
+      - alert: OttlaLimitReached
+        expr: increase(ottla_limit_reached_total[15m]) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has reached the limit {{ $labels.limit }}."

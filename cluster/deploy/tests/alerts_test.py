@@ -1,0 +1,255 @@
+"""A real Prometheus scrapes three nodes, and evaluates the rules with seconds in place of minutes."""
+
+import contextlib
+import json
+import re
+import signal
+import struct
+import subprocess
+import time
+import urllib.parse
+
+import fetched
+import pytest
+import yaml
+from containers import DEPLOY, KEYED, RECORDS, run
+from fleet import Fleet, get
+from full_disk_test import SmallDisk
+from node_program import eventually, stable_port
+from raw_client import RawClient, batch, string
+
+RULES = DEPLOY / "monitoring/alerts.yml"
+API = "http://127.0.0.1:9090/api/v1"
+FAULTS = {}  # the name of a test -> the alerts that it causes
+
+
+def accelerated(rules):
+    return re.sub(r"\b(\d+)m\b", r"\1s", rules).replace(" * 60", "")
+
+
+def ask(path, **parameters):
+    status, body = get(f"{API}/{path}?{urllib.parse.urlencode(parameters)}")
+    assert status == 200, body
+    return json.loads(body)["data"]
+
+
+def query(expression):
+    return ask("query", query=expression)["result"]
+
+
+def firing():
+    alerts = [alert for alert in ask("alerts")["alerts"] if alert["state"] == "firing"]
+    for alert in alerts:  # Prometheus puts the errors of templates into their text, and nothing for a missing label
+        assert not re.search(r"<|  | \.|^:", alert["annotations"]["summary"]), alert
+    return {alert["labels"]["alertname"].removeprefix("Ottla") for alert in alerts}
+
+
+def await_silence():
+    assert any(eventually(lambda: not ask("alerts")["alerts"]) for _ in range(2)), ask("alerts")
+
+
+def causes(*alerts):
+    """The test gets `fire`, which waits for these alerts. Before and after the test there must be none."""
+
+    def decorate(test):
+        def fire(meanwhile=lambda: None):
+            seen = set()
+
+            def has_seen_all():
+                meanwhile()
+                seen.update(firing())
+                return seen >= set(alerts)
+
+            assert eventually(has_seen_all), set(alerts) - seen
+
+        def run_test(nodes):
+            await_silence()
+            test(nodes, fire)
+            await_silence()
+
+        FAULTS[test.__name__] = alerts
+        return run_test
+
+    return decorate
+
+
+def make_certificate(path, days):
+    key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-keyout", "-"]
+    path.with_suffix(".new").write_text(run("openssl", "req", "-x509", *key, "-subj", "/CN=localhost", "-days", days))
+    path.with_suffix(".new").replace(path)
+
+
+@pytest.fixture(scope="module")
+def nodes(network, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("alerts")
+    make_certificate(folder / "node.pem", 90)
+    settings = {"ssl.keystore.type": "PEM", "ssl.keystore.location": folder / "node.pem"}
+    settings |= {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
+    fleet = Fleet(folder, settings | {"ottla.metrics.lag.interval.ms": 200})
+    fleet.certificate, fleet.disks = folder / "node.pem", {}
+    targets = [f"127.0.0.1:{node.probe_port}" for node in fleet]
+    config = {
+        "global": {"scrape_interval": "500ms", "evaluation_interval": "500ms"},
+        "rule_files": ["alerts.yml"],
+        "scrape_configs": [{"job_name": "ottla", "static_configs": [{"targets": targets}]}],
+    }
+    (folder / "alerts.yml").write_text(accelerated(RULES.read_text()))
+    (folder / "prometheus.yml").write_text(json.dumps(config))
+    with contextlib.ExitStack() as cleanup:
+        # Each has a small disk, so that the free space of this machine does not matter.
+        for node in fleet:
+            disk = fleet.disks[node.id] = cleanup.enter_context(contextlib.closing(SmallDisk(node.folder / "disk")))
+            node.data = node.folder / "disk"
+            node.settings["listeners"] += f",SSL://127.0.0.1:{stable_port()}"
+            node.command = lambda disk=disk, command=node.command: [*disk.enter, *command()]
+        cleanup.enter_context(contextlib.closing(fleet)).start()
+        options = ["--config.file=prometheus.yml", "--storage.tsdb.path=series", "--web.listen-address=127.0.0.1:9090"]
+        log = cleanup.enter_context(open(folder / "log", "w"))
+        prometheus = cleanup.enter_context(subprocess.Popen(["prometheus", *options], cwd=folder, stderr=log))
+        cleanup.callback(prometheus.kill)
+        assert eventually(lambda: get("http://127.0.0.1:9090/-/ready")[0] == 200)
+        assert eventually(lambda: len(query("up == 1")) == 3)
+        yield fleet
+
+
+def controller(nodes):
+    def find():
+        return next((node for node in nodes.running() if node.metrics()["ottla_quorum_leads"] == 1), None)
+
+    return eventually(find)
+
+
+def test_promtool_accepts_the_rules_and_each_has_a_fault():
+    run("promtool", "check", "rules", "--lint-fatal", RULES)
+    names = [rule["alert"] for rule in yaml.safe_load(RULES.read_text())["groups"][0]["rules"]]
+    assert sorted(names) == sorted(f"Ottla{name}" for alerts in FAULTS.values() for name in alerts)
+
+
+def test_every_query_of_the_dashboard_returns_data_and_promtool_accepts_the_metrics(nodes):
+    nodes.run("topic", "create", "traffic", "--partitions", "3")
+    dashboard = json.loads((DEPLOY / "monitoring/dashboard.json").read_text())
+    targets = [target for panel in dashboard["panels"] for target in panel.get("targets", [])]
+    assert len(targets) > 30
+
+    def has_data(target):
+        expression = target["expr"].replace("$job", "ottla").replace("$instance", ".*")
+        series = [each for each in query(expression.replace("$__rate_interval", "30s")) if each["value"][1] != "NaN"]
+        labels = set(re.findall(r"{{(\w+)}}", target.get("legendFormat", "")))
+        return series and labels <= set(series[0]["metric"])
+
+    def is_complete():
+        nodes.run("produce", "traffic", input="tea\n")
+        nodes.run("consume", "traffic", "--group", "readers")
+        nodes.run("topic", "describe", "missing", check=False)
+        targets[:] = [target for target in targets if not has_data(target)]
+        return not targets
+
+    assert eventually(is_complete), [target["expr"] for target in targets]
+    assert len(query('ottla_node_info{job="ottla"}')) == 3  # the dashboard's variables
+    for node in nodes:
+        run("promtool", "check", "metrics", input=get(f"http://127.0.0.1:{node.probe_port}/metrics")[1])
+
+
+@causes("ConsumerLag", "DiskAlmostFull", "CertificateExpires", "LongTransaction", "LimitReached")
+def test_faults_while_all_nodes_run(nodes, fire):
+    nodes.run("topic", "create", "orders", "--partitions", "3")
+    nodes.run("produce", "orders", input="read\n" * 5)
+    nodes.run("consume", "orders", "--group", "billing")
+    nodes.run("group", "reset", "billing", "orders", "--to", "latest")
+    nodes.run("produce", "orders", *KEYED, input=RECORDS)
+    nodes.disks[3].ballast.write_bytes(bytes(nodes.disks[3].available() - (1 << 20)))
+    make_certificate(nodes.certificate, 7)
+    with RawClient(nodes[1].port) as client:
+        # FindCoordinator: throttle time, error, a message that is null or empty, and the node.
+        assert eventually(lambda: client.request(10, 1, string("slow") + b"\1")[4:6] == b"\0\0")
+        [coordinator] = struct.unpack_from(">i", client.request(10, 1, string("slow") + b"\1"), 8)
+        client.socket.sendall(b"\x7f\xff\xff\xff")  # the size of a request
+    with RawClient(nodes[coordinator].port) as client:
+        client.begin_transaction("slow", "orders", 0)
+    fire()
+
+    nodes.run("transaction", "abort", "slow")
+    nodes.disks[3].empty()
+    make_certificate(nodes.certificate, 90)
+    tool = fetched.java("org.apache.kafka.tools.consumer.group.ConsumerGroupCommand")
+    table = run(*tool, "--bootstrap-server", nodes.address, "--describe", "--group", "billing")
+    lags = [int(line.split()[5]) for line in table.splitlines() if line.startswith("billing")]
+    assert len(lags) == 3 and sum(lags) == 101  # the marker of the abort has an offset, too
+    [reported] = query('ottla_group_lag_records{group="billing"}')
+    assert int(reported["value"][1]) == sum(lags)
+    nodes.run("group", "reset", "billing", "orders", "--to", "latest")
+
+
+@causes(
+    "NodeUnreachable",
+    "BrokerFenced",
+    "PartitionsOffline",
+    "PartitionsUnderMinIsr",
+    "PartitionsUnderReplicated",
+    "ProduceErrors",
+)
+def test_a_node_is_killed(nodes, fire):
+    nodes.run("topic", "create", "strict", "--set", "min.insync.replicas=3")
+    nodes.run("topic", "create", "single", "--partitions", "6", "--replication-factor", "1")
+    nodes[3].stop(signal.SIGKILL)
+
+    def produce():
+        for node in nodes.running():
+            with RawClient(node.port) as client:
+                client.produce("strict", batch([b"tea"]))
+
+    assert eventually(lambda: nodes.total("ottla_partitions_under_min_isr") > 0)
+    fire(produce)
+    assert query('ALERTS{error="NOT_ENOUGH_REPLICAS"}') and "NoController" not in firing()
+    nodes[3].start().await_ready()
+
+
+@causes("NoController")
+def test_a_majority_is_killed(nodes, fire):
+    for node in nodes[1], nodes[2]:
+        node.stop(signal.SIGKILL)
+    fire()
+    nodes[1].start(), nodes[2].start()
+    nodes[1].await_ready(), nodes[2].await_ready()
+
+
+@causes("UncleanElection")
+def test_a_replica_that_lacks_records_is_elected(nodes, fire):
+    lossy = ["--partitions", "12", "--replication-factor", "2", "--set", "unclean.leader.election.enable=true"]
+    nodes.run("topic", "create", "lossy", *lossy)
+    nodes[2].stop()
+    nodes.run("produce", "lossy", *KEYED, input=RECORDS)
+    assert "UncleanElection" not in firing()
+    nodes[3].stop(signal.SIGKILL)
+    nodes[2].start()
+    fire()
+    nodes[3].start().await_ready()
+    nodes.run("topic", "delete", "lossy")
+
+
+@causes("LogsOffline")
+def test_a_segment_is_damaged(nodes, fire):
+    nodes.run("topic", "create", "damaged", "--replication-factor", "1")
+    nodes.run("produce", "damaged", input="tea\n" * 10)
+    [(id, segment)] = [(id, path) for id, disk in nodes.disks.items() for path in disk.folder.glob("damaged-0/*.log")]
+    nodes[id].stop()
+    segment.write_bytes(segment.read_bytes().replace(b"tea", b"sea", 1))
+    nodes[id].start().await_ready()
+
+    def fetch():
+        with RawClient(nodes[id].port) as client:
+            client.request(1, 4, client.fetch_body("damaged", 0))
+
+    fire(fetch)
+    nodes.run("topic", "delete", "damaged")
+
+
+@causes("FrequentElections")
+def test_the_controller_keeps_restarting(nodes, fire):
+    def restart():
+        node = controller(nodes)
+        node.stop()
+        node.start().await_ready()
+        time.sleep(1)  # for a scrape
+
+    fire(restart)

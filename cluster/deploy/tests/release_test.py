@@ -1,0 +1,27 @@
+"""What can be checked of a release without compiling it."""
+
+import tarfile
+
+from containers import DEPLOY, ROOT, package, run
+from node_program import OTTLA
+
+
+def test_the_linters_accept_the_workflows_and_the_scripts():
+    run("actionlint", cwd=ROOT)
+    run(
+        "shellcheck", "--external-sources", ".ci/release", DEPLOY / "debian/postinst", DEPLOY / "debian/prerm", cwd=ROOT
+    )
+
+
+def test_a_tag_must_name_the_version():
+    version = run(OTTLA, "--version").split()[1]
+    run(ROOT / ".ci/release", "check", f"v{version}")
+    assert f"expects v{version}" in run(ROOT / ".ci/release", "check", "v99.0.0", check=False).stderr
+
+
+def test_the_archive_has_the_program_and_the_licenses(tmp_path):
+    with tarfile.open(package("archive", tmp_path)) as archive:
+        files = {member.name.split("/")[1]: archive.extractfile(member).read() for member in archive if member.isfile()}
+    assert sorted(files) == ["LICENSE", "THIRD-PARTY-LICENSES.txt", "ottla"]
+    for holder in (b"Sandstorm", b"Yann Collet", b"Fedor Indutny", b"GCC RUNTIME LIBRARY EXCEPTION"):
+        assert holder in files["THIRD-PARTY-LICENSES.txt"]
