@@ -198,8 +198,9 @@ def image(program, work, folder):
     options += [f"--label=org.opencontainers.image.{name}={value}" for name, value in labels.items()]
     run(*buildah, "build", *options, root.parent)
     run(*buildah, "push", "ottla", f"docker-archive:{work}/image.tar")
-    path = folder / f"ottla-{VERSION}-image-{program.architecture}.tar.gz"
-    put(path, gzip.compress(with_tags(work / "image.tar", [f"ottla:{VERSION}", "ottla:latest"]), 6, mtime=0))
+    # Debian 12's buildah cannot load the archive if it is compressed.
+    path = folder / f"ottla-{VERSION}-image-{program.architecture}.tar"
+    put(path, with_tags(work / "image.tar", [f"ottla:{VERSION}", "ottla:latest"]))
     return path
 
 

@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 from containers import DEPLOY, package, run
-from node_program import OTTLA
+from node_program import OTTLA, eventually
 
 UNIT = DEPLOY / "debian/ottla.service"
 
@@ -107,3 +107,21 @@ def test_a_secure_node_stays_within_the_units_filters_and_notifies_systemd(tmp_p
         option("RestrictAddressFamilies")[0].split()
     )
     assert "PROT_WRITE|PROT_EXEC" not in calls
+
+
+def test_the_example_in_the_settings_forms_a_secure_cluster(engine):
+    example = re.sub(r"^#(?=\w)", "", (DEPLOY / "debian/node.properties").read_text(), flags=re.M)
+    example = example.replace(
+        "/var/lib/ottla", "/var/lib/ottla/data"
+    )  # systemd would make the directory the node's own
+    for id, name in enumerate(["alpha", "beta", "gamma"], 1):
+        settings = example.replace("node.id=1", f"node.id={id}").replace("://alpha", f"://{name}")
+        machine = engine.create(name, arguments=option("ExecStart")[0].split()[1:])
+        machine.mount_files(
+            "/etc/ottla", {"node.properties": settings, "bootstrap-secret": "a" * 32, "admin-password": "b" * 32}
+        )
+        machine.start()
+    for machine in engine.containers:
+        machine.await_healthy()
+    shown = ["ottla", "cluster", "--command-config", "/var/lib/ottla/data/ottla.secure/admin.properties"]
+    assert eventually(lambda: engine.containers[0].exec(*shown).count("broker, voter") == 2)
