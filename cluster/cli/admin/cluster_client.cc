@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "cluster/node/config/references.h"
 #include "cluster/node/security/secrets_directory.h"
 #include "core/base/json_writer.h"
 #include "core/model/limits.h"
@@ -91,7 +92,11 @@ ClientConfig read_client_config(const std::string& file) {
     throw CommandError(file + ": line " + std::to_string(properties.error().line) + ": " + properties.error().text);
   }
   ClientConfig config{{}, file, std::move(*properties)};
-  for (const Property& property : config.properties) {
+  std::erase_if(config.properties, [](const Property& one) { return declares_built_in_provider(one.name, one.value); });
+  for (Property& property : config.properties) {
+    auto resolved = resolve_references(property.value);
+    if (!resolved.ok()) throw CommandError(file + ": line " + std::to_string(property.line) + ": " + resolved.error());
+    property.value = std::move(*resolved);
     if (property.name == "bootstrap.servers") config.bootstrap = property.value;
   }
   return config;

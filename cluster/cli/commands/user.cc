@@ -18,6 +18,7 @@
 #include "core/access/scram.h"
 #include "core/model/data_directory.h"
 #include "core/model/settings/rules.h"
+#include "core/os/named_file.h"
 #include "core/os/posix_disk.h"
 #include "core/os/posix_entropy.h"
 
@@ -112,10 +113,25 @@ std::vector<StandardAcl> acls_of(const UserOptions& options) {
   return acls;
 }
 
+// For a program in a container, whose files nobody can fetch. The settings name no other file.
+void add_user_to_standard_output(const UserOptions& options, ClientConfigFile config) {
+  if (config.trusted_pem.empty() && !config.trusted.empty()) {
+    const auto pem = read_user_file(config.trusted, limits::kPropertiesSizeMax);
+    if (!pem.ok()) throw CommandError(pem.error());
+    config.trusted_pem = *pem;
+  }
+  if (const auto acls = acls_of(options); !acls.empty()) ClusterClient(options).call(admin::create_acls, acls);
+  // The output comes first: a password that nobody knows would lock the user out.
+  if (std::fputs(text_of(config).c_str(), stdout) < 0 || std::fflush(stdout) != 0)
+    throw CommandError("cannot write the output");
+  for (const ScramMechanism mechanism : mechanisms_in_order(options)) set_password(options, mechanism, config.password);
+}
+
 void add_user(const UserOptions& options) {
   PosixEntropy entropy;
   ClientConfigFile config = base_client_config(options);
   config.password = make_password(entropy);
+  if (options.file == "-") return add_user_to_standard_output(options, std::move(config));
   const std::filesystem::path path = options.file.empty() ? options.name + ".properties" : options.file;
   const auto other = std::filesystem::path(path).replace_extension(".librdkafka.conf");
   std::map<std::string, std::string> files;
@@ -214,7 +230,8 @@ void add_user_command(CLI::App& program) {
   add_command->add_option("--read", options->reads, "A topic that it may read; orders.* means all that begin so.");
   add_command->add_option("--write", options->writes, "A topic that it may write, but not create.");
   add_command->add_option("--group", options->groups, "A consumer group that it may belong to.");
-  add_command->add_option("--file", options->file, "Where to write the settings; NAME.properties by default.");
+  add_command->add_option("--file", options->file,
+                          "Where to write the settings; NAME.properties by default, and - for standard output.");
   add_command->add_option("--at", options->at,
                           "The listener that it connects to, as SASL_SSL://kafka.example:9094; by default your own.");
   add_command->add_option("--trust", options->trust,

@@ -130,9 +130,17 @@ def test_metrics_need_tls_a_login_and_a_permission_and_probes_need_nothing(secur
     days = (samples(page)['ottla_certificate_expiry_timestamp_seconds{listener="SASL_SSL"}'] - time.time()) / 86400
     assert 360 < days < 366
 
-    file = node.folder / "prometheus.properties"
-    admin(nodes, "user", "add", "prometheus", "--file", file)
-    password = json.loads(file.read_text().split("password=")[1].split(";")[0])
+    # As in a pod: the admin's file refers to the password's, and the new user's settings need no other file.
+    config = node.folder / "admin.properties"
+    config.write_text(
+        "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\nssl.truststore.type=PEM\n"
+        f"ssl.truststore.location={node.data}/ottla.secure/trust.pem\n"
+        'sasl.jaas.config=ScramLoginModule required username="admin" '
+        f'password="${{file:{node.folder.parent}/password}}";\n'
+    )
+    printed = admin(nodes, "user", "add", "prometheus", "--file", "-")
+    assert "ssl.truststore.certificates=-----BEGIN CERTIFICATE" in printed
+    password = json.loads(printed.split("password=")[1].split(";")[0])
     assert scrape("prometheus", password)[0] == 403, "the attack succeeded"
     admin(nodes, "acl", "allow", "prometheus", "describe", "cluster")
     assert scrape("prometheus", password)[0] == 200
