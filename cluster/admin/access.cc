@@ -100,7 +100,7 @@ Future<std::vector<AclInfo>> fetch_acls(Admin admin) {
 Future<size_t> delete_acls(Admin admin, std::vector<StandardAcl> acls) {
   using Request = wire::DeleteAclsRequest;
   return admin.send<Request, wire::DeleteAclsResponse>(
-      {.is_change = true},
+      {.is_change = true, .is_idempotent = false},
       [acls = std::move(acls)](Request& request, wire::Arena& arena) {
         request.filters = entries_of<Request::Filter>(acls, arena);
       },

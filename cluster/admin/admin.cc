@@ -30,6 +30,7 @@ Error send_error(ErrorCode code, const wire::Message& message, const Route& rout
                               : code == ErrorCode::malformed ? " sent a response that cannot be decoded"
                                                              : " has closed the connection"));
   if (route.is_change) error.caveat = "The request may still take effect";
+  error.is_final = !route.is_idempotent;
   return error;
 }
 
@@ -104,7 +105,7 @@ Future<Done> Scheduler::wait(Instant deadline, std::function<bool()> holds) {
 }
 
 bool should_retry(const Error& error) {
-  return is_retriable(error.code) && error.code != ErrorCode::unknown_topic_or_partition;
+  return !error.is_final && is_retriable(error.code) && error.code != ErrorCode::unknown_topic_or_partition;
 }
 
 Admin Admin::within(Duration limit) const {

@@ -59,8 +59,9 @@ bool should_retry(const Error& error);
 struct Route {
   ClientTarget to{};  // by default the Admin's node
   wire::Version highest = wire::kVersionLast;
-  Duration extra_timeout{};  // beyond the Admin's request timeout, once the request is sent
-  bool is_change = false;    // it gets more time, and an error without a response says that it may take effect
+  Duration extra_timeout{};   // beyond the Admin's request timeout, once the request is sent
+  bool is_change = false;     // it gets more time, and an error without a response says that it may take effect
+  bool is_idempotent = true;  // if not, it is sent again only after a node has refused it
 };
 
 // How one operation reaches its cluster, and how long it may take. It is a small value, which steps copy.

@@ -18,6 +18,7 @@ struct Error : std::runtime_error {
   std::string named_text;  // what(), with the code's name if a node has returned it: "topic t: POLICY_VIOLATION: ..."
   std::string unknown_topic;  // the topic that does not exist, if that is the reason
   std::string caveat;         // a sentence that follows the text, if a change may have been made nevertheless
+  bool is_final = false;      // another attempt could do harm
 };
 
 // The error of a response. `about` is "topic orders", or empty. `why` is the response's message, if it has one.

@@ -155,7 +155,10 @@ Future<Done> abort_transaction(Admin admin, std::string id) {
       throw Error(ErrorCode::invalid_txn_state, info.id + " has no transaction open; its state is " + info.state);
     }
     return admin.send<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
-        {.to = CoordinatorKey::of_transactions(info.id), .highest = kInitProducerIdVersionBefore2pc, .is_change = true},
+        {.to = CoordinatorKey::of_transactions(info.id),
+         .highest = kInitProducerIdVersionBefore2pc,
+         .is_change = true,
+         .is_idempotent = false},
         [info](wire::InitProducerIdRequest& request, wire::Arena&) {
           request.transactional_id = std::string_view(info.id);
           request.transaction_timeout_ms = static_cast<int32_t>(info.timeout_ms);

@@ -341,7 +341,7 @@ void HttpServer::finish_call(HttpCallId id, HttpResponse response) {
   bodies_size_ -= call.mapped().body_size;
   Connection* connection = find(call.mapped().connection);
   if (connection == nullptr) return;
-  if (response.status < 500 && response.status != 401 && response.status != 429) count_authenticated(*connection);
+  if (connection->route->shows_authentication(response.status)) count_authenticated(*connection);
   if (connection->is_get && response.body.size() > limits::kHttpUnsentSizeMax &&
       unsent_size_ > limits::kHttpBufferedSizeMax) {
     ++counts_.refused;

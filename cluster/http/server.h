@@ -27,6 +27,11 @@ struct HttpRoute {
   std::function<HttpResponse(int32_t status, std::string_view why)> error;
   // Its responses tell nothing, so a client may call the node by any name.
   bool takes_any_host = false;
+  // Whether a response with this status shows that the client is authenticated. Only such a client keeps its connection
+  // when others need one.
+  bool (*shows_authentication)(int32_t status) = [](int32_t status) {
+    return status < 500 && status != 401 && status != 429;
+  };
 };
 
 class HttpServer final : public ProtocolHandler {

@@ -38,13 +38,17 @@ Result<std::unique_ptr<MonitoringPort>, StartError> MonitoringPort::open(Loop& l
   const auto probe = [port = made.get()](HttpCallId id, const HttpRequest& request, const ClientAddress&) {
     port->probe(id, request);
   };
-  HttpServer::Options server{
-      .routes = {{.path = "/health", .handle = probe, .error = plain_error, .takes_any_host = true},
-                 {.path = "/metrics",
-                  .handle = std::bind_front(&MonitoringPort::scrape, made.get()),
-                  .error = plain_error}},
-      .host_names = std::move(options.host_names),
-      .connections_max = DescriptorBudget::kMetricsClientsMax};
+  HttpServer::Options server{.routes = {{.path = "/health",
+                                         .handle = probe,
+                                         .error = plain_error,
+                                         .takes_any_host = true,
+                                         .shows_authentication = [](int32_t) { return false; }},
+                                        {.path = "/metrics",
+                                         .handle = std::bind_front(&MonitoringPort::scrape, made.get()),
+                                         .error = plain_error,
+                                         .shows_authentication = [](int32_t status) { return status == 200; }}},
+                             .host_names = std::move(options.host_names),
+                             .connections_max = DescriptorBudget::kMetricsClientsMax};
   made->port_ = std::make_unique<HttpPort>(loop, threads, sink, std::move(server), std::move(*socket),
                                            ListenerSecurity{.tls = std::move(options.tls), .takes_plain_text = true});
   return made;

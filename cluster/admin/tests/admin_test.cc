@@ -44,6 +44,13 @@ TEST_F(Retries, end_at_once_if_a_topic_does_not_exist) {
   EXPECT_EQ(count, 1U);
 }
 
+TEST_F(Retries, do_not_repeat_what_could_do_harm_twice) {
+  Error lost(ErrorCode::transport, "");
+  lost.is_final = true;
+  EXPECT_FALSE(run(attempts(admin, {{ErrorCode::not_coordinator, ""}, lost, {ErrorCode::none, ""}})).ok());
+  EXPECT_EQ(count, 2U);
+}
+
 TEST_F(Retries, end_at_the_deadline_with_the_last_error) {
   const Admin limited = admin.within(Duration::from_s(30));
   EXPECT_STREQ(run(attempts(limited, {{ErrorCode::leader_not_available, "no leader"}})).error().what(), "no leader");

@@ -67,6 +67,8 @@ def test_an_unknown_variable_is_a_warning_and_those_of_kubernetes_are_ignored(st
         "KAFKA_LOG_RETENTION_HOUR": "1",
         "OTTLA_LOG_LEVL": "warn",
         "KAFKA_HEAP_OPTS": "-Xmx1G",
+        "KAFKA_ORACLE_URL": "db",
+        "KAFKA_USER": "kafka",
         "KAFKA_PORT": "tcp://10.0.0.1:9092",
         "OTTLA_PORT": "tcp://10.0.0.1:9092",
         "OTTLA_PORT_9092_TCP_ADDR": "10.0.0.1",
@@ -77,10 +79,10 @@ def test_an_unknown_variable_is_a_warning_and_those_of_kubernetes_are_ignored(st
     }
     with start("--env", "--port", "0", **variables) as (line, _, log):
         warnings = [each for each in log.splitlines() if "level=warn" in each]
-        assert "ready" in line and len(warnings) == 3, log
+        assert "ready" in line and len(warnings) == 5, log
         assert "KAFKA_HEAP_OPTS has no effect: it is for the JVM" in warnings[0]
         assert "the nearest is KAFKA_LOG_RETENTION_HOURS" in warnings[1]
-        assert "the nearest is OTTLA_LOG_LEVEL" in warnings[2]
+        assert "the nearest is OTTLA_LOG_LEVEL" in warnings[4]
 
 
 @pytest.mark.parametrize(
@@ -95,6 +97,11 @@ def test_a_wrong_value_or_an_unknown_variable_of_security_stops_the_start(start,
     with start("--env", "--port", "0", **{variable: value}) as (line, _, log):
         assert line == "", "the attack succeeded"
         assert message in log and "hunter2" not in log
+
+
+def test_an_error_names_a_reference_and_not_its_value(start):
+    with start("--port", "0", "--set", "num.partitions=${env:WORD}", WORD="hunter2") as (line, _, log):
+        assert line == "" and 'the value of "${env:WORD}" is not valid' in log and "hunter2" not in log
 
 
 def test_without_listeners_the_node_listens_at_the_advertised_ports(start):

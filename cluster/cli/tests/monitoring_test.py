@@ -1,5 +1,6 @@
 """The probes, the metrics of replication and of groups, the log level, and what systemd is told."""
 
+import contextlib
 import signal
 import socket
 import subprocess
@@ -96,6 +97,26 @@ def test_the_coordinator_reports_the_lag_of_a_group_in_records_and_seconds(fleet
     nodes.run("group", "reset", group, "orders", "--to", "latest")
     assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 0)
     assert nodes.total(f"ottla_group_lag_seconds{labels}}}") == 0
+
+
+def test_the_lag_on_a_log_that_nobody_uses_is_reported_after_a_crash(fleet):
+    nodes = fleet({"ottla.metrics.lag.interval.ms": 100}, count=1, voter_count=1).start()
+    nodes.run("topic", "create", "orders")
+    nodes.run("group", "reset", "billing", "orders", "--to", "earliest")
+    nodes.run("produce", "orders", input="tea\n" * 50)
+    nodes[1].stop(signal.SIGKILL)
+    nodes.start()
+    assert eventually(lambda: nodes.total('ottla_group_lag_records{group="billing",topic="orders"}') == 50)
+
+
+def test_clients_that_hold_connections_do_not_keep_probes_out(fleet):
+    node = fleet(count=1, voter_count=1).start()[1]
+    with contextlib.ExitStack() as held:
+        for request in (b"GET /health/live", b"DELETE /metrics") * 15:
+            connection = held.enter_context(socket.create_connection(("127.0.0.1", node.probe_port)))
+            connection.sendall(request + b" HTTP/1.1\r\nHost: localhost\r\n\r\nG")
+            assert connection.recv(100).startswith(b"HTTP/1.1 "), "the attack succeeded"
+        assert node.probe("live")[0] == 200, "the attack succeeded"
 
 
 def test_errors_are_counted_by_api_and_code_and_long_polling_is_no_service_time(fleet):

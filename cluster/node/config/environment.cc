@@ -51,7 +51,8 @@ std::string variable_of(std::string_view setting) {
 bool is_about_security(std::string_view setting) {
   constexpr std::string_view kWords[] = {"ssl",       "tls",        "sasl",     "secur",  "auth", "acl",
                                          "principal", "super.user", "password", "secret", "jaas", "token"};
-  return std::ranges::any_of(kWords, [&](std::string_view word) { return has_part(setting, word); });
+  const std::string dotted = "." + std::string(setting);
+  return std::ranges::any_of(kWords, [&](std::string_view word) { return has_part(dotted, "." + std::string(word)); });
 }
 
 }  // namespace
@@ -84,7 +85,7 @@ UnknownVariable explain_unknown_variable(std::string_view variable, std::string_
   if (is_for_java) return {std::string(variable) + " has no effect: it is for the JVM, and there is none"};
   const std::string hint = nearest.empty() ? "" : "; the nearest is " + variable_of(nearest);
   return {std::string(variable) + ": there is no setting " + quoted(setting) + hint,
-          is_about_security(setting) || is_about_security(nearest)};
+          is_about_security(setting) || (has_part(setting, ".") && is_about_security(nearest))};
 }
 
 }  // namespace ottla

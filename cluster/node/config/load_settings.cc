@@ -7,6 +7,7 @@
 #include "cluster/node/config/references.h"
 #include "cluster/node/security/security_setup.h"
 #include "core/model/limits.h"
+#include "core/model/quoted.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
@@ -14,6 +15,16 @@
 
 namespace ottla {
 namespace {
+
+// What a reference stands for may be a secret, also where the setting is none.
+std::string without_value(std::string message, std::string_view name, std::string_view value,
+                          std::string_view reference) {
+  const std::string shown = quoted(value);
+  const std::string hidden = "the value of " + quoted(reference);
+  const size_t at = message.find(shown);
+  if (at == std::string::npos) return std::string(name) + ": " + hidden + " is not valid";
+  return message.replace(at, shown.size(), hidden);
+}
 
 class SettingsLoader {
  public:
@@ -35,6 +46,8 @@ class SettingsLoader {
     const auto value = resolve_references(text, &referenced_);
     if (!value.ok()) return loaded_.errors.push_back(where + std::string(name) + ": " + value.error());
     const auto row = loaded_.values.set(name, *value, ConfigSource::static_broker);
+    if (!row.ok() && *value != text && row.error().code != ErrorCode::unknown_setting)
+      return loaded_.errors.push_back(where + without_value(row.error().text, name, *value, text));
     if (!row.ok()) return loaded_.errors.push_back(where + row.error().text);
     if (const std::string warning = setting_warning(**row, name); !warning.empty())
       loaded_.warnings.push_back(where + warning);

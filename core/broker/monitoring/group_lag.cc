@@ -174,8 +174,9 @@ bool GroupLagMonitor::prune(Round& round) {
 
 // --- Other nodes
 
-// A log without other replicas may be dormant. Then its end is its high watermark.
-Offset GroupLagMonitor::local_end(const Partition& partition) const {
+// A log without other replicas may be dormant. Then its end is its high watermark. After a crash that
+// end is unknown, so the log is loaded for the next round.
+Offset GroupLagMonitor::local_end(const Partition& partition) {
   constexpr Offset kUnknown(-1);
   const TopicImage* topic = services_.image->find_topic(partition.topic);
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.index);
@@ -185,7 +186,10 @@ Offset GroupLagMonitor::local_end(const Partition& partition) const {
     return knows ? replica->high_watermark() : kUnknown;
   }
   const Log* log = services_.replicas->find_log(*topic, partition.index);
-  return log != nullptr && log->ends_known() && image->replicas().size() == 1 ? log->log_end() : kUnknown;
+  if (log == nullptr || image->replicas().size() > 1) return kUnknown;
+  if (log->ends_known()) return log->log_end();
+  (void)services_.replicas->find(*topic, partition.index);
+  return kUnknown;
 }
 
 void GroupLagMonitor::receive(BrokerId from, const PeerMessage& message) {

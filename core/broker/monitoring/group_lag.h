@@ -96,7 +96,7 @@ class GroupLagMonitor {
   };
 
   [[nodiscard]] bool may_ask_others() const;
-  [[nodiscard]] Offset local_end(const Partition& partition) const;
+  [[nodiscard]] Offset local_end(const Partition& partition);
   void read_batch(Round& round);
   void request_ends(Round& round);
   void add_batch(Round& round);

@@ -163,6 +163,21 @@ void ClusterMonitor::forget_recovered_nodes() {
   }
 }
 
+bool ClusterMonitor::has_last_complete_replica(size_t node) const {
+  const BrokerId id = world_.machine(node).options().node;
+  const auto depends_on_node = [id](const PartitionImage& one) {
+    if (!one.on_disk || one.replicas().size() == 1 || one.isr().size() + one.elr().size() != 1) return false;
+    return (one.isr().empty() ? one.elr() : one.isr()).front() == id;
+  };
+  bool found = false;
+  if (newest_ == nullptr) return false;
+  newest_->for_each_topic([&](const TopicImage& topic) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) found |= depends_on_node(topic.partitions[i]);
+    return !found;
+  });
+  return found;
+}
+
 bool ClusterMonitor::tolerates_losses(const TopicPartition& partition) const {
   const PartitionImage* found = find(partition);
   // While replicas are being added, fewer of them are enough.

@@ -630,6 +630,7 @@ void SimulationRun::isolate(size_t node) {
 void SimulationRun::lose_first_disk(size_t node) {
   if (!tolerates_disk_loss() || lost_disk() || !can_crash(node)) return;
   if (options_.replication_factor == 1 && !monitor_.disagreement().empty()) return;
+  if (monitor_.has_last_complete_replica(node)) return;  // only an operator could give it a leader again
   lose_disk(node);
 }
 
