@@ -184,6 +184,10 @@ class Ticker(Writer):
         while (left := until - time.monotonic()) > 0:
             self.producer.poll(max(left, 0.001))
 
+    def stop(self):
+        super().stop()
+        self.producer.flush(TIMEOUT_SECONDS)  # or the last record's time would be that of a later poll
+
     def await_more(self, count):
         wanted, deadline = self.sent + count, time.monotonic() + TIMEOUT_SECONDS
         while len(self.times) < wanted:

@@ -405,7 +405,7 @@ Incarnation Broker::Parts::last_known(BrokerId peer) const {
 
 void Broker::Parts::on_peer_process_exited(BrokerId peer, const Incarnation& incarnation) {
   quorum->on_peer_exited(peer);
-  node_liveness->process_exited(peer, incarnation);
+  node_liveness->process_exited(peer, incarnation, now);
   controller->broker_exited(peer, incarnation);
 }
 

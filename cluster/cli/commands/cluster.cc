@@ -207,16 +207,15 @@ void add_cluster_command(CLI::App& program, int& exit_code) {
   command->add_flag("--check", options->check,
                     "Also exit with 3 if there are other problems. Advice does not count: on the number and the "
                     "machines of voters and replicas, on host names, and on finalizing an upgrade.");
-  const auto add_wait = [&](CLI::App* to, const char* what) {
-    to->add_option("--wait", options->wait_s, what)
-        ->type_name("SECONDS")
-        ->expected(0, 1)
-        ->default_str("60")
-        ->check(CLI::NonNegativeNumber);
-  };
-  add_wait(command,
-           "Wait until --check would pass, also while no node responds, and exit as --check does. The number may be "
-           "left out.");
+  command
+      ->add_option(
+          "--wait", options->wait_s,
+          "Wait until --check would pass, also while no node responds, and exit as --check does. The number may be "
+          "left out.")
+      ->type_name("SECONDS")
+      ->expected(0, 1)
+      ->default_str("60")
+      ->check(CLI::Range(0, INT32_MAX));
   command->require_subcommand(0, 1);
   command->callback([options, command, &exit_code] {
     if (command->get_subcommands().empty()) exit_code = show_cluster(*options);
@@ -228,12 +227,15 @@ void add_cluster_command(CLI::App& program, int& exit_code) {
   stop->fallthrough();
   stop->add_option("NODE", options->nodes, "The ids of the nodes that would be down together.")
       ->required()
-      ->check(CLI::NonNegativeNumber);
-  add_wait(stop, "Wait until they can. The number may be left out.");
+      ->check(CLI::Range(0, INT32_MAX));
+  // A flag, so that it cannot take a node's id for its value.
+  stop->add_flag_function(
+      "--wait{60}", [options](int64_t seconds) { options->wait_s = std::clamp<int64_t>(seconds, 0, INT32_MAX); },
+      "Wait until they can: for a minute, or as in --wait=300.");
   stop->callback([options, &exit_code] { exit_code = show_can_stop(*options); });
   CLI::App* removal = command->add_subcommand("remove", "Unregisters a node that is permanently gone.");
   removal->fallthrough();
-  removal->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::NonNegativeNumber);
+  removal->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::Range(0, INT32_MAX));
   removal->callback([options] { remove_node(*options); });
 }
 

@@ -93,7 +93,7 @@ void add_quorum_command(CLI::App& program) {
   const auto add_change = [&](const char* name, const char* what, bool adds) {
     CLI::App* sub = command->add_subcommand(name, what);
     sub->fallthrough();
-    sub->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::NonNegativeNumber);
+    sub->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::Range(0, INT32_MAX));
     sub->callback([options, adds] { change_voter(*options, adds); });
   };
   add_change("add", "Adds a voter. It has to run, and to have joined the cluster.", true);

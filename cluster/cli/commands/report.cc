@@ -23,6 +23,7 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/tar_archive.h"
+#include "cluster/client/registry_transport.h"
 #include "cluster/http/client.h"
 #include "core/model/data_directory.h"
 #include "core/os/named_file.h"
@@ -242,15 +243,33 @@ std::string read_log_tail(const std::string& path) {
   }
   // The name of a secret may have been in the part of the first line that is cut off.
   if (is_cut) tail.erase(0, std::min(tail.find('\n'), tail.size() - 1) + 1);
+  if (!tail.empty() && tail.find(' ') == std::string::npos)
+    throw CommandError(path + " is no log, and may be a secret");
   return tail;
 }
 
-std::string fetch_metrics_page(const std::string& address) {
+// Over TLS it trusts the CA of the client's settings, and logs in as their user.
+void add_security(const ConnectionOptions& options, HttpClient::Options& http, HttpRequest& request) {
+  const auto own = find_client_config(options.bootstrap, options.config).settings().registry();
+  if (!own.ok()) throw CommandError(own.error().text);
+  if (!own->cluster_encryption) return;
+  auto tls = make_client_tls(*own->cluster_encryption);
+  if (!tls.ok()) throw CommandError(tls.error());
+  http.tls = std::move(*tls);
+  const ClientRegistryOptions login{.cluster_credentials = own->cluster_credentials,
+                                    .cluster_encryption = own->cluster_encryption};
+  if (std::string value = registry_authorization(login, http.url, true); !value.empty())
+    request.headers.push_back({"Authorization", std::move(value)});
+}
+
+std::string fetch_metrics_page(const ConnectionOptions& options, const std::string& address) {
   auto url = HttpUrl::parse(address);
   if (!url.ok()) throw CommandError(url.error());
   const std::string target = url->prefix.empty() ? "/metrics" : std::exchange(url->prefix, "");
-  HttpClient client({.url = *url, .response_size_max = kReportSizeMax});
-  const auto response = client.send({.method = "GET", .target = target}, kReportMetricsTimeout);
+  HttpClient::Options http{.url = *url, .response_size_max = kReportSizeMax};
+  HttpRequest request{.method = "GET", .target = target};
+  if (url->is_tls) add_security(options, http, request);
+  const auto response = HttpClient(std::move(http)).send(request, kReportMetricsTimeout);
   if (!response.ok()) throw CommandError(response.error().text);
   if (response->status != 200)
     throw CommandError(url->text() + target + " responds with " + std::to_string(response->status));
@@ -275,7 +294,7 @@ Bytes make_report(const ReportOptions& options) {
   report.attempt("the cluster", [&] { ClusterReport(options, report).add_all(); });
   for (size_t i = 0; i < options.metrics.size(); ++i) {
     report.add("metrics-" + std::to_string(i + 1) + ".txt",
-               [&] { return admin::redact(fetch_metrics_page(options.metrics[i])); });
+               [&] { return admin::redact(fetch_metrics_page(options, options.metrics[i])); });
   }
   return std::move(report).finish();
 }

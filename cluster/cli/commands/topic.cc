@@ -160,10 +160,10 @@ void add_topic_command(CLI::App& program) {
   create_command->fallthrough();
   create_command->add_option("NAME", options->topics, "The topics.")->required();
   create_command->add_option("--partitions", options->partitions, "How many partitions each has.")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(1, INT32_MAX));
   create_command
       ->add_option("--replication-factor", options->replication_factor, "The number of replicas of each partition.")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(1, INT32_MAX));
   create_command->add_option("--set", options->settings, "A setting of the topics, as name=value. May be repeated.")
       ->allow_extra_args(false);
   create_command->callback([options] { create_topics(*options); });

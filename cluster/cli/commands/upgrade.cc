@@ -75,7 +75,7 @@ void add_upgrade_command(CLI::App& program) {
   finalize
       ->add_option("--level", options->level,
                    "The level of ottla.version. By default the highest that all nodes support.")
-      ->check(CLI::NonNegativeNumber);
+      ->check(CLI::Range(0, INT32_MAX));
   finalize->add_flag("--dry-run", options->dry_run, "Only check that it is possible.");
   finalize->callback([options] { finalize_level(*options); });
 }

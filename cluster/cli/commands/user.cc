@@ -121,13 +121,17 @@ void add_user_to_standard_output(const UserOptions& options, ClientConfigFile co
     config.trusted_pem = *pem;
   }
   if (const auto acls = acls_of(options); !acls.empty()) ClusterClient(options).call(admin::create_acls, acls);
-  // The output comes first: a password that nobody knows would lock the user out.
+  // A refusal leaves no output. And if the output fails, the password of this program still works.
+  const auto [first, last] = mechanisms_in_order(options);
+  set_password(options, first, config.password);
   if (std::fputs(text_of(config).c_str(), stdout) < 0 || std::fflush(stdout) != 0)
     throw CommandError("cannot write the output");
-  for (const ScramMechanism mechanism : mechanisms_in_order(options)) set_password(options, mechanism, config.password);
+  set_password(options, last, config.password);
 }
 
 void add_user(const UserOptions& options) {
+  if (options.name.find_first_of("\"\\\r\n") != std::string::npos)
+    throw CommandError("a name with a quote, a backslash or a line break does not fit into a client's file");
   PosixEntropy entropy;
   ClientConfigFile config = base_client_config(options);
   config.password = make_password(entropy);

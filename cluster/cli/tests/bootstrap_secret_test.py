@@ -5,6 +5,7 @@ import json
 import signal
 import ssl
 import subprocess
+import tarfile
 import time
 
 import pytest
@@ -146,3 +147,16 @@ def test_metrics_need_tls_a_login_and_a_permission_and_probes_need_nothing(secur
     assert scrape("prometheus", password)[0] == 200
     assert node.probe("ready") == (200, "ready\n")
     assert get(f"https://127.0.0.1:{node.probe_port}/health/live", trust)[0] == 200
+
+    (node.folder / "prometheus.properties").write_text(printed)
+    refused = nodes.run(
+        "user", "add", "eve", "--file", "-", "--command-config", node.folder / "prometheus.properties", check=False
+    )
+    assert (refused.returncode, refused.stdout) == (1, "")
+    assert "backslash" in admin(nodes, "user", "add", "domain\\name", "--file", "-", check=False).stderr
+
+    archive, url = node.folder / "report.tar.gz", f"https://127.0.0.1:{node.probe_port}"
+    admin(nodes, "report", "--output", archive, "--metrics", url, "--log", node.folder.parent / "secret")
+    with tarfile.open(archive) as report:
+        assert b"ottla_partitions_offline 0" in report.extractfile("ottla-report/metrics-1.txt").read()
+        assert "ottla-report/log-1.txt" not in report.getnames()

@@ -117,6 +117,9 @@ def test_a_restart_is_driven_by_the_answers(three):
     assert ottla("cluster", "--check", *at).returncode == 3
     three[2].start()
     output_of("cluster", "can-stop", "2", "--wait", *at)
+    assert ottla("cluster", "can-stop", "--wait=1", "2", "1", *at).returncode == 3
+    with pytest.raises(subprocess.TimeoutExpired):  # 2 is a node, and no number of seconds
+        subprocess.run([OTTLA, "cluster", "can-stop", "--wait", "2", "1", *at], timeout=1)
     assert json.loads(output_of("cluster", "--wait", "--json", *at))["health"] == "healthy"
 
 

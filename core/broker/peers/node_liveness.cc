@@ -33,7 +33,9 @@ bool NodeLiveness::is_listed(const BrokerImage& broker, Instant now) const {
 bool NodeLiveness::awaits_new_leaders(const MetadataImage& image, Instant now) const {
   return std::any_of(lost_.begin(), lost_.end(), [&](const auto& lost) {
     const BrokerImage* broker = image.find_broker(lost.first);
-    return lost.second.is_suspected(now) && broker != nullptr && !broker->fenced;
+    if (broker == nullptr || broker->fenced) return false;
+    return lost.second.is_suspected(now) ||
+           (lost.second.ended == broker->incarnation && now < lost.second.awaited_until);
   });
 }
 

@@ -25,7 +25,12 @@ class NodeLiveness {
     Lost& lost = lost_[node];
     if (!lost.suspected_until) lost.suspected_until = now + kDetectionMax;  // the loss may be reported again
   }
-  void process_exited(BrokerId node, const Incarnation& process) { lost_[node].ended = process; }
+  // Also when the node's next process has opened a link already.
+  void process_exited(BrokerId node, const Incarnation& process, Instant now) {
+    Lost& lost = lost_[node];
+    lost.ended = process;
+    lost.awaited_until = lost.suspected_until.value_or(now + kDetectionMax);
+  }
   void reconnected(BrokerId node) { lost_.erase(node); }
   void apply(const MetadataDelta& delta, Instant now);
 
@@ -39,6 +44,7 @@ class NodeLiveness {
   struct Lost {
     Incarnation ended;                       // the process that has ended; zero: it may be alive
     std::optional<Instant> suspected_until;  // by then it is known what has happened; nothing: there is a link
+    Instant awaited_until;                   // by then the partitions of `ended` have new leaders
     [[nodiscard]] bool is_suspected(Instant now) const { return suspected_until && now < *suspected_until; }
   };
   std::map<BrokerId, Lost> lost_;

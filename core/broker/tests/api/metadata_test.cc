@@ -95,8 +95,8 @@ TEST(Metadata, a_cached_topic_follows_its_partitions_and_the_brokers) {
   };
   EXPECT_EQ(leader(), 2);
   broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
-  broker.services.node_liveness->process_exited(BrokerId(2),
-                                                broker.services.image->find_broker(BrokerId(2))->incarnation);
+  broker.services.node_liveness->process_exited(
+      BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation, broker.services.now);
   broker.pass(NodeLiveness::kDetectionMax);
   EXPECT_EQ(leader(), -1);
   wire::PartitionChangeRecord change;
@@ -293,10 +293,25 @@ TEST(Metadata, waits_each_time_that_a_node_goes) {
     broker.pass(NodeLiveness::kDetectionMax);
     EXPECT_TRUE(broker.has_response());
     lost.reconnected(BrokerId(2));
-    lost.process_exited(BrokerId(2), Uuid::random(broker.entropy));  // another one has taken its place
+    lost.process_exited(BrokerId(2), Uuid::random(broker.entropy),
+                        broker.services.now);  // another one has taken its place
     broker.send(Names({"t"}).request, 13);
     EXPECT_EQ(broker.response<Response>().topics[0].partitions[0].leader_id, 2);
   }
+}
+
+TEST(Metadata, waits_for_a_new_leader_although_the_node_has_restarted_at_once) {
+  Handlers broker;
+  broker.add_broker({.id = 2});
+  broker.add_topic("t", 1, {2});
+  NodeLiveness& lost = *broker.services.node_liveness;
+  lost.link_closed(BrokerId(2), broker.services.now);
+  lost.reconnected(BrokerId(2));
+  lost.process_exited(BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation, broker.services.now);
+  broker.send(Names({"t"}).request, 13);
+  EXPECT_FALSE(broker.has_response()) << "librdkafka would ask for the leader only at its next refresh";
+  broker.pass(NodeLiveness::kDetectionMax);
+  EXPECT_EQ(broker.response<Response>().topics[0].partitions[0].leader_id, -1);
 }
 
 TEST(Metadata, waits_only_a_moment_for_a_new_leader) {
@@ -304,8 +319,8 @@ TEST(Metadata, waits_only_a_moment_for_a_new_leader) {
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
   broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
-  broker.services.node_liveness->process_exited(BrokerId(2),
-                                                broker.services.image->find_broker(BrokerId(2))->incarnation);
+  broker.services.node_liveness->process_exited(
+      BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation, broker.services.now);
   broker.send(Names({"t"}).request, 13);
   EXPECT_FALSE(broker.has_response());
   broker.pass(NodeLiveness::kDetectionMax);
