@@ -13,7 +13,7 @@ from node_program import OTTLA, ottla
         (
             [],
             "ottla needs a command: node, produce, consume, cluster, quorum, upgrade, topic, schema, group, "
-            "config, transaction, invite, user, acl, report, demo, log, wire, completion; --help says more",
+            "config, transaction, health, invite, user, acl, report, demo, log, wire, completion; --help says more",
         ),
         (
             ["sim", "--seed", "7"],
@@ -24,7 +24,7 @@ from node_program import OTTLA, ottla
         (
             ["nodes", "--config", "x"],
             'ottla has no command "nodes", only node, produce, consume, cluster, quorum, upgrade, topic, schema, '
-            "group, config, transaction, invite, user, acl, report, demo, log, wire, completion",
+            "group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion",
         ),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
