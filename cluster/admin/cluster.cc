@@ -109,7 +109,8 @@ Future<ClusterDescription> describe_brokers(Admin admin) {
         for (const auto& one : response.brokers) {
           cluster.brokers[one.broker_id] = {.endpoint = {std::string(one.host.view()), static_cast<uint16_t>(one.port)},
                                             .is_up = !one.is_fenced,
-                                            .machine = std::string(one.ottla_machine.view())};
+                                            .machine = std::string(one.ottla_machine.view()),
+                                            .rack = std::string(one.rack.or_empty().view())};
         }
         return cluster;
       });

@@ -48,6 +48,7 @@ struct BrokerInfo {
   size_t leader_count = 0;  // partitions that it leads
   size_t replica_count = 0;
   std::string machine{};  // which it shares with others (ottla.machine); empty: it has one to itself
+  std::string rack{};
 };
 
 // A node of the cluster, which may be a broker, a member of the quorum, or both.

@@ -270,7 +270,7 @@ void find_shared_machines(const ClusterDescription& cluster, std::vector<Diagnos
   if (!crowded.empty()) {
     found.push_back({partitions_text(crowded) + (crowded.size() == 1 ? " has" : " have") +
                          " several replicas on one machine, and none on another.",
-                     "`kafka-reassign-partitions.sh` moves replicas."});
+                     "`ottla balance` moves replicas."});
   }
   if (!cluster.quorum.has_value() || machine_count < 3) return;
   std::vector<int32_t> voters;
@@ -368,7 +368,7 @@ StopVerdict judge_stop(const ClusterDescription& cluster, const Nodes& stopping)
   const auto remedy = [&](const Nodes& awaited) -> std::string {
     if (!awaited.empty()) return "Wait for the replicas on " + nodes_text(awaited) + " to be in sync.";
     return std::string(stopping.size() > 1 ? "Stop fewer nodes at a time. " : "") +
-           "`kafka-reassign-partitions.sh` adds replicas on other nodes.";
+           "`ottla topic alter --replication-factor` adds replicas on other nodes.";
   };
   StopVerdict verdict{stopping, {}};
   find_lost_majority(*cluster.quorum, stopping, live, verdict.obstacles);

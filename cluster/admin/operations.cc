@@ -5,6 +5,7 @@
 #include "cluster/admin/access.h"
 #include "cluster/admin/diagnosis.h"
 #include "cluster/admin/groups.h"
+#include "cluster/admin/moves.h"
 #include "cluster/admin/settings.h"
 #include "cluster/admin/transactions.h"
 #include "cluster/admin/upgrade.h"
@@ -53,6 +54,15 @@ class Arguments {
     for (const JsonValue& one : list(name)) all.insert(number_of<int32_t>(name, one));
     return all;
   }
+  [[nodiscard]] std::map<int32_t, std::vector<int32_t>> assignment(const char* name) const {
+    std::map<int32_t, std::vector<int32_t>> all;
+    for (const auto& one : members(name)) {
+      if (!one.value.is_array()) refuse(name, "arrays of nodes as its values");
+      std::vector<int32_t>& replicas = all[index_of(name, one.name)];
+      for (const JsonValue& id : one.value.elements()) replicas.push_back(number_of<int32_t>(name, id));
+    }
+    return all;
+  }
   [[nodiscard]] std::vector<Timestamp> timestamps(const char* name) const {
     std::vector<Timestamp> all;
     for (const JsonValue& one : list(name)) {
@@ -66,11 +76,7 @@ class Arguments {
   }
   [[nodiscard]] std::map<int32_t, Offset> offsets(const char* name) const {
     std::map<int32_t, Offset> all;
-    for (const auto& one : members(name)) {
-      const int64_t index = read_integer(one.name).value_or(-1);
-      if (index < 0 || index > INT32_MAX) refuse(name, "numbers of partitions as its keys");
-      all[static_cast<int32_t>(index)] = Offset(number_of<int64_t>(name, one.value));
-    }
+    for (const auto& one : members(name)) all[index_of(name, one.name)] = Offset(number_of<int64_t>(name, one.value));
     return all;
   }
   // Null if the member is missing.
@@ -94,6 +100,11 @@ class Arguments {
   [[nodiscard]] const std::vector<JsonValue::Member>& members(const char* name) const {
     if (!required(name).is_object()) refuse(name, "an object");
     return required(name).members();
+  }
+  static int32_t index_of(const char* name, std::string_view key) {
+    const int64_t index = read_integer(key).value_or(-1);
+    if (index < 0 || index > INT32_MAX) refuse(name, "numbers of partitions as its keys");
+    return static_cast<int32_t>(index);
   }
   static std::string text_of(const char* name, const JsonValue& value) {
     if (!value.is_string()) refuse(name, "a string, not " + std::string(value.kind_name()));
@@ -155,6 +166,22 @@ Future<std::string> start_group_members(Admin admin, const Arguments& given) {
   });
 }
 
+Future<std::string> start_moving(Admin admin, const Arguments& given, MoveGoal goal) {
+  return as_json(given.flag("dryRun") ? plan_moves(admin, std::move(goal)) : move_replicas(admin, std::move(goal)));
+}
+
+Future<std::string> start_alter_topic(Admin admin, const Arguments& given) {
+  const std::string topic = given.text("topic");
+  const auto count = given.number<int32_t>("partitions");
+  const auto factor = given.number<int16_t>("replicationFactor");
+  if (!count && !factor) throw Error(ErrorCode::invalid_argument, "needs partitions or replicationFactor");
+  if (factor == 0) Arguments::refuse("replicationFactor", "a number from 1 on");
+  const auto add = [=](bool only_checks) { return count ? add_partitions(admin, topic, *count, only_checks) : Done(); };
+  return add(true)
+      .then([=](Done) { return factor ? move_replicas(admin, {.topic = topic, .factor = *factor}) : MovePlan(); })
+      .then([=](const MovePlan& plan) { return add(false).then([json = to_json(plan)](Done) { return json; }); });
+}
+
 struct NamedOperation {
   std::string_view name;
   std::string_view arguments;  // beyond kCommonArguments, with a comma and a space between them
@@ -189,6 +216,19 @@ constexpr NamedOperation kOperations[] = {
      [](Admin admin, Given given) {
        return as_json(delete_records(admin, given.text("topic"), given.offsets("offsets")));
      }},
+    {"alter_topic", "topic, partitions, replicationFactor", start_alter_topic},
+    {"reassign", "topic, replicas, dryRun",
+     [](Admin admin, Given given) {
+       return start_moving(admin, given, {.topic = given.text("topic"), .assignment = given.assignment("replicas")});
+     }},
+    {"balance", "dryRun", [](Admin admin, Given given) { return start_moving(admin, given, {.balances = true}); }},
+    {"drain", "nodes, dryRun",
+     [](Admin admin, Given given) { return start_moving(admin, given, {.drained = given.ids("nodes")}); }},
+    {"cancel_drain", "nodes",
+     [](Admin admin, Given given) { return as_json(cancel_drain(admin, given.ids("nodes"))); }},
+    {"list_moves", "", [](Admin admin, Given) { return as_json(fetch_moves(admin)); }},
+    {"cancel_moves", "topic",
+     [](Admin admin, Given given) { return as_json(cancel_moves(admin, given.text("topic", ""))); }},
     {"list_groups", "", [](Admin admin, Given) { return as_json(fetch_groups(admin)); }},
     {"describe_group", "group",
      [](Admin admin, Given given) { return as_json(fetch_group(admin, given.text("group"))); }},

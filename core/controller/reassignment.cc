@@ -2,7 +2,20 @@
 
 #include <algorithm>
 
+#include "core/model/settings_handles.h"
+#include "core/model/topic_name.h"
+
 namespace ottla {
+
+size_t target_replication_factor(const Operation& operation, size_t default_factor, const TopicImage& topic) {
+  const auto setting = [&](const settings::IntegerSetting& one) {
+    return static_cast<size_t>(operation.node.get(one));
+  };
+  if (topic.name == kOffsetsTopic || topic.name == kSchemasTopic)
+    return setting(settings::kOffsetsTopicReplicationFactor);
+  if (topic.name == kTransactionStateTopic) return setting(settings::kTransactionStateLogReplicationFactor);
+  return topic.default_replication_factor ? default_factor : 0;
+}
 
 void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
                         const std::vector<BrokerId>& wanted) {

@@ -12,6 +12,10 @@
 
 namespace ottla {
 
+// Up to how many replicas the controller adds to the topic's partitions by itself; 0: it adds none. `default_factor` is
+// the placer's.
+size_t target_replication_factor(const Operation& operation, size_t default_factor, const TopicImage& topic);
+
 // Adds the record that starts the reassignment to `wanted`. If that only changes the order of its replicas,
 // this is all.
 void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,

@@ -25,6 +25,13 @@ void shuffle(std::vector<T>& all, Prng& prng) {
   for (size_t left = all.size(); left > 1; --left) std::swap(all[left - 1], all[prng.below(left)]);
 }
 
+bool is_cordoned(const MetadataImage& image, BrokerId broker) {
+  const ConfigMap* own = image.configs(ConfigResource::Type::broker, std::to_string(broker.value()));
+  if (own == nullptr) return false;
+  const auto directories = own->find(settings::kCordonedLogDirs.name);
+  return directories != own->end() && trim_whitespace(directories->second) == "*";
+}
+
 // Moves the brokers of each machine apart, so that partitions that go round the brokers also go round the machines.
 void interleave_machines(std::vector<const BrokerImage*>& brokers) {
   struct Machine {
@@ -49,6 +56,10 @@ ReplicaPlacer::ReplicaPlacer(const Operation& operation) : image_(operation.imag
   std::set<std::string_view> machines;
   for (const auto& [id, broker] : operation.image.brokers()) {
     if (broker->shutting_down || broker->directories.empty()) continue;
+    if (is_cordoned(operation.image, id)) {
+      ++cordoned_count_;
+      continue;
+    }
     by_name[broker->rack].brokers.push_back(broker.get());
     ++broker_count_;
     if (!broker->fenced && (broker->machine.empty() || machines.insert(broker->machine).second)) ++unfenced_count_;
@@ -126,6 +137,12 @@ const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& 
 ApiError ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas) {
   replicas.clear();
   if (replica_count <= 0) return {ErrorCode::invalid_replication_factor, "The replication factor must be positive."};
+  if (cordoned_count_ > 0 && static_cast<size_t>(replica_count) > broker_count_) {
+    return {ErrorCode::invalid_replication_factor,
+            "A replication factor of " + std::to_string(replica_count) +
+                " cannot be reached: " + std::to_string(broker_count_) + " broker(s) take replicas, and " +
+                std::to_string(cordoned_count_) + " are cordoned (cordoned.log.dirs)."};
+  }
   if (unfenced_count_ == 0) {
     return {ErrorCode::invalid_replication_factor, "Every broker is fenced, so none can take the partition."};
   }
@@ -219,12 +236,12 @@ Uuid ReplicaPlacer::choose_directory(BrokerId id) {
   const auto count = [&](const Uuid& directory) {
     return image_.counts().replicas_in(directory) + added_to_directory_[directory];
   };
-  const auto is_cordoned = [&](const Uuid& directory) {
+  const auto is_closed = [&](const Uuid& directory) {
     return std::binary_search(broker->cordoned.begin(), broker->cordoned.end(), directory);
   };
   const auto chosen =
       std::min_element(broker->directories.begin(), broker->directories.end(), [&](const Uuid& a, const Uuid& b) {
-        return std::pair(is_cordoned(a), count(a)) < std::pair(is_cordoned(b), count(b));
+        return std::pair(is_closed(a), count(a)) < std::pair(is_closed(b), count(b));
       });
   ++added_to_directory_[*chosen];
   return *chosen;

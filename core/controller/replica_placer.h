@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-// The registered brokers, in a random order for each operation.
+// The registered brokers that are not cordoned, in a random order for each operation.
 class ReplicaPlacer {
  public:
   explicit ReplicaPlacer(const Operation& operation);
@@ -55,6 +55,7 @@ class ReplicaPlacer {
   const MetadataImage& image_;
   std::vector<Rack> racks_;
   size_t broker_count_ = 0;
+  size_t cordoned_count_ = 0;  // they are in no rack
   size_t unfenced_count_ = 0;  // of machines
   size_t first_rack_ = 0;
   size_t partition_count_ = 0;  // that check_partition_limit() has accepted

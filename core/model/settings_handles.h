@@ -88,6 +88,9 @@ inline constexpr IntegerSetting kLogFlushOffsetCheckpointIntervalMs{SettingScope
 inline constexpr IntegerSetting kLogIdleMs{SettingScope::node, "ottla.log.idle.ms"};
 inline constexpr IntegerSetting kReplicationCatchUpRate{SettingScope::node,
                                                         "ottla.replication.catch.up.bytes.per.second"};
+inline constexpr IntegerSetting kLeaderReplicationThrottledRate{SettingScope::node,
+                                                                "leader.replication.throttled.rate"};
+inline constexpr ListSetting kCordonedLogDirs{SettingScope::node, "cordoned.log.dirs"};
 inline constexpr IntegerSetting kReplicationWindowBytes{SettingScope::node, "ottla.replication.window.bytes"};
 inline constexpr IntegerSetting kLogRetentionCheckIntervalMs{SettingScope::node, "log.retention.check.interval.ms"};
 inline constexpr IntegerSetting kMaxConnections{SettingScope::node, "max.connections"};

@@ -16,6 +16,7 @@ constexpr size_t kChunkSizeMax = 256 * limits::kKiB;  // of one partition, befor
 constexpr Duration kHighWatermarkDelay = Duration::from_ms(5);
 // After a pause, followers that catch up may get the bytes of this much time at once.
 constexpr Duration kCatchUpBurst = Duration::from_ms(100);
+constexpr int64_t kCatchUpRateMin = 1024;  // Kafka's setting may be 0
 
 // The work for one partition: to look at it, to plan a truncation, and to read or write its batches.
 constexpr int64_t kStreamWork = 2;
@@ -249,8 +250,9 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
     window.sent += chunk.next.batches.size();
     size += chunk.next.batches.size();
     if (which == ReplicationWindow::catching_up) {
-      const int64_t time_ns = static_cast<int64_t>(chunk.next.batches.size()) * Duration::from_s(1).ns() /
-                              node_.get(settings::kReplicationCatchUpRate);
+      const int64_t rate = std::min(node_.get(settings::kReplicationCatchUpRate),
+                                    std::max(node_.get(settings::kLeaderReplicationThrottledRate), kCatchUpRateMin));
+      const int64_t time_ns = static_cast<int64_t>(chunk.next.batches.size()) * Duration::from_s(1).ns() / rate;
       if (context_.now - sender.paused_until > kCatchUpBurst) sender.paused_until = context_.now - kCatchUpBurst;
       sender.paused_until = sender.paused_until + Duration::from_ns(time_ns);
       if (sender.paused_until > context_.now) throttled_time_ = throttled_time_ + (sender.paused_until - context_.now);

@@ -118,6 +118,7 @@ nav:
       - operating/containers.md
       - operating/kubernetes.md
       - operating/systemd.md
+      - operating/balancing.md
       - operating/large-clusters.md
       - operating/sizing.md
       - operating/configuration.md

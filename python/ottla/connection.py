@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import threading
 import warnings
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
@@ -125,6 +125,53 @@ class ClientApi(AttributeHints):
             settings={key: text_of(key, value) for key, value in (settings or {}).items() if value is not None},
             existOk=bool(exist_ok),
         )
+
+    @blocking
+    @keyword_hints
+    async def alter_topic(
+        self, name: str, *, partitions: int | None = None, replication_factor: int | None = None, timeout: float = 600
+    ) -> None:
+        """Gives a topic more partitions, or another replication factor, and waits until the replicas are in sync.
+
+        Records stay in their partitions, so new records of a key may go to another one than its earlier records.
+
+        >>> kafka.create_topic("prices")
+        >>> kafka.alter_topic("prices", partitions=3)
+        >>> len(kafka.topic("prices").partitions())
+        3
+        """
+        check_name("topic", name)
+        check_int("partitions", partitions, 1)
+        check_int("replication_factor", replication_factor, 1)
+        await self._connect()._admin(
+            "alter_topic", timeout, topic=name, partitions=partitions, replicationFactor=replication_factor
+        )
+
+    @blocking
+    async def reassign(self, topic: str, replicas: Mapping[int, Sequence[int]], *, timeout: float = 600) -> None:
+        """Moves partitions to other nodes, and waits until that is complete. After the timeout the moves go on.
+
+        replicas   the ids of the nodes, by partition. The first is the preferred leader
+        """
+        check_name("topic", topic)
+        await self._connect()._admin("reassign", timeout, topic=topic, replicas=dict(replicas))
+
+    @blocking
+    async def balance(self, *, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
+        """Evens out the replicas and leaders of the nodes as `ottla balance` does, and returns the plan.
+
+        >>> kafka.balance(dry_run=True)["moves"]
+        []
+        """
+        return dict(await self._connect()._admin("balance", timeout, dryRun=bool(dry_run)))
+
+    @blocking
+    async def drain(self, *nodes: int, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
+        """Moves all replicas off the nodes with these ids as `ottla cluster drain` does, and returns the plan.
+
+        Raises an Error before anything moves if that cannot succeed. `admin("cancel_drain", ...)` cancels it.
+        """
+        return dict(await self._connect()._admin("drain", timeout, nodes=nodes, dryRun=bool(dry_run)))
 
     @blocking
     async def delete_topic(self, name: str, *, missing_ok: bool = False) -> None:

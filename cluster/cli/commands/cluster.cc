@@ -14,7 +14,7 @@
 #include <thread>
 
 #include "cluster/admin/diagnosis.h"
-#include "cluster/cli/admin/cluster_client.h"
+#include "cluster/cli/admin/moves.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/net/socket.h"
@@ -33,7 +33,7 @@ constexpr int kCheckPassed = 0;
 constexpr int kCheckHasNoAnswer = 1;
 constexpr int kCheckFailed = 3;
 
-struct ClusterCommandOptions : ConnectionOptions {
+struct ClusterCommandOptions : MoveOptions {
   bool partitions = false;
   bool check = false;
   std::optional<int32_t> wait_s;
@@ -178,6 +178,24 @@ int show_can_stop(const ClusterCommandOptions& options) {
   return can ? kCheckPassed : kCheckFailed;
 }
 
+void drain_nodes(const ClusterCommandOptions& options) {
+  const admin::MoveGoal goal{.drained = {options.nodes.begin(), options.nodes.end()}};
+  if (options.cancels) return print_cancelled(options, ClusterClient(options).call(admin::cancel_drain, goal.drained));
+  admin::MovePlan plan = move_replicas(options, goal);
+  // A topic may have been created before the cordon.
+  if (options.waits() && !ClusterClient(options).call(admin::plan_moves, goal).moves.empty())
+    plan = move_replicas(options, goal);
+  for (const int32_t id : options.json ? std::set<int32_t>() : goal.drained) {
+    const std::string node = std::to_string(id);
+    if (options.waits()) print_wrapped("Node " + node + " has no replicas.");
+    if (plan.nodes.at(id).votes) {
+      print_wrapped("Node " + node +
+                    " is a voter. Before it goes, give its vote to another node with `ottla quorum add` " +
+                    "and `ottla quorum remove " + node + "`.");
+    }
+  }
+}
+
 // Unregisters a broker that is down and has no replicas. Otherwise it would be reported as down for ever.
 void remove_node(const ClusterCommandOptions& options) {
   ClusterClient client(options);
@@ -187,7 +205,8 @@ void remove_node(const ClusterCommandOptions& options) {
   if (found == info.brokers.end()) throw CommandError("the cluster has no " + node);
   if (found->second.is_up) throw CommandError(node + " is up. Stop it first");
   if (found->second.replica_count > 0) {
-    throw CommandError(node + " has replicas of " + count_text(found->second.replica_count, "partition") + ". " +
+    throw CommandError(node + " has replicas of " + count_text(found->second.replica_count, "partition") +
+                       ". `ottla cluster drain " + std::to_string(options.node) + "` rebuilds them on other nodes. " +
                        admin::replacement_text(options.node));
   }
   client.call(admin::unregister_broker, options.node);
@@ -233,6 +252,12 @@ void add_cluster_command(CLI::App& program, int& exit_code) {
       "--wait{60}", [options](int64_t seconds) { options->wait_s = std::clamp<int64_t>(seconds, 0, INT32_MAX); },
       "Wait until they can: for a minute, or as in --wait=300.");
   stop->callback([options, &exit_code] { exit_code = show_can_stop(*options); });
+  CLI::App* drain = command->add_subcommand(
+      "drain", "Moves all replicas off nodes, which may be down, and lets them get no new ones.");
+  drain->fallthrough();
+  drain->add_option("NODE", options->nodes, "The ids of the nodes.")->required()->check(CLI::Range(0, INT32_MAX));
+  add_move_options(*drain, *options, "Cancel the moves that are running, and let the nodes get replicas again.");
+  drain->callback([options] { drain_nodes(*options); });
   CLI::App* removal = command->add_subcommand("remove", "Unregisters a node that is permanently gone.");
   removal->fallthrough();
   removal->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::Range(0, INT32_MAX));

@@ -1,6 +1,8 @@
-// ottla topic: lists, describes, creates and deletes topics.
+// ottla topic: lists, describes, creates, alters and deletes topics.
 //
 //   ottla topic create orders --partitions 3
+//   ottla topic alter orders --partitions 6 --replication-factor 3
+//   ottla topic reassign orders --partition 0 --replicas 2,3,4
 //   ottla topic delete orders
 //   ottla topic list
 //   ottla topic describe               every partition
@@ -13,7 +15,7 @@
 #include <memory>
 
 #include "cluster/admin/diagnosis.h"
-#include "cluster/cli/admin/cluster_client.h"
+#include "cluster/cli/admin/moves.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
 
@@ -23,7 +25,10 @@ namespace {
 using admin::ClusterDescription;
 using admin::PartitionInfo;
 
-struct TopicOptions : ConnectionOptions {
+struct TopicOptions : MoveOptions {
+  std::string topic;
+  int32_t partition = -1;
+  std::vector<int32_t> replicas;
   std::vector<std::string> topics;
   int32_t partitions = -1;  // -1: the cluster's default
   int16_t replication_factor = -1;
@@ -139,10 +144,62 @@ void delete_topics(const TopicOptions& options) {
     print_change(options, client.call(admin::delete_topic, name, false), "deleted");
 }
 
+// ---- alter and reassign
+
+// The partitions are added last, because they get as many replicas as the first one has.
+void alter_topic(const TopicOptions& options) {
+  const bool adds = options.partitions > 0;
+  if (!adds && options.replication_factor < 0)
+    throw CommandError("topic alter needs --partitions or --replication-factor");
+  if (adds) ClusterClient(options).call(admin::add_partitions, options.topic, options.partitions, true);
+  if (options.replication_factor > 0)
+    move_replicas(options, {.topic = options.topic, .factor = options.replication_factor});
+  if (!adds) return;
+  if (!options.only_plans) ClusterClient(options).call(admin::add_partitions, options.topic, options.partitions, false);
+  print_message(options, "Topic " + options.topic + (options.only_plans ? " can have " : " has ") +
+                             count_text(static_cast<size_t>(options.partitions), "partition") + ".");
+}
+
+void reassign_partition(const TopicOptions& options) {
+  if (options.cancels) return print_cancelled(options, ClusterClient(options).call(admin::cancel_moves, options.topic));
+  if (options.replicas.empty()) throw CommandError("topic reassign needs --partition and --replicas, or --cancel");
+  move_replicas(options, {.topic = options.topic, .assignment = {{options.partition, options.replicas}}});
+}
+
+void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& options) {
+  const auto add = [&](const char* name, const char* help) {
+    CLI::App* added = command.add_subcommand(name, help);
+    added->fallthrough();
+    added->add_option("TOPIC", options->topic, "The topic.")->required();
+    add_all_option(*added, *options);
+    return added;
+  };
+  CLI::App* alter = add("alter", "Gives a topic more partitions, or another replication factor.");
+  alter
+      ->add_option("--partitions", options->partitions,
+                   "How many it has in all. Records stay where they are, and new ones of a key may go elsewhere.")
+      ->check(CLI::Range(1, INT32_MAX));
+  alter->add_option("--replication-factor", options->replication_factor, "The number of replicas of each partition.")
+      ->check(CLI::Range(1, int{INT16_MAX}));
+  alter->add_flag("--plan", options->only_plans, "Only show what would change.");
+  alter->callback([options] { alter_topic(*options); });
+  CLI::App* reassign = add("reassign", "Moves a partition's replicas to the nodes that you name.");
+  CLI::Option* partition =
+      reassign->add_option("--partition", options->partition, "Its number.")->check(CLI::Range(0, INT32_MAX));
+  CLI::Option* replicas =
+      reassign->add_option("--replicas", options->replicas, "The nodes, as 2,3,4. The first is the preferred leader.")
+          ->delimiter(',')
+          ->allow_extra_args(false)
+          ->needs(partition);
+  add_move_options(*reassign, *options, "Cancel the moves of all partitions of the topic.");
+  reassign->get_option("--cancel")->excludes(partition, replicas);
+  reassign->callback([options] { reassign_partition(*options); });
+}
+
 }  // namespace
 
 void add_topic_command(CLI::App& program) {
-  CLI::App* command = program.add_subcommand("topic", "Lists, describes, creates and deletes topics.");
+  CLI::App* command = program.add_subcommand("topic", "Lists, describes, creates, alters and deletes topics.");
   auto options = std::make_shared<TopicOptions>();
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
@@ -167,6 +224,7 @@ void add_topic_command(CLI::App& program) {
   create_command->add_option("--set", options->settings, "A setting of the topics, as name=value. May be repeated.")
       ->allow_extra_args(false);
   create_command->callback([options] { create_topics(*options); });
+  add_alter_commands(*command, options);
   CLI::App* delete_command = command->add_subcommand("delete", "Deletes topics with all their records.");
   delete_command->fallthrough();
   delete_command->add_option("TOPIC", options->topics, "The topics.")->required();

@@ -12,7 +12,7 @@ from node_program import OTTLA, ottla
     [
         (
             [],
-            "ottla needs a command: node, produce, consume, cluster, quorum, upgrade, topic, schema, group, "
+            "ottla needs a command: node, produce, consume, cluster, balance, quorum, upgrade, topic, schema, group, "
             "config, transaction, health, invite, user, acl, report, demo, log, wire, completion; --help says more",
         ),
         (
@@ -23,8 +23,8 @@ from node_program import OTTLA, ottla
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
         (
             ["nodes", "--config", "x"],
-            'ottla has no command "nodes", only node, produce, consume, cluster, quorum, upgrade, topic, schema, '
-            "group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion",
+            'ottla has no command "nodes", only node, produce, consume, cluster, balance, quorum, upgrade, topic, '
+            "schema, group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion",
         ),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],

@@ -35,6 +35,14 @@ ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage*
                                                          " replica(s) and would have " + std::to_string(wanted.size()) +
                                                          ", but the request forbids another number."};
     }
+    const size_t target = target_replication_factor(
+        operation, static_cast<size_t>(placer.effective_default_factor(operation.node)), *topic);
+    if (wanted.size() < std::min(factor, target) && placer.place_additional_replica(wanted) != kNoBroker) {
+      return {ErrorCode::invalid_replication_factor,
+              "The topic has the cluster's default replication factor, so the controller would add replicas again, up "
+              "to " +
+                  std::to_string(target) + "."};
+    }
   } else {
     if (!partition->is_reassigning()) return {ErrorCode::no_reassignment_in_progress, {}};
     wanted = replicas_without(partition->adding());

@@ -14,8 +14,6 @@
 #include "core/controller/partition_walk.h"
 #include "core/controller/reassignment.h"
 #include "core/model/limits.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
 
 namespace ottla::operations {
 
@@ -23,16 +21,6 @@ namespace {
 
 // Partitions that get new replicas at a time, so that a cluster that grows goes on with its other work.
 constexpr size_t kExpansionsPerRoundMax = 500;
-
-size_t target_replication_factor(const Operation& operation, size_t default_factor, const TopicImage& topic) {
-  const auto setting = [&](const settings::IntegerSetting& one) {
-    return static_cast<size_t>(operation.node.get(one));
-  };
-  if (topic.name == kOffsetsTopic || topic.name == kSchemasTopic)
-    return setting(settings::kOffsetsTopicReplicationFactor);
-  if (topic.name == kTransactionStateTopic) return setting(settings::kTransactionStateLogReplicationFactor);
-  return topic.default_replication_factor ? default_factor : 0;
-}
 
 void add_replicas(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
                   size_t factor) {

@@ -6,8 +6,9 @@ node("log.dir", list, "/tmp/kafka-logs", "A data directory; log.dirs takes prece
           "data that must survive does not belong in /tmp; embedded clusters use a temporary directory"),
 node("log.dirs", list, nullptr, "Data directories, separated by commas.").follows(setting_validators::kNotEmpty)
     .falls_back_to("log.dir"),
-node("cordoned.log.dirs", list, "", "Data directories that get no new partitions; *: all.").per_broker()
-    .not_yet("the node does not report cordoned directories to the controller yet"),
+node("cordoned.log.dirs", list, "",
+     "With *, the controller places no new replicas on this node. That takes effect only if it is set while the node "
+     "runs, as `ottla cluster drain` does. Single directories cannot be cordoned yet.").per_broker(),
 node("num.partitions", int32, "1", "Number of partitions of topics that are created without one.").at_least(1),
 node("auto.create.topics.enable", boolean, "true", "Creates a topic when a client asks for one that does not exist."),
 node("create.topic.policy.class.name", class_name, nullptr, "A class that can refuse new topics.")

@@ -90,9 +90,9 @@ node("controller.quota.window.size.seconds", int32, "1", "Length of the samples 
 node("client.quota.callback.class", class_name, nullptr, "A class that decides quotas.")
     .refused("it names a Java class; its quotas would not be enforced"),
 node("leader.replication.throttled.rate", int64, kNever,
-     "Maximum number of bytes per second that a leader sends for throttled partitions.")
-    .at_least(0).per_broker()
-    .not_yet(kOneNode),
+     "Maximum number of bytes per second that a leader sends to all followers that are not in the ISR, whichever "
+     "replicas their topics list as throttled. The lower of this and ottla.replication.catch.up.bytes.per.second holds.")
+    .at_least(0).per_broker(),
 node("follower.replication.throttled.rate", int64, kNever,
      "Maximum number of bytes per second that a follower fetches for throttled partitions.").at_least(0).per_broker()
     .not_yet(kOneNode),

@@ -1,0 +1,26 @@
+// ottla balance: evens out the replicas and the leaders of the nodes.
+//
+//   ottla balance --plan
+//   ottla balance
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <memory>
+
+#include "cluster/cli/admin/moves.h"
+
+namespace ottla::cli {
+
+void add_balance_command(CLI::App& program) {
+  CLI::App* command = program.add_subcommand(
+      "balance", "Moves replicas until they are spread over racks and machines, and all nodes have their share.");
+  const auto options = std::make_shared<MoveOptions>();
+  add_cluster_options(*command, *options);
+  add_all_option(*command, *options);
+  add_move_options(*command, *options, "Cancel all moves that are running, whoever has started them.");
+  command->callback([options] {
+    if (options->cancels) return print_cancelled(*options, ClusterClient(*options).call(admin::cancel_moves, ""));
+    move_replicas(*options, {.balances = true});
+  });
+}
+
+}  // namespace ottla::cli
