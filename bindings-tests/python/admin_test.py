@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import re
 import subprocess
 import sys
@@ -179,3 +180,22 @@ def test_the_reference_has_every_operation_with_its_arguments(kafka):
     assert {one: offered(one, {"?": 0}) for one in offered("?")} == {
         one: arguments + common for one, arguments in documented.items()
     }
+
+
+def test_moves_go_on_after_a_timeout_and_can_be_cancelled():
+    with ottla.Cluster(nodes=3, settings={"ottla.replication.catch.up.bytes.per.second": 1024}) as cluster:
+        cluster.create_topic("orders", replication_factor=1)
+        cluster.reassign("orders", {0: [1]})
+        for _ in range(4):
+            cluster.topic("orders").send(os.urandom(900_000))
+            cluster.flush()
+        with pytest.raises(ottla.Error, match="not complete yet. They go on"):
+            cluster.drain(1, timeout=2)
+        (move,) = cluster.admin("list_moves")
+        assert (move["topic"], move["from"]) == ("orders", [1])
+        assert cluster.admin("cancel_drain", {"nodes": [1]}) == [move]
+        with pytest.raises(ottla.Error, match="needs 4 replicas"):
+            cluster.alter_topic("orders", replication_factor=4)
+        with pytest.raises(ottla.Error, match="needs partitions or replicationFactor"):
+            cluster.alter_topic("orders")
+        assert len(cluster.topic("orders").read()) == 4

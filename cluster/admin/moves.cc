@@ -95,7 +95,8 @@ Future<Done> alter_reassignments(Admin admin, const Moves& all, bool cancels) {
         topic = {std::string_view(own.front().partition.topic), partitions};
       });
     };
-    return admin.send<Request, wire::AlterPartitionReassignmentsResponse>({.is_change = true}, build, read);
+    return admin.send<Request, wire::AlterPartitionReassignmentsResponse>(
+        {.is_change = true, .is_idempotent = !cancels}, build, read);
   });
 }
 
@@ -148,13 +149,16 @@ struct ClusterState {
   [[nodiscard]] int64_t size_of(const PartitionInfo& partition) const {
     return size_on(partition.leader, partition.id());
   }
+  [[nodiscard]] int64_t size_left_for(int32_t node, const PartitionInfo& partition) const {
+    return partition.is_in_isr(node) ? 0 : std::max<int64_t>(size_of(partition) - size_on(node, partition.id()), 0);
+  }
 };
 
 Future<Done> add_node_state(Admin admin, const std::shared_ptr<ClusterState>& state, int32_t node, bool with_cordon) {
   return fetch_log_directories(admin, node).then([=](std::vector<LogDirectory> directories) -> Future<Done> {
     for (LogDirectory& directory : directories) {
       state->replica_sizes[node].merge(directory.replica_sizes);
-      if (directory.usable_size < 0) continue;
+      if (directory.usable_size < 0 && directory.error == ErrorCode::none) continue;  // an old broker does not tell
       state->free_sizes[node] +=
           std::max<int64_t>(directory.usable_size - directory.total_size / 100 * kDiskReservePercent, 0);
     }
@@ -171,7 +175,7 @@ Future<Done> add_node_state(Admin admin, const std::shared_ptr<ClusterState>& st
   });
 }
 
-// The moves are asked for first: one that completes meanwhile still has its result.
+// A move may complete or start while the metadata are fetched. So the moves are fetched before and after.
 Future<ClusterState> fetch_state(Admin admin, bool is_for_plan) {
   const auto state = std::make_shared<ClusterState>();
   return fetch_moves(admin)
@@ -181,6 +185,12 @@ Future<ClusterState> fetch_state(Admin admin, bool is_for_plan) {
       })
       .then([=](ClusterDescription cluster) {
         state->cluster = std::move(cluster);
+        return fetch_moves(admin);
+      })
+      .then([=](const Moves& newer) {
+        const Moves older = std::exchange(state->running, {});
+        std::ranges::set_union(newer, older, std::back_inserter(state->running), {}, &ReplicaMove::partition,
+                               &ReplicaMove::partition);
         for (const ReplicaMove& move : state->running) {
           if (PartitionInfo* partition = find_partition(state->cluster.partitions, move.partition))
             partition->replicas = move.to;
@@ -228,14 +238,21 @@ std::vector<balance::Move> plan_assignment(const ClusterState& state, const Move
 std::vector<balance::Move> run_planner(const ClusterState& state, const MoveGoal& goal) {
   std::vector<balance::Broker> brokers;
   std::set<int32_t> targets;
+  std::map<int32_t, int64_t> incoming_sizes;
+  for (const ReplicaMove& move : state.running) {
+    const PartitionInfo* partition = find_partition(state.cluster.partitions, move.partition);
+    for (const int32_t id : partition == nullptr ? std::vector<int32_t>() : move.added())
+      incoming_sizes[id] += state.size_left_for(id, *partition);
+  }
   for (const auto& [id, broker] : state.cluster.brokers) {
     const auto free_size = state.free_sizes.find(id);
-    brokers.push_back({.id = id,
-                       .rack = broker.rack,
-                       .machine = broker.machine,
-                       .takes_replicas = broker.is_up && !state.cordoned.contains(id) && !goal.drained.contains(id),
-                       .is_drained = goal.drained.contains(id),
-                       .free_size = free_size == state.free_sizes.end() ? INT64_MAX : free_size->second});
+    brokers.push_back(
+        {.id = id,
+         .rack = broker.rack,
+         .machine = broker.machine,
+         .takes_replicas = broker.is_up && !state.cordoned.contains(id) && !goal.drained.contains(id),
+         .is_drained = goal.drained.contains(id),
+         .free_size = free_size == state.free_sizes.end() ? INT64_MAX : free_size->second - incoming_sizes[id]});
     if (brokers.back().takes_replicas) targets.insert(id);
   }
   std::vector<balance::Partition> partitions;
@@ -244,6 +261,7 @@ std::vector<balance::Move> run_planner(const ClusterState& state, const MoveGoal
     partitions.push_back({.replicas = one.replicas,
                           .factor = one.topic == goal.topic ? static_cast<size_t>(goal.factor) : 0,
                           .size = state.size_of(one),
+                          .lagging = ids_without(one.replicas, one.isr),
                           .is_pinned = is_moving || one.leader < 0});
   }
   auto moves = balance::plan(brokers, partitions, goal.balances);
@@ -311,11 +329,12 @@ MoveProgress progress_of(const ClusterState& state, const Moves& moves) {
                   "the move of partition " + move.partition.text() + " was cancelled or changed");
     }
     const auto running = std::ranges::lower_bound(state.running, move.partition, {}, &ReplicaMove::partition);
-    if (running == state.running.end() || running->partition != move.partition) continue;
+    const bool is_running = running != state.running.end() && running->partition == move.partition;
+    if (!is_running && ids_without(move.added(), partition->isr).empty()) continue;
     ++progress.left_count;
     for (const int32_t id : move.to) {
       if (partition->is_in_isr(id)) continue;
-      progress.left_size += std::max<int64_t>(state.size_of(*partition) - state.size_on(id, move.partition), 0);
+      progress.left_size += state.size_left_for(id, *partition);
       const auto broker = state.cluster.brokers.find(id);
       if (broker == state.cluster.brokers.end() || !broker->second.is_up) progress.awaited_nodes.insert(id);
     }
@@ -399,7 +418,7 @@ Future<MovePlan> plan_moves(Admin admin, MoveGoal goal) {
 Future<Done> start_moves(Admin admin, MovePlan plan) {
   std::vector<Future<Done>> cordons;
   for (const int32_t id : plan.drained) {
-    if (plan.nodes.at(id).state == "up") cordons.push_back(set_cordon(admin, id, true));
+    if (plan.nodes.at(id).state != "down") cordons.push_back(set_cordon(admin, id, true));
   }
   return when_all(cordons).then(
       [admin, moves = std::move(plan.moves)](const auto&) { return alter_reassignments(admin, moves, false); });
@@ -427,8 +446,10 @@ Future<MovePlan> move_replicas(Admin admin, MoveGoal goal) {
         })
         .then([admin, goal, plan](Done) -> Future<MovePlan> {
           // A topic may have been created before the cordon.
-          if (goal.drained.empty() || plan.moves.empty()) return plan;
-          return move_replicas(admin, goal).then([plan](const MovePlan&) { return plan; });
+          if (goal.drained.empty()) return plan;
+          return plan_moves(admin, goal)
+              .then([=](const MovePlan& rest) { return rest.moves.empty() ? rest : move_replicas(admin, goal); })
+              .then([plan](const MovePlan&) { return plan; });
         });
   });
 }

@@ -12,6 +12,7 @@
 #include <system_error>
 #include <thread>
 
+#include "cluster/net/service_notifier.h"
 #include "cluster/net/thread_without_signals.h"
 #include "cluster/node/config/divide_settings.h"
 #include "cluster/node/config/endpoints.h"
@@ -21,7 +22,6 @@
 #include "cluster/node/node_sink.h"
 #include "cluster/node/run_node.h"
 #include "cluster/node/security/invitation.h"
-#include "cluster/node/service_notifier.h"
 #include "core/model/settings_handles.h"
 #include "core/os/posix_clock.h"
 #include "core/os/posix_entropy.h"

@@ -131,8 +131,9 @@ class Planner {
     Replicas& replicas = replicas_[partition];
     const auto rank = [&](size_t slot) {
       const size_t broker = replicas[slot];
-      return std::tuple(brokers_[broker].is_drained, !brokers_[broker].takes_replicas, sharing(replicas, slot, broker),
-                        slot > 0, replica_counts_[broker]);
+      const bool lags = std::ranges::count(partitions_[partition].lagging, brokers_[broker].id) > 0;
+      return std::tuple(brokers_[broker].is_drained, lags, !brokers_[broker].takes_replicas,
+                        sharing(replicas, slot, broker), slot > 0, replica_counts_[broker]);
     };
     size_t worst = 0;
     for (size_t slot = 1; slot < replicas.size(); ++slot) worst = rank(slot) > rank(worst) ? slot : worst;
@@ -159,8 +160,8 @@ class Planner {
   bool move_replica(size_t partition, size_t from, size_t to) {
     const Replicas& replicas = replicas_[partition];
     const auto slot = static_cast<size_t>(std::ranges::find(replicas, from) - replicas.begin());
-    if (slot == replicas.size() || !can_take(to, partition)) return false;
-    if (sharing(replicas, slot, to) > sharing(replicas, slot, from)) return false;
+    if (slot == replicas.size() || sharing(replicas, slot, to) > sharing(replicas, slot, from)) return false;
+    if (!can_take(to, partition)) return false;
     place(partition, slot, to);
     return true;
   }
@@ -188,25 +189,27 @@ class Planner {
 
   // Returns whether anything has moved.
   bool even_out(const std::vector<int64_t>& counts, bool of_leaders) {
-    if (!is_uneven(counts) || !even_out_once(counts, of_leaders)) return false;
-    while (even_out_once(counts, of_leaders)) {
-    }
-    return true;
+    bool has_moved = false;
+    while (is_uneven(counts) && even_out_once(counts, of_leaders)) has_moved = true;
+    return has_moved;
   }
 
   // The broker with the most gives to the one with the fewest that can take something of it. For each pair of brokers
   // it looks at each partition once, so what a later move makes possible is left to the next call.
   bool even_out_once(const std::vector<int64_t>& counts, bool of_leaders) {
-    std::vector<std::vector<size_t>> held(brokers_.size());
+    // What a broker could give to any other one, or for leaders to each of the others.
+    std::vector<std::vector<size_t>> offers(brokers_.size() * (of_leaders ? brokers_.size() : 1));
+    const auto pair_of = [&](size_t from, size_t to) { return from * brokers_.size() + to; };
     for (const size_t partition : order_) {
       if (partitions_[partition].is_pinned) continue;
-      const std::span replicas(replicas_[partition]);
-      for (const size_t broker : of_leaders ? replicas.first(1) : replicas) held[broker].push_back(partition);
+      const Replicas& replicas = replicas_[partition];
+      for (const size_t one : replicas) offers[of_leaders ? pair_of(replicas.front(), one) : one].push_back(partition);
     }
     std::vector<size_t> cursors(brokers_.size() * brokers_.size());
     const auto give = [&](size_t from, size_t to) {
-      for (size_t& at = cursors[from * brokers_.size() + to]; at < held[from].size(); ++at) {
-        const size_t partition = held[from][at];
+      const std::vector<size_t>& offered = offers[of_leaders ? pair_of(from, to) : from];
+      for (size_t& at = cursors[pair_of(from, to)]; at < offered.size(); ++at) {
+        const size_t partition = offered[at];
         if (of_leaders ? move_leader(partition, from, to) : move_replica(partition, from, to)) return true;
       }
       return false;

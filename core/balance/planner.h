@@ -5,8 +5,8 @@
 // then improves, in this order:
 //
 //   spread    the replicas of a partition are on as many machines as possible, and then in as many racks
-//   replicas  their numbers on two brokers differ by one at most, as far as the spread and the free disk space allow
-//   leaders   so do the numbers of preferred leaders. That changes only the order of a partition's replicas
+//   replicas  their numbers on all brokers are about equal, as far as the spread and the free disk space allow
+//   leaders   so are the numbers of preferred leaders. That changes only the order of a partition's replicas
 //
 // Each step makes one of these strictly better and no earlier one worse, and a balance ends when no such step is left.
 // So the plan for its result is empty. Load is no input, because it changes with the moves, and plans would oscillate.
@@ -34,7 +34,8 @@ struct Partition {
   std::vector<int32_t> replicas;  // ids of the brokers, each of them once; the first is the preferred leader
   size_t factor = 0;              // how many it is to have; 0: as many as now
   int64_t size = 0;
-  bool is_pinned = false;  // a balance leaves it alone
+  std::vector<int32_t> lagging{};  // the replicas that are not in the ISR
+  bool is_pinned = false;          // a balance leaves it alone
 };
 
 struct Move {
@@ -50,7 +51,7 @@ struct Obstacle {
   size_t partition;
 };
 
-// A balance begins only if two brokers' numbers differ by more than this share of the average, and by more than one.
+// A balance goes on only while two brokers' numbers differ by more than this share of the average.
 inline constexpr int64_t kImbalancePercentMax = 5;
 
 // The moves, in the order of the partitions. `brokers` has all that the partitions name.

@@ -16,7 +16,14 @@ constexpr size_t kChunkSizeMax = 256 * limits::kKiB;  // of one partition, befor
 constexpr Duration kHighWatermarkDelay = Duration::from_ms(5);
 // After a pause, followers that catch up may get the bytes of this much time at once.
 constexpr Duration kCatchUpBurst = Duration::from_ms(100);
-constexpr int64_t kCatchUpRateMin = 1024;  // Kafka's setting may be 0
+constexpr int64_t kCatchUpRateMin = 1024;              // Kafka's setting may be 0
+constexpr size_t kCatchUpDebtMax = 16 * limits::kMiB;  // a pause is for so many bytes at most
+
+Duration catch_up_time(const SettingValues& node, size_t size) {
+  const int64_t rate = std::min(node.get(settings::kReplicationCatchUpRate),
+                                std::max(node.get(settings::kLeaderReplicationThrottledRate), kCatchUpRateMin));
+  return Duration::from_ns(static_cast<int64_t>(size) * Duration::from_s(1).ns() / rate);
+}
 
 // The work for one partition: to look at it, to plan a truncation, and to read or write its batches.
 constexpr int64_t kStreamWork = 2;
@@ -208,6 +215,9 @@ void ReplicationTraffic::drain_messages(int64_t broker_epoch, std::vector<Replic
 // Round robin: the followers that have had no turn come first next time.
 Instant ReplicationTraffic::serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out) {
   Sender& sender = senders_[static_cast<size_t>(which)];
+  // A rate that was raised ends the long pause of a lower one.
+  if (sender.paused_until > context_.now)
+    sender.paused_until = std::min(sender.paused_until, context_.now + catch_up_time(node_, kCatchUpDebtMax));
   Instant next = Instant::never();
   for (size_t left = sender.followers.size(); left > 0; --left) {
     if (!may_send(sender)) return std::max(context_.now, sender.paused_until);
@@ -250,11 +260,8 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
     window.sent += chunk.next.batches.size();
     size += chunk.next.batches.size();
     if (which == ReplicationWindow::catching_up) {
-      const int64_t rate = std::min(node_.get(settings::kReplicationCatchUpRate),
-                                    std::max(node_.get(settings::kLeaderReplicationThrottledRate), kCatchUpRateMin));
-      const int64_t time_ns = static_cast<int64_t>(chunk.next.batches.size()) * Duration::from_s(1).ns() / rate;
       if (context_.now - sender.paused_until > kCatchUpBurst) sender.paused_until = context_.now - kCatchUpBurst;
-      sender.paused_until = sender.paused_until + Duration::from_ns(time_ns);
+      sender.paused_until = sender.paused_until + catch_up_time(node_, chunk.next.batches.size());
       if (sender.paused_until > context_.now) throttled_time_ = throttled_time_ + (sender.paused_until - context_.now);
     }
     message.partitions.push_back(std::move(chunk.next));

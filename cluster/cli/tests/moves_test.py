@@ -140,4 +140,12 @@ def test_a_leader_obeys_kafkas_throttle(fleet):
     rate = plan["bytes"] / (time.monotonic() - began)
     print(f"{rate:.0f} bytes a second")
     assert rate < 5.5e6
-    assert partitions(nodes, "orders")[0]["leader"] == 2
+    assert eventually(lambda: partitions(nodes, "orders")[0]["leader"] == 2)
+
+    nodes.run("config", "set", "node", "2", "leader.replication.throttled.rate=0")
+    nodes.run("topic", "reassign", "orders", "--partition", "0", "--replicas", "3", "--no-wait")
+    assert eventually(lambda: nodes[2].metrics()["ottla_replica_throttled_seconds_total"] > 10)
+    nodes.run("topic", "alter", "orders", "--partitions", "2")
+    assert [len(one) for one in replicas(nodes, "orders")] == [2, 1]
+    nodes.run("config", "set", "node", "2", "leader.replication.throttled.rate=1000000000")
+    assert eventually(lambda: replicas(nodes, "orders")[0] == [3])

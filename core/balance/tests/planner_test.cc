@@ -141,6 +141,15 @@ TEST(Planner, a_lower_factor_drops_the_replica_that_is_down_and_keeps_the_leader
   EXPECT_EQ(layout.partitions[1].replicas, (Ids{2}));
 }
 
+TEST(Planner, a_lower_factor_keeps_the_replica_that_is_in_sync) {
+  Layout layout;
+  layout.add_brokers(3);
+  layout.partitions = {{.replicas = {0, 1, 2}, .factor = 1, .lagging = {0, 2}}};
+  layout.brokers[1].takes_replicas = false;
+  layout.run(false);
+  EXPECT_EQ(layout.partitions[0].replicas, (Ids{1}));
+}
+
 Layout random_layout(Prng& prng) {
   Layout layout;
   layout.add_brokers(static_cast<int32_t>(prng.between(1, 9)), static_cast<int32_t>(prng.below(4)));

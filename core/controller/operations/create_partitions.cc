@@ -1,4 +1,5 @@
-// CreatePartitions: adds partitions to a topic. They get as many replicas as its first partition has.
+// CreatePartitions: adds partitions to a topic. They get as many replicas as its first partition has, or will
+// have after its reassignment.
 #include <map>
 
 #include "core/controller/operations/operations.h"
@@ -44,7 +45,8 @@ class PartitionCreator {
     }
     if (ApiError error = placer_.check_partition_limit(more, existing)) return error;
     if (existing == 0) return refuse(ErrorCode::invalid_partitions, "The topic has no partitions.");
-    const size_t replica_count = topic->partitions.front().replicas().size();
+    const PartitionImage& first = topic->partitions.front();
+    const size_t replica_count = first.replicas().size() - first.removing().size();
     for (size_t index = 0; index < more; ++index) {
       std::vector<BrokerId> replicas;
       if (requested.assignments) {

@@ -1,4 +1,4 @@
-#include "cluster/node/service_notifier.h"
+#include "cluster/net/service_notifier.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
