@@ -198,4 +198,4 @@ def test_moves_go_on_after_a_timeout_and_can_be_cancelled():
             cluster.alter_topic("orders", replication_factor=4)
         with pytest.raises(ottla.Error, match="needs partitions or replicationFactor"):
             cluster.alter_topic("orders")
-        assert len(cluster.topic("orders").read()) == 4
+        assert len(list(cluster.topic("orders").read())) == 4
