@@ -69,7 +69,7 @@ Instant GroupLagMonitor::next_deadline() const { return outgoing_.empty() ? due_
 void GroupLagMonitor::tick() {
   if (services_.now < due_) return;
   if (!round_.has_value()) {
-    round_.emplace();
+    round_.emplace(Round());
     round_->has_walked = !may_ask_others() && services_.image->brokers().size() > 1;  // a part of the lag would mislead
     ++round_number_;
   }
