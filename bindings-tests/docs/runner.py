@@ -99,7 +99,7 @@ def make_environment(page, folder):
     path = [folder / "scripts", pathlib.Path(sys.executable).parent, PROGRAM.parent, os.environ["PATH"]]
     return environment | {
         "PATH": ":".join(map(str, path)),
-        "OTTLA_SOURCE": str(ROOT),
+        "CHECKOUT": str(ROOT),
         "TMPDIR": str(folder),
         "PYTHONUTF8": "1",
     }

@@ -244,7 +244,12 @@ def test_features_are_described_and_kept(node):
     finalized = dict(
         re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", run(node, f"{TOOLS}.FeatureCommand", "describe"))
     )
-    assert finalized == {"metadata.version": "4.3-IV0", "group.version": "1", "transaction.version": "2"}
+    assert finalized == {
+        "metadata.version": "4.3-IV0",
+        "group.version": "1",
+        "transaction.version": "2",
+        "ottla.version": "1",
+    }
     assert "Could not" in run(node, f"{TOOLS}.FeatureCommand", "downgrade", "--feature", "metadata.version=20", code=1)
 
 
@@ -287,11 +292,15 @@ def test_partitions_are_reassigned_and_a_preferred_leader_is_elected(confluent, 
         assert sum(offsets(nodes, "t").values()) == 2
 
 
+def test_the_log_level_is_a_broker_logger(node):
+    logger = ("--entity-type", "broker-loggers", "--entity-name", "7")
+    for level in ("WARN", "ERROR"):
+        configs(node, "--alter", *logger, "--add-config", f"root={level}")
+        assert f"root={level}" in configs(node, "--describe", *logger)
+
+
 def test_missing_features_are_declined_properly(node):
     assert "No authorizer is configured" in run(node, f"{TOOLS}.AclCommand", "--list", code=1)
     assert "No partition reassignments found." in run(node, f"{TOOLS}.reassign.ReassignPartitionsCommand", "--list")
     assert len(run(node, f"{TOOLS}.GroupsCommand", "--list").splitlines()) == 1
-    assert "Broker loggers" in configs(
-        node, "--describe", "--entity-type", "broker-loggers", "--entity-name", "7", code=1
-    )
     assert configs(node, "--describe", "--entity-type", "users") == ""
