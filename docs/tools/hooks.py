@@ -21,7 +21,9 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 TOP_LEVEL = ("ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
 # In the search, a page that explains a term comes before those that only have it in a title.
-LOW_IN_SEARCH = re.compile(r"reference/(python/|(c|errors|metrics|settings)\.md)|notebooks/|changelog|.*/code-map")
+LOW_IN_SEARCH = re.compile(
+    r"reference/(python/|(c|errors|metrics|settings)\.md)|notebooks/|changelog|.*/(code-map|runbook)"
+)
 # A fenced block is matched too, and kept, so that a page can show such a comment.
 TEST_COMMENT = re.compile(
     r"(?P<kept>^ *(?P<fence>`{3,}).*?^ *(?P=fence) *$)|^ *<!-- test:(?:[^\n]*-->|.*?^ *-->) *$\n?", re.M | re.S
