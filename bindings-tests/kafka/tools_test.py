@@ -292,11 +292,10 @@ def test_partitions_are_reassigned_and_a_preferred_leader_is_elected(confluent, 
         assert sum(offsets(nodes, "t").values()) == 2
 
 
-def test_the_log_level_is_a_broker_logger(node):
+def test_an_embedded_node_shows_its_broker_logger_and_keeps_it(node):
     logger = ("--entity-type", "broker-loggers", "--entity-name", "7")
-    for level in ("WARN", "ERROR"):
-        configs(node, "--alter", *logger, "--add-config", f"root={level}")
-        assert f"root={level}" in configs(node, "--describe", *logger)
+    assert "root=ERROR" in configs(node, "--describe", *logger)
+    assert "decides its log level" in configs(node, "--alter", *logger, "--add-config", "root=WARN", code=1)
 
 
 def test_missing_features_are_declined_properly(node):
