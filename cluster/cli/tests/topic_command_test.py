@@ -94,5 +94,6 @@ def test_needs_a_command():
     done = ottla("topic")
     assert (
         done.returncode == 2
-        and done.stderr == "ottla: ottla topic needs a command: list, describe, create, delete; --help says more\n"
+        and done.stderr
+        == "ottla: ottla topic needs a command: list, describe, create, alter, reassign, delete; --help says more\n"
     )
