@@ -310,3 +310,19 @@ def test_a_flush_does_not_wait_for_a_record_that_is_sent_during_it(servers, topi
         finally:
             sys.setprofile(None)
         assert first.done()
+
+
+def test_a_flush_sends_the_record_of_a_thread_that_still_waits_for_metadata():
+    with ottla.Cluster() as cluster:
+        cluster.create_topic("orders")
+        with ottla.connect(cluster.bootstrap_servers, linger_ms=60_000) as connection:
+            cluster.nodes[0].pause()
+            sender = threading.Thread(target=connection.topic("orders").send, args=(b"tea",))
+            sender.start()
+            with pytest.raises(TimeoutError):
+                while sender.is_alive():
+                    connection.flush(0.01)
+            threading.Timer(0.2, cluster.nodes[0].resume).start()
+            connection.flush(10)
+            sender.join()
+        assert [record.value for record in cluster.topic("orders").read()] == [b"tea"]

@@ -353,9 +353,9 @@ class PythonProducer {
   // Calls send(wait_ms) until the buffer has space, and dispatches results meanwhile.
   template <class Send>
   void retry_while_full(Send&& send) {
+    const uint64_t generation = in_flight_.generation();
     ottla_error* error = send(0);
-    if (error == nullptr) return;
-    const auto deadline = Clock::now() + block_;
+    const auto deadline = error == nullptr ? Clock::time_point() : Clock::now() + block_;
     while (error != nullptr) {
       const Error failure(error);
       if (failure.code() != OTTLA_ERROR_QUEUE_FULL) throw Error(failure);
@@ -367,6 +367,8 @@ class PythonProducer {
       const GilRelease gil_release;
       error = send(kSignalCheckMs);
     }
+    // Another thread has begun a flush meanwhile. It waits for these records, but they were not in the buffer yet.
+    if (in_flight_.generation() != generation) flush();
   }
 
   static PyObject* call_send(PyObject* self, PyObject* const* arguments, Py_ssize_t count) {
