@@ -109,7 +109,7 @@ ottla_module(core/group    USES core/base core/model core/record core/wire core/
 ottla_module(core/transaction USES core/base core/model core/record core/wire core/io core/log core/state_machine core/metadata TEST_USES core/sim core/controller)
 ottla_module(core/registry USES core/base core/model core/json core/http core/state_machine)
 ottla_module(core/replica  USES core/base core/model core/record core/io core/log core/cleanup core/metadata TEST_USES core/sim core/os core/controller)
-ottla_module(core/controller USES core/base core/model core/record core/wire core/log core/io core/state_machine core/metadata core/access core/replica TEST_USES core/sim)
+ottla_module(core/controller USES core/base core/balance core/model core/record core/wire core/log core/io core/state_machine core/metadata core/access core/replica TEST_USES core/sim)
 ottla_module(core/raft     USES core/base core/model core/record core/wire core/io core/log TEST_USES core/sim)
 ottla_module(core/client   USES core/base core/model core/wire core/record core/assignor core/access core/metadata)
 ottla_module(core/broker   USES core/base core/model core/json core/http core/registry core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/access core/group core/transaction core/raft core/controller core/replica TEST_USES core/sim core/os)
@@ -126,7 +126,7 @@ ottla_module(cluster/node USES core/base core/model core/http core/registry clus
 ottla_module(cluster/embedded USES core/base core/model core/io core/os core/broker cluster/net cluster/node TEST_USES core/client)
 ottla_module(cluster/admin USES core/base core/balance core/model core/os core/wire core/access core/client core/json cluster/net)
 ottla_module(cluster/client USES core/base core/model core/os core/record core/wire core/client core/json core/http core/registry cluster/net cluster/admin cluster/http cluster/schema LINKS nlohmann_json::nlohmann_json TEST_USES core/broker cluster/node cluster/embedded)
-ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client core/json core/http core/registry cluster/net cluster/http cluster/schema cluster/admin cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)
+ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client core/json core/http core/registry core/broker cluster/net cluster/http cluster/schema cluster/admin cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)
 ottla_module(capi USES core/base core/model core/client core/record core/os core/json core/registry core/sim/lab cluster/schema cluster/client cluster/embedded LINKS ottla_headers)
 
 if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing

@@ -45,6 +45,7 @@ std::optional<QuorumInfo> read_quorum(const wire::DescribeQuorumResponse& respon
   const auto& partition = only_result(only_result(response.topics, about).partitions, about);
   check_code(partition.error_code, about, partition.error_message);
   QuorumInfo info;
+  info.balancer_status = response.ottla_balancer_status.view();
   info.leader = partition.leader_id;
   info.epoch = partition.leader_epoch;
   info.high_watermark = partition.high_watermark;
@@ -312,14 +313,54 @@ Future<Done> unregister_broker(Admin admin, int32_t node) {
 }
 
 Future<std::vector<LogDirectory>> fetch_log_directories(Admin admin, int32_t node) {
-  return admin.send<wire::DescribeLogDirsRequest, wire::DescribeLogDirsResponse>(
-      {.to = BrokerId(node)}, [](wire::DescribeLogDirsRequest& request, wire::Arena&) { request.topics = wire::null; },
-      [node](const wire::DescribeLogDirsResponse& response) {
+  return describe_log_directories(admin, node, nullptr, false);
+}
+
+Future<std::vector<LogDirectory>> inspect_log_directories(Admin admin, const ClusterDescription& cluster) {
+  using Directories = std::vector<LogDirectory>;
+  const PartitionsByTopic none = std::make_shared<PartitionsByTopic::element_type>();
+  std::vector<Future<Directories>> nodes;
+  for (const auto& [id, endpoint] : cluster.endpoints_of_live_brokers()) {
+    admin.scheduler->client().network().add_broker(BrokerId(id), endpoint);
+    nodes.push_back(
+        describe_log_directories(admin.within(Duration::from_s(1)).once(), id, none, false).recover([](const Error&) {
+          return Directories();
+        }));
+  }
+  return when_all(nodes).then([](const std::vector<Directories>& each) {
+    Directories all;
+    for (const Directories& some : each) all.insert(all.end(), some.begin(), some.end());
+    return all;
+  });
+}
+
+Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t node, PartitionsByTopic partitions,
+                                                           bool scrubs) {
+  using Request = wire::DescribeLogDirsRequest;
+  const auto build = [partitions = std::move(partitions), scrubs](Request& request, wire::Arena& arena) {
+    request.ottla_scrub = scrubs;
+    request.ottla_include_health = true;
+    request.topics = wire::null;
+    if (partitions == nullptr) return;
+    const auto topics = arena.array<Request::Topic>(partitions->size());
+    size_t count = 0;
+    for (const auto& [name, indexes] : *partitions) topics[count++] = {std::string_view(name), std::span(indexes)};
+    request.topics = topics;
+  };
+  return admin.send<Request, wire::DescribeLogDirsResponse>(
+      {.to = BrokerId(node)}, build, [node](const wire::DescribeLogDirsResponse& response) {
         check_code(response.error_code, "node " + std::to_string(node));
         std::vector<LogDirectory> directories;
         for (const auto& one : response.results) {
           directories.push_back({node, std::string(one.log_dir.view()), error_from_wire(one.error_code),
                                  one.total_bytes, one.usable_bytes});
+          directories.back().is_full = one.ottla_is_full;
+          directories.back().broker_epoch = response.ottla_broker_epoch;
+          directories.back().scrub_left_count = static_cast<size_t>(one.ottla_scrub_left);
+          for (const auto& found : one.ottla_damage) {
+            directories.back().damage.push_back({node, std::string(found.partition.view()),
+                                                 std::string(found.state.view()), std::string(found.reason.view())});
+          }
           for (const auto& topic : one.topics) {
             for (const auto& replica : topic.partitions) {
               const TopicPartition name{std::string(topic.name.view()), PartitionIndex(replica.partition_index)};
@@ -329,6 +370,15 @@ Future<std::vector<LogDirectory>> fetch_log_directories(Admin admin, int32_t nod
         }
         return directories;
       });
+}
+
+void write(const ReplicaDamage& damage, JsonWriter& json) {
+  json.begin_object();
+  json.key("node"), json.number(damage.node);
+  json.key("partition"), json.string(damage.partition);
+  json.key("state"), json.string(damage.state);
+  json.key("reason"), json.string(damage.reason);
+  json.end_object();
 }
 
 void write(const LogDirectory& directory, JsonWriter& json) {

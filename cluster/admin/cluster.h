@@ -32,6 +32,7 @@ struct QuorumInfo {
   int64_t high_watermark = -1;
   int64_t now_ms = 0;  // by the leader's clock
   std::vector<QuorumMember> members;
+  std::string balancer_status{};  // a sentence on the controller's automatic moves, or nothing
 
   [[nodiscard]] const QuorumMember* find(int32_t id, bool votes) const;
   [[nodiscard]] const char* role_of(const QuorumMember& member) const;  // "leader", "voter" or "observer"
@@ -61,6 +62,30 @@ struct NodeInfo {
   std::optional<BrokerInfo> broker;
 };
 
+// What a node has found in a replica since its start.
+struct ReplicaDamage {
+  int32_t node = -1;
+  std::string partition;
+  std::string state;  // "damaged", "copying", "repaired" or "lost"
+  std::string reason;
+};
+void write(const ReplicaDamage& damage, JsonWriter& json);
+
+struct LogDirectory {
+  int32_t node = -1;
+  std::string path;
+  ErrorCode error = ErrorCode::none;
+  int64_t total_size = -1;  // of its volume; -1: unknown
+  int64_t usable_size = -1;
+  std::map<TopicPartition, int64_t> replica_sizes{};
+  // Only Ottla reports the rest.
+  bool is_full = false;
+  int64_t broker_epoch = -1;
+  size_t scrub_left_count = 0;
+  std::vector<ReplicaDamage> damage{};
+};
+void write(const LogDirectory& directory, JsonWriter& json);
+
 struct ClusterDescription {
   std::string id;
   std::map<int32_t, BrokerInfo> brokers;
@@ -70,6 +95,7 @@ struct ClusterDescription {
   bool hides_quorum = false;              // this user is not authorized to describe it
   std::set<int32_t> unreachable;          // brokers that accept no connection; only probed if the quorum has no leader
   int16_t finalizable_level = 0;          // of ottla.version, if all nodes support a higher one (inspect_cluster)
+  std::vector<LogDirectory> directories;  // without their replicas, of the nodes that have answered (inspect_cluster)
   // Advertised names that the caller's machine cannot resolve. A lookup blocks, so this module leaves it to the caller.
   std::set<std::string> unresolved_hosts;
 
@@ -93,15 +119,12 @@ Future<std::string> remove_voter(Admin admin, QuorumMember voter);
 // Makes the cluster forget a broker. It is not retried.
 Future<Done> unregister_broker(Admin admin, int32_t node);
 
-struct LogDirectory {
-  int32_t node = -1;
-  std::string path;
-  ErrorCode error = ErrorCode::none;
-  int64_t total_size = -1;  // of its volume; -1: unknown
-  int64_t usable_size = -1;
-  std::map<TopicPartition, int64_t> replica_sizes{};
-};
-void write(const LogDirectory& directory, JsonWriter& json);
 Future<std::vector<LogDirectory>> fetch_log_directories(Admin admin, int32_t node);
+// The same with only these partitions, by topic; null: all. `scrubs`: the node also begins to scrub them.
+using PartitionsByTopic = std::shared_ptr<const std::map<std::string, std::vector<int32_t>>>;
+Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t node, PartitionsByTopic partitions,
+                                                           bool scrubs);
+// Of all nodes that are up, without their replicas. A node that does not answer within a second is left out.
+Future<std::vector<LogDirectory>> inspect_log_directories(Admin admin, const ClusterDescription& cluster);
 
 }  // namespace ottla::admin

@@ -283,6 +283,38 @@ void find_shared_machines(const ClusterDescription& cluster, std::vector<Diagnos
        "Move a vote to another machine, with `ottla quorum add` and `ottla quorum remove`."});
 }
 
+void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  std::map<std::string, std::vector<const ReplicaDamage*>> by_state;
+  for (const LogDirectory& directory : cluster.directories) {
+    const std::string disk = "The disk of " + directory.path + " on " + nodes_text({directory.node});
+    if (directory.error != ErrorCode::none) {
+      found.push_back(
+          {disk + " has failed. Its replicas are rebuilt on the node's other disks, if other nodes have them.",
+           "Replace the disk or take it out of log.dirs, and restart the node."});
+    } else if (directory.is_full) {
+      found.push_back({disk + " is full. Its partitions refuse writes, unless enough other replicas have space.",
+                       "Free space, enlarge the disk, lower the retention of a topic, or delete one. Writes return by "
+                       "themselves."});
+    }
+    for (const ReplicaDamage& damage : directory.damage) by_state[damage.state].push_back(&damage);
+  }
+  const auto add = [&](const char* state, const char* verb, const char* remedy) {
+    const std::vector<const ReplicaDamage*>& all = by_state[state];
+    if (all.empty()) return;
+    const ReplicaDamage& first = *all.front();
+    const std::string more =
+        all.size() == 1 ? "" : " `ottla scrub --status` lists all " + std::to_string(all.size()) + ".";
+    found.push_back(
+        {"Partition " + first.partition + verb + " on " + nodes_text({first.node}) + ": " + first.reason + "." + more,
+         remedy});
+  };
+  add("lost", " has lost records", "Its other records are readable. Delete the report to acknowledge the loss.");
+  add("damaged", " is damaged",
+      "It is repaired from the other replicas when their nodes run. If there is no other, restore a backup, or set "
+      "unclean.leader.election.enable=true for the topic to go on without the damaged records.");
+  add("copying", " was damaged", "The node copies it from the leader, and needs no help.");
+}
+
 void find_unfinalized_upgrade(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   if (cluster.finalizable_level == 0) return;
   found.push_back({"All nodes support level " + std::to_string(cluster.finalizable_level) + " of " + kVersionFeature +
@@ -447,7 +479,9 @@ std::vector<Diagnosis> diagnose_partitions(const ClusterDescription& cluster) {
 }
 
 std::vector<Diagnosis> diagnose(const ClusterDescription& cluster) {
-  std::vector<Diagnosis> found = diagnose_partitions(cluster);
+  std::vector<Diagnosis> found;
+  find_bad_disks(cluster, found);
+  std::ranges::move(diagnose_partitions(cluster), std::back_inserter(found));
   if (cluster.quorum.has_value()) {
     diagnose_changed_node_ids(cluster, found);
     std::ranges::move(diagnose(*cluster.quorum), std::back_inserter(found));
@@ -470,10 +504,16 @@ Future<ClusterDescription> inspect_cluster(Admin admin) {
   return fetch_cluster(admin, {}).then([admin](ClusterDescription fetched) -> Future<ClusterDescription> {
     if (!fetched.quorum.has_value()) return fetched;
     const Future<int16_t> finalizable = find_finalizable_level(admin, fetched);
-    return finalizable.then([cluster = std::move(fetched)](int16_t level) mutable {
-      cluster.finalizable_level = level;
-      return std::move(cluster);
-    });
+    const auto cluster = std::make_shared<ClusterDescription>(std::move(fetched));
+    return finalizable
+        .then([admin, cluster](int16_t level) {
+          cluster->finalizable_level = level;
+          return inspect_log_directories(admin, *cluster);
+        })
+        .then([cluster](std::vector<LogDirectory> directories) {
+          cluster->directories = std::move(directories);
+          return std::move(*cluster);
+        });
   });
 }
 
@@ -545,6 +585,8 @@ void write(const ClusterDescription& cluster, JsonWriter& json) {
   json.key("partitions"), json.begin_array();
   for (const PartitionInfo& partition : cluster.partitions) write_briefly(partition, json);
   json.end_array();
+  if (cluster.quorum && !cluster.quorum->balancer_status.empty())
+    json.key("balancer"), json.string(cluster.quorum->balancer_status);
   json.key("problems"), write(diagnoses, json);
   json.end_object();
 }

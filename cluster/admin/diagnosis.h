@@ -35,7 +35,7 @@ enum class Health : uint8_t {
 };
 Health health_of(const ClusterDescription& cluster, const std::vector<Diagnosis>& diagnoses);
 
-// All that diagnose() needs: fetch_cluster(), and whether an upgrade could be finalized.
+// All that diagnose() needs: fetch_cluster(), the nodes' disks, and whether an upgrade could be finalized.
 Future<ClusterDescription> inspect_cluster(Admin admin);
 
 // Both have their diagnoses, as the member "problems".

@@ -63,7 +63,7 @@ wire::Array<Topic> by_topic(const Moves& moves, wire::Arena& arena, Add add) {
   return topics.first(count);
 }
 
-Future<Done> alter_reassignments(Admin admin, const Moves& all, bool cancels) {
+Future<Done> alter_reassignments(Admin admin, const Moves& all, bool cancels, bool is_planned = false) {
   using Request = wire::AlterPartitionReassignmentsRequest;
   const auto started = std::make_shared<size_t>();
   const auto read = [cancels, started](const wire::AlterPartitionReassignmentsResponse& response) {
@@ -84,7 +84,8 @@ Future<Done> alter_reassignments(Admin admin, const Moves& all, bool cancels) {
     throw Error(*refusal);
   };
   return in_parts(all, [=](Moves moves) {
-    const auto build = [moves = std::move(moves), cancels](Request& request, wire::Arena& arena) {
+    const auto build = [moves = std::move(moves), cancels, is_planned](Request& request, wire::Arena& arena) {
+      request.ottla_is_planned = is_planned;
       request.timeout_ms = kControllerTimeoutMs;
       request.topics = by_topic<Request::Topic>(moves, arena, [&](Request::Topic& topic, auto own) {
         const auto partitions = arena.array<Request::Partition>(own.size());
@@ -283,7 +284,8 @@ MovePlan make_plan(const ClusterState& state, const MoveGoal& goal) {
   if (goal.topic.empty() && !goal.balances && goal.drained.empty()) refuse_plan("neither a topic nor a node is named");
   if (!goal.topic.empty() && find_partition(cluster.partitions, {goal.topic, PartitionIndex(0)}) == nullptr)
     check_topic_code(static_cast<int16_t>(ErrorCode::unknown_topic_or_partition), goal.topic);
-  MovePlan plan{.moves = {}, .running = {}, .nodes = {}, .drained = goal.drained};
+  MovePlan plan{
+      .moves = {}, .running = {}, .nodes = {}, .drained = goal.drained, .is_by_hand = !goal.assignment.empty()};
   for (const auto& [id, broker] : cluster.brokers) {
     plan.nodes[id] = {.state = !broker.is_up                 ? "down"
                                : state.cordoned.contains(id) ? "cordoned"
@@ -420,8 +422,9 @@ Future<Done> start_moves(Admin admin, MovePlan plan) {
   for (const int32_t id : plan.drained) {
     if (plan.nodes.at(id).state != "down") cordons.push_back(set_cordon(admin, id, true));
   }
-  return when_all(cordons).then(
-      [admin, moves = std::move(plan.moves)](const auto&) { return alter_reassignments(admin, moves, false); });
+  return when_all(cordons).then([admin, moves = std::move(plan.moves), is_planned = !plan.is_by_hand](const auto&) {
+    return alter_reassignments(admin, moves, false, is_planned);
+  });
 }
 
 Future<MoveProgress> check_moves(Admin admin, Moves moves) {
@@ -475,6 +478,11 @@ Future<Moves> cancel_drain(Admin admin, std::set<int32_t> nodes) {
         return when_all(changes);
       })
       .then([=](const auto&) { return cancel_if(admin, leaves); });
+}
+
+Future<Done> set_automatic_moves(Admin admin, bool is_on) {
+  const SettingChange change(settings::kBalanceAuto.name, is_on ? "true" : "false");
+  return change_settings(admin, {"node", "all"}, {change}).then([](const auto&) { return Done(); });
 }
 
 Future<Done> add_partitions(Admin admin, std::string topic, int32_t count, bool only_checks) {

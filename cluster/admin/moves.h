@@ -44,6 +44,7 @@ struct MovePlan {
   std::vector<ReplicaMove> running;  // earlier ones, which the plan counts as done
   std::map<int32_t, Node> nodes;
   std::set<int32_t> drained;
+  bool is_by_hand = false;  // the goal had an assignment, which pins its partitions
 
   [[nodiscard]] std::vector<ReplicaMove> awaited() const;  // both lists
   [[nodiscard]] int64_t size() const;                      // that is to be copied
@@ -72,6 +73,9 @@ Future<std::vector<ReplicaMove>> fetch_moves(Admin admin);
 // all topics if none is named. The second also lets the nodes get replicas again.
 Future<std::vector<ReplicaMove>> cancel_moves(Admin admin, std::string topic);
 Future<std::vector<ReplicaMove>> cancel_drain(Admin admin, std::set<int32_t> nodes);
+
+// Turns the controller's automatic moves on or off. Moves that have started go on.
+Future<Done> set_automatic_moves(Admin admin, bool is_on);
 
 // Gives the topic `count` partitions in all. It does nothing if the topic has as many.
 Future<Done> add_partitions(Admin admin, std::string topic, int32_t count, bool only_checks);

@@ -6,6 +6,7 @@
 #include "cluster/admin/diagnosis.h"
 #include "cluster/admin/groups.h"
 #include "cluster/admin/moves.h"
+#include "cluster/admin/scrub.h"
 #include "cluster/admin/settings.h"
 #include "cluster/admin/transactions.h"
 #include "cluster/admin/upgrade.h"
@@ -229,6 +230,7 @@ constexpr NamedOperation kOperations[] = {
     {"list_moves", "", [](Admin admin, Given) { return as_json(fetch_moves(admin)); }},
     {"cancel_moves", "topic",
      [](Admin admin, Given given) { return as_json(cancel_moves(admin, given.text("topic", ""))); }},
+    {"scrub", "topics", [](Admin admin, Given given) { return as_json(scrub(admin, given.texts("topics"))); }},
     {"list_groups", "", [](Admin admin, Given) { return as_json(fetch_groups(admin)); }},
     {"describe_group", "group",
      [](Admin admin, Given given) { return as_json(fetch_group(admin, given.text("group"))); }},

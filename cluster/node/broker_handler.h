@@ -61,6 +61,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   }
   [[nodiscard]] BrokerId quorum_leader() const override { return broker_.quorum().leader; }
   void on_foreign_node(const PeerNode& foreign_node) override { on_foreign_node_(foreign_node); }
+  void superseded_by(BrokerId peer, Offset later_recovery) override { broker_.superseded_by(peer, later_recovery); }
   void completed(JobId id, JobResult result) override { broker_.completed(id, std::move(result)); }
   void take_effects(Effects& effects) override {
     for (QueuedRequest& each : registry_requests_)

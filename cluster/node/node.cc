@@ -206,6 +206,12 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
               ": has the data of a node that was run with --nodes or --join; expects to be started that way again",
           ErrorCode::bad_setting});
     }
+    // The links within a process do not compare recoveries.
+    if (owner.has_value() && owner->recovery > Offset(0)) {
+      return Failure(StartError{std::string(components->disks.front()->name()) +
+                                    ": its metadata quorum was recovered; expects a process for each node",
+                                ErrorCode::bad_setting});
+    }
     broker.cluster_id = options.cluster->id;
     broker.voters = options.cluster->voters;
   }
@@ -250,7 +256,8 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
                         .id = BrokerId(static_cast<int32_t>(settings.get(settings::kNodeId))),
                         .incarnation = components->broker->incarnation(),
                         .features = {},
-                        .address = inter_node_address(settings, controllers, clients)};
+                        .address = inter_node_address(settings, controllers, clients),
+                        .recovery = components->broker->recovery()};
     components->peer_address = self.address;
     options.links->start(self, *components->handler);
     components->host->connect_peers(*options.links);

@@ -79,7 +79,7 @@ void write(const PeerMessage& message, peer::Message::Builder to) {
 }
 
 void write(const PeerNode& node, peer::Node::Builder to) {
-  const auto& [cluster, id, incarnation, first_version, last_version, features, address] = node;
+  const auto& [cluster, id, incarnation, first_version, last_version, features, address, recovery] = node;
   to.setCluster(text_of(cluster));
   to.setId(id.value());
   write(incarnation, to.initIncarnation());
@@ -88,6 +88,7 @@ void write(const PeerNode& node, peer::Node::Builder to) {
   auto names = to.initFeatures(count_of(features));
   for (uint32_t i = 0; i < names.size(); ++i) names.set(i, text_of(features[i]));
   to.setAddress(text_of(address));
+  to.setRecovery(recovery.value());
 }
 
 // Cap'n Proto checks a pointer when it is followed, and throws if it is wrong.
@@ -112,7 +113,8 @@ std::optional<PeerNode> read(peer::Node::Reader from) {
                       .first_version = from.getFirstVersion(),
                       .last_version = from.getLastVersion(),
                       .features = read_list(from.getFeatures(), limits::kSettingListMax, read_text),
-                      .address = read_text(from.getAddress())};
+                      .address = read_text(from.getAddress()),
+                      .recovery = Offset(from.getRecovery())};
   });
   return failure == nullptr ? std::move(result) : std::nullopt;
 }

@@ -19,7 +19,7 @@ void write(const ForwardedRequest& value, peer::ControllerRequest::Builder reque
   to.setTimeoutMs(timeout_ms);
 }
 void write(const RegisterBroker& value, peer::ControllerRequest::Builder request) {
-  const auto& [id, incarnation, rack, listeners, directories, features, last_shutdown, is_invited, machine] =
+  const auto& [id, incarnation, rack, listeners, directories, features, last_shutdown, is_invited, machine, full] =
       value;  // no link carries is_invited
   auto to = request.initRegisterBroker();
   to.setId(id.value());
@@ -28,11 +28,12 @@ void write(const RegisterBroker& value, peer::ControllerRequest::Builder request
   to.setMachine(text_of(machine));
   write_list(listeners, to.initListeners(count_of(listeners)));
   write_list(directories, to.initDirectories(count_of(directories)));
+  write_list(full, to.initFull(count_of(full)));
   write_list(features, to.initFeatures(count_of(features)));
   to.setLastShutdown(static_cast<peer::ShutdownKind>(last_shutdown));
 }
 void write(const BrokerHeartbeat& value, peer::ControllerRequest::Builder request) {
-  const auto& [id, epoch, metadata_end, wants_fence, wants_shutdown, log_infos] = value;
+  const auto& [id, epoch, metadata_end, wants_fence, wants_shutdown, log_infos, usage] = value;
   auto to = request.initHeartbeat();
   to.setId(id.value());
   to.setEpoch(epoch);
@@ -40,6 +41,17 @@ void write(const BrokerHeartbeat& value, peer::ControllerRequest::Builder reques
   to.setWantsFence(wants_fence);
   to.setWantsShutdown(wants_shutdown);
   write_list(log_infos, to.initLogInfos(count_of(log_infos)));
+  if (!usage.has_value()) return;
+  const auto& [free_size, usual_size, largest] = *usage;
+  auto sizes = to.initUsage();
+  sizes.setFreeSize(free_size);
+  sizes.setUsualSize(usual_size);
+  auto list = sizes.initLargest(count_of(largest));
+  for (uint32_t i = 0; i < list.size(); ++i) {
+    write(largest[i].topic, list[i].initTopic());
+    list[i].setPartition(largest[i].index.value());
+    list[i].setSize(largest[i].size);
+  }
 }
 void write(const AllocateProducerIds& value, peer::ControllerRequest::Builder request) {
   const auto& [id, epoch] = value;
@@ -79,6 +91,15 @@ void write(const ProducerIdBlock& value, peer::ControllerResponse::Builder respo
   auto to = response.initProducerIds();
   to.setFirst(first.value());
   to.setCount(count);
+}
+
+DiskUsage read_usage(peer::DiskUsage::Reader from) {
+  const auto read_size = [](peer::PartitionSize::Reader one) {
+    return DiskUsage::Partition{read_uuid(one.getTopic()), PartitionIndex(one.getPartition()), one.getSize()};
+  };
+  return {.free_size = from.getFreeSize(),
+          .usual_size = from.getUsualSize(),
+          .largest = read_list(from.getLargest(), DiskUsage::kLargestMax, read_size)};
 }
 
 // A kind of a later release counts as the worst known kind for a broker that still has its disk.
@@ -126,7 +147,8 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
                          .directories = read_list(from.getDirectories(), limits::kSettingListMax, read_uuid),
                          .features = read_list(from.getFeatures(), limits::kSettingListMax, read_feature),
                          .last_shutdown = read_shutdown_kind(from.getLastShutdown()),
-                         .machine = read_text(from.getMachine())}};
+                         .machine = read_text(from.getMachine()),
+                         .full = read_list(from.getFull(), limits::kSettingListMax, read_uuid)}};
     }
     case peer::ControllerRequest::HEARTBEAT: {
       const auto from = request.getHeartbeat();
@@ -136,7 +158,8 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
                           .metadata_end = Offset(from.getMetadataEnd()),
                           .wants_fence = from.getWantsFence(),
                           .wants_shutdown = from.getWantsShutdown(),
-                          .log_infos = read_list(from.getLogInfos(), limits::kReplicasPerBrokerMax, read_log_info)}};
+                          .log_infos = read_list(from.getLogInfos(), limits::kReplicasPerBrokerMax, read_log_info),
+                          .usage = from.hasUsage() ? std::optional(read_usage(from.getUsage())) : std::nullopt}};
     }
     case peer::ControllerRequest::ALLOCATE_PRODUCER_IDS: {
       const auto from = request.getAllocateProducerIds();

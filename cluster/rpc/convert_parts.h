@@ -163,13 +163,14 @@ auto read_list(const List& from, size_t count_max, Read read_one) {
 inline BrokerId read_id(int32_t id) { return BrokerId(id); }
 
 inline void write(const AlterPartition::Partition& partition, peer::IsrChange::Builder to) {
-  const auto& [topic, index, leader_epoch, partition_epoch, isr, on_disk] = partition;
+  const auto& [topic, index, leader_epoch, partition_epoch, isr, on_disk, failure] = partition;
   write(topic, to.initTopic());
   to.setPartition(index.value());
   to.setLeaderEpoch(leader_epoch.value());
   to.setPartitionEpoch(partition_epoch);
   write_list(isr, to.initIsr(count_of(isr)));
   to.setOnDisk(on_disk);
+  to.setFailure(static_cast<uint8_t>(failure));
 }
 inline AlterPartition::Partition read_isr_change(peer::IsrChange::Reader from) {
   return {.topic = read_uuid(from.getTopic()),
@@ -177,7 +178,8 @@ inline AlterPartition::Partition read_isr_change(peer::IsrChange::Reader from) {
           .leader_epoch = LeaderEpoch(from.getLeaderEpoch()),
           .partition_epoch = from.getPartitionEpoch(),
           .isr = read_list(from.getIsr(), limits::kReplicasMax, read_replica),
-          .on_disk = from.getOnDisk()};
+          .on_disk = from.getOnDisk(),
+          .failure = std::min(static_cast<ReplicaFailure>(from.getFailure()), ReplicaFailure::damaged)};
 }
 
 inline void write(const ReplicaLogInfo& replica, peer::ReplicaLogInfo::Builder to) {

@@ -110,6 +110,17 @@ ReplicationProgress::Partition read_progress_partition(peer::ReplicationProgress
           .leadership_check = from.getLeadershipCheck()};
 }
 
+void write(const RepairMessage& value, peer::ReplicationMessage::Builder message) {
+  const auto& [topic, index, start, end, is_response, batches] = value;
+  auto to = message.initRepair();
+  ottla::write(topic, to.initTopic());
+  to.setPartition(index.value());
+  to.setStart(start.value());
+  to.setEnd(end.value());
+  to.setIsResponse(is_response);
+  to.setBatches(data_of(batches));
+}
+
 }  // namespace
 
 void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to) {
@@ -178,6 +189,15 @@ std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Rea
       const auto from = message.getProgress();
       return ReplicationProgress{.partitions = read_all(from.getPartitions(), read_progress_partition),
                                  .received = {from.getReceivedInSync(), from.getReceivedCatchingUp()}};
+    }
+    case peer::ReplicationMessage::REPAIR: {
+      const auto from = message.getRepair();
+      return RepairMessage{.topic = read_uuid(from.getTopic()),
+                           .index = PartitionIndex(from.getPartition()),
+                           .start = Offset(from.getStart()),
+                           .end = Offset(from.getEnd()),
+                           .is_response = from.getIsResponse(),
+                           .batches = read_data(from.getBatches())};
     }
   }
   return std::nullopt;

@@ -36,6 +36,7 @@ struct PeerNode {
   uint16_t last_version = 1;
   std::vector<std::string> features;
   std::string address;  // "host:port", where it accepts connections; empty: nowhere
+  Offset recovery{0};   // as Broker::recovery()
 
   friend bool operator==(const PeerNode&, const PeerNode&) = default;
 };
@@ -77,6 +78,7 @@ class PeerListener {
   [[nodiscard]] virtual BrokerId quorum_leader() const = 0;
   // A node of another cluster wants a link, because it takes this node for one of its own cluster. It was refused.
   virtual void on_foreign_node(const PeerNode& node) = 0;
+  virtual void superseded_by(BrokerId /*peer*/, Offset /*later_recovery*/) {}
 
  protected:
   ~PeerListener() = default;

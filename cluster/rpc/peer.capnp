@@ -105,6 +105,7 @@ struct Node {
   lastVersion @4 :UInt16;
   features @5 :List(Text);
   address @6 :Text;  # "host:port" at which the node accepts connections; empty: none that others can use
+  recovery @7 :Int64;  # the id of its cluster's last forced recovery; 0: none. A link needs the same one at both ends
 }
 
 interface PeerService @0x81b2759590b5ee6a {
@@ -175,6 +176,8 @@ struct Rejection @0x9cc687c9161f6a92 {
   why @0 :Text;        # an error message, which names both nodes
   retriable @1 :Bool;  # the same call may succeed in a moment
   notMember @2 :Bool;  # the caller's certificate does not count, so it should stop
+  recovery @3 :Int64;  # the callee's, as in Node. The caller ignores notMember if its own is later
+  superseded @4 :Bool;  # the callee has a later recovery and knows the leader of its quorum, so the caller should stop
 }
 
 interface MessageReceiver @0xe24b02f3d99fcfef {
@@ -356,6 +359,19 @@ struct IsrChange @0xe3ecbdb2c98beacd {
   partitionEpoch @3 :Int32;
   isr @4 :List(Replica);
   onDisk @5 :Bool;  # all of them have what was acknowledged on their disks
+  failure @6 :UInt8;  # not 0: a follower reports that its log is offline (1) or damaged (2)
+}
+
+struct PartitionSize {
+  topic @0 :Uuid;
+  partition @1 :Int32;
+  size @2 :Int64;
+}
+
+struct DiskUsage {
+  freeSize @0 :Int64;
+  usualSize @1 :Int64;  # the average of the other replicas
+  largest @2 :List(PartitionSize);
 }
 
 struct ReplicaLogInfo @0xeca4b207199b660e {
@@ -389,6 +405,7 @@ struct ControllerRequest {
       features @12 :List(FeatureRange);
       lastShutdown @23 :ShutdownKind;
       machine @27 :Text;  # as in streamRequest
+      full @28 :List(Uuid);  # the directories that have only their reserve left
     }
     heartbeat :group {
       id @13 :Int32;
@@ -397,6 +414,7 @@ struct ControllerRequest {
       wantsFence @16 :Bool;
       wantsShutdown @17 :Bool;
       logInfos @24 :List(ReplicaLogInfo);
+      usage @29 :DiskUsage;  # null: unchanged
     }
     allocateProducerIds :group {
       id @18 :Int32;
@@ -502,6 +520,14 @@ struct ReplicationMessage @0xcaa209ed801bf966 {
       partitions @5 :List(ReplicationProgressPartition);
       receivedInSync @6 :UInt64;  # bytes in each window since the link was opened
       receivedCatchingUp @7 :UInt64;
+    }
+    repair :group {
+      topic @8 :Uuid;
+      partition @9 :Int32;
+      start @10 :Int64;
+      end @11 :Int64;
+      isResponse @12 :Bool;
+      batches @13 :Data;
     }
   }
 }

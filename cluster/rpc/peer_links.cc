@@ -287,7 +287,10 @@ void PeerLinks::on_open_response(PeerConnection& control, peer::OpenResponse::Re
   if (response.isRefused()) {
     why = response.getRefused().getWhy().cStr();
     retriable = response.getRefused().getRetriable();
-    if (authenticator_ != nullptr && response.getRefused().getNotMember()) authenticator_->on_membership_revoked(why);
+    const Offset recovery(response.getRefused().getRecovery());
+    if (authenticator_ != nullptr && response.getRefused().getNotMember() && recovery >= self_.recovery)
+      authenticator_->on_membership_revoked(why);
+    if (response.getRefused().getSuperseded()) listener_->superseded_by(peer.id, recovery);
   }
   if (!why.empty()) {
     peer.refusal = std::move(why);
@@ -379,6 +382,11 @@ std::string PeerLinks::compatibility_error(const PeerNode& other, BrokerId wante
     return describe(other) + " belongs to cluster " + other.cluster + ", and " + describe(self_) + " to cluster " +
            self_.cluster;
   }
+  if (other.recovery != self_.recovery) {
+    const PeerNode& later = other.recovery > self_.recovery ? other : self_;
+    return describe(later) + " belongs to recovery " + std::to_string(later.recovery.value()) +
+           " of the metadata quorum, and " + describe(&later == &other ? self_ : other) + " does not";
+  }
   if (other.last_version < self_.first_version || other.first_version > self_.last_version) {
     return describe(other) + " speaks versions " + versions_text(other) + " of the protocol between nodes, and " +
            describe(self_) + " speaks " + versions_text(self_);
@@ -398,6 +406,7 @@ void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
     refused.setWhy(why);
     refused.setRetriable(retriable);
     refused.setNotMember(authenticator_ != nullptr && !control.identity);
+    refused.setRecovery(self_.recovery.value());
     ++counts_.connects_rejected;
   };
   if (const std::string why = identity_error(control, *caller); !why.empty()) return refuse(why, false);
@@ -410,7 +419,10 @@ void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
   }
   if (const std::string why = compatibility_error(*caller, caller->id); !why.empty()) {
     if (caller->cluster != self_.cluster) listener_->on_foreign_node(*caller);
-    return refuse(why, false);
+    refuse(why, false);
+    // A node that was given a wrong id of a recovery never finds a leader, so it stops nobody.
+    return response.getRefused().setSuperseded(caller->cluster == self_.cluster && caller->recovery < self_.recovery &&
+                                               listener_->quorum_leader() != kNoBroker);
   }
   if (!peers_.contains(caller->id) && peers_.size() >= limits::kPeersMax) {
     return refuse(describe(self_) + " knows too many nodes", false);

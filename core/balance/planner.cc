@@ -48,14 +48,16 @@ class Planner {
     for (size_t left = order_.size(); left > 1; --left) std::swap(order_[left - 1], order_[prng.below(left)]);
   }
 
-  Result<void, Obstacle> make_required_moves() {
+  Result<void, Obstacle> make_required_moves(bool may_skip) {
     for (const size_t partition : order_) {
+      if (may_skip && partitions_[partition].is_pinned) continue;
       Replicas& replicas = replicas_[partition];
       const size_t factor = partitions_[partition].factor == 0 ? replicas.size() : partitions_[partition].factor;
       while (replicas.size() > factor) remove_replica(partition);
       for (size_t slot = 0; slot < factor; ++slot) {
         if (slot < replicas.size() && !brokers_[replicas[slot]].is_drained) continue;
         const auto target = best_target(partition, slot);
+        if (!target && may_skip) break;
         if (!target) {
           const bool has_other = !std::ranges::all_of(targets_, [&](size_t one) { return has(replicas, one); });
           return Failure(
@@ -253,7 +255,16 @@ class Planner {
 Result<std::vector<Move>, Obstacle> plan(std::span<const Broker> brokers, std::span<const Partition> partitions,
                                          bool balances) {
   Planner planner(brokers, partitions);
-  if (const auto made = planner.make_required_moves(); !made.ok()) return Failure(made.error());
+  if (const auto made = planner.make_required_moves(false); !made.ok()) return Failure(made.error());
+  if (balances) planner.balance();
+  return planner.moves();
+}
+
+std::vector<Move> plan_what_is_possible(std::span<const Broker> brokers, std::span<const Partition> partitions,
+                                        bool balances) {
+  Planner planner(brokers, partitions);
+  const auto made = planner.make_required_moves(true);
+  OTTLA_ASSERT(made.ok());
   if (balances) planner.balance();
   return planner.moves();
 }

@@ -57,5 +57,9 @@ inline constexpr int64_t kImbalancePercentMax = 5;
 // The moves, in the order of the partitions. `brokers` has all that the partitions name.
 Result<std::vector<Move>, Obstacle> plan(std::span<const Broker> brokers, std::span<const Partition> partitions,
                                          bool balances);
+// The same for the controller, which nobody has asked: it changes no pinned partition, and leaves a replica on a drained
+// broker if no other can take it.
+std::vector<Move> plan_what_is_possible(std::span<const Broker> brokers, std::span<const Partition> partitions,
+                                        bool balances);
 
 }  // namespace ottla::balance

@@ -113,7 +113,8 @@ Result<std::optional<DirectoryOwner>, StartError> Broker::find_meta_properties(c
   if (!found.ok()) return Failure(start_error(found.error()));
   if (!found->has_value()) return std::optional<DirectoryOwner>();
   const MetaProperties& owner = **found;
-  return std::optional(DirectoryOwner{.cluster_id = owner.cluster_id, .node = owner.node, .joined = owner.joined});
+  return std::optional(DirectoryOwner{
+      .cluster_id = owner.cluster_id, .node = owner.node, .joined = owner.joined, .recovery = owner.recovery});
 }
 
 Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& options, Instant now, Timestamp wall) {
@@ -128,6 +129,7 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   directories.node = parts->self;
   directories.cluster_id = options.cluster_id;
   directories.joined = options.joined;
+  directories.recovery = options.recovery;
   directories.logs.checkpoint_interval = milliseconds(node, settings::kLogFlushOffsetCheckpointIntervalMs);
   directories.logs.expiry_interval = milliseconds(node, settings::kProducerIdExpirationCheckIntervalMs);
   const FileBudget files = FileBudget::of(options.files_open_max, options.disks.size());
@@ -146,6 +148,9 @@ void Broker::Parts::open(OpenDirectories opened) {
   directories = std::make_unique<OpenDirectories>(std::move(opened));
   make_replicas();
   const SettingValues& node = *options.settings;
+  for (const OpenDirectory& directory : directories->directories) {
+    if (!options.ephemeral) disk_monitors.emplace_back(*directory.logs, node, *jobs, now);
+  }
   OpenDirectory& first = directories->directories.front();
   quorum = std::make_unique<Quorum>(
       QuorumOptions{.self = self,
@@ -161,7 +166,8 @@ void Broker::Parts::open(OpenDirectories opened) {
                     .may_vote = has_role(node, "controller"),
                     .machine = std::string(node.find(settings::kMachine).value_or("")),
                     .append_size_max = options.metadata_append_size_max,
-                    .turn_work_max = options.turn_work_max},
+                    .turn_work_max = options.turn_work_max,
+                    .recovery = directories->recovery},
       *first.logs, *jobs, *options.sink, now, wall);
   incarnation = options.incarnation.has_value() ? *options.incarnation : Uuid::random(*options.entropy);
   controller = std::make_unique<ControllerRuntime>(ControllerRuntime::Options{.incarnation = incarnation,
@@ -304,6 +310,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.route->tick(now);
   if (p.transaction_router != nullptr) p.transaction_router->tick();
   p.registration->tick(now);
+  if (p.stage < Parts::Stage::closing) p.watch_disks();
   p.replicas->tick(now, wall);
   p.groups->tick(now, wall);
   p.transactions->tick(now, wall);
@@ -318,6 +325,45 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.request_work += p.budget.spent();
   p.budget.renew();
   p.connections.admit_waiting();
+}
+
+void Broker::Parts::watch_disks() {
+  constexpr Duration kDiskUsageInterval = Duration::from_s(30);
+  bool has_changed = false;
+  for (size_t at = 0; at < disk_monitors.size(); ++at) {
+    DiskMonitor& monitor = disk_monitors[at];
+    if (directories->directories[at].logs->has_failed()) continue;
+    has_changed |= monitor.tick(now);
+    replicas->set_critical(at, monitor.is_critical());
+    if (monitor.failure().empty()) continue;
+    const std::string_view name = options.disks[at]->name();
+    if (at == 0 && !failure.has_value()) {
+      failure = StartError{"the disk of " + std::string(name) +
+                           " has failed, and it holds the metadata log: " + monitor.failure()};
+    }
+    if (at == 0 || image->feature(kOttlaVersion) < ottla_version::kRepair) continue;
+    sink->error("a disk has failed. Its replicas are rebuilt in the other data directories, if other nodes have them",
+                {{"directory", name}, {"error", monitor.failure()}});
+    replicas->fail_directory(at);
+    has_changed = true;
+  }
+  if (has_changed) {
+    std::vector<Uuid> working;
+    std::vector<Uuid> full;
+    for (size_t at = 0; at < disk_monitors.size(); ++at) {
+      const OpenDirectory& directory = directories->directories[at];
+      if (directory.logs->has_failed()) continue;
+      working.push_back(directory.id);
+      if (disk_monitors[at].is_full()) full.push_back(directory.id);
+    }
+    registration->set_directories(std::move(working), std::move(full));
+  }
+  if (now < next_disk_usage || image->brokers().size() < 2 || !settings->get(settings::kBalanceAuto)) return;
+  next_disk_usage = now + kDiskUsageInterval;
+  DiskUsage usage = replicas->disk_usage();
+  usage.free_size = disk_monitors.empty() ? INT64_MAX : 0;
+  for (const DiskMonitor& monitor : disk_monitors) usage.free_size += monitor.plannable_size();
+  registration->set_usage(std::move(usage));
 }
 
 bool Broker::is_secure() const { return parts_->image->feature(kSecure) != 0; }
@@ -358,6 +404,9 @@ void Broker::completed(JobId id, JobResult result) {
   if (p.password_checks->completed(id, *result)) return;
   if (p.schema_registry != nullptr && p.schema_registry->jobs().completed(id)) return;
   if (p.controller->completed(id, *result)) return;
+  for (DiskMonitor& monitor : p.disk_monitors) {
+    if (monitor.completed(id, *result, p.now)) return;
+  }
   p.cold_reads->ended(id);
   p.parking->job_ended(id, *result);
   if (!p.quorum->completed(id, *result)) p.replicas->completed(id, std::move(result));
@@ -394,6 +443,21 @@ void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
   if (loss != PeerCloseReason::process) return;
   p.on_peer_process_exited(peer, p.last_known(peer));
   p.peers.erase(peer);
+}
+
+Offset Broker::recovery() const { return parts_->directories->recovery; }
+
+void Broker::superseded_by(BrokerId peer, Offset later_recovery) {
+  Parts& p = *parts_;
+  if (p.failure.has_value()) return;
+  p.woken = true;
+  const std::string data(p.options.disks.front()->name());
+  p.failure = StartError{"the metadata quorum was recovered without this node, as node " +
+                             std::to_string(peer.value()) + " reports. The data in " + data +
+                             " is kept. To bring the node back, start it with its node.id and an empty directory, or " +
+                             "first run `ottla quorum recover --follow " + std::to_string(later_recovery.value()) +
+                             " --data " + data + "`",
+                         ErrorCode::bad_setting};
 }
 
 // The process of a peer, by its latest link. If there was none yet, only the metadata know it.
@@ -651,6 +715,9 @@ Instant Broker::next_deadline() const {
   if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());
+  for (const DiskMonitor& monitor : p.disk_monitors) {
+    if (p.stage < Parts::Stage::closing) next = std::min(next, monitor.next_deadline());
+  }
   // The stop may have waited for the last response to be sent, which the host reports after the turn.
   if (p.stage == Parts::Stage::draining) next = p.drained() ? p.now : std::min(next, p.drain_until);
   if (p.stage == Parts::Stage::controlled_shutdown) {
@@ -736,6 +803,7 @@ void Broker::write_metrics(std::string& page) const {
   write_metrics_page(page, *parts_->metrics, parts_->image.get(), parts_->replicas.get(),
                      static_cast<size_t>(parts_->settings->get(settings::kMetricsPartitionsMax)));
   write_replication_metrics(page, *parts_, parts_->quorum->leading().has_value());
+  write_repair_metrics(page, *parts_, parts_->controller->balancer());
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);

@@ -58,6 +58,7 @@ struct DirectoryOwner {
   std::string cluster_id;
   BrokerId node = kNoBroker;
   bool joined = false;  // it joined a running cluster, so it never bootstraps one
+  Offset recovery{0};   // as Broker::recovery()
 };
 
 struct BrokerOptions {
@@ -71,6 +72,7 @@ struct BrokerOptions {
   std::optional<std::vector<BrokerId>> voters;
   std::optional<std::string> cluster_id;   // of new directories, if the nodes have agreed on one
   bool joined = false;                     // for new directories
+  Offset recovery{0};                      // for new directories: that of the cluster which the node joins
   std::optional<Incarnation> incarnation;  // by which other nodes know this process already
   // Identifies the machine's current boot. The page cache keeps what a killed process wrote until the next one. Empty:
   // not known, and a process that was killed counts as a power loss.
@@ -157,6 +159,11 @@ class Broker {
   // The link has ended, or none could be opened. Messages in flight are lost.
   void peer_closed(BrokerId peer, PeerCloseReason loss);
   void peer_message(BrokerId from, PeerMessage message);
+  // The id of the forced recovery (quorum_recovery.h) that this node belongs to; 0 if there was none. The host opens a
+  // link only to a node with the same one.
+  [[nodiscard]] Offset recovery() const;
+  // A node that has a later recovery, and knows the leader of its quorum, has refused a link. The broker fails.
+  void superseded_by(BrokerId peer, Offset later_recovery);
 
   void completed(JobId id, JobResult result);
 

@@ -22,6 +22,7 @@
 #include "core/controller/controller_runtime.h"
 #include "core/raft/quorum.h"
 #include "core/replica/data_directories.h"
+#include "core/replica/disk_monitor.h"
 #include "core/replica/replica_manager.h"
 
 namespace ottla {
@@ -45,6 +46,7 @@ struct Broker::Parts final : RequestSink, Services {
   void make_registration(const Incarnation& incarnation);
   [[nodiscard]] ShutdownKind last_shutdown() const;
 
+  void watch_disks();
   void take_committed(const MetadataDelta& delta);
   bool dispatch_controller_replies();
   bool take_change_events();
@@ -73,6 +75,8 @@ struct Broker::Parts final : RequestSink, Services {
   Connections connections;
   std::unique_ptr<Registration> registration;
   std::unique_ptr<GroupLagMonitor> group_lag;
+  std::vector<DiskMonitor> disk_monitors;  // by data directory; none if those are ephemeral
+  Instant next_disk_usage;
   InitialCatchUp initial_catch_up;
   bool has_done_its_part = false;                         // see Readiness
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns

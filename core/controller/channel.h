@@ -39,7 +39,7 @@ struct ForwardedRequest {
 };
 
 // A broker that has started registers its new incarnation. It stays fenced until a heartbeat says that its image has
-// this registration.
+// this registration. The same incarnation registers again when a directory becomes full, has space again, or fails.
 struct RegisterBroker {
   BrokerId id = kNoBroker;  // kNoBroker: the node is new, and gets a free one (core/broker/peers/quorum_requests.cc)
   Incarnation incarnation;
@@ -49,8 +49,9 @@ struct RegisterBroker {
   std::vector<FeatureRange> features = registered_features();  // empty: a release from before ottla.version
   // How the broker's previous incarnation ended, which decides in which ELRs it stays.
   ShutdownKind last_shutdown = ShutdownKind::power_lost;
-  bool is_invited = false;  // the controller's own node has checked its invitation; never sent to another node
-  std::string machine{};    // as in BrokerImage
+  bool is_invited = false;   // the controller's own node has checked its invitation; never sent to another node
+  std::string machine{};     // as in BrokerImage
+  std::vector<Uuid> full{};  // the same
 };
 struct BrokerHeartbeat {
   BrokerId id = kNoBroker;
@@ -59,13 +60,15 @@ struct BrokerHeartbeat {
   bool wants_fence = false;
   bool wants_shutdown = false;
   std::vector<ReplicaLogInfo> log_infos{};  // of partitions that need unclean recovery
+  std::optional<DiskUsage> usage{};         // if it is new to this controller
 };
 struct AllocateProducerIds {
   BrokerId id = kNoBroker;
   int64_t epoch = -1;
 };
 
-// A leader changes the ISRs of its partitions. An ISR without the leader means that its log has failed.
+// A leader changes the ISRs of its partitions. An ISR without the leader means that its log has failed. A follower
+// whose log has failed reports that itself.
 struct AlterPartition {
   // A replica, with the broker epoch that the leader knows. If the broker has restarted since, it may have lost its
   // tail. -1: the replica is in the ISR already.
@@ -79,7 +82,8 @@ struct AlterPartition {
     LeaderEpoch leader_epoch;
     int32_t partition_epoch = -1;
     std::vector<Replica> isr;
-    bool on_disk = false;  // all of them have what was acknowledged on their disks
+    bool on_disk = false;                           // all of them have what was acknowledged on their disks
+    ReplicaFailure failure = ReplicaFailure::none;  // of the sender, which follows
   };
   BrokerId id = kNoBroker;
   int64_t epoch = -1;

@@ -113,6 +113,8 @@ void ControllerRuntime::continue_operations() {
       if (step(queued_.front())) queued_.pop_front();
     } else if (reconciliation_ || now_ >= next_reconcile()) {
       reconcile();
+    } else if (balancer_ != nullptr && balancer_->is_due(now_)) {
+      balance();
     } else {
       return;
     }
@@ -210,6 +212,7 @@ BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, cons
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
   sessions_.on_request(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
   sessions_.recovery().on_report(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
+  if (heartbeat.usage && balancer_ != nullptr) balancer_->on_usage(heartbeat.id, *heartbeat.usage);
   if (heartbeat.wants_shutdown && executed.wrote) sessions_.on_leadership_transfer(heartbeat.id, executed.until);
   return heartbeat.id;
 }
@@ -295,6 +298,16 @@ void ControllerRuntime::reconcile() {
     log_leaderless_partitions();
   }
   reconciliation_.reset();
+}
+
+// If the append fails, the balancer's next plan has these moves again.
+void ControllerRuntime::balance() {
+  const ImagePtr image = latest();
+  const std::vector<PlannedMove> moves = balancer_->step(image, sessions_, now_);
+  if (moves.empty()) return;
+  const ControllerResult result = start_moves(context(), moves);
+  operation_budget_.spend(result.work);
+  if (result.records.empty() || !append(result.records).ok()) balancer_->on_refused(now_);
 }
 
 // Called when there is nothing to do for partitions. So those without a leader whose wait is over need an operator.
@@ -549,6 +562,10 @@ void ControllerRuntime::on_image_loaded(ImageLoad& load) {
 }
 
 bool ControllerRuntime::completed(JobId id, Job& result) {
+  if (result.name() == AutoBalancer::kJobName) {
+    if (balancer_ != nullptr) balancer_->completed(id, result, now_);
+    return true;
+  }
   if (image_load_ != id) return result.name() == ImageLoad::kName || result.name() == DeltaRelease::kName;
   on_image_loaded(finished<ImageLoad>(result));
   check_leadership();
@@ -582,6 +599,7 @@ void ControllerRuntime::activate() {
     options_.admin.reset();  // or a later leadership would bring the password back
   }
   is_active_ = true;
+  balancer_ = std::make_unique<AutoBalancer>(*options_.node, options_.jobs, *options_.sink, now_);
   security_change_end_ = latest()->end();
   sessions_.begin(*latest(), options_.check == nullptr ? FormerLeader() : options_.check->former_leader());
   // The last controller may have exited, and its broker with it.
@@ -603,6 +621,7 @@ void ControllerRuntime::check_leadership() {
 void ControllerRuntime::deactivate() {
   leader_epoch_ = std::nullopt;
   is_active_ = false;
+  balancer_.reset();
   authorizer_.reset();
   sessions_.end();
   appended_.clear();

@@ -38,6 +38,7 @@
 #include "core/base/log_sink.h"
 #include "core/base/time.h"
 #include "core/base/turn_budget.h"
+#include "core/controller/auto_balancer.h"
 #include "core/controller/broker_sessions.h"
 #include "core/controller/channel.h"
 #include "core/controller/image_jobs.h"
@@ -107,6 +108,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
 
   // Whether this node is the active controller: it leads the log, and its image has all that was committed before.
   [[nodiscard]] bool is_active() const { return is_active_; }
+  // Null unless this node is the active controller.
+  [[nodiscard]] const AutoBalancer* balancer() const { return balancer_.get(); }
   // Set when the log cannot be read or contradicts itself. The node must stop then.
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
 
@@ -188,6 +191,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void continue_fencing();
   // One step of a round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
   void reconcile();
+  void balance();
   [[nodiscard]] Instant next_reconcile() const;
   void fail_with(std::string why);
 
@@ -221,6 +225,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   std::optional<Reconciliation> reconciliation_;
   std::map<BrokerId, Incarnation> exited_;  // that have not reconnected
   BrokerSessions sessions_;
+  std::unique_ptr<AutoBalancer> balancer_;
   Instant reconcile_at_;
   Instant balance_at_;
   Offset reconciled_end_{0};  // of the image in which there was nothing more to do

@@ -3,6 +3,7 @@
 
 #include "core/controller/config_changes.h"
 #include "core/controller/operations/operations.h"
+#include "core/controller/reassignment.h"
 #include "core/model/limits.h"
 #include "core/wire/codec.h"
 
@@ -156,6 +157,19 @@ ControllerResult reconcile_partitions(const OperationContext& context, bool reba
   wire::Arena arena;
   Operation operation = begin(context, arena, std::move(progress));
   operations::reconcile_partitions(operation, rebalance);
+  return end_step(operation);
+}
+
+ControllerResult start_moves(const OperationContext& context, std::span<const PlannedMove> moves) {
+  wire::Arena arena;
+  Operation operation = begin(context, arena);
+  ReplicaPlacer placer(operation);
+  for (const PlannedMove& move : moves) {
+    std::vector<BrokerId> added = move.to;
+    std::erase_if(added, [&](BrokerId id) { return contains(move.from, id); });
+    if (placer.check_replica_limit(added)) continue;
+    start_reassignment(operation, placer, *context.image.find_topic(move.topic), move.index, move.to);
+  }
   return end_step(operation);
 }
 

@@ -163,6 +163,14 @@ ControllerResult fence(const OperationContext& context, BrokerId broker, Operati
 // The periodic work on partitions: completes reassignments, adds replicas on new brokers and, with `rebalance`, elects
 // preferred leaders. Each partition is treated by itself, so other operations may write between two steps.
 ControllerResult reconcile_partitions(const OperationContext& context, bool rebalance, OperationProgress progress = {});
+// Starts reassignments that the controller has planned (auto_balancer.h). It leaves out those that a limit forbids.
+struct PlannedMove {
+  TopicId topic;
+  PartitionIndex index;
+  std::vector<BrokerId> from;
+  std::vector<BrokerId> to;
+};
+ControllerResult start_moves(const OperationContext& context, std::span<const PlannedMove> moves);
 // Makes the first records of an empty metadata log.
 ControllerResult bootstrap(const OperationContext& context);
 // Makes the records that a running cluster lacks: if an earlier version has written its log, or if it is to be secure.

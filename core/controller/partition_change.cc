@@ -40,6 +40,7 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
                : std::nullopt;
   }
   if (partition.leader != broker) return std::nullopt;
+  if (event.what == What::directories && has_replica_directory(partition, event.broker)) return std::nullopt;
   return led_by(event.what == What::restarted && has_replica_directory(partition, event.broker) ? broker : kNoBroker);
 }
 
@@ -49,6 +50,18 @@ ShutdownKind effective_shutdown(const PartitionImage& partition, const Partition
   const bool is_reliable =
       partition.has_assigned_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
   return is_reliable && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
+}
+
+void remove_full_replicas(LeaderAndIsr& now, const PartitionImage& partition, const LiveBrokers& live) {
+  const auto is_full = [&](const ReplicaStatus& replica) {
+    const auto found = std::ranges::lower_bound(live, replica.broker, {}, &LiveBroker::id);
+    return found != live.end() && found->id == replica.broker && has_full_directory(partition, *found);
+  };
+  const auto stays = [&](const ReplicaStatus& one) { return one.in_sync && one.available && !is_full(one); };
+  if (static_cast<size_t>(std::ranges::count_if(now.replicas, stays)) < now.min_isr_size) return;
+  for (const ReplicaStatus& replica : now.replicas) {
+    if (replica.in_sync && is_full(replica)) remove_from_isr(now, replica.broker);
+  }
 }
 
 std::optional<std::vector<BrokerId>> changed(std::span<const BrokerId> before, std::vector<BrokerId> now) {
@@ -68,11 +81,16 @@ bool has_replica_directory(const PartitionImage& partition, const LiveBroker& br
   return std::ranges::binary_search(broker.directories, *partition.directory_of(broker.id));
 }
 
+bool has_full_directory(const PartitionImage& partition, const LiveBroker& broker) {
+  return !broker.full.empty() &&
+         std::ranges::binary_search(broker.full, partition.directory_of(broker.id).value_or(Uuid()));
+}
+
 LiveBrokers live_brokers(const Operation& operation) {
   LiveBrokers live;
   for (const auto& [id, broker] : operation.image.brokers()) {
     const bool has_session = operation.sessions.has_session(id, broker->epoch);
-    if (has_session && is_active(operation.image, id)) live.push_back({id, broker->directories});
+    if (has_session && is_active(operation.image, id)) live.push_back({id, broker->directories, broker->full});
   }
   return live;
 }
@@ -152,7 +170,7 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
   PartitionChangeBuilder builder(partition, live, policy.min_isr_size);
   LeaderAndIsr& now = builder.now();
   ReplicaStatus* replica = find_replica(now, broker);
-  if (replica != nullptr)
+  if (replica != nullptr && event.what != What::directories)
     replica->available = event.what == What::active && has_replica_directory(partition, event.broker);
   switch (event.what) {
     case What::restarted: {
@@ -169,6 +187,10 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
       builder.elect(policy.allow_unclean, policy.best);
       return now.leader == kNoBroker ? std::nullopt : builder.change();
     }
+    case What::directories:
+      if (!has_replica_directory(partition, event.broker)) on_broker_restart(now, broker, ShutdownKind::disk_lost);
+      remove_full_replicas(now, partition, live);
+      break;
     case What::active:
     case What::election: break;
     case What::preferred_election: {
@@ -204,6 +226,8 @@ void add_change(const TopicId& topic, PartitionIndex index, const PartitionChang
   if (change.leader) record.leader = change.leader->value();
   if (change.recovering) record.leader_recovery_state = *change.recovering ? 1 : 0;
   if (change.on_disk) record.ottla_on_disk = *change.on_disk ? 1 : 0;
+  if (change.is_pinned) record.ottla_is_pinned = *change.is_pinned ? 1 : 0;
+  if (change.has_own_factor) record.ottla_has_own_factor = *change.has_own_factor ? 1 : 0;
   std::vector<int32_t> numbers[6];
   const auto add = [](const std::vector<BrokerId>& ids, std::vector<int32_t>& values,
                       wire::Nullable<wire::Array<int32_t>>& field) {
@@ -224,7 +248,10 @@ void add_change(const TopicId& topic, PartitionIndex index, const PartitionChang
 
 bool change_partitions(Operation& operation, PartitionEvent event) {
   const BrokerId broker = event.broker.id;
-  const LiveBrokers live = live_brokers(operation);
+  LiveBrokers live = live_brokers(operation);
+  if (const auto own = std::ranges::find(live, broker, &LiveBroker::id);
+      own != live.end() && event.what == What::directories)
+    *own = event.broker;
   const auto change_where = [&](const auto& wants_topic, const auto& wants_partition) {
     return walk_partitions(
         operation, wants_topic, [&](const TopicImage& topic, PartitionIndex index, const PartitionImage& partition) {

@@ -20,6 +20,7 @@ namespace ottla {
 struct LiveBroker {
   BrokerId id = kNoBroker;
   std::span<const Uuid> directories{};  // that it has registered; sorted
+  std::span<const Uuid> full{};         // of them; sorted
 };
 // The brokers that may lead: registered, neither fenced nor shutting down, and with a session at this controller. After
 // all nodes were down, the metadata still show a broker as unfenced that does not come back. In ascending order; valid
@@ -28,6 +29,7 @@ using LiveBrokers = std::vector<LiveBroker>;
 LiveBrokers live_brokers(const Operation& operation);
 // Whether the broker has the directory that the metadata name for its replica.
 [[nodiscard]] bool has_replica_directory(const PartitionImage& partition, const LiveBroker& broker);
+[[nodiscard]] bool has_full_directory(const PartitionImage& partition, const LiveBroker& broker);
 
 // Whether the broker is among them, whatever their order.
 [[nodiscard]] bool contains(std::span<const BrokerId> brokers, BrokerId broker);
@@ -42,11 +44,14 @@ struct PartitionEvent {
     unavailable,          // it is fenced or removed
     controlled_shutdown,  // controlled shutdown: it keeps the partitions that no other can lead
     active,               // it has read the metadata log, or contacts a new controller, and may lead
-    election,             // an election for a partition without a leader
+    // A directory of the broker has failed, or one of any broker is full. Full replicas leave the ISR if enough others
+    // stay in it. Otherwise the leader refuses producers.
+    directories,
+    election,  // an election for a partition without a leader
     preferred_election,
   };
   What what;
-  LiveBroker broker{};  // none for elections; with its new directories if it restarted
+  LiveBroker broker{};                                    // none for elections; with its new directories, if it has any
   ShutdownKind last_shutdown = ShutdownKind::power_lost;  // if it restarted
 };
 
@@ -69,6 +74,8 @@ struct PartitionChange {
   std::optional<Assignment> assignment{};
   std::optional<bool> recovering{};  // the new leader may lack acknowledged records
   std::optional<bool> on_disk{};     // the ISR and the ELR have all acknowledged records on their disks
+  std::optional<bool> is_pinned{};
+  std::optional<bool> has_own_factor{};
 
   friend bool operator==(const PartitionChange&, const PartitionChange&) = default;
 };

@@ -18,7 +18,7 @@ size_t target_replication_factor(const Operation& operation, size_t default_fact
 }
 
 void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
-                        const std::vector<BrokerId>& wanted) {
+                        const std::vector<BrokerId>& wanted, const PartitionChange& flags) {
   const PartitionImage& partition = *topic.find(index);
   Assignment now{.replicas = wanted, .adding = {}, .removing = {}, .directories = {}};
   for (const BrokerId id : wanted) {
@@ -43,6 +43,8 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
   }
   PartitionChange change = builder.change().value_or(PartitionChange());
   change.assignment = std::move(now);
+  change.is_pinned = flags.is_pinned;
+  change.has_own_factor = flags.has_own_factor;
   add_change(topic.id, index, change, operation.records);
 }
 

@@ -17,9 +17,9 @@ namespace ottla {
 size_t target_replication_factor(const Operation& operation, size_t default_factor, const TopicImage& topic);
 
 // Adds the record that starts the reassignment to `wanted`. If that only changes the order of its replicas,
-// this is all.
+// this is all. `flags` may set is_pinned and has_own_factor.
 void start_reassignment(Operation& operation, ReplicaPlacer& placer, const TopicImage& topic, PartitionIndex index,
-                        const std::vector<BrokerId>& wanted);
+                        const std::vector<BrokerId>& wanted, const PartitionChange& flags = {});
 // Adds the record that completes the reassignment, if it is ready.
 void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic,
                                  PartitionIndex index);

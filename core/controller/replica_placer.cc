@@ -25,13 +25,6 @@ void shuffle(std::vector<T>& all, Prng& prng) {
   for (size_t left = all.size(); left > 1; --left) std::swap(all[left - 1], all[prng.below(left)]);
 }
 
-bool is_cordoned(const MetadataImage& image, BrokerId broker) {
-  const ConfigMap* own = image.configs(ConfigResource::Type::broker, std::to_string(broker.value()));
-  if (own == nullptr) return false;
-  const auto directories = own->find(settings::kCordonedLogDirs.name);
-  return directories != own->end() && trim_whitespace(directories->second) == "*";
-}
-
 // Moves the brokers of each machine apart, so that partitions that go round the brokers also go round the machines.
 void interleave_machines(std::vector<const BrokerImage*>& brokers) {
   struct Machine {
@@ -50,6 +43,13 @@ void interleave_machines(std::vector<const BrokerImage*>& brokers) {
 }
 
 }  // namespace
+
+bool is_cordoned(const MetadataImage& image, BrokerId broker) {
+  const ConfigMap* own = image.configs(ConfigResource::Type::broker, std::to_string(broker.value()));
+  if (own == nullptr) return false;
+  const auto directories = own->find(settings::kCordonedLogDirs.name);
+  return directories != own->end() && trim_whitespace(directories->second) == "*";
+}
 
 ReplicaPlacer::ReplicaPlacer(const Operation& operation) : image_(operation.image) {
   std::map<std::optional<std::string>, Rack> by_name;
@@ -237,7 +237,8 @@ Uuid ReplicaPlacer::choose_directory(BrokerId id) {
     return image_.counts().replicas_in(directory) + added_to_directory_[directory];
   };
   const auto is_closed = [&](const Uuid& directory) {
-    return std::binary_search(broker->cordoned.begin(), broker->cordoned.end(), directory);
+    return std::binary_search(broker->cordoned.begin(), broker->cordoned.end(), directory) ||
+           std::ranges::binary_search(broker->full, directory);
   };
   const auto chosen =
       std::min_element(broker->directories.begin(), broker->directories.end(), [&](const Uuid& a, const Uuid& b) {

@@ -70,6 +70,9 @@ ApiError check_assignment(const Operation& operation, std::span<const BrokerId> 
 // Whether the broker can lead partitions and be in sync: it is registered, and neither fenced nor shutting down.
 bool is_active(const MetadataImage& image, BrokerId broker);
 
+// Whether the broker gets no new replicas, because it is drained.
+bool is_cordoned(const MetadataImage& image, BrokerId broker);
+
 // The address of the broker's first listener, for messages.
 std::string address_of(const BrokerImage& broker);
 

@@ -129,6 +129,7 @@ void Log::set_state(LogState state) {
 
 void Log::go_offline(std::string what) {
   if (state_ == LogState::offline) return;
+  ++host_.io_error_count;
   host_.sink.error("took a partition offline", {{"partition", partition_.text()}, {"reason", what}});
   enter_failed_state(LogState::offline, std::move(what));
 }

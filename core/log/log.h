@@ -5,7 +5,7 @@
 //   loading      a LoadJob has the files, for recovery or a truncation. Nothing else happens meanwhile
 //   ready        appends and reads
 //   quarantined  damage was found below the recovery point, or in bytes about to be served. The log serves nothing and
-//                changes nothing any more: a replica elsewhere has the data
+//                changes nothing any more. Its owner replaces it (core/replica/replica_repair.h)
 //   offline      the disk failed in a way that leaves no valid state here
 //
 // Everything that needs files fails with not_ready until the log is ready. load() starts that, and the host is notified
@@ -142,8 +142,8 @@ class Log {
   [[nodiscard]] LogResult<LogRead> read(const ReadRequest& request);
   // Readers that wait for the same place should share one cold read. The host is notified when it has ended.
   LogResult<JobId> start_cold_read(const ReadRequest& request);
-  // Checks every byte of a segment, even those checked before. Damage quarantines the log.
-  LogResult<JobId> start_scrub(size_t index);
+  // Checks the bytes of a segment from `start` to `end`, even those checked before. Damage quarantines the log.
+  LogResult<JobId> start_scrub(size_t index, int64_t start = 0, int64_t end = INT64_MAX);
   // Aborted transactions that touch [start, end), for a reader of committed records.
   [[nodiscard]] LogResult<AbortedRead> aborted_in(Offset start, Offset end);
   // Searches for the first record at or after `timestamp`. The job's result is an OffsetForTime (offset_for_time.h).
@@ -239,6 +239,8 @@ class Log {
   void tombstones_removed_below(Offset end) { removed_tombstones_end_ = std::max(removed_tombstones_end_, end); }
   // Damage was found. Logged once; nothing is served from here on.
   void quarantine(std::string what);
+  // The whole disk has failed, and the directory's owner reports that.
+  void fail_with_disk() { enter_failed_state(LogState::offline, "its disk has failed"); }
 
   // Frees the disk space reserved above the active segment's end.
   void release_preallocation();
@@ -294,7 +296,8 @@ class Log {
   // then opens it by its path.
   IoResult<FilePtr> lend_segment(size_t index);
   LogError lookup_failed(const Segment& segment, IoError error);
-  JobId start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max, bool whole);
+  JobId start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max,
+                        std::optional<int64_t> scrub_start);
   [[nodiscard]] Segment* find_unchanged(const SegmentSummary& summary);
   void cold_read_done(ColdRead& job);
   LogResult<JobId> start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp,
@@ -337,6 +340,13 @@ class Log {
   bool has_auxiliary_files_ = false;  // perhaps; false: the directory has only segments and partition.metadata
   bool append_failing_ = false;       // the last write failed
   std::shared_ptr<std::atomic<bool>> compaction_cancelled_;  // set while a compaction pass runs; true: it should end
+  // A scrub has found this in a segment that was not synced. It counts when a sync has covered `end` without an error.
+  struct SuspectedDamage {
+    std::string what;
+    Offset end;
+    uint64_t generation;
+  };
+  std::unique_ptr<SuspectedDamage> suspected_;
   std::optional<JobId> seal_job_;
   std::vector<JobId> read_jobs_;  // cold reads and searches by time
 };

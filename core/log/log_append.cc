@@ -223,6 +223,7 @@ LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
   const auto written = (*file)->write(segment.size(), parts);
   if (!written.ok()) return roll_back_write(**file, written.error());
   append_failing_ = false;
+  host_.written_size += size;
   OTTLA_ASSERT(segment.size() + size <= limits::kSegmentSizeMax, segment.size(), size);
   mark_dirty(segment);
   return {};
@@ -235,6 +236,7 @@ void Log::preallocate_ahead(File& file, int64_t end) {
   Segment& segment = active_segment();
   if (end <= std::max(segment.reserved_end, settings_->reserve_from) || host_.low_on_disk_space) return;
   segment.reserved_end = std::max(end, std::min(end + std::min(end, kReserveStepMax), settings_->segment_size_max));
+  host_.written_size += segment.reserved_end - end;
   if (file.preallocate(segment.reserved_end).ok()) host_.marks.hit(Mark::reserved_ahead);
 }
 
@@ -253,6 +255,7 @@ void Log::release_preallocation() {
 // twice.
 LogResult<> Log::roll_back_write(File& file, IoError cause) {
   Segment& segment = active_segment();
+  ++host_.io_error_count;
   // Logged once: on a full disk every producer tries again and again.
   if (!std::exchange(append_failing_, true)) {
     host_.sink.warn("cannot append to a log", {{"error", describe(cause, file.path())}, {"offset", log_end_.value()}});

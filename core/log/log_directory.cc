@@ -8,6 +8,7 @@
 #include "core/log/files/checkpoints.h"
 #include "core/log/files/segment_files.h"
 #include "core/log/load/load_job.h"
+#include "core/log/salvage.h"
 #include "core/log/sync/seal_job.h"
 #include "core/model/limits.h"
 
@@ -77,9 +78,13 @@ LogResult<Log*> LogDirectory::create(const TopicPartition& partition, const Topi
     write_checkpoints();
     return Failure(LogError::not_ready);
   }
-  OTTLA_TRY(auto log, Log::create(*this, next_number(), partition, topic_id, std::move(settings), start));
-  Log* created = log.get();
-  add(std::move(log));
+  auto log = Log::create(*this, next_number(), partition, topic_id, std::move(settings), start);
+  if (!log.ok()) {
+    ++io_error_count;
+    return Failure(log.error());
+  }
+  Log* created = log->get();
+  add(std::move(*log));
   return created;
 }
 
@@ -111,6 +116,60 @@ LogResult<std::string> LogDirectory::mark_stray(const TopicPartition& partition)
   std::string stray = stray_directory_name(partition, Uuid::random(entropy_));
   OTTLA_TRY_DONE(detach(partition, stray));
   return stray;
+}
+
+LogResult<> LogDirectory::set_aside_damaged(const TopicPartition& partition, const TopicId& topic_id) {
+  std::string name = stray_directory_name(partition, topic_id);
+  if (disk.status(name).ok()) return remove(partition);
+  OTTLA_TRY_DONE(detach(partition, name));
+  strays_.insert(std::move(name));
+  return {};
+}
+
+std::optional<std::string> LogDirectory::find_damaged(const TopicPartition& partition, const TopicId& topic_id) const {
+  if (strays_.empty()) return std::nullopt;
+  std::string name = stray_directory_name(partition, topic_id);
+  return strays_.contains(name) ? std::optional(std::move(name)) : std::nullopt;
+}
+
+void LogDirectory::delete_damaged(const TopicPartition& partition, const TopicId& topic_id) {
+  const std::optional<std::string> name = find_damaged(partition, topic_id);
+  if (!name.has_value()) return;
+  const std::string renamed = deleted_directory_name(partition, Uuid::random(entropy_));
+  const auto done = disk.rename(*name, renamed);
+  if (!done.ok() && done.error() != IoError::not_found)
+    sink.warn("cannot delete a partition directory", {{"error", describe(done.error(), *name)}});
+  strays_.erase(*name);
+  if (!done.ok()) return;
+  to_delete_.push_back(renamed);
+  start_deletion();
+}
+
+void LogDirectory::reopen(const TopicPartition& partition) {
+  const auto old = logs_.extract(partition);
+  const Log& log = *old.mapped();
+  OTTLA_ASSERT(log.state() == LogState::quarantined && !has_jobs(log));
+  by_number_.erase(log.number());
+  add(std::make_unique<Log>(*this, next_number(),
+                            CheckpointedLogState{.partition = log.partition(),
+                                                 .topic_id = log.topic_id(),
+                                                 .log_start = log.log_start(),
+                                                 .recovery_point = log.log_end(),
+                                                 .high_watermark = log.last_high_watermark(),
+                                                 .exact = std::nullopt},
+                            options_.settings));
+  is_start_synced = false;  // its first load has to sync what it finds
+  write_checkpoints();
+}
+
+void LogDirectory::fail() {
+  has_failed_ = closing = true;
+  for (const auto& [partition, log] : logs_) log->fail_with_disk();
+  seal_walk_.reset();
+  expiry_walk_.reset();
+  checkpoint_walk_.reset();
+  to_seal_.clear();
+  shutdown_phase_ = ShutdownPhase::stopped;
 }
 
 LogResult<> LogDirectory::detach(const TopicPartition& partition, const std::string& directory) {
@@ -279,6 +338,7 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
     auto& done = finished<CheckpointJob>(*result);
     checkpoint_ = done.take_checkpoint();
     const std::optional<IoError>& error = done.error();
+    io_error_count += error.has_value() ? 1 : 0;
     if (error.has_value()) sink.warn("cannot write the checkpoints", {{"error", describe(*error, "")}});
     if (error.has_value() && *error == IoError::no_space) on_disk_full();
     checkpoints_done(!error.has_value());
@@ -488,7 +548,10 @@ IoResult<> LogDirectory::read_offsets(std::string_view file, Offset Checkpointed
 IoResult<> LogDirectory::add_dormant(Origins& origins) {
   OTTLA_TRY(const auto entries, disk.list(""));
   for (const DirectoryEntry& entry : entries) {
+    if (entry.name.starts_with(kLossReportPrefix) && !entry.name.ends_with(kReplacementSuffix))
+      loss_reports_.push_back(entry.name);
     if (!entry.is_directory) continue;
+    if (entry.name.ends_with(kStrayDirectorySuffix)) strays_.insert(entry.name);
     if (is_deleted_directory(entry.name)) {
       to_delete_.push_back(entry.name);
       continue;
@@ -538,6 +601,7 @@ void LogDirectory::write_checkpoints() {
 }
 
 void LogDirectory::start_checkpoint(bool clean) {
+  if (has_failed_) return;
   // The memory of the last checkpoint is used again. A new block of megabytes each minute would fragment the heap.
   checkpoint_.clean = clean;
   checkpoint_.partitions.reserve(logs_.size());

@@ -97,6 +97,22 @@ class LogDirectory final : public LogHost {
   // The same, but keeps the files: the partition directory gets Kafka's name for a stray one, and stays for an operator
   // to inspect. Returns that name.
   LogResult<std::string> mark_stray(const TopicPartition& partition);
+  // --- Damage
+  // As mark_stray(), under a name that depends only on the partition and its topic id. If an earlier log has that name,
+  // this one is deleted instead: it holds only what was copied since.
+  LogResult<> set_aside_damaged(const TopicPartition& partition, const TopicId& topic_id);
+  // The name of that folder, if there is one.
+  [[nodiscard]] std::optional<std::string> find_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
+  void delete_damaged(const TopicPartition& partition, const TopicId& topic_id);
+  // Puts a dormant log in the place of a quarantined one whose files were repaired. No job of it may be running.
+  void reopen(const TopicPartition& partition);
+  [[nodiscard]] bool has_jobs(const Log& log) const { return holders_.find(log.number()) != nullptr; }
+  // The files that report lost records (salvage.h), as the start has found them.
+  std::vector<std::string> take_loss_reports() { return std::exchange(loss_reports_, {}); }
+  // The disk has failed. All logs go offline, and nothing is written any more.
+  void fail();
+  [[nodiscard]] bool has_failed() const { return has_failed_; }
+
   // The shutdown before this startup was clean, so the ends of dormant logs are exact.
   [[nodiscard]] bool started_clean() const { return started_clean_; }
   // Whether the start found this log. Otherwise it was created since.
@@ -212,6 +228,8 @@ class LogDirectory final : public LogHost {
   std::vector<LogNumber> deletions_;  // logs with files to unlink
   Instant next_unlink_ = Instant::never();
 
+  std::set<std::string> strays_;  // folders
+  std::vector<std::string> loss_reports_;
   std::deque<std::string> to_delete_;  // partition directories
   std::optional<JobId> deletion_job_;
 
@@ -235,6 +253,7 @@ class LogDirectory final : public LogHost {
   Instant next_checkpoint_;
   Instant next_expiry_;
   bool started_clean_ = false;
+  bool has_failed_ = false;
   enum class ShutdownPhase : uint8_t { none, waiting, syncing, sealing, checkpointing, stopped };
   ShutdownPhase shutdown_phase_ = ShutdownPhase::none;
 };

@@ -37,6 +37,9 @@ class LogHost {
   bool closing = false;
   // The disk was full a short time ago, so logs reserve no space.
   bool low_on_disk_space = false;
+  // For the owner, which watches the disk: the bytes that were written or preallocated, and the operations that failed.
+  int64_t written_size = 0;
+  uint64_t io_error_count = 0;
   // The logs keep these up to date, for the metrics.
   size_t log_count = 0;
   size_t failed_log_count = 0;  // quarantined or offline

@@ -107,17 +107,19 @@ LogResult<JobId> Log::start_cold_read(const ReadRequest& request) {
   if (index == segments_.size()) return Failure(LogError::offset_out_of_range);
   const auto file = lend_segment(index);
   if (!file.ok()) return Failure(LogError(file.error()));
-  return start_cold_read(*segments_[index], *file, request.offset, request.size_max, false);
+  return start_cold_read(*segments_[index], *file, request.offset, request.size_max, std::nullopt);
 }
 
-LogResult<JobId> Log::start_scrub(size_t index) {
+LogResult<JobId> Log::start_scrub(size_t index, int64_t start, int64_t end) {
   OTTLA_TRY_DONE(check_ready());
   const auto file = lend_segment(index);
   if (!file.ok()) return Failure(LogError(file.error()));
-  return start_cold_read(*segments_[index], *file, segments_[index]->base(), segments_[index]->size(), true);
+  return start_cold_read(*segments_[index], *file, segments_[index]->base(),
+                         std::min(end, segments_[index]->size()) - start, start);
 }
 
-JobId Log::start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max, bool whole) {
+JobId Log::start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max,
+                           std::optional<int64_t> scrub_start) {
   const SegmentIndexes* indexes = segment.content().indexes();
   ColdRead::Input input{.disk = &host_.disk,
                         .marks = &host_.marks,
@@ -129,9 +131,11 @@ JobId Log::start_cold_read(const Segment& segment, FilePtr file, Offset offset, 
                         .floor = indexes != nullptr ? indexes->offsets.floor(offset).position : 0,
                         .offset = offset,
                         .size_max = size_max,
-                        .whole = whole,
+                        .scrub_start = scrub_start,
                         .index_interval = settings_->index_interval};
-  const JobId id = host_.start(number_, std::make_unique<ColdRead>(std::move(input)));
+  auto job = std::make_unique<ColdRead>(std::move(input));
+  if (scrub_start.has_value()) job->set_priority(JobPriority::background);
+  const JobId id = host_.start(number_, std::move(job));
   read_jobs_.push_back(id);
   return id;
 }
@@ -153,11 +157,16 @@ void Log::cold_read_done(ColdRead& job) {
   Segment* const segment = find_unchanged(job.summary());
   if (segment == nullptr) return;
   if (job.error().has_value()) {
+    ++host_.io_error_count;
     host_.sink.warn("cannot read a segment", {{"error", describe(*job.error(), path_of(*segment))}});
     return;
   }
   if (job.damage().has_value()) {
-    if (!segment->is_unsynced()) quarantine(*job.damage());  // see lookup_failed()
+    if (!segment->is_unsynced()) return quarantine(*job.damage());  // see lookup_failed()
+    // The active segment of a busy log is never without unsynced bytes.
+    if (!job.is_scrub() || (suspected_ != nullptr && suspected_->generation == generation_)) return;
+    suspected_ = std::make_unique<SuspectedDamage>(SuspectedDamage{*job.damage(), log_end_, generation_});
+    if (!settings_->persisted && dirty() && sync_.take_flush()) host_.on_flush_due(*this);
     return;
   }
   if (segment->content().indexes() == nullptr) {

@@ -56,6 +56,9 @@ void Log::synced(const SyncItem& item, bool succeeded) {
   }
   if (!succeeded) return sync_failed();
   if (sync_.succeeded(item)) host_.notify_changed(*this);
+  if (suspected_ == nullptr || synced_end() < suspected_->end) return;
+  const auto suspected = std::move(suspected_);
+  if (suspected->generation == generation_) quarantine(suspected->what);
 }
 
 // The log is waiting for this sync before it is truncated, or it was quarantined.

@@ -52,7 +52,8 @@ std::vector<Uuid> sorted(wire::Array<Uuid> ids) {
 
 bool is_equal(const PartitionImage& a, const PartitionImage& b) {
   return a.leader == b.leader && a.leader_epoch == b.leader_epoch && a.partition_epoch == b.partition_epoch &&
-         a.recovering == b.recovering && a.on_disk == b.on_disk && a.sets.equals(b.sets);
+         a.recovering == b.recovering && a.on_disk == b.on_disk && a.is_pinned == b.is_pinned &&
+         a.has_own_factor == b.has_own_factor && a.sets.equals(b.sets);
 }
 
 std::vector<PartitionIndex> changed_partitions(const TopicImage* before, const TopicImage& after) {
@@ -343,6 +344,8 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionRecord& record) {
   partition.partition_epoch = record.partition_epoch;
   partition.recovering = record.leader_recovery_state != 0;
   partition.on_disk = record.ottla_on_disk;
+  partition.is_pinned = record.ottla_is_pinned;
+  partition.has_own_factor = record.ottla_has_own_factor;
   put_partition(*topic, index, std::move(partition));
   return {};
 }
@@ -380,6 +383,8 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionChangeRecord& record
   }
   if (record.leader_recovery_state >= 0) partition.recovering = record.leader_recovery_state != 0;
   if (record.ottla_on_disk >= 0) partition.on_disk = record.ottla_on_disk != 0;
+  if (record.ottla_is_pinned >= 0) partition.is_pinned = record.ottla_is_pinned != 0;
+  if (record.ottla_has_own_factor >= 0) partition.has_own_factor = record.ottla_has_own_factor != 0;
   ++partition.partition_epoch;
   put_partition(*topic, index, std::move(partition));
   return {};
@@ -496,6 +501,7 @@ MetadataResult<> MetadataDelta::replay(const wire::RegisterBrokerRecord& record)
   broker->admitted = record.ottla_admitted;
   broker->machine = record.ottla_machine.view();
   broker->cordoned = sorted(record.cordoned_log_dirs.or_empty());
+  broker->full = sorted(record.ottla_full_log_dirs);
   broker->fenced = record.fenced;
   broker->shutting_down = record.in_controlled_shutdown;
   broker_changes_[broker->id] = std::move(broker);

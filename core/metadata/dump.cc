@@ -32,6 +32,7 @@ void add_broker(std::string& out, const BrokerImage& broker) {
   if (!broker.machine.empty()) out += " machine '" + broker.machine + "'";
   if (broker.admitted != 0) out += " admitted=" + std::to_string(broker.admitted);
   if (!broker.cordoned.empty()) add_list(out, "cordoned", std::span(broker.cordoned));
+  if (!broker.full.empty()) add_list(out, "full", std::span(broker.full));
   out += "\n";
   for (const ListenerImage& listener : broker.listeners) {
     out += "  listener " + listener.name + " " + listener.host + ":" + std::to_string(listener.port);
@@ -59,6 +60,8 @@ void add_topic(std::string& out, const TopicImage& topic) {
     if (!partition.last_known_elr().empty()) add_list(out, "last known", partition.last_known_elr());
     if (partition.recovering) out += " recovering";
     if (partition.on_disk) out += " on disk";
+    if (partition.is_pinned) out += " pinned";
+    if (partition.has_own_factor) out += " own factor";
     out += "\n";
   }
 }

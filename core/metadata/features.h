@@ -29,6 +29,10 @@ inline constexpr std::string_view kSecure = "ottla.secure";
 inline constexpr std::string_view kOttlaVersion = "ottla.version";
 namespace ottla_version {
 inline constexpr int16_t kEndOffsets = 1;  // the message EndOffsetsRequest
+// Reports of failed replicas and of full and failed disks, RepairMessage, and pinned partitions.
+inline constexpr int16_t kRepair = 1;
+// ottla.recovery in meta.properties and on links. A recovery finalizes this level itself, since no controller can.
+inline constexpr int16_t kQuorumRecovery = 1;
 }  // namespace ottla_version
 int16_t highest_ottla_version();
 

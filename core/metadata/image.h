@@ -70,6 +70,7 @@ struct BrokerImage {
   std::vector<FeatureRange> features;
   std::vector<Uuid> directories;  // sorted
   std::vector<Uuid> cordoned;     // the directories that get no new replicas; sorted
+  std::vector<Uuid> full;         // the directories that have only their reserve left; sorted
   bool fenced = true;
   bool shutting_down = false;
   [[nodiscard]] const ListenerImage* listener(std::string_view name) const;

@@ -114,8 +114,10 @@ class PartitionImage {
   BrokerId leader = kNoBroker;
   LeaderEpoch leader_epoch{0};
   int32_t partition_epoch = 0;
-  bool recovering = false;  // after an unclean election, until the replicas have truncated their logs
-  bool on_disk = false;     // the ISR and the ELR have all acknowledged records on their disks
+  bool recovering = false;      // after an unclean election, until the replicas have truncated their logs
+  bool on_disk = false;         // the ISR and the ELR have all acknowledged records on their disks
+  bool is_pinned = false;       // somebody has chosen its replicas by hand, so no automatic move changes them
+  bool has_own_factor = false;  // it does not grow to its topic's default replication factor
 };
 
 // The partitions of a topic, by index. A copy of the list shares its full chunks, and edit() copies only one of them.

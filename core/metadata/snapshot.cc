@@ -64,6 +64,7 @@ void add_broker(const BrokerImage& broker, RecordList& records) {
   record.fenced = broker.fenced;
   record.in_controlled_shutdown = broker.shutting_down;
   record.log_dirs = broker.directories;
+  record.ottla_full_log_dirs = broker.full;
   record.ottla_admitted = broker.admitted;
   record.ottla_machine = std::string_view(broker.machine);
   if (!broker.cordoned.empty()) record.cordoned_log_dirs = broker.cordoned;
@@ -92,6 +93,8 @@ void add_partition(const TopicId& topic, PartitionIndex index, const PartitionIm
   record.directories = partition.directories();
   record.leader_recovery_state = partition.recovering ? 1 : 0;
   record.ottla_on_disk = partition.on_disk;
+  record.ottla_is_pinned = partition.is_pinned;
+  record.ottla_has_own_factor = partition.has_own_factor;
   records.add(record);
 }
 

@@ -90,6 +90,14 @@ inline constexpr IntegerSetting kReplicationCatchUpRate{SettingScope::node,
                                                         "ottla.replication.catch.up.bytes.per.second"};
 inline constexpr IntegerSetting kLeaderReplicationThrottledRate{SettingScope::node,
                                                                 "leader.replication.throttled.rate"};
+inline constexpr IntegerSetting kFollowerReplicationThrottledRate{SettingScope::node,
+                                                                  "follower.replication.throttled.rate"};
+inline constexpr BooleanSetting kBalanceAuto{SettingScope::node, "ottla.balance.auto"};
+inline constexpr IntegerSetting kBalanceDeadNodeMs{SettingScope::node, "ottla.balance.dead.node.ms"};
+inline constexpr IntegerSetting kBalanceDelayMs{SettingScope::node, "ottla.balance.delay.ms"};
+inline constexpr IntegerSetting kDiskReserveBytes{SettingScope::node, "ottla.disk.reserve.bytes"};
+inline constexpr IntegerSetting kScrubRate{SettingScope::node, "ottla.scrub.bytes.per.second"};
+inline constexpr IntegerSetting kScrubIntervalMs{SettingScope::node, "ottla.scrub.interval.ms"};
 inline constexpr ListSetting kCordonedLogDirs{SettingScope::node, "cordoned.log.dirs"};
 inline constexpr IntegerSetting kReplicationWindowBytes{SettingScope::node, "ottla.replication.window.bytes"};
 inline constexpr IntegerSetting kLogRetentionCheckIntervalMs{SettingScope::node, "log.retention.check.interval.ms"};

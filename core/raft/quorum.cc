@@ -283,11 +283,12 @@ void Quorum::poll_election() {
     if (!role->has_begun()) role->begin_epoch();
     return;
   }
-  if ((context_.log.empty() && bootstrap_.is_ready()) || context_.is_only_voter()) return campaign();
+  const bool may_campaign = log_end() >= context_.options.recovery;
+  if (may_campaign && ((context_.log.empty() && bootstrap_.is_ready()) || context_.is_only_voter())) return campaign();
   if (context_.now < context_.election_timer.deadline()) return;
   if (context_.log.is_truncating() || context_.log.ready() == nullptr) return;
   forget_leader();
-  if (can_start_election(context_.persistent_state(), voters())) {
+  if (may_campaign && can_start_election(context_.persistent_state(), voters())) {
     return start_round(transition_to<raft::Prospective>(context_));
   }
   // A leader contacts the voters. Observers have to contact it.

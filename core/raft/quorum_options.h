@@ -31,6 +31,9 @@ struct QuorumOptions {
   // A follower waits this long for its leader, and a leader for a majority.
   Duration election_timeout = Duration::from_ms(1500);
   int64_t turn_work_max = kTurnWorkDefault;
+  // Where the log begins again after a forced recovery; 0 if there was none. A log that ends below it names the old
+  // voters, so the node starts no election until it has the leader's snapshot.
+  Offset recovery{0};
 };
 
 namespace raft {

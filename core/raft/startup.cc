@@ -92,8 +92,13 @@ void Startup::on_files_read(QuorumFilesRead& job) {
       !is_own && log->log_end() == covered && last != kNoLeaderEpoch && last != snapshots.found()->epoch;
   if (log->log_end() < covered || diverges) {
     // The snapshot has everything that the log has lost.
-    sink.warn("the metadata log ends below its snapshot, and restarts at the snapshot's end",
-              {{"log_end", log->log_end().value()}, {"snapshot_end", covered.value()}});
+    if (is_own && covered == context_.options.recovery) {
+      sink.warn("starts as the only voter after a forced recovery. Metadata changes from log_end on are lost",
+                {{"recovery", covered.value()}, {"log_end", log->log_end().value()}});
+    } else {
+      sink.warn("the metadata log ends below its snapshot, and restarts at the snapshot's end",
+                {{"log_end", log->log_end().value()}, {"snapshot_end", covered.value()}});
+    }
     if (!log->restart_at(covered).ok()) return context_.retry_later();
   }
   context_.log.history().begin(covered, job.members());

@@ -16,6 +16,7 @@ namespace {
 
 constexpr int64_t kVersion = 1;
 constexpr std::string_view kJoined = "ottla.joined";
+constexpr std::string_view kRecoveryProperty = "ottla.recovery";
 
 // Kafka takes any text for a cluster's id. Ours must be printable, since it appears in responses and in file names of
 // tools.
@@ -72,6 +73,9 @@ void encode_meta_properties(const MetaProperties& properties, BytesBuffer& out) 
                      "\nnode.id=" + std::to_string(properties.node.value()) + "\nversion=" + std::to_string(kVersion) +
                      "\n";
   if (properties.joined) text += std::string(kJoined) + "=true\n";
+  if (properties.recovery > Offset(0)) {
+    text += std::string(kRecoveryProperty) + "=" + std::to_string(properties.recovery.value()) + "\n";
+  }
   out.append(BytesView::of(text));
 }
 
@@ -99,6 +103,9 @@ Result<MetaProperties, std::string> decode_meta_properties(BytesView bytes) {
     return Failure(std::string("directory.id is missing or malformed"));
   properties.directory = *directory;
   properties.joined = value_of(kJoined) == "true";
+  const auto recovery = read_integer(value_of(kRecoveryProperty).value_or("0"));
+  if (!recovery.has_value() || *recovery < 0) return Failure(std::string("ottla.recovery is malformed"));
+  properties.recovery = Offset(*recovery);
   return properties;
 }
 
@@ -121,11 +128,13 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     return Failure(DirectoryError{"this cannot be a cluster id: " + *cluster_id, std::nullopt});
   std::vector<std::optional<MetaProperties>> known;
   open.formatted = true;
+  open.recovery = options.recovery;
   for (size_t index = 0; index < options.disks.size(); ++index) {
     const Disk& disk = *options.disks[index];
     OTTLA_TRY(known.emplace_back(), read(*options.disks[index]));
     if (!known.back().has_value()) continue;
     const MetaProperties& found = *known.back();
+    if (open.formatted) open.recovery = found.recovery;  // the first directory decides
     open.formatted = false;
     if (found.node != options.node) {
       return refuse(disk, "belongs to node " + std::to_string(found.node.value()) + ", this is node " +
@@ -160,14 +169,16 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
   // All directories fit and are locked, so the new ones can be formatted.
   for (size_t index = 0; index < options.disks.size(); ++index) {
     Uuid& id = open.directories[index].id;
-    if (known[index].has_value()) {
-      id = known[index]->directory;
-      continue;
-    }
-    id = Uuid::random(entropy);
+    id = known[index].has_value() ? known[index]->directory : Uuid::random(entropy);
+    // A recovery changes only the first directory. The others need its id if that one is replaced later.
+    if (known[index].has_value() && known[index]->recovery == open.recovery) continue;
     BytesBuffer bytes;
-    encode_meta_properties(
-        {.cluster_id = open.cluster_id, .node = options.node, .directory = id, .joined = options.joined}, bytes);
+    encode_meta_properties({.cluster_id = open.cluster_id,
+                            .node = options.node,
+                            .directory = id,
+                            .joined = known[index].has_value() ? known[index]->joined : options.joined,
+                            .recovery = open.recovery},
+                           bytes);
     const auto written = replace_file(*options.disks[index], kMetaPropertiesFile, bytes.view());
     if (!written.ok()) return fail(*options.disks[index], written.error(), kMetaPropertiesFile);
   }

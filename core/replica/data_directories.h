@@ -6,7 +6,8 @@
 //   node.id=1
 //   version=1
 //
-// A node that has joined a running cluster has the line `ottla.joined=true`, too.
+// A node that has joined a running cluster has the line `ottla.joined=true`, too. After a forced recovery of the
+// metadata quorum, `ottla.recovery` is the id of that recovery (core/broker/quorum_recovery.h).
 //
 // An empty directory without that file is formatted. If there is anything else in it, it belongs to another program,
 // and the start is refused. The directories of a new node get a new cluster's id, unless one is given; a directory that
@@ -37,6 +38,7 @@ struct MetaProperties {
   BrokerId node = kNoBroker;
   Uuid directory;
   bool joined = false;  // the node came to a running cluster, so it never bootstraps one
+  Offset recovery{0};   // 0: there was none
 
   friend bool operator==(const MetaProperties&, const MetaProperties&) = default;
 };
@@ -51,6 +53,7 @@ struct OpenDirectory {
 struct OpenDirectories {
   std::string cluster_id;
   bool formatted = false;  // there was no cluster here before
+  Offset recovery{0};      // as in MetaProperties
   std::vector<OpenDirectory> directories;
 };
 
@@ -59,6 +62,7 @@ struct DataDirectoryOptions {
   BrokerId node = kNoBroker;
   std::optional<std::string> cluster_id;  // which all directories must have, if given
   bool joined = false;                    // for new directories
+  Offset recovery{0};                     // if all directories are new
   LogDirectoryOptions logs;               // first_number is set for each directory
 };
 struct DirectoryError {

@@ -40,6 +40,10 @@ class LogMaintenance {
   void begin(Instant now);
 
   void tick(ReplicaLookup& lookup, ReplicaContext& context, const Replicas& replicas, Instant now, Timestamp wall);
+  // A disk is full, so the next round of retention begins soon.
+  void hurry(Instant now) {
+    if (!compactors_.empty()) next_retention_ = std::min(next_retention_, now + Duration::from_s(5));
+  }
   [[nodiscard]] Instant next_deadline() const;
   // Whether this ready log will be worked on soon, so that it should stay in memory.
   [[nodiscard]] bool needs(const Log& log, Offset high_watermark, Timestamp wall);

@@ -27,6 +27,16 @@ std::optional<Offset> end_of(BytesView batches) {
   return end;
 }
 
+// `batches` are well-formed.
+bool are_intact(BytesView batches) {
+  while (!batches.empty()) {
+    const BatchView batch = BatchView::first_of(batches).value();
+    if (!batch.crc_matches()) return false;
+    batches = batches.from(batch.size());
+  }
+  return true;
+}
+
 }  // namespace
 
 // --- The partition
@@ -113,6 +123,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
                                                      const ReplicationRequest::Partition& request, const Log& log) {
   ReplicationResponse::Partition response{.stream = request.stream, .epoch_end = {}, .log_start = log.log_start()};
   Follower* one = find(follower);
+  if (request.leader_epoch == kNoLeaderEpoch) close(follower);
   // A follower that knows a newer partition epoch may have left the ISR in it.
   const bool is_known = request.leader_epoch == leader_epoch_ && request.partition_epoch <= partition_epoch_;
   if (one == nullptr || !begun_ || !is_known) return response;
@@ -162,6 +173,22 @@ void PartitionLeader::close(BrokerId follower) {
   if (Follower* one = find(follower)) one->stream = {};
   dequeue(follower);
   tail_.drop_below(awaited_from());
+}
+
+void PartitionLeader::end_streams(std::vector<ReplicationEnvelope>& out) const {
+  for (const Follower& one : followers_) {
+    if (one.stream == StreamNumber()) continue;
+    const ReplicationResponse::Partition end{
+        .stream = {.topic = topic_, .index = index_, .number = one.stream}, .epoch_end = {}, .log_start = {}};
+    out.push_back({.to = one.id, .message = ReplicationResponse{.partitions = {end}}});
+  }
+}
+
+size_t PartitionLeader::catching_up_count() const {
+  size_t count = 0;
+  for (size_t i = 0; i < followers_.size(); ++i)
+    count += followers_[i].stream != StreamNumber() && !known_[i + 1].in_sync && !known_[i + 1].in_pending_isr ? 1 : 0;
+  return count;
 }
 
 bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
@@ -232,6 +259,11 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
     // bytes may be read here.
     const std::optional<Offset> end = end_of((*read)->batches);
     if (!end.has_value()) return chunk;
+    if (!are_intact((*read)->batches)) {
+      // The job decides whether this is damage. If it cannot start, the follower's next request comes here again.
+      (void)log.start_cold_read({.offset = one->sent_end, .end = *end, .size_max = std::ssize((*read)->batches)});
+      return end_stream(Verdict::not_ready);
+    }
     chunk.next.batches = std::move((*read)->batches);
     one->sent_end = *end;
   }

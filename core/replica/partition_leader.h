@@ -36,7 +36,8 @@ struct AlterIsrRequest {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   int32_t partition_epoch = -1;
   std::vector<Member> members;
-  bool on_disk = false;  // all of them have what was acknowledged on their disks
+  bool on_disk = false;                           // all of them have what was acknowledged on their disks
+  ReplicaFailure failure = ReplicaFailure::none;  // any other: a follower reports it, and there are no members
 };
 
 // What a follower has to be sent, from the least urgent on.
@@ -95,6 +96,10 @@ class PartitionLeader {
   // The follower reports its end offsets. Returns false if this belongs to an older stream.
   bool on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& local);
   void close(BrokerId follower);
+  // Tells all followers that their streams have ended, because this object is about to be replaced in its epoch.
+  void end_streams(std::vector<ReplicationEnvelope>& out) const;
+  // The followers that have a stream, and for which producers do not wait.
+  [[nodiscard]] size_t catching_up_count() const;
   // Whether the follower has the record at `offset`, or will soon. An earlier leader may have deleted records
   // there that this one still has.
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const;

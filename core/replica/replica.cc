@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/cleanup/retention.h"
+#include "core/replica/data_directories.h"
 #include "core/replica/replica_log.h"
 
 namespace ottla {
@@ -50,11 +51,7 @@ LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
   OTTLA_ASSERT(as_follower_ == nullptr);
   append.epoch = leader_epoch_;
   OTTLA_TRY(const AppendedBatch appended, log_.append_as_leader(append));
-  if (!appended.duplicate) {
-    if (as_leader_ != nullptr) as_leader_->on_appended({&append, 1}, {&appended, 1});
-    mark_changed();
-    advance();
-  }
+  if (!appended.duplicate) on_appended({&append, 1}, {&appended, 1});
   return appended;
 }
 
@@ -62,11 +59,30 @@ size_t Replica::append_together(std::span<LeaderAppend> appends, std::span<Appen
   if (!is_leader() || !ready()) return 0;
   for (LeaderAppend& append : appends) append.epoch = leader_epoch_;
   const size_t count = log_.append_together(appends, appended);
-  if (count == 0) return 0;
-  if (as_leader_ != nullptr) as_leader_->on_appended(appends.first(count), appended.first(count));
+  if (count > 0) on_appended(appends.first(count), appended.first(count));
+  return count;
+}
+
+void Replica::on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended) {
+  constexpr size_t kCatchUpCreditMax = 16 * limits::kMiB;
+  if (as_leader_ != nullptr) {
+    as_leader_->on_appended(appends, appended);
+    const size_t count = as_leader_->catching_up_count();
+    for (const LeaderAppend& append : appends.first(count == 0 ? 0 : appends.size()))
+      context_.catch_up_credit = std::min(context_.catch_up_credit + count * append.batch.size(), kCatchUpCreditMax);
+  }
   mark_changed();
   advance();
-  return count;
+}
+
+DiskState Replica::disk_state() const {
+  const size_t directory = directory_of(number());
+  return directory < context_.disks.size() ? context_.disks[directory] : DiskState::usable;
+}
+
+bool Replica::waits_for_space() const {
+  if (in_isr_ || disk_state() == DiskState::usable) return false;
+  return is_isr_large_enough_ || (disk_state() == DiskState::critical && !is_internal_topic(partition().topic));
 }
 
 Offset Replica::readable_end(Isolation isolation) const {
@@ -95,7 +111,11 @@ LogResult<size_t> Replica::enforce_retention(Timestamp wall, Instant now, Marks&
   if (!ready()) return size_t{0};
   // A follower's log starts where its leader's does. Otherwise the leader would send consumers here for records that
   // are gone, and they would be sent back and forth.
-  if (!is_leader()) return log_.release_below_log_start(now);
+  if (!is_leader()) {
+    // No batch comes that would close the active segment.
+    if (disk_state() != DiskState::usable && log_.log_start() == log_.log_end()) OTTLA_TRY_DONE(log_.roll());
+    return log_.release_below_log_start(now);
+  }
   const Offset start_before = log_.log_start();
   OTTLA_TRY(const size_t gone, apply_retention(log_, high_watermark_, wall, now, marks));
   // Retention deletes only committed records.
@@ -126,7 +146,11 @@ void Replica::apply_image(const PartitionImage& image, const TopicSettings& sett
   partition_epoch_ = image.partition_epoch;
   min_isr_ = settings.min_isr;
   in_isr_ = std::ranges::find(image.isr(), context_.self) != image.isr().end();
+  is_isr_large_enough_ =
+      image.isr().size() >= effective_min_isr(min_isr_, image.replicas().size(), image.adding().size());
   update_role(image, is_new_epoch);
+  // With its stream open, the leader would ask again and again to add it to the ISR.
+  if (as_follower_ != nullptr && waits_for_space()) as_follower_->on_disconnect(context_.now);
   apply_settings(settings);
   begin_epoch();
 }
@@ -268,6 +292,7 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
   if (!ready()) return as_follower_->on_disconnect(context_.now);
   mark_changed();
   OTTLA_ASSERT(!is_leader());
+  if (waits_for_space()) return as_follower_->on_disconnect(context_.now);
   if (!as_follower_->on_batches(data, log_, wall, context_.now)) return;
   follow_high_watermark(data.high_watermark);
   const Offset start = std::min(data.log_start, high_watermark_);
@@ -279,6 +304,13 @@ void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition&
   OTTLA_ASSERT(!is_leader());  // a leader's log is never truncated
   as_follower_->on_response(response, log_, context_.now);
   mark_changed();
+  // Retention has to free this disk, too.
+  if (!ready() || !waits_for_space() || response.log_start <= log_.log_start()) return;
+  if (needs_full_truncation(log_.log_start(), log_.log_end(), response.log_start)) {
+    if (log_.restart_at(response.log_start).ok()) as_follower_->on_disconnect(context_.now);
+  } else if (log_.raise_log_start(std::min(response.log_start, high_watermark_)).ok()) {
+    context_.log_starts.push_back(number());
+  }
 }
 
 void Replica::on_disconnect(BrokerId broker) {

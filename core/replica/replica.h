@@ -42,6 +42,12 @@ std::string_view text(ReplicaState state);
 
 enum class Isolation : uint8_t { uncommitted, committed, log_end };  // log_end: for followers and old consumers
 
+enum class DiskState : uint8_t {
+  usable,
+  full,      // the metadata say that only its reserve is left
+  critical,  // less than half of the reserve is left, whatever the metadata say
+};
+
 // What the replicas of one broker share.
 struct ReplicaContext {
   BrokerId self = kNoBroker;
@@ -50,6 +56,8 @@ struct ReplicaContext {
   size_t replication_window_size = 0;  // as in ReplicaManager::Options
   size_t tails_size = 0;               // see LeaderTail
   bool fetch_from_follower = false;    // as in ReplicaManager::Options
+  size_t catch_up_credit = 0;          // bytes that producers have added to what followers have to catch up with
+  std::vector<DiskState> disks;        // by data directory
   std::vector<LogNumber> changed;      // replicas that changed, each once, in the order in which they did
   std::vector<LogNumber>
       log_starts;  // replicas whose log start rose and has to be checkpointed; may name one many times
@@ -133,6 +141,7 @@ class Replica {
  private:
   friend class ReplicaLog;
   friend class ReplicaManager;
+  friend class ReplicaRepair;
   friend class LogMaintenance;
   friend class ReplicationTraffic;
 
@@ -160,6 +169,10 @@ class Replica {
   void on_response(BrokerId leader, const ReplicationResponse::Partition& response);
   void on_disconnect(BrokerId broker);
 
+  [[nodiscard]] DiskState disk_state() const;
+  // Whether this follower takes no batches because its disk is full. It goes on while the ISR needs it.
+  [[nodiscard]] bool waits_for_space() const;
+  void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
   void update_role(const PartitionImage& image, bool is_new_epoch);
   void begin_epoch();
   void advance();
@@ -177,6 +190,7 @@ class Replica {
   int32_t partition_epoch_ = -1;
   int32_t min_isr_ = 1;
   bool in_isr_ = false;                             // this broker is in the ISR
+  bool is_isr_large_enough_ = false;                // for min.insync.replicas
   std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas
   std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads
   Offset high_watermark_;

@@ -1,8 +1,11 @@
-// The input of unclean recovery. When the ISR and the ELR of a partition are both empty, no replica can be elected
+// What brokers report of their logs with their heartbeats.
+//
+// The input of unclean recovery: when the ISR and the ELR of a partition are both empty, no replica can be elected
 // cleanly. The brokers report where their logs end, and the controller or an operator elects the most complete one.
 #pragma once
 
 #include <utility>
+#include <vector>
 
 #include "core/metadata/image.h"
 
@@ -15,6 +18,19 @@ struct ReplicaLogInfo {
   LeaderEpoch leader_epoch;  // of the partition, as the broker knows it
   LeaderEpoch last_epoch;    // of the last batch
   Offset log_end;
+};
+
+// What the controller needs to know of a broker's disks to plan moves.
+struct DiskUsage {
+  static constexpr size_t kLargestMax = 100;
+  struct Partition {
+    TopicId topic;
+    PartitionIndex index;
+    int64_t size = 0;
+  };
+  int64_t free_size = 0;             // that a plan may use
+  int64_t usual_size = 0;            // the average of the other replicas
+  std::vector<Partition> largest{};  // replicas
 };
 
 // The longest log of the newest epoch is the most complete.

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "core/base/endian.h"
 #include "core/io/whole_file.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
@@ -55,7 +56,10 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
       notice_budget_(options.turn_work_max),
       maintenance_(*options.node, logs_of(directories_), jobs, entropy),
       traffic_(*this, context_, *options.node, options.turn_work_max),
+      repair_(*this, context_, logs_of(directories_), *options.node, jobs, sink),
       now_(now) {
+  context_.disks.resize(directories_.size());
+  for (const Directory& directory : directories_) scrubbers_.emplace_back(*directory.logs, *options.node, now);
   context_.self = options.self;
   context_.now = now;
   context_.replication_window_size = options.replication_window_size;
@@ -70,7 +74,7 @@ size_t ReplicaManager::directory_of(LogNumber number) const { return ottla::dire
 // A log that no checkpoint knew has no topic id until it is loaded. Until then its name is trusted.
 ReplicaManager::LogLocation ReplicaManager::locate(const TopicId& topic, const TopicPartition& partition) const {
   for (size_t index = 0; index < directories_.size(); ++index) {
-    Log* log = directories_[index].logs->find(partition);
+    Log* log = directories_[index].logs->has_failed() ? nullptr : directories_[index].logs->find(partition);
     if (log != nullptr && (log->topic_id() == topic || log->topic_id().is_zero()))
       return {.directory = index, .log = log};
   }
@@ -104,6 +108,7 @@ Replica* ReplicaManager::get_or_create(const TopicImage& topic, PartitionIndex p
   by_number_[replica->number()] = replica;
   apply_image(*replica, *now, *image);
   location.log->load(load_priority);
+  repair_.on_log_notice(*replica);
   return replica;
 }
 
@@ -165,6 +170,12 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
   continue_disconnecting();
   run_replica_timers();
   if (first_image_ == nullptr) maintenance_.tick(*this, context_, replicas_, now, wall);
+  if (first_image_ == nullptr && has_image()) {
+    for (Scrubber& scrubber : scrubbers_) scrubber.tick(*this, now, wall);
+    repair_.tick(*image_, wall);
+  }
+  if (has_full_disks_ && std::ranges::count(context_.disks, DiskState::usable) < std::ssize(context_.disks))
+    maintenance_.hurry(now);
   if (now >= next_idle_scan_) unload_idle_logs(wall);
 }
 
@@ -176,6 +187,10 @@ Instant ReplicaManager::next_deadline() const {
   // DeleteRecords has raised a log start. The next tick takes note of it and schedules a checkpoint.
   if (is_applying() || to_disconnect_ > 0 || !context_.log_starts.empty()) return std::min(next, now_);
   if (!context_.timers.empty()) next = std::min(next, context_.timers.top().first);
+  if (has_image()) {
+    for (const Scrubber& scrubber : scrubbers_) next = std::min(next, scrubber.next_deadline());
+    next = std::min(next, repair_.next_deadline());
+  }
   return std::min({next, load_retry_at_, next_idle_scan_, traffic_.next_deadline()});
 }
 
@@ -190,7 +205,8 @@ void ReplicaManager::sync() {
 }
 
 bool ReplicaManager::completed(JobId id, JobResult&& result) {
-  bool ours = maintenance_.completed(id, *result, now_);
+  for (Scrubber& scrubber : scrubbers_) scrubber.job_ended(id, *result, now_);
+  bool ours = repair_.completed(id, *result) || maintenance_.completed(id, *result, now_);
   for (const Directory& directory : directories_) {
     ours = ours || directory.logs->completed(id, std::move(result));
   }
@@ -209,6 +225,7 @@ void ReplicaManager::dispatch_log_notices(std::optional<JobId> job) {
         continue;
       }
       replica->on_log_notice(job);
+      repair_.on_log_notice(*replica);
       if (replica->log().state() != LogState::dormant) continue;
       to_load_.push_back(notice.log);
       load_retry_at_ = std::min(load_retry_at_, now_ + kLoadRetryDelay);
@@ -282,6 +299,8 @@ void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
   }
   image_ = image;
   apply_settings(delta);
+  update_disk_states();
+  repair_.on_image();
   for (const TopicChange& change : delta.topics()) {
     if (change.after != nullptr) continue;
     const TopicImage& topic = *change.before;
@@ -372,7 +391,12 @@ void ReplicaManager::reconcile_log(size_t directory, Log& log) {
   if (belongs_to_other_topic(directory, log, topic->id))
     return mark_stray(directory, log, "another topic of that name");
   log.expect_topic(topic->id);
-  if (locate(topic->id, log.partition()).log != &log) return mark_stray(directory, log, "in two data directories");
+  // A disk that had failed may be back. Its replica was made anew in the directory that the image names.
+  const std::optional<size_t> named =
+      image->has_assigned_directory(options_.self) ? choose_directory(*image) : std::nullopt;
+  const Log* kept = named.has_value() ? directories_[*named].logs->find(log.partition()) : nullptr;
+  if (kept == nullptr) kept = locate(topic->id, log.partition()).log;
+  if (kept != &log) return mark_stray(directory, log, "in two data directories");
 }
 
 // The directory's checkpoint has the topic id of each log, but it may be out of date: if a topic was deleted and
@@ -446,7 +470,14 @@ void ReplicaManager::apply_partition(const TopicId& id, PartitionIndex index, Cr
 
 // A sound controller never lowers a leader epoch, but a PartitionRecord can state any.
 void ReplicaManager::apply_image(Replica& replica, const TopicImage& topic, const PartitionImage& image) {
-  if (image.leader_epoch >= replica.leader_epoch()) return replica.apply_image(image, *settings_of(topic));
+  if (image.leader_epoch >= replica.leader_epoch()) {
+    const bool was_in_isr = replica.in_isr_;
+    replica.apply_image(image, *settings_of(topic));
+    if (image.recovering) keep_damaged_folders(topic.id, replica.partition(), image.leader_epoch);
+    if (was_in_isr || !replica.in_isr_ || !replica.ready()) return;
+    repair_.on_joined_isr(replica);
+    return delete_damaged_folders(topic.id, replica.partition());
+  }
   sink_.error("ignored a partition change with an older leader epoch", {{"partition", replica.partition().text()},
                                                                         {"leader_epoch", image.leader_epoch.value()},
                                                                         {"current", replica.leader_epoch().value()}});
@@ -455,6 +486,8 @@ void ReplicaManager::apply_image(Replica& replica, const TopicImage& topic, cons
 // The replica is gone after this call. Requests that wait for it are woken by its number.
 void ReplicaManager::remove(const TopicId& topic, const TopicPartition& partition) {
   leaderless_.erase({topic, partition.partition});
+  delete_damaged_folders(topic, partition);
+  repair_.on_removed(partition);
   reconcile(partition);
   const LogLocation location = locate(topic, partition);
   if (location.log == nullptr || location.log->topic_id() != topic) return;
@@ -471,11 +504,12 @@ void ReplicaManager::remove(const TopicId& topic, const TopicPartition& partitio
 std::optional<size_t> ReplicaManager::choose_directory(const PartitionImage& image) const {
   if (image.has_assigned_directory(options_.self)) {
     const auto named = std::ranges::find(directories_, *image.directory_of(options_.self), &Directory::id);
-    if (named == directories_.end()) return std::nullopt;
+    if (named == directories_.end() || named->logs->has_failed()) return std::nullopt;
     return static_cast<size_t>(named - directories_.begin());
   }
   size_t chosen = 0;
   for (size_t at = 0; at < directories_.size(); ++at) {
+    if (directories_[at].logs->has_failed()) continue;
     if (directories_[at].logs->partition_count() < directories_[chosen].logs->partition_count()) chosen = at;
   }
   return chosen;
@@ -611,6 +645,10 @@ ReplicationStats ReplicaManager::replication_stats() const {
 void ReplicaManager::receive(BrokerId from, const ReplicationMessage& message) {
   if (stopping_) return;
   contacted_.insert(from);
+  if (const auto* repair = std::get_if<RepairMessage>(&message)) {
+    if (has_image() && first_image_ == nullptr) repair_.receive(from, *repair, *image_);
+    return;
+  }
   traffic_.receive(from, message);
 }
 
@@ -645,15 +683,112 @@ void ReplicaManager::drain_messages(std::vector<ReplicationEnvelope>& out) {
   if (stopping_) return;
   const BrokerImage* self = image_->find_broker(options_.self);
   const size_t first = out.size();
+  repair_.drain_messages(out);
   traffic_.drain_messages(self == nullptr ? -1 : self->epoch, out);
   for (size_t index = first; index < out.size(); ++index) contacted_.insert(out[index].to);
 }
 
 void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result) {
   Replica* replica = find(request.topic, request.index);
+  if (replica != nullptr && request.failure != ReplicaFailure::none) return repair_.on_report_result(replica->number());
   if (replica == nullptr || replica->as_leader_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
   replica->as_leader_->on_alter_isr_result(request.partition_epoch, result, now_);
   replica->mark_changed();
+}
+
+// --- Disks and damage
+
+void ReplicaManager::set_critical(size_t directory, bool is_critical) {
+  if ((context_.disks[directory] == DiskState::critical) == is_critical) return;
+  context_.disks[directory] = is_critical ? DiskState::critical : DiskState::usable;
+  update_disk_states();
+}
+
+void ReplicaManager::update_disk_states() {
+  has_full_disks_ = std::ranges::any_of(image_->brokers(), [](const auto& one) { return !one.second->full.empty(); });
+  const BrokerImage* self = image_->find_broker(options_.self);
+  for (size_t at = 0; at < directories_.size(); ++at) {
+    has_full_disks_ |= context_.disks[at] == DiskState::critical;
+    if (context_.disks[at] == DiskState::critical) continue;
+    const bool is_full = self != nullptr && std::ranges::binary_search(self->full, directories_[at].id);
+    context_.disks[at] = is_full ? DiskState::full : DiskState::usable;
+  }
+}
+
+// The controller has removed full replicas from the ISR, where enough others have space.
+std::string ReplicaManager::find_full_disk(const Replica& replica) const {
+  const auto node = [](BrokerId id) { return "node " + std::to_string(id.value()); };
+  if (replica.disk_state() != DiskState::usable) {
+    const Disk& disk = directories_[directory_of(replica.number())].logs->disk;
+    return "The disk of " + std::string(disk.name()) + " on " + node(options_.self) + " is full.";
+  }
+  const TopicImage* topic = image_->find_topic(replica.topic_id());
+  const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica.partition().partition);
+  for (const BrokerId id : partition == nullptr ? std::span<const BrokerId>() : partition->isr()) {
+    const BrokerImage* broker = image_->find_broker(id);
+    if (broker != nullptr && std::ranges::binary_search(broker->full, partition->directory_of(id).value_or(Uuid())))
+      return "A disk of " + node(id) + " is full, and too few other replicas are in sync.";
+  }
+  return {};
+}
+
+void ReplicaManager::fail_directory(size_t directory) {
+  for (size_t at = replicas_.size(); at-- > 0;) {
+    if (directory_of(replicas_[at]->number()) == directory) destroy_replica(replicas_[at]->number());
+  }
+  directories_[directory].logs->fail();
+  set_critical(directory, false);
+}
+
+DiskUsage ReplicaManager::disk_usage() const {
+  DiskUsage usage;
+  int64_t other_size = 0;
+  int64_t other_count = 0;
+  const auto is_larger = [](const DiskUsage::Partition& a, const DiskUsage::Partition& b) { return a.size > b.size; };
+  for (const Directory& directory : directories_) {
+    TopicPartition position{};
+    directory.logs->visit_from(position, [&](const Log& log) {
+      if (log.is_metadata_log()) return true;
+      usage.largest.push_back({log.topic_id(), log.partition().partition, log.size()});
+      std::ranges::push_heap(usage.largest, is_larger);
+      if (usage.largest.size() <= DiskUsage::kLargestMax) return true;
+      std::ranges::pop_heap(usage.largest, is_larger);
+      other_size += usage.largest.back().size;
+      ++other_count;
+      usage.largest.pop_back();
+      return true;
+    });
+  }
+  usage.usual_size = other_size / std::max<int64_t>(other_count, 1);
+  return usage;
+}
+
+void ReplicaManager::replace_log(Log& log, const std::function<void()>& change) {
+  const Replica& replica = *find(log.number());
+  to_create_.emplace_back(replica.topic_id(), log.partition().partition);
+  file_budget_.spend(kLogFilesWork);
+  destroy_replica(log.number());
+  change();
+}
+
+// After an unclean election the folder may have records that the leader lacks. Under another name it is an ordinary stray.
+void ReplicaManager::keep_damaged_folders(const TopicId& topic, const TopicPartition& partition, LeaderEpoch epoch) {
+  for (const Directory& directory : directories_) {
+    const std::optional<std::string> folder = directory.logs->find_damaged(partition, topic);
+    if (!folder.has_value()) continue;
+    Uuid unique = topic;
+    store_be(unique.bytes.data(), epoch.value());
+    const std::string kept = stray_directory_name(partition, unique);
+    if (!directory.logs->disk.rename(*folder, kept).ok()) continue;
+    sink_.warn("keeps a damaged replica, because the new leader may lack its records",
+               {{"partition", partition.text()}, {"folder", kept}});
+  }
+}
+
+void ReplicaManager::delete_damaged_folders(const TopicId& topic, const TopicPartition& partition) {
+  for (const Directory& directory : directories_) {
+    if (!directory.logs->stopping()) directory.logs->delete_damaged(partition, topic);
+  }
 }
 
 // --- Idle logs

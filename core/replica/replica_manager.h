@@ -39,7 +39,9 @@
 #include "core/replica/log_maintenance.h"
 #include "core/replica/replica.h"
 #include "core/replica/replica_log_info.h"
+#include "core/replica/replica_repair.h"
 #include "core/replica/replication_traffic.h"
+#include "core/replica/scrubber.h"
 
 namespace ottla {
 
@@ -63,7 +65,9 @@ struct ReplicationStats {
   Duration throttled_time{};  // see ReplicationTraffic
 };
 
-class ReplicaManager final : private LogMaintenance::ReplicaLookup, private ReplicationTraffic::ReplicaLookup {
+class ReplicaManager final : private LogMaintenance::ReplicaLookup,
+                             private ReplicationTraffic::ReplicaLookup,
+                             private ReplicaRepair::Owner {
  public:
   // A data directory that was started (LogDirectory::start) with a range of log numbers of its own, and its
   // directory.id. It outlives the replicas.
@@ -144,6 +148,21 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
   // The local logs of partitions that need unclean recovery. If there are many, each call returns some of them.
   std::vector<ReplicaLogInfo> log_infos();
 
+  // --- Disks and damage
+
+  // Whether less than half of the directory's reserve is left. Its owner watches that (disk_monitor.h).
+  void set_critical(size_t directory, bool is_critical);
+  // The directory's disk has failed. Its replicas are destroyed, and made anew where the image names another directory.
+  void fail_directory(size_t directory);
+  // Why producers may not write to this leader now, as a sentence that names the full disk; empty if they may.
+  [[nodiscard]] std::string full_disk_of(const Replica& replica) const {
+    return has_full_disks_ ? find_full_disk(replica) : std::string();
+  }
+  // Without the free size. It looks at every log.
+  [[nodiscard]] DiskUsage disk_usage() const;
+  [[nodiscard]] Scrubber& scrubber(size_t directory) { return scrubbers_[directory]; }
+  [[nodiscard]] ReplicaRepair& repair() { return repair_; }
+
   // Begins the jobs that sync, seal and checkpoint everything. Appends fail from here on.
   void stop();
   [[nodiscard]] bool stopped() const;
@@ -212,6 +231,13 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
   // Tells the replica of the links that have closed since it was last looked up.
   Replica* apply_disconnects(Replica* replica);
 
+  // --- Disks and damage
+  void update_disk_states();
+  [[nodiscard]] std::string find_full_disk(const Replica& replica) const;
+  void replace_log(Log& log, const std::function<void()>& change) override;
+  void keep_damaged_folders(const TopicId& topic, const TopicPartition& partition, LeaderEpoch epoch);
+  void delete_damaged_folders(const TopicId& topic, const TopicPartition& partition);
+
   // --- Idle logs
   void unload_idle_logs(Timestamp wall);
   [[nodiscard]] bool is_idle(const Log& log, Timestamp wall);
@@ -257,6 +283,9 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup, private Repl
   Instant load_retry_at_ = Instant::never();
   LogMaintenance maintenance_;
   ReplicationTraffic traffic_;
+  std::deque<Scrubber> scrubbers_;  // by directory
+  ReplicaRepair repair_;
+  bool has_full_disks_ = false;  // on any broker
   // Replicated partitions whose log could not be made. They are tried again with to_load_.
   std::vector<std::pair<TopicId, PartitionIndex>> to_replicate_;
   std::set<std::pair<TopicId, PartitionIndex>> leaderless_;  // partitions that need unclean recovery

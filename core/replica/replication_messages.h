@@ -5,6 +5,7 @@
 //   ReplicationResponse  the leader accepts, or says what the follower has to do first, or that it has to retry
 //   ReplicationBatches   batches, the high watermark, and the leader's log start offset
 //   ReplicationProgress  where the follower's log ends, and how many bytes it has received, for flow control
+//   RepairMessage        the last replica of a partition is damaged, and asks the others for the batches that it lacks
 //
 // Each request begins a stream, whose number the follower chooses: a new one each time. Every later message has that
 // number, and belongs to the leader epoch of the request. Both sides drop the stream when they learn of another epoch,
@@ -39,8 +40,9 @@ struct ReplicationStream {
 struct ReplicationRequest {
   struct Partition {
     ReplicationStream stream;
-    LeaderEpoch leader_epoch = kNoLeaderEpoch;  // in which it wants to follow
-    int32_t partition_epoch = -1;               // the latest that it knows
+    LeaderEpoch leader_epoch =
+        kNoLeaderEpoch;  // in which it wants to follow; none: its disk is full, and it asks only for the log start
+    int32_t partition_epoch = -1;  // the latest that it knows
     Offset log_start;
     Offset log_end;
     LeaderEpoch last_epoch = kNoLeaderEpoch;  // of its last batch
@@ -93,8 +95,18 @@ struct ReplicationProgress {
   std::array<uint64_t, kReplicationWindowCount> received{};  // bytes since the connection was opened
 };
 
+// It belongs to no stream. The asking side repeats it until the response comes.
+struct RepairMessage {
+  TopicId topic;
+  PartitionIndex index;
+  Offset start;
+  Offset end;  // a response may have a lower one than its request
+  bool is_response = false;
+  Bytes batches{};  // all that the replica has intact between the two
+};
+
 using ReplicationMessage =
-    std::variant<ReplicationRequest, ReplicationResponse, ReplicationBatches, ReplicationProgress>;
+    std::variant<ReplicationRequest, ReplicationResponse, ReplicationBatches, ReplicationProgress, RepairMessage>;
 
 struct ReplicationEnvelope {
   BrokerId to = kNoBroker;

@@ -79,6 +79,12 @@ bool may_join_isr(const ReplicaEnds& reported, Offset high_watermark, Offset epo
 
 bool may_clear_pending_isr(AlterIsrResult result) { return result == AlterIsrResult::refused; }
 
+// --- Replicas that fail
+
+bool may_discard_log(LeaderEpoch failed_in, LeaderEpoch now, bool has_other_leader, bool is_in_isr_or_elr) {
+  return now > failed_in && has_other_leader && !is_in_isr_or_elr;
+}
+
 // --- The controller
 
 ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker) {
@@ -120,6 +126,14 @@ void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind la
   remove_from_isr(partition, broker);
   const bool is_complete = last == ShutdownKind::killed || (last == ShutdownKind::power_lost && partition.on_disk);
   if (ReplicaStatus* replica = find_replica(partition, broker)) replica->in_elr &= is_complete;
+}
+
+// In a new leader epoch the leader has forgotten what the follower has reported.
+void on_follower_failure(LeaderAndIsr& partition, BrokerId broker, ReplicaFailure failure) {
+  OTTLA_ASSERT(partition.leader != kNoBroker && partition.leader != broker, partition.leader);
+  on_broker_restart(partition, broker,
+                    failure == ReplicaFailure::damaged ? ShutdownKind::disk_lost : ShutdownKind::killed);
+  partition.new_epoch = true;  // for a failed follower
 }
 
 BrokerId choose_leader(const LeaderAndIsr& partition) {

@@ -75,6 +75,17 @@ enum class AlterIsrResult : uint8_t {
 // Whether the leader may drop the pending ISR. Until then it retries the request, and waits for those replicas.
 bool may_clear_pending_isr(AlterIsrResult result);
 
+// --- Replicas that fail
+
+enum class ReplicaFailure : uint8_t {
+  none,
+  offline,  // its log takes no batches, and still has all that it had
+  damaged,  // it may lack anything
+};
+// Whether a damaged replica may drop its log. `failed_in` is the leader epoch in which the damage was found. The leader
+// of that epoch may still add the replica to the ISR, by the offsets that it had reported.
+bool may_discard_log(LeaderEpoch failed_in, LeaderEpoch now, bool has_other_leader, bool is_in_isr_or_elr);
+
 // --- The controller
 
 struct ReplicaStatus {
@@ -109,6 +120,8 @@ void update_min_isr(LeaderAndIsr& partition, size_t min_isr_size);
 void remove_from_isr(LeaderAndIsr& partition, BrokerId broker);
 // The broker has registered a new incarnation, which ends the previous one even if that was never fenced.
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last);
+// A follower has reported its failure. The partition has a leader, and that has every acknowledged record.
+void on_follower_failure(LeaderAndIsr& partition, BrokerId broker, ReplicaFailure failure);
 // The replica that a clean election chooses; kNoBroker if there is none.
 BrokerId choose_leader(const LeaderAndIsr& partition);
 // `broker` must have a replica.

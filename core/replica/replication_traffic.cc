@@ -19,10 +19,14 @@ constexpr Duration kCatchUpBurst = Duration::from_ms(100);
 constexpr int64_t kCatchUpRateMin = 1024;              // Kafka's setting may be 0
 constexpr size_t kCatchUpDebtMax = 16 * limits::kMiB;  // a pause is for so many bytes at most
 
-Duration catch_up_time(const SettingValues& node, size_t size) {
-  const int64_t rate = std::min(node.get(settings::kReplicationCatchUpRate),
-                                std::max(node.get(settings::kLeaderReplicationThrottledRate), kCatchUpRateMin));
-  return Duration::from_ns(static_cast<int64_t>(size) * Duration::from_s(1).ns() / rate);
+Duration time_at(int64_t rate, size_t size) {
+  return Duration::from_ns(static_cast<int64_t>(size) * Duration::from_s(1).ns() / std::max(rate, kCatchUpRateMin));
+}
+
+// Kafka's throttle counts all bytes, and Ottla's only those that producers have not added meanwhile.
+Duration catch_up_time(const SettingValues& node, size_t size, size_t credit = 0) {
+  return std::max(time_at(node.get(settings::kReplicationCatchUpRate), size - credit),
+                  time_at(node.get(settings::kLeaderReplicationThrottledRate), size));
 }
 
 // The work for one partition: to look at it, to plan a truncation, and to read or write its batches.
@@ -67,6 +71,20 @@ void ReplicationTraffic::tick(Timestamp wall) {
   for (Sender& sender : senders_) sender.budget.renew();
   while (!inbox_.empty() && handle(inbox_.front().from, inbox_.front().message, inbox_.front().next))
     inbox_.pop_front();
+  for (; next_report() <= context_.now; withheld_.pop_front()) {
+    last_report_ = next_report();
+    notify(withheld_.front().leader).progress.received[static_cast<size_t>(ReplicationWindow::catching_up)] +=
+        withheld_.front().size;
+  }
+}
+
+Instant ReplicationTraffic::next_report() const {
+  if (withheld_.empty()) return Instant::never();
+  return last_report_ + time_at(node_.get(settings::kFollowerReplicationThrottledRate), withheld_.front().size);
+}
+
+Instant ReplicationTraffic::next_deadline() const {
+  return inbox_.empty() ? std::min(send_at_, next_report()) : context_.now;
 }
 
 int64_t ReplicationTraffic::work() const {
@@ -76,6 +94,7 @@ int64_t ReplicationTraffic::work() const {
 // What waits in the inbox belongs to the old connection. Its bytes must not count in the windows of the next one.
 void ReplicationTraffic::peer_closed(BrokerId peer) {
   if (!inbox_.empty()) std::erase_if(inbox_, [&](const Received& one) { return one.from == peer; });
+  std::erase_if(withheld_, [&](const Withheld& one) { return one.leader == peer; });
   std::erase(to_notify_, peer);
   for (Sender& sender : senders_) std::erase(sender.followers, peer);
   peers_.erase(peer);
@@ -91,11 +110,15 @@ void ReplicationTraffic::receive(BrokerId from, const ReplicationMessage& messag
 
 bool ReplicationTraffic::handle(BrokerId from, const ReplicationMessage& message, size_t& next) {
   const auto handle_partitions = [&](const auto& body) {
-    for (; next < body.partitions.size() && receive_budget_.has_left(); ++next) {
-      receive_budget_.spend(kStreamWork);
-      handle(from, body, body.partitions[next]);
+    if constexpr (requires { body.partitions; }) {
+      for (; next < body.partitions.size() && receive_budget_.has_left(); ++next) {
+        receive_budget_.spend(kStreamWork);
+        handle(from, body, body.partitions[next]);
+      }
+      return next == body.partitions.size();
+    } else {
+      return true;  // the owner handles a RepairMessage
     }
-    return next == body.partitions.size();
   };
   if (!std::visit(handle_partitions, message)) return false;
   if (const auto* progress = std::get_if<ReplicationProgress>(&message)) on_bytes_received(from, *progress);
@@ -125,7 +148,13 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationResponse&, const
 void ReplicationTraffic::handle(BrokerId from, const ReplicationBatches& data,
                                 const ReplicationBatches::Partition& one) {
   receive_budget_.spend(work_for(one.batches));
-  notify(from).progress.received[static_cast<size_t>(data.window)] += one.batches.size();
+  if (data.window == ReplicationWindow::catching_up && !one.batches.empty() &&
+      node_.get(settings::kFollowerReplicationThrottledRate) < INT64_MAX) {
+    if (withheld_.empty()) last_report_ = std::max(last_report_, context_.now - kCatchUpBurst);
+    withheld_.push_back({.leader = from, .size = one.batches.size()});
+  } else {
+    notify(from).progress.received[static_cast<size_t>(data.window)] += one.batches.size();
+  }
   if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_batches(from, one, wall_);
 }
 
@@ -179,8 +208,9 @@ void ReplicationTraffic::gather(Replica& replica) {
     notify(following.leader()).progress.partitions.push_back(*progress);
   }
   const StreamNumber next(last_stream_.value() + 1);
-  if (const auto request = following.take_request(replica.log(), next, replica.partition_epoch_, context_.now)) {
+  if (auto request = following.take_request(replica.log(), next, replica.partition_epoch_, context_.now)) {
     last_stream_ = next;
+    if (replica.waits_for_space()) request->leader_epoch = kNoLeaderEpoch;
     notify(following.leader()).requests.partitions.push_back(*request);
   }
   replica.poll();
@@ -261,7 +291,9 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
     size += chunk.next.batches.size();
     if (which == ReplicationWindow::catching_up) {
       if (context_.now - sender.paused_until > kCatchUpBurst) sender.paused_until = context_.now - kCatchUpBurst;
-      sender.paused_until = sender.paused_until + catch_up_time(node_, chunk.next.batches.size());
+      const size_t credit = std::min(context_.catch_up_credit, chunk.next.batches.size());
+      context_.catch_up_credit -= credit;
+      sender.paused_until = sender.paused_until + catch_up_time(node_, chunk.next.batches.size(), credit);
       if (sender.paused_until > context_.now) throttled_time_ = throttled_time_ + (sender.paused_until - context_.now);
     }
     message.partitions.push_back(std::move(chunk.next));

@@ -44,7 +44,7 @@ class ReplicationTraffic {
   // Appends the messages to send, at the end of a turn. `broker_epoch` is this broker's.
   void drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
   // When the next turn is due, for work that is left or a message that was delayed.
-  [[nodiscard]] Instant next_deadline() const { return inbox_.empty() ? send_at_ : context_.now; }
+  [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] int64_t work() const;  // since tick()
   // For how long the rate for catching up has held batches back, since the start.
   [[nodiscard]] Duration throttled_time() const { return throttled_time_; }
@@ -78,6 +78,13 @@ class ReplicationTraffic {
     size_t next = 0;  // the partitions before this one are done
   };
 
+  // Bytes that a follower has received, and does not report yet: follower.replication.throttled.rate.
+  struct Withheld {
+    BrokerId leader;
+    size_t size = 0;
+  };
+
+  [[nodiscard]] Instant next_report() const;
   // Returns false if the budget ends before the message does.
   bool handle(BrokerId from, const ReplicationMessage& message, size_t& next);
   void handle(BrokerId from, const ReplicationRequest& request, const ReplicationRequest::Partition& one);
@@ -110,6 +117,8 @@ class ReplicationTraffic {
   std::deque<LogNumber> changed_;
   std::vector<BrokerId> to_notify_;
   std::array<Sender, kReplicationWindowCount> senders_;
+  std::deque<Withheld> withheld_;
+  Instant last_report_;
   Instant send_at_ = Instant::never();
   Duration throttled_time_{};
   StreamNumber last_stream_;

@@ -129,6 +129,7 @@ nav:
       - operating/upgrades.md
       - operating/limits.md
       - operating/failures.md
+      - operating/quorum-recovery.md
       - operating/backups.md
       - operating/inspecting.md
       - operating/reports.md

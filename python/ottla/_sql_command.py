@@ -8,8 +8,10 @@ import os
 import pathlib
 import signal
 import sys
+import threading
 import warnings
 from collections.abc import Sequence
+from typing import Any
 
 from ottla import _sql
 from ottla._display import printable
@@ -87,11 +89,24 @@ class _Log(logging.Handler):
         complain(self.format(record))
 
 
+def _repeat_interrupt(unraisable: Any) -> None:
+    """Python drops an exception that a signal handler raises inside a finalizer. So the signal is sent again."""
+    error = unraisable.exc_value
+    if isinstance(error, KeyboardInterrupt):
+        number = int(signal.SIGINT)
+    elif isinstance(error, SystemExit) and error.code in (128 + signal.SIGTERM, 128 + signal.SIGHUP):
+        number = int(error.code) - 128
+    else:
+        return sys.__unraisablehook__(unraisable)
+    threading.Timer(0.01, os.kill, (os.getpid(), number)).start()
+
+
 def main(arguments: Sequence[str]) -> int:
     options = _parse(arguments)
     for number in (signal.SIGTERM, signal.SIGHUP):  # the queries of this process stop in order
         if signal.getsignal(number) == signal.SIG_DFL:  # nohup ignores SIGHUP
             signal.signal(number, lambda number, _: sys.exit(128 + number))
+    sys.unraisablehook = _repeat_interrupt
     warnings.simplefilter("always", RuntimeWarning)
     warnings.showwarning = lambda message, *_, **__: complain(f"warning: {message}")
     form, level = ("%(asctime)s %(message)s", logging.INFO) if options.serve else ("%(message)s", logging.WARNING)

@@ -688,6 +688,7 @@ class Connection(_Closeable[LoopConnection]):
     alter_topic = awaited(ClientApi.alter_topic)
     reassign = awaited(ClientApi.reassign)
     balance = awaited(ClientApi.balance)
+    scrub = awaited(ClientApi.scrub)
     drain = awaited(ClientApi.drain)
     can_stop = awaited(ClientApi.can_stop)
     finalize_upgrade = awaited(ClientApi.finalize_upgrade)

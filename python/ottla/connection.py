@@ -166,6 +166,15 @@ class ClientApi(AttributeHints):
         return dict(await self._connect()._admin("balance", timeout, dryRun=bool(dry_run)))
 
     @blocking
+    async def scrub(self, *topics: str, timeout: float = 600) -> dict[str, Any]:
+        """Checks the stored records of these topics, or of all, as `ottla scrub` does, and returns its report.
+
+        >>> kafka.scrub()["damage"]
+        []
+        """
+        return dict(await self._connect()._admin("scrub", timeout, topics=topics))
+
+    @blocking
     async def drain(self, *nodes: int, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
         """Moves all replicas off the nodes with these ids as `ottla cluster drain` does, and returns the plan.
 

@@ -115,6 +115,8 @@ void print_text(const ClusterDescription& info, const ClusterCommandOptions& opt
   }
   print_nodes(info, nodes, options.all);
   if (options.partitions && !info.partitions.empty()) print_partitions(info, options.all);
+  if (info.quorum && !info.quorum->balancer_status.empty())
+    std::printf("\n%s", wrapped("", info.quorum->balancer_status).c_str());
   const std::vector<admin::Diagnosis> diagnoses = admin::diagnose(info);
   diagnoses.empty() ? void(std::puts("\nNothing is wrong.")) : print_diagnoses(diagnoses);
 }

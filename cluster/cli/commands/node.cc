@@ -82,6 +82,7 @@ void add_node_command(CLI::App& program, int& exit_code) {
       ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax))
       ->excludes("--dev");
   command->callback([source, data, join, secure, nodes, threads, &exit_code] {
+    if (*nodes > 1) source->assignments.insert(source->assignments.begin(), "ottla.balance.auto=false");
     if (data->has_value()) source->assignments.push_back("log.dirs=" + **data);
     if (!join->empty()) {
       (void)read_addresses(*join, "--join");

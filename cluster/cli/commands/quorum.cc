@@ -3,16 +3,25 @@
 //   ottla quorum                 lists voters and observers
 //   ottla quorum add 3           makes node 3 a voter
 //   ottla quorum remove 3        removes it from the voters
+//   ottla quorum recover         makes a stopped node the only voter, after a majority was lost for good
+#include <unistd.h>
+
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <cstdio>
 #include <memory>
+#include <optional>
+#include <set>
 
 #include "cluster/admin/diagnosis.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/node/security/secrets_directory.h"
+#include "core/broker/quorum_recovery.h"
+#include "core/os/posix_clock.h"
+#include "core/os/posix_disk.h"
 
 namespace ottla::cli {
 namespace {
@@ -76,6 +85,111 @@ void change_voter(const QuorumOptions& options, bool adds) {
   print_message(options, said.empty() ? done : said);
 }
 
+struct RecoverOptions {
+  std::string data = kDefaultData;
+  std::optional<int64_t> follow;
+  bool dry_run = false;
+  bool yes = false;
+};
+
+template <class T>
+T recovery_result(Result<T, std::string> result) {
+  if (!result.ok()) throw CommandError(result.error());
+  return std::move(result).value();
+}
+
+// Returns false for a dry run. Throws unless the user agrees.
+bool confirm_recovery(const RecoverOptions& options) {
+  std::puts("");
+  if (options.dry_run) return print_wrapped("This was a dry run. Nothing was changed."), false;
+  if (options.yes) return true;
+  const bool can_ask = ::isatty(STDIN_FILENO) != 0;
+  if (can_ask) std::fputs("Type yes to continue: ", stdout);
+  std::fflush(stdout);
+  if (!can_ask) throw CommandError("there is no terminal to ask for confirmation; expects --yes. Nothing was changed");
+  char answer[8] = {};
+  if (std::fgets(answer, sizeof answer, stdin) == nullptr || std::string_view(answer) != "yes\n") {
+    throw CommandError("nothing was changed");
+  }
+  return true;
+}
+
+void print_recovery_risk(const std::string& text) { std::fputs(wrapped("* ", text).c_str(), stdout); }
+
+void print_recovery_plan(const RecoveryPlan& plan, const std::string& node) {
+  print_wrapped("The metadata log of " + node + " ends at offset " + std::to_string(plan.log_end.value()) +
+                " in epoch " + std::to_string(plan.log_epoch.value()) +
+                ". Recover only the surviving node with the highest epoch, and then the highest offset.");
+  std::puts("\nA recovery makes this node the only voter:");
+  std::set<int32_t> voters;
+  for (const BrokerId voter : plan.other_voters) voters.insert(voter.value());
+  if (!voters.empty()) print_recovery_risk("The quorum loses " + admin::nodes_text(voters) + ".");
+  print_recovery_risk("All other nodes are shut out until they follow the recovery, or have empty directories.");
+  print_recovery_risk("Changes of the metadata that " + node +
+                      " has not received are lost: topics, settings, users, ACLs and ISRs.");
+  if (plan.has_unreadable_tail) print_recovery_risk("The metadata log has a torn or damaged end, which is lost.");
+  print_recovery_risk("It is in the ISR or ELR of " + count_text(plan.complete_count, "partition") +
+                      ". Records that it has not received or has lost with its power are lost.");
+  const auto print_partitions = [](const std::vector<TopicPartition>& partitions, const std::string& state) {
+    if (partitions.empty()) return;
+    std::string names;
+    for (const TopicPartition& partition : partitions) names += " " + partition.text();
+    print_recovery_risk(state + count_text(partitions.size(), "partition") + ":" + names);
+  };
+  print_partitions(plan.incomplete, "It may lack committed records, and leads only after an unclean election, in ");
+  print_partitions(plan.absent, "It has no replica of ");
+  if (plan.raises_version) print_recovery_risk("Level 1 of ottla.version is finalized, so no rollback is possible.");
+}
+
+void follow_recovery(const RecoverOptions& options, Disk& disk) {
+  const Offset id(*options.follow);
+  recovery_result(follow_quorum_recovery(disk, id, true));
+  print_wrapped(
+      "At its next start, this node replaces its metadata with that of the recovered cluster. Its replicas "
+      "are truncated where they differ from their leaders. Partitions that the cluster does not know are "
+      "set aside.");
+  if (!confirm_recovery(options)) return;
+  recovery_result(follow_quorum_recovery(disk, id));
+  print_wrapped("The node follows recovery " + std::to_string(id.value()) + ". Start it now.");
+}
+
+void run_recovery(const RecoverOptions& options) {
+  const auto disk = PosixDisk::open(options.data);
+  if (!disk.ok()) throw CommandError("--data: " + describe(disk.error(), options.data));
+  if (options.follow.has_value()) return follow_recovery(options, **disk);
+  const RecoveryPlan plan = recovery_result(plan_quorum_recovery(**disk));
+  const std::string node = "node " + std::to_string(plan.node.value());
+  if (!plan.is_needed) return print_wrapped("There is nothing to recover: " + node + " is the only voter already.");
+  print_recovery_plan(plan, node);
+  const SecretsDirectory secrets(options.data);
+  if (secrets.exists() && !(secrets.has(secure_file::kNodeCa) && secrets.has(secure_file::kClientCa))) {
+    std::fflush(stdout);
+    throw CommandError(node + " lacks the CA keys, so the secure cluster could admit no node. Copy " +
+                       std::string(secure_file::kNodeCa) + " and " + std::string(secure_file::kClientCa) +
+                       " of a voter to " + secrets.path("") + ", or recover a voter");
+  }
+  if (!confirm_recovery(options)) return;
+  recovery_result(recover_quorum(**disk, plan, wall_now()));
+  const std::string id = std::to_string(plan.id.value());
+  print_wrapped("Recovery " + id + " has made " + node +
+                " the only voter. Start it, and replace each lost node by one with its node.id and an empty directory. "
+                "Until then, partitions below min.insync.replicas commit nothing, and may hide their last records.");
+  std::printf("On each other node that has survived, run:\n  ottla quorum recover --follow %s --data DIRECTORY\n",
+              id.c_str());
+}
+
+void add_recover_command(CLI::App& quorum) {
+  CLI::App* command = quorum.add_subcommand(
+      "recover", "Makes a stopped node the only voter, after a majority was lost for good. This can lose data.");
+  auto options = std::make_shared<RecoverOptions>();
+  command->add_option("--data", options->data, "The first data directory of the node.")->capture_default_str();
+  command->add_option("--follow", options->follow,
+                      "The id of another node's recovery. This node joins that cluster with its data instead.");
+  CLI::Option* dry_run = command->add_flag("--dry-run", options->dry_run, "Only show what may be lost.");
+  command->add_flag("--yes", options->yes, "Do not ask for confirmation.")->excludes(dry_run);
+  command->callback([options] { run_recovery(*options); });
+}
+
 }  // namespace
 
 void add_quorum_command(CLI::App& program) {
@@ -98,6 +212,7 @@ void add_quorum_command(CLI::App& program) {
   };
   add_change("add", "Adds a voter. It has to run, and to have joined the cluster.", true);
   add_change("remove", "Removes a voter. The node may be down.", false);
+  add_recover_command(*command);
 }
 
 }  // namespace ottla::cli

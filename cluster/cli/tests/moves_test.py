@@ -122,7 +122,9 @@ def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     assert [len(one) for one in replicas(nodes, "orders")] == [2] * 5 and has_all_records(nodes, "orders")
 
     nodes.run("topic", "create", "prices")
-    assert "would add replicas again" in refusal(nodes, "topic", "alter", "prices", "--replication-factor", "2")
+    nodes.run("topic", "alter", "prices", "--replication-factor", "2")
+    time.sleep(1.5)  # the controller adds replicas to topics with the default factor once a second
+    assert [len(one) for one in replicas(nodes, "prices")] == [2]
     for wrong, reason in (("1,1", "each only once"), ("1,9", "no broker 9")):
         assert reason in refusal(nodes, "topic", "reassign", "orders", "--partition", "0", "--replicas", wrong)
     assert "no partition 5" in refusal(nodes, "topic", "reassign", "orders", "--partition", "5", "--replicas", "1")
@@ -149,3 +151,18 @@ def test_a_leader_obeys_kafkas_throttle(fleet):
     assert [len(one) for one in replicas(nodes, "orders")] == [2, 1]
     nodes.run("config", "set", "node", "2", "leader.replication.throttled.rate=1000000000")
     assert eventually(lambda: replicas(nodes, "orders")[0] == [3])
+
+
+def test_a_follower_obeys_kafkas_throttle_for_all_its_leaders_together(fleet):
+    nodes = fleet({"ottla.replication.window.bytes": 65536}).start()
+    nodes.run("topic", "create", "orders", "--partitions", "2", "--replication-factor", "1")
+    for index in (0, 1):
+        nodes.run("topic", "reassign", "orders", "--partition", str(index), "--replicas", str(index + 1))
+    for _ in range(5):
+        nodes.run("produce", "orders", "--key-separator", ":", "--set", "batch.size=16384", input=RECORDS)
+    nodes.run("config", "set", "node", "3", "follower.replication.throttled.rate=3000000")
+    began = time.monotonic()
+    for index in (0, 1):
+        nodes.run("topic", "reassign", "orders", "--partition", str(index), "--replicas", "3", "--no-wait")
+    assert eventually(lambda: replicas(nodes, "orders") == [[3], [3]])
+    assert time.monotonic() - began > 2.5  # 10 MB, less the last batch of each leader

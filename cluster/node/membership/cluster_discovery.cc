@@ -77,6 +77,7 @@ void ClusterDiscovery::on_description(size_t index, const NodeDescription& descr
   for (const auto& [id, address] : description.others) links_.add(id, address);
   if (options_.self.cluster.empty() && !node.cluster.empty()) {
     options_.self.cluster = node.cluster;
+    options_.self.recovery = node.recovery;
     links_.set_self(options_.self);
   }
   finish_discovery();
@@ -108,6 +109,7 @@ void ClusterDiscovery::finish_discovery() {
   const bool ids_known = all([](const Voter& voter) { return voter.at.id != kNoBroker; });
   if (!ids_known && !is_bootstrapped_ && (!is_member_ || now_ < member_deadline_)) return;
   found_.emplace(DiscoveredCluster{.cluster_id = options_.self.cluster, .voters = {}, .existed = is_bootstrapped_});
+  found_->recovery = options_.self.recovery;
   for (const Voter& voter : voters_) {
     if (voter.at.id != kNoBroker && (ids_known || voter.at.id != self)) found_->voters.push_back(voter.at);
   }

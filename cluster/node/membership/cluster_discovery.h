@@ -37,6 +37,7 @@ class ClusterDiscovery final : private EventHandler {
     std::string cluster_id;
     std::vector<VoterAddress> voters;  // all with known ids. If this node is missing, it joins and does not bootstrap
     bool existed = false;              // the cluster was bootstrapped before
+    Offset recovery{0};                // of the cluster, if this node is new
   };
   ClusterDiscovery(Loop& loop, Links& links, Options options);
   ~ClusterDiscovery() override;

@@ -100,6 +100,7 @@ void ClusterJoiner::on_description(Contact& contact, const NodeDescription& desc
   if (duplicate != description.others.end()) return on_duplicate_id(contact, duplicate->second);
   duplicate_id_deadline_ = Instant::never();
   contact.error.clear();
+  found_.recovery = std::max(found_.recovery, node.recovery);
   found_.cluster_id = node.cluster;
   found_.others[node.id] = address;
   for (const auto& [id, other] : description.others) {

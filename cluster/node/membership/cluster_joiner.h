@@ -30,6 +30,7 @@ class ClusterJoiner final : private EventHandler {
     std::string cluster_id;
     BrokerId id = kNoBroker;
     std::map<BrokerId, std::string> others;  // with their addresses
+    Offset recovery{0};                      // of the cluster, if this node is new
   };
   ClusterJoiner(Loop& loop, Links& links, Options options);
   ~ClusterJoiner() override;

@@ -102,6 +102,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
   NodeOrigin origin = NodeOrigin::bootstrapped;
   PeerNode self;
   self.cluster = owner.has_value() ? owner->cluster_id : "";
+  self.recovery = owner.has_value() ? owner->recovery : Offset(0);
   self.id = known_id(node, owner, !seeds.empty());
   self.incarnation = options.incarnation.value_or(Uuid::random(*options.entropy));
   self.address = inter_node_address(node, controllers, clients);
@@ -113,6 +114,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
               join_cluster(loop, options, self, seeds, clients, controllers));
     origin = NodeOrigin::joined;
     self.id = found.id;
+    broker.recovery = found.recovery;
     broker.cluster_id = found.cluster_id;
     for (const auto& [id, address] : found.others) {
       broker.voters->push_back(id);
@@ -122,6 +124,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
     OTTLA_TRY(const ClusterDiscovery::DiscoveredCluster found,
               find_cluster(loop, options, self, voters, clients, controllers));
     if (found.existed) origin = NodeOrigin::joined;
+    broker.recovery = found.recovery;
     broker.cluster_id = found.cluster_id;
     for (const VoterAddress& voter : found.voters) {
       broker.voters->push_back(voter.id);

@@ -67,6 +67,7 @@ class Filler {
     switch (type.which()) {
       case capnp::schema::Type::VOID: return capnp::VOID;
       case capnp::schema::Type::BOOL: return true;
+      case capnp::schema::Type::UINT8: return static_cast<uint64_t>(prng_.between(1, 2));  // a ReplicaFailure
       case capnp::schema::Type::INT16: return static_cast<int64_t>(prng_.between(-0x8000, 0x7fff));
       case capnp::schema::Type::UINT16: return static_cast<uint64_t>(prng_.between(1, 0xffff));
       case capnp::schema::Type::INT32: return static_cast<int64_t>(static_cast<int32_t>(prng_.next()));

@@ -364,6 +364,9 @@ void ProduceOperation::append(PartitionStatus& part) {
   if (request_->acks == kAcksAll && !access.replica->has_min_isr()) {
     return fail(part, ErrorCode::not_enough_replicas);
   }
+  if (const std::string full = services_->replicas->full_disk_of(*access.replica); !full.empty()) {
+    return fail(part, ErrorCode::kafka_storage_error, context_->arena().copy(full).view());
+  }
   if (!access.replica->ready()) return;  // the log's notice wakes the request
   if (part.request->records.is_null()) {
     return fail(part, ErrorCode::invalid_record, "A partition of a Produce request must have exactly one batch.");

@@ -4,6 +4,8 @@
 // The metadata log is left out, since clients do not know it as a partition. A directory whose disk fails is
 // KAFKA_STORAGE_ERROR. After an unclean stop the size of a log that was not used yet is the one in its checkpoint.
 // Replicas do not move between directories yet, so none of them is a future replica or lags.
+//
+// With tagged fields of Ottla's own, a client starts a scrub, and learns of full disks and damaged replicas.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -37,6 +39,7 @@ class PartitionFilter {
     std::stable_sort(topics_.begin(), topics_.end(), [](const Topic& a, const Topic& b) { return a.name < b.name; });
   }
 
+  [[nodiscard]] bool is_empty() const { return !all_ && topics_.empty(); }
   [[nodiscard]] bool has(const TopicPartition& partition) const {
     if (all_) return true;
     auto topic = std::lower_bound(topics_.begin(), topics_.end(), wire::String(partition.topic),
@@ -61,7 +64,10 @@ class PartitionFilter {
 class DirectoryListing {
  public:
   DirectoryListing(Services& services, RequestContextPtr context, const Request& request)
-      : directories_(services.replicas->directories()),
+      : services_(&services),
+        scrubs_(request.ottla_scrub),
+        includes_health_(request.ottla_include_health),
+        directories_(services.replicas->directories()),
         context_(std::move(context)),
         wanted_(request, context_->arena()),
         results_(context_->arena().array<Response::LogDir>(directories_.size())) {}
@@ -69,21 +75,23 @@ class DirectoryListing {
   [[nodiscard]] bool done() const { return directory_ == directories_.size(); }
 
   int64_t step() {
-    const Log* log = directories_[directory_].logs->next_after(last_);
+    const Log* log = wanted_.is_empty() ? nullptr : directories_[directory_].logs->next_after(last_);
     if (log == nullptr || log->partition().topic != last_.topic) end_topic();
     if (log == nullptr) {
       end_directory();
       return 1;
     }
     last_ = log->partition();
-    if (last_.topic != kMetadataTopic && wanted_.has(last_))
-      partitions_.push_back({last_.partition.value(), log->size(), 0, false});
+    if (last_.topic == kMetadataTopic || !wanted_.has(last_)) return 1;
+    partitions_.push_back({last_.partition.value(), log->size(), 0, false});
+    if (scrubs_) services_->replicas->scrubber(directory_).request(last_);
     return 1;
   }
 
   void finish(bool) {
     Response response;
     response.results = results_;
+    if (includes_health_) response.ottla_broker_epoch = services_->broker_epoch;
     context_->respond(response);
   }
 
@@ -100,22 +108,38 @@ class DirectoryListing {
     if (!partitions_.empty()) topics_.push_back({context_->arena().copy(last_.topic), move_to_arena(partitions_)});
   }
 
+  void add_health(size_t directory, Response::LogDir& result) {
+    const BrokerImage* self = services_->image->find_broker(services_->self);
+    result.ottla_is_full = self != nullptr && std::ranges::binary_search(self->full, directories_[directory].id);
+    result.ottla_scrub_left = static_cast<int32_t>(services_->replicas->scrubber(directory).requested_count());
+    wire::Arena& arena = context_->arena();
+    std::vector<Response::Damage> damage;
+    for (const DamageReport& one : services_->replicas->repair().reports(directory))
+      damage.push_back({arena.copy(one.partition), text(one.state), arena.copy(one.reason)});
+    result.ottla_damage = move_to_arena(damage);
+  }
+
   void end_directory() {
-    Disk& disk = directories_[directory_].logs->disk;
-    Response::LogDir& result = results_[directory_++];
+    const size_t directory = directory_++;
+    Disk& disk = directories_[directory].logs->disk;
+    Response::LogDir& result = results_[directory];
     const std::span<Response::Topic> topics = move_to_arena(topics_);
     last_ = {};
     result.log_dir = disk.name();
     const IoResult<DiskSpace> space = disk.space();
-    if (!space.ok()) {
+    if (!space.ok() || directories_[directory].logs->has_failed()) {
       result.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
       return;
     }
     result.total_bytes = space->capacity;
     result.usable_bytes = space->available;
     result.topics = topics;
+    if (includes_health_) add_health(directory, result);
   }
 
+  Services* services_;
+  bool scrubs_;
+  bool includes_health_;
   std::span<const ReplicaManager::Directory> directories_;
   RequestContextPtr context_;
   PartitionFilter wanted_;
@@ -129,7 +153,8 @@ class DirectoryListing {
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeLogDirsRequest& request) {
-  if (!RequestAuthorizer(services, *context).cluster(AclOperation::describe)) {
+  if (!RequestAuthorizer(services, *context)
+           .cluster(request.ottla_scrub ? AclOperation::alter : AclOperation::describe)) {
     Response refusal;
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
     return context->respond(refusal);

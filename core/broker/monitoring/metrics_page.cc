@@ -7,6 +7,7 @@
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/registry/schema_registry.h"
+#include "core/controller/auto_balancer.h"
 #include "core/metadata/features.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
@@ -201,6 +202,39 @@ void write_replication_metrics(std::string& text, const Services& services, bool
        &ReplicationStats::Follower::catch_up_size);
   page.one("ottla_replica_throttled_seconds_total", "counter",
            "Time for which ottla.replication.catch.up.bytes.per.second has held batches back.", stats.throttled_time);
+}
+
+void write_repair_metrics(std::string& text, const Services& services, const AutoBalancer* balancer) {
+  PrometheusPage page(text);
+  ReplicaManager& replicas = *services.replicas;
+  const BrokerImage* self = services.image->find_broker(services.self);
+  size_t failed_count = 0;
+  size_t loss_count = 0;
+  int64_t scrubbed_size = 0;
+  uint64_t scrub_count = 0;
+  for (size_t at = 0; at < replicas.directories().size(); ++at) {
+    failed_count += replicas.directories()[at].logs->has_failed() ? 1 : 0;
+    loss_count += std::ranges::count(replicas.repair().reports(at), DamageState::lost, &DamageReport::state);
+    scrubbed_size += replicas.scrubber(at).checked_size();
+    scrub_count += replicas.scrubber(at).pass_count();
+  }
+  page.one("ottla_directories_full", "gauge", "Data directories that have only their reserve left.",
+           self == nullptr ? 0 : self->full.size());
+  page.one("ottla_directories_failed", "gauge", "Data directories whose disk has failed.", failed_count);
+  page.one("ottla_scrub_bytes_total", "counter", "Bytes that scrubs have checked.", scrubbed_size);
+  page.one("ottla_scrub_passes_total", "counter", "Periodic scrubs of a whole data directory.", scrub_count);
+  page.one("ottla_replicas_damaged_total", "counter", "Replicas in which this node has found damage.",
+           replicas.repair().damaged_count());
+  page.one("ottla_replicas_repaired_total", "counter", "Those of them that are in service again.",
+           replicas.repair().repaired_count());
+  page.one("ottla_loss_reports", "gauge",
+           "Ranges of offsets that no replica had intact. Each counts until its file is deleted.", loss_count);
+  page.one("ottla_balance_moves_total", "counter",
+           "Automatic moves that this node has started since it became the controller.",
+           balancer == nullptr ? 0 : balancer->started_count());
+  page.one("ottla_nodes_dead", "gauge",
+           "Nodes with replicas that are down for ottla.balance.dead.node.ms. It is 0 on all nodes but the controller.",
+           balancer == nullptr ? 0 : balancer->dead_count());
 }
 
 void write_coordinator_metrics(std::string& text, const Services& services, const GroupLagMonitor::Result& lags) {

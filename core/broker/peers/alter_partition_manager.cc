@@ -43,7 +43,8 @@ void AlterPartitionManager::turn(int64_t broker_epoch) {
                                   .leader_epoch = one.leader_epoch,
                                   .partition_epoch = one.partition_epoch,
                                   .isr = std::move(members),
-                                  .on_disk = one.on_disk});
+                                  .on_disk = one.on_disk,
+                                  .failure = one.failure});
   }
   in_flight_.emplace(controller_.send({.what = std::move(request)}), std::move(proposals));
 }

@@ -363,6 +363,8 @@ wire::DescribeQuorumResponse QuorumRequestHandler::describe(const wire::Describe
     nodes[i].listeners = listeners_of(*broker, arena);
   }
   response.nodes = nodes;
+  if (const AutoBalancer* balancer = options_.controller->balancer())
+    response.ottla_balancer_status = arena.copy(balancer->status());
   return response;
 }
 

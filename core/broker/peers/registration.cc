@@ -1,10 +1,27 @@
 #include "core/broker/peers/registration.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ottla {
 
 void Registration::tick(Instant now) { now_ = now; }
+
+void Registration::set_directories(std::vector<Uuid> directories, std::vector<Uuid> full) {
+  if (broker_.directories.empty()) return;  // the node is only a controller
+  broker_.directories = std::move(directories);
+  broker_.full = std::move(full);
+  has_just_registered_ = false;
+  if (epoch_ >= 0) next_ = Instant();
+}
+
+bool Registration::has_stale_directories(const MetadataImage& image) const {
+  const BrokerImage* known = image.find_broker(broker_.id);
+  if (known == nullptr || known->epoch != epoch_ || image.end() < registered_end_) return false;
+  if (shutting_down_ || image.feature(kOttlaVersion) < ottla_version::kRepair) return false;
+  return known->directories.size() > broker_.directories.size() ||
+         !std::ranges::is_permutation(known->full, broker_.full);
+}
 
 void Registration::watch_controller(bool leads) {
   if (leads) {
@@ -27,20 +44,26 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
   const bool controller_leads = controller != kNoBroker;
   const bool is_new = std::exchange(last_controller_, controller) != controller;
   watch_controller(controller_leads);
+  is_usage_sent_ &= !is_new;
   if (!controller_leads || is_new || (unfenced_ && reported_end_ < awaited_end_)) next_ = Instant();
   if (in_flight_.has_value() || may_stop_ || !error_.empty() || !controller_leads || now_ < next_) return;
-  if (epoch_ < 0) {
-    in_flight_ = controller_.send({.what = broker_});
+  if (epoch_ < 0 || (!has_just_registered_ && !is_new && has_stale_directories(image))) {
+    RegisterBroker request = broker_;
+    if (epoch_ < 0) request.full.clear();  // the cluster's level is not known yet
+    in_flight_ = controller_.send({.what = std::move(request)});
+    has_just_registered_ = epoch_ >= 0;
     sent_shutdown_ = false;
   } else if (image.end() >= registered_end_) {
     in_flight_ =
-        controller_.send({.what = BrokerHeartbeat{.id = broker_.id,
-                                                  .epoch = epoch_,
-                                                  .metadata_end = image.end(),
-                                                  .wants_fence = false,
-                                                  .wants_shutdown = shutting_down_,
-                                                  .log_infos = replicas == nullptr ? std::vector<ReplicaLogInfo>()
-                                                                                   : replicas->log_infos()}});
+        controller_.send({.what = BrokerHeartbeat{
+                              .id = broker_.id,
+                              .epoch = epoch_,
+                              .metadata_end = image.end(),
+                              .wants_fence = false,
+                              .wants_shutdown = shutting_down_,
+                              .log_infos = replicas == nullptr ? std::vector<ReplicaLogInfo>() : replicas->log_infos(),
+                              .usage = std::exchange(is_usage_sent_, true) ? std::nullopt : usage_}});
+    has_just_registered_ = false;
     sent_shutdown_ = shutting_down_;
     reported_end_ = image.end();
   }

@@ -42,6 +42,10 @@ class Registration {
   // The controller waits for a report that this broker has read the log up to `end`, so the next heartbeat is due at
   // once.
   void report(Offset end) { awaited_end_ = end; }
+  // The directories that work, and those of them that are full. The broker registers again until the image has them.
+  void set_directories(std::vector<Uuid> directories, std::vector<Uuid> full);
+  // The next heartbeat has it, and the first one to each new controller.
+  void set_usage(DiskUsage usage) { usage_ = std::move(usage), is_usage_sent_ = false; }
   // False: the response is for another sender.
   bool on_response(const ControllerReply& reply);
 
@@ -69,6 +73,7 @@ class Registration {
 
   // A node without directories is never unfenced.
   [[nodiscard]] bool has_joined() const { return unfenced_ || (broker_.directories.empty() && epoch_ >= 0); }
+  [[nodiscard]] bool has_stale_directories(const MetadataImage& image) const;
   void watch_controller(bool leads);
   void on_error(const ControllerResponse& response);
   void on_shutdown_response(const ControllerResponse& response);
@@ -77,6 +82,9 @@ class Registration {
   Times times_;
   ControllerChannel& controller_;
   LogSink& sink_;
+  std::optional<DiskUsage> usage_;
+  bool is_usage_sent_ = false;
+  bool has_just_registered_ = false;  // a heartbeat comes next, so that the session lasts whatever the image says
   BrokerId last_controller_ = kNoBroker;
   Instant now_;
   Instant next_;  // when the next message is due

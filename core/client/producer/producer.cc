@@ -41,6 +41,7 @@ struct Producer::PartitionQueue {
   // The sequences have a gap. The partition gets a new producer id once nothing is in flight.
   bool needs_sequence_reset = false;
   bool flushing = false;
+  std::shared_ptr<const std::string> storage_error{};  // the broker's words, if its last response had that error
   Instant not_before;
 };
 
@@ -378,7 +379,10 @@ void Producer::expire(PartitionQueue& queue) {
     const ErrorCode error = is_expired ? ErrorCode::timed_out : metadata_.topic_error(queue.partition.topic);
     if (error == ErrorCode::none) return;
     if (queue.batches.front().sequence != kNoSequence) queue.muted = queue.needs_sequence_reset = true;
+    const size_t first = deliveries_.size();
     complete_batch(queue, 0, error, Offset(-1));
+    for (Delivery& delivery : std::span(deliveries_).subspan(first))
+      delivery.reason = is_expired ? queue.storage_error : nullptr;
     if (transactions_ != nullptr) fail_transaction(error);
   }
 }
@@ -468,6 +472,11 @@ void Producer::on_response(const ClientResponse& raw_response, const Sent& sent)
         offset = Offset(partition.base_offset);
         found = &partition;
       }
+    }
+    if (found != nullptr) {
+      const std::string_view why = found->error_message.or_empty().view().substr(0, limits::kRecordErrorSizeMax);
+      queue->storage_error =
+          error == ErrorCode::kafka_storage_error && !why.empty() ? std::make_shared<const std::string>(why) : nullptr;
     }
     const size_t first = deliveries_.size();
     on_response(*queue, number, error, offset);

@@ -1,6 +1,9 @@
 // AlterPartition: the leader of partitions changes their ISRs, or reports that their disks have all acknowledged
 // records. It names the partition epoch that it knows, so a late or duplicate request changes nothing. A leader that
-// requests an ISR without itself cannot lead any more, and is replaced if another replica can be elected.
+// requests an ISR without itself cannot lead any more, and is replaced if another replica can be elected. A
+// follower whose log has failed reports that, and leaves the ISR at once.
+#include <set>
+
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
 #include "core/controller/replica_placer.h"
@@ -9,10 +12,28 @@ namespace ottla::operations {
 
 namespace {
 
-// A replica may join if its leader knows its current broker epoch, and its broker is active.
-bool may_join(const MetadataImage& image, const AlterPartition::Replica& replica) {
+// A replica may join if its leader knows its current broker epoch, and its broker is active and has its directory. A
+// full one joins only an ISR that is too small without it.
+bool may_join(const MetadataImage& image, const PartitionImage& partition, size_t min_isr_size,
+              const AlterPartition::Replica& replica) {
   const BrokerImage* broker = image.find_broker(replica.id);
-  return broker != nullptr && is_active(image, replica.id) && may_add_to_isr(replica.epoch, broker->epoch);
+  if (broker == nullptr) return false;
+  const LiveBroker disks{replica.id, broker->directories, broker->full};
+  if (!has_replica_directory(partition, disks)) return false;
+  if (has_full_directory(partition, disks) && partition.isr().size() >= min_isr_size) return false;
+  return is_active(image, replica.id) && may_add_to_isr(replica.epoch, broker->epoch);
+}
+
+ErrorCode fail_follower(Operation& operation, const TopicImage& topic, BrokerId follower,
+                        const AlterPartition::Partition& report) {
+  const PartitionImage& partition = *topic.find(report.index);
+  if (partition.leader_epoch != report.leader_epoch) return ErrorCode::fenced_leader_epoch;
+  if (partition.leader == kNoBroker || partition.leader == follower || !partition.has_replica(follower))
+    return ErrorCode::invalid_request;
+  PartitionChangeBuilder builder(partition, {}, policy_of(operation, topic, partition).min_isr_size);
+  on_follower_failure(builder.now(), follower, report.failure);
+  if (const auto changed = builder.change()) add_change(topic.id, report.index, *changed, operation.records);
+  return ErrorCode::none;
 }
 
 // The leader's log has failed. It may lack anything, so it counts as lost until it has caught up.
@@ -32,20 +53,23 @@ ErrorCode alter_isr(Operation& operation, const LiveBrokers& live, BrokerId lead
   const TopicImage* topic = operation.image.find_topic(requested.topic);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(requested.index);
   if (partition == nullptr) return ErrorCode::unknown_topic_or_partition;
+  if (requested.failure != ReplicaFailure::none) return fail_follower(operation, *topic, leader, requested);
   if (partition->leader != leader || partition->leader_epoch != requested.leader_epoch) {
     return ErrorCode::fenced_leader_epoch;
   }
   if (partition->partition_epoch != requested.partition_epoch) return ErrorCode::invalid_update_version;
 
+  const size_t min_isr_size = policy_of(operation, *topic, *partition).min_isr_size;
   std::vector<BrokerId> members;
   for (const AlterPartition::Replica& replica : requested.isr) {
     if (!partition->has_replica(replica.id)) return ErrorCode::invalid_request;
     const bool is_in_isr = contains(partition->isr(), replica.id);
-    if (!is_in_isr && !may_join(operation.image, replica)) return ErrorCode::ineligible_replica;
+    if (!is_in_isr && !may_join(operation.image, *partition, min_isr_size, replica))
+      return ErrorCode::ineligible_replica;
     members.push_back(replica.id);
   }
   if (!contains(members, leader)) return replace_leader(operation, live, *topic, requested.index);
-  PartitionChangeBuilder builder(*partition, {}, policy_of(operation, *topic, *partition).min_isr_size);
+  PartitionChangeBuilder builder(*partition, {}, min_isr_size);
   set_isr(builder.now(), members);
   builder.now().on_disk |= requested.on_disk && operation.policy_of(*topic).persisted;
   auto changed = builder.change();
@@ -64,8 +88,14 @@ void alter_partition(Operation& operation, const AlterPartition& request, Contro
   }
   const LiveBrokers live = live_brokers(operation);
   std::vector<ErrorCode>& errors = operation.progress.errors;
+  // A partition is judged by the image, which lacks the records of this step. So it may change only once in it.
+  std::set<std::pair<TopicId, PartitionIndex>> seen;
   while (errors.size() < request.partitions.size()) {
-    errors.push_back(alter_isr(operation, live, request.id, request.partitions[errors.size()]));
+    const AlterPartition::Partition& next = request.partitions[errors.size()];
+    const size_t record_count = operation.records.size();
+    errors.push_back(seen.contains({next.topic, next.index}) ? ErrorCode::invalid_update_version
+                                                             : alter_isr(operation, live, request.id, next));
+    if (operation.records.size() > record_count) seen.emplace(next.topic, next.index);
     operation.look_count += Operation::kLooksPerWork;
     operation.is_unfinished = errors.size() < request.partitions.size() && !operation.has_work_left();
     if (operation.is_unfinished) return;

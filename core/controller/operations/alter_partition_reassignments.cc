@@ -3,6 +3,7 @@
 
 #include "core/controller/operations/operations.h"
 #include "core/controller/reassignment.h"
+#include "core/model/topic_name.h"
 
 namespace ottla::operations {
 
@@ -13,7 +14,7 @@ using ReassignedPartition = wire::AlterPartitionReassignmentsResponse::Partition
 using ReassignedTopic = wire::AlterPartitionReassignmentsResponse::Topic;
 
 ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage* topic,
-                  const ReassignablePartition& requested, bool may_change_factor) {
+                  const ReassignablePartition& requested, bool may_change_factor, bool is_planned) {
   const PartitionIndex index(requested.partition_index);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
   if (partition == nullptr) return {ErrorCode::unknown_topic_or_partition, "There is no such partition."};
@@ -25,6 +26,8 @@ ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage*
     }
     return replicas;
   };
+  const bool has_flags = operation.image.feature(kOttlaVersion) >= ottla_version::kRepair;
+  PartitionChange flags;
   std::vector<BrokerId> wanted;
   if (requested.replicas) {
     for (const int32_t id : *requested.replicas) wanted.emplace_back(id);
@@ -37,7 +40,10 @@ ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage*
     }
     const size_t target = target_replication_factor(
         operation, static_cast<size_t>(placer.effective_default_factor(operation.node)), *topic);
-    if (wanted.size() < std::min(factor, target) && placer.place_additional_replica(wanted) != kNoBroker) {
+    if (has_flags && partition->is_pinned == is_planned) flags.is_pinned = !is_planned;
+    if (has_flags && !is_internal_topic(topic->name)) {
+      if (wanted.size() < factor && topic->default_replication_factor) flags.has_own_factor = true;
+    } else if (wanted.size() < std::min(factor, target) && placer.place_additional_replica(wanted) != kNoBroker) {
       return {ErrorCode::invalid_replication_factor,
               "The topic has the cluster's default replication factor, so the controller would add replicas again, up "
               "to " +
@@ -51,7 +57,7 @@ ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage*
   std::erase_if(added, [&](BrokerId id) { return partition->has_replica(id); });
   if (ApiError error = placer.check_replica_limit(added)) return error;
   const bool changes = partition->is_reassigning() || !std::ranges::equal(wanted, partition->replicas());
-  if (changes) start_reassignment(operation, placer, *topic, index, wanted);
+  if (changes) start_reassignment(operation, placer, *topic, index, wanted, flags);
   return {};
 }
 
@@ -67,7 +73,8 @@ wire::AlterPartitionReassignmentsResponse alter_partition_reassignments(
     const auto results = operation.arena.array<ReassignedPartition>(requested.partitions.size());
     for (size_t index = 0; index < results.size(); ++index) {
       results[index].partition_index = requested.partitions[index].partition_index;
-      reassign(operation, placer, topic, requested.partitions[index], request.allow_replication_factor_change)
+      reassign(operation, placer, topic, requested.partitions[index], request.allow_replication_factor_change,
+               request.ottla_is_planned)
           .write_to(results[index], operation);
     }
     topics[at].name = requested.name;

@@ -62,6 +62,8 @@ class PartitionCreator {
                                                                  std::to_string(existing + index) +
                                                                  " is assigned to is fenced or shutting down.");
       }
+      partition->is_pinned = !requested.assignments.is_null();
+      partition->has_own_factor = first.has_own_factor;
       apply_policy_to_new_partition(*partition, operation_.policy_of(*topic));
       add_partition(topic->id, PartitionIndex(static_cast<int32_t>(existing + index)), *partition, operation_.records);
     }

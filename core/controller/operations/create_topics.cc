@@ -196,6 +196,7 @@ class TopicCreator {
       if (!partition) {
         return refuse("Every broker that partition " + number + " is assigned to is fenced or shutting down.");
       }
+      partition->is_pinned = true;
       placed.emplace(assignment.partition_index, std::move(*partition));
     }
     for (auto& [index, partition] : placed) {

@@ -3,6 +3,7 @@
 //   clean election      a replica of the ISR or the ELR leads, if its broker's heartbeat could not make it the leader
 //   unclean election    where it is enabled, any live replica leads rather than none
 //   replaced disks      a replica whose directory is lost gets another one, if the partition has a leader
+//   full disks          a replica on one leaves the ISR as soon as enough others are in it
 //   unclean recovery    where the ISR and the ELR are empty, the most complete replica leads (unclean_recovery.h)
 //   reassignments       complete once the new replicas are in the ISR
 //   replication factor  when brokers join, topics with the default factor get more replicas, up to what a new topic
@@ -85,10 +86,24 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
     now.directories[static_cast<size_t>(replica - builder.now().replicas.data())] = placer.choose_directory(broker.id);
   }
   if (std::ranges::equal(now.directories, partition.directories())) return false;
+  builder.now().new_epoch = true;  // the leader must forget what the broker has reported of the lost log
   PartitionChange change = builder.change().value_or(PartitionChange());
   change.assignment = std::move(now);
   add_change(topic.id, index, change, operation.records);
   return true;
+}
+
+// Returns false if nothing changes.
+bool avoid_full_disks(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
+  const PartitionImage& partition = *topic.find(index);
+  const auto full = std::ranges::find_if(live, [&](const LiveBroker& one) {
+    return has_full_directory(partition, one) && contains(partition.isr(), one.id);
+  });
+  if (full == live.end()) return false;
+  const auto changed =
+      change(partition, live, policy_of(operation, topic, partition), {PartitionEvent::What::directories, *full});
+  if (changed) add_change(topic.id, index, *changed, operation.records);
+  return changed.has_value();
 }
 
 }  // namespace
@@ -98,22 +113,25 @@ void reconcile_partitions(Operation& operation, bool rebalance) {
   ReplicaPlacer placer(operation);
   const auto default_factor = static_cast<size_t>(placer.effective_default_factor(operation.node));
   size_t factor = 0;  // of the topic that is being visited
+  const bool has_full = std::ranges::any_of(live, [](const LiveBroker& one) { return !one.full.empty(); });
   const auto wants = [&](const TopicImage& topic) {
     factor = target_replication_factor(operation, default_factor, topic);
     const bool may_grow = factor > PartitionCounts::kUsualReplicaCount || (factor > 1 && topic.counts.few_replicas > 0);
-    return may_grow || topic.counts.unsettled > 0;
+    return may_grow || has_full || topic.counts.unsettled > 0;
   };
   const auto visit = [&](const TopicImage& topic, PartitionIndex index, const PartitionImage& partition) {
-    if (partition.is_settled() && partition.replicas().size() >= factor) return;
+    const bool grows = partition.replicas().size() < factor && !partition.has_own_factor;
+    if (partition.is_settled() && !grows && !has_full) return;
     operation.look_count += Operation::kLooksPerWork;
     if (partition.leader == kNoBroker) {
       if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition))
         recover(operation, live, topic, index);
-    } else if (replace_directories(operation, placer, live, topic, index)) {
+    } else if (replace_directories(operation, placer, live, topic, index) ||
+               (has_full && avoid_full_disks(operation, live, topic, index))) {
       // Other changes of this partition wait for the next round.
     } else if (partition.is_reassigning()) {
       maybe_complete_reassignment(operation, live, topic, index);
-    } else if (partition.replicas().size() < factor) {
+    } else if (grows) {
       if (operation.progress.expansion_count++ < kExpansionsPerRoundMax)
         add_replicas(operation, placer, topic, index, factor);
     } else if (rebalance && partition.leader != partition.replicas().front()) {

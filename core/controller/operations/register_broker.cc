@@ -93,6 +93,8 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
   broker.incarnation = request.incarnation;
   broker.rack = request.rack;
   broker.machine = request.machine;
+  broker.full = request.full;
+  std::ranges::sort(broker.full);
   broker.listeners = request.listeners;
   const BrokerImage* before = operation.image.find_broker(request.id);
   if (ApiError error = check_id(operation, before, broker)) {
@@ -105,6 +107,13 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
     broker.fenced = before->fenced;
     broker.shutting_down = before->shutting_down;
     broker.cordoned = before->cordoned;
+    // A late copy of an earlier request may name a directory that has failed since.
+    const auto has_failed = [&](const Uuid& id) { return !std::ranges::binary_search(before->directories, id); };
+    if (!before->directories.empty()) std::erase_if(broker.directories, has_failed);
+    if (broker.directories != before->directories || !std::ranges::includes(before->full, broker.full)) {
+      const PartitionEvent event{PartitionEvent::What::directories, {request.id, broker.directories, broker.full}};
+      if (!change_partitions(operation, event)) return;
+    }
   } else {
     const PartitionEvent restart{
         PartitionEvent::What::restarted, {request.id, broker.directories}, request.last_shutdown};

@@ -25,7 +25,7 @@ Job::Step ColdRead::fail(IoError error) {
 }
 
 Job::Step ColdRead::report_damage(std::string what) {
-  input_.marks->hit(input_.whole ? Mark::scrub_damage : Mark::cold_read_damage);
+  input_.marks->hit(is_scrub() ? Mark::scrub_damage : Mark::cold_read_damage);
   damage_ = std::move(what);
   return Step::done;
 }
@@ -47,9 +47,12 @@ Job::Step ColdRead::load_indexes() {
     rebuilt_ = indexes_ == nullptr;
     position_ = rebuilt_ ? 0 : indexes_->offsets.floor(input_.offset).position;
   }
-  if (input_.whole) position_ = 0;
+  if (is_scrub() && !rebuilt_) {
+    position_ = *input_.scrub_start;
+    end_ = position_ + input_.size_max;
+  }
   // One more chunk than was asked for, because the batch that holds the offset is somewhere above the index entry.
-  if (!rebuilt_ && !input_.whole && input_.size_max < size - position_ - kChunkSize) {
+  if (!rebuilt_ && !is_scrub() && input_.size_max < size - position_ - kChunkSize) {
     end_ = position_ + input_.size_max + kChunkSize;
   }
   return position_ < end_ ? Step::more : Step::done;

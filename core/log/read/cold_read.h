@@ -34,8 +34,8 @@ class ColdRead final : public Job {
     bool has_indexes = false;
     int64_t floor = 0;  // with indexes: where the search for the offset begins
     Offset offset;
-    int64_t size_max = 0;  // about what the reader will take
-    bool whole = false;    // every chunk: a scrub
+    int64_t size_max = 0;                // about what the reader will take
+    std::optional<int64_t> scrub_start;  // of a scrub, which checks size_max bytes from this position on
     int64_t index_interval = 4096;
   };
   explicit ColdRead(Input input) : input_(std::move(input)), position_(input_.floor) {}
@@ -46,6 +46,7 @@ class ColdRead final : public Job {
   [[nodiscard]] bool is_throttled() const override { return true; }
 
   [[nodiscard]] const SegmentSummary& summary() const { return input_.summary; }
+  [[nodiscard]] bool is_scrub() const { return input_.scrub_start.has_value(); }
   [[nodiscard]] uint64_t generation() const { return input_.generation; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }

@@ -3,6 +3,18 @@
 node("ottla.admin.password.file", string, nullptr,
      "A file with the password that the admin gets when this node makes the cluster secure. Without it the node "
      "generates one. Later changes of the file have no effect."),
+node("ottla.balance.auto", boolean, "false",
+     "Lets the controller move replicas by itself: to new nodes, and away from dead ones. It is off with ottla node --dev.")
+    .cluster_wide()
+    .on_node("true", "a cluster repairs and balances itself; a test wants its replicas to stay where they are"),
+node("ottla.balance.dead.node.ms", int64, "900000",
+     "Time for which a node must be down before the controller rebuilds its replicas on other nodes.")
+    .between(0, 31536000000)
+    .cluster_wide(),
+node("ottla.balance.delay.ms", int64, "300000",
+     "Time for which no node must have come or gone before the controller balances the replicas, and between two of its checks.")
+    .between(0, 31536000000)
+    .cluster_wide(),
 node("ottla.bootstrap.secret.file", string, nullptr,
      "A file with a secret of at least 32 characters that all nodes share. With it they form or join a secure cluster "
      "without invitations. The file is read again when it has changed."),
@@ -15,6 +27,12 @@ node("ottla.default.durability", string, "replicated",
     .cluster_wide()
     .on_node("persisted",
              "records on a node survive a power failure; those of an embedded cluster usually end with it"),
+node("ottla.disk.reserve.bytes", int64, "0",
+     "Free space of a data directory that producers may not use, up to 5 % of its disk. It keeps the metadata, offset "
+     "commits, transaction markers and retention going.")
+    .between(0, 1099511627776)
+    .cluster_wide()
+    .ours("268435456", "a full disk must not stop the requests that free it"),
 node("ottla.http.host.names", list, "",
      "Further names by which HTTP clients may call this node, or * for any. IP addresses, localhost, the machine's name "
      "and the advertised names always work. Others are refused, because a web page could use them to reach the node."),
@@ -48,9 +66,10 @@ node("ottla.metrics.partitions.max", int32, "0",
      "Number of partitions whose size, offsets and lags are listed in the metrics. They are taken in the order of their names.")
     .between(0, 10000),
 node("ottla.replication.catch.up.bytes.per.second", int64, kNever,
-     "Maximum rate at which a node sends batches to all followers that are not in the ISR. A follower never catches up "
-     "if producers write faster than this.")
+     "Maximum rate at which a node sends batches to all followers that are not in the ISR. What producers write to "
+     "their partitions meanwhile is sent in addition, so they always catch up.")
     .at_least(1024)
+    .on_node("104857600", "a new replica must leave the network and the disks to producers")
     .cluster_wide(),
 node("ottla.replication.window.bytes", int32, "4194304",
      "Bytes that a leader sends to a follower before it waits for progress. A follower gets at most one window in each "
@@ -60,6 +79,14 @@ node("ottla.schema.registry.listener", string, nullptr,
      "Address of the schema registry, as host:port, or off. By default it has port 8081, or a free one if that is taken: "
      "at the first client listener's address if that has TLS and authentication, and otherwise on loopback.")
     .follows(setting_validators::kEndpointOrOff),
+node("ottla.scrub.bytes.per.second", int64, "67108864", "Maximum rate at which a scrub reads each data directory.")
+    .at_least(1024)
+    .cluster_wide(),
+node("ottla.scrub.interval.ms", int64, "-1",
+     "Time between two scrubs, which check all stored records against their checksums; -1: only on demand.")
+    .between(-1, 31536000000)
+    .cluster_wide()
+    .on_node("604800000", "damage is found while other replicas still have the records"),
 node("ottla.secure", boolean, "false",
      "Makes the cluster secure, for good: TLS, authentication and ACLs. The first start makes certificates, and the file "
      "ottla.secure/admin.properties in the data directory, with which the admin authenticates."),

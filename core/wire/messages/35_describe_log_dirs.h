@@ -27,10 +27,14 @@ struct DescribeLogDirsRequest {
   };
 
   Nullable<Array<Topic>> topics = empty;  // null: all; directories are listed in any case
+  bool ottla_scrub = false;               // starts a scrub of these partitions
+  bool ottla_include_health = false;      // the response has Ottla's own fields
 
   static constexpr auto fields() {
     using M = DescribeLogDirsRequest;
-    return wire::fields(field<&M::topics>().nullable());
+    return wire::fields(field<&M::topics>().nullable(),
+                        field<&M::ottla_scrub>(since(2)).tagged(kFirstOttlaTag),
+                        field<&M::ottla_include_health>(since(2)).tagged(kFirstOttlaTag + 1));
   }
 };
 
@@ -62,6 +66,18 @@ struct DescribeLogDirsResponse {
     }
   };
 
+  // What the broker has found in a replica since its start.
+  struct Damage {
+    String partition;
+    String state;  // "damaged", "copying", "repaired" or "lost"
+    String reason;
+
+    static constexpr auto fields() {
+      using M = Damage;
+      return wire::fields(field<&M::partition>(), field<&M::state>(), field<&M::reason>());
+    }
+  };
+
   struct LogDir {
     int16_t error_code = 0;  // KAFKA_STORAGE_ERROR: offline
     String log_dir;
@@ -69,6 +85,9 @@ struct DescribeLogDirsResponse {
     int64_t total_bytes = -1;   // of the volume; -1: unknown
     int64_t usable_bytes = -1;  // of the volume; -1: unknown
     bool is_cordoned = false;
+    bool ottla_is_full = false;    // only its reserve is left
+    int32_t ottla_scrub_left = 0;  // replicas whose scrub was requested, and is not complete
+    Array<Damage> ottla_damage;
 
     static constexpr auto fields() {
       using M = LogDir;
@@ -77,17 +96,24 @@ struct DescribeLogDirsResponse {
                           field<&M::topics>(),
                           field<&M::total_bytes>(since(4)),
                           field<&M::usable_bytes>(since(4)),
-                          field<&M::is_cordoned>(since(5)));
+                          field<&M::is_cordoned>(since(5)),
+                          field<&M::ottla_is_full>(since(2)).tagged(kFirstOttlaTag),
+                          field<&M::ottla_scrub_left>(since(2)).tagged(kFirstOttlaTag + 1),
+                          field<&M::ottla_damage>(since(2)).tagged(kFirstOttlaTag + 2));
     }
   };
 
   int32_t throttle_time_ms = 0;
   int16_t error_code = 0;
   Array<LogDir> results;
+  int64_t ottla_broker_epoch = -1;  // a restart, which ends a scrub, changes it
 
   static constexpr auto fields() {
     using M = DescribeLogDirsResponse;
-    return wire::fields(field<&M::throttle_time_ms>(), field<&M::error_code>(since(3)), field<&M::results>());
+    return wire::fields(field<&M::throttle_time_ms>(),
+                        field<&M::error_code>(since(3)),
+                        field<&M::results>(),
+                        field<&M::ottla_broker_epoch>(since(2)).tagged(kFirstOttlaTag));
   }
 };
 

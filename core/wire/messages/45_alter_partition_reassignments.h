@@ -37,11 +37,14 @@ struct AlterPartitionReassignmentsRequest {
   int32_t timeout_ms = 60000;
   bool allow_replication_factor_change = true;
   Array<Topic> topics;
+  bool ottla_is_planned = false;  // the planner has chosen the replicas, so the controller may move them again
 
   static constexpr auto fields() {
     using M = AlterPartitionReassignmentsRequest;
-    return wire::fields(
-        field<&M::timeout_ms>(), field<&M::allow_replication_factor_change>(since(1)), field<&M::topics>());
+    return wire::fields(field<&M::timeout_ms>(),
+                        field<&M::allow_replication_factor_change>(since(1)),
+                        field<&M::topics>(),
+                        field<&M::ottla_is_planned>().tagged(kFirstOttlaTag));
   }
 };
 

@@ -117,13 +117,15 @@ struct DescribeQuorumResponse {
   Nullable<String> error_message = "";
   Array<Topic> topics;
   Array<Node> nodes;
+  String ottla_balancer_status;  // a sentence on the controller's automatic moves; empty: there is nothing to say
 
   static constexpr auto fields() {
     using M = DescribeQuorumResponse;
     return wire::fields(field<&M::error_code>(),
                         field<&M::error_message>(since(2)).nullable(),
                         field<&M::topics>(),
-                        field<&M::nodes>(since(2)));
+                        field<&M::nodes>(since(2)),
+                        field<&M::ottla_balancer_status>().tagged(kFirstOttlaTag));
   }
 };
 

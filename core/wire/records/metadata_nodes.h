@@ -45,6 +45,7 @@ struct RegisterBrokerRecord {
   Nullable<Array<Uuid>> cordoned_log_dirs;  // these get no new replicas; null: unknown
   int64_t ottla_admitted = 0;               // the epoch in which it came by invitation
   String ottla_machine;                     // which it shares with other nodes; empty: it has one to itself
+  Array<Uuid> ottla_full_log_dirs;          // these have only their reserve left
 
   static constexpr auto fields() {
     using M = RegisterBrokerRecord;
@@ -60,7 +61,8 @@ struct RegisterBrokerRecord {
                         field<&M::log_dirs>(since(3)).tagged(0),
                         field<&M::cordoned_log_dirs>(since(4)).nullable().tagged(1),
                         field<&M::ottla_admitted>().tagged(kFirstOttlaTag),
-                        field<&M::ottla_machine>().tagged(kFirstOttlaTag + 1));
+                        field<&M::ottla_machine>().tagged(kFirstOttlaTag + 1),
+                        field<&M::ottla_full_log_dirs>().tagged(kFirstOttlaTag + 2));
   }
 };
 

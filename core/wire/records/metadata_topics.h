@@ -37,6 +37,8 @@ struct PartitionRecord {
   Nullable<Array<int32_t>> eligible_leader_replicas;  // may lead although they are not in sync; null: none
   Nullable<Array<int32_t>> last_known_elr;            // were eligible before an unclean stop; null: none
   bool ottla_on_disk = false;                         // whoever may lead has all that was acknowledged on its disk
+  bool ottla_is_pinned = false;                       // somebody has chosen its replicas by hand
+  bool ottla_has_own_factor = false;                  // and their number, although its topic has the default one
 
   static constexpr auto fields() {
     using M = PartitionRecord;
@@ -53,7 +55,9 @@ struct PartitionRecord {
                         field<&M::leader_recovery_state>().tagged(0),
                         field<&M::eligible_leader_replicas>(since(2)).nullable().tagged(1),
                         field<&M::last_known_elr>(since(2)).nullable().tagged(2),
-                        field<&M::ottla_on_disk>().tagged(kFirstOttlaTag));
+                        field<&M::ottla_on_disk>().tagged(kFirstOttlaTag),
+                        field<&M::ottla_is_pinned>().tagged(kFirstOttlaTag + 1),
+                        field<&M::ottla_has_own_factor>().tagged(kFirstOttlaTag + 2));
   }
 };
 
@@ -71,7 +75,9 @@ struct PartitionChangeRecord {
   Nullable<Array<int32_t>> eligible_leader_replicas;
   Nullable<Array<int32_t>> last_known_elr;
   Nullable<Array<Uuid>> directories;
-  int8_t ottla_on_disk = -1;  // -1: unchanged
+  int8_t ottla_on_disk = -1;  // -1: unchanged, here and below
+  int8_t ottla_is_pinned = -1;
+  int8_t ottla_has_own_factor = -1;
 
   static constexpr auto fields() {
     using M = PartitionChangeRecord;
@@ -86,7 +92,9 @@ struct PartitionChangeRecord {
                         field<&M::eligible_leader_replicas>(since(2)).nullable().tagged(6),
                         field<&M::last_known_elr>(since(2)).nullable().tagged(7),
                         field<&M::directories>(since(1)).nullable().tagged(8),
-                        field<&M::ottla_on_disk>().tagged(kFirstOttlaTag));
+                        field<&M::ottla_on_disk>().tagged(kFirstOttlaTag),
+                        field<&M::ottla_is_pinned>().tagged(kFirstOttlaTag + 1),
+                        field<&M::ottla_has_own_factor>().tagged(kFirstOttlaTag + 2));
   }
 };
 

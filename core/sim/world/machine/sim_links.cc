@@ -88,6 +88,11 @@ std::string text(const ReplicationBatches& message) {
   return text;
 }
 
+std::string text(const RepairMessage& message) {
+  return std::string(message.is_response ? "repair response" : "repair request") + " for offsets " +
+         std::to_string(message.start.value()) + " to " + std::to_string(message.end.value());
+}
+
 std::string text(const ReplicationProgress& message) {
   std::string text = "replication progress:";
   for (const ReplicationProgress::Partition& one : message.partitions) {
@@ -194,6 +199,17 @@ void SimLinks::try_connect(NodePair& pair, uint64_t link) {
     time_out(pair, to);
     return machine(from).notify(
         [peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::process); });
+  }
+  const Offset recovery = machine(to).broker().recovery();
+  if (const Offset own = machine(from).broker().recovery(); own != recovery) {
+    discard_packets(from, link);
+    trace_.record(from.node, to.node, "the link is refused, because the nodes belong to different recoveries");
+    time_out(pair, to);
+    const bool is_superseded = own < recovery && machine(to).broker().quorum().leader != kNoBroker;
+    return machine(from).notify([peer = to.node, recovery, is_superseded](Broker& broker) {
+      broker.peer_closed(peer, PeerCloseReason::link);
+      if (is_superseded) broker.superseded_by(peer, recovery);
+    });
   }
   trace_.record(from.node, to.node, "a link is open");
   for (Endpoint& end : pair.ends) {

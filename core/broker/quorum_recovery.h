@@ -1,0 +1,45 @@
+// Forces a new metadata quorum on the data directory of a stopped node, after a majority of the voters was lost for
+// good (`ottla quorum recover`). docs/internals/quorum.md says why this is safe.
+//
+// A recovery writes two files: its id into meta.properties, and then a snapshot of the metadata that ends at the offset
+// with that number. Nodes have a link only if they have the same id, and a node starts no election while its metadata
+// log ends below it. So a node that has only the first file waits, and the recovery can be repeated.
+//
+// `disk` is the node's first data directory. Each function locks it, blocks, and deletes nothing. Errors are messages
+// for the user.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+#include "core/base/time.h"
+#include "core/io/disk.h"
+#include "core/model/ids.h"
+
+namespace ottla {
+
+struct RecoveryPlan {
+  BrokerId node = kNoBroker;
+  bool is_needed = true;  // false: the node is the only voter already
+  Offset id{0};           // of the recovery
+  Offset log_end{0};      // of the metadata log
+  LeaderEpoch log_epoch = kNoLeaderEpoch;
+  bool has_unreadable_tail = false;  // the log's files have torn or damaged batches after log_end
+  bool raises_version = false;       // the recovery finalizes the level of ottla.version that it needs
+  std::vector<BrokerId> other_voters{};
+  size_t complete_count = 0;                 // partitions that have this node in their ISR or ELR
+  std::vector<TopicPartition> incomplete{};  // it has a replica, which is in neither
+  std::vector<TopicPartition> absent{};      // it has no replica
+
+  friend bool operator==(const RecoveryPlan&, const RecoveryPlan&) = default;
+};
+
+// Changes nothing.
+Result<RecoveryPlan, std::string> plan_quorum_recovery(Disk& disk);
+// Makes the node the only voter. Fails if the directory has changed since the plan was made.
+Result<void, std::string> recover_quorum(Disk& disk, const RecoveryPlan& plan, Timestamp now);
+// Lets another node with its data into the cluster that the recovery with this id has made.
+Result<void, std::string> follow_quorum_recovery(Disk& disk, Offset id, bool is_dry_run = false);
+
+}  // namespace ottla

@@ -1,0 +1,443 @@
+#include "core/log/salvage.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/crc32c.h"
+#include "core/base/endian.h"
+#include "core/io/whole_file.h"
+#include "core/log/load/load_auxiliary_files.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+namespace {
+
+constexpr size_t kSalvageStepSize = limits::kMiB;
+constexpr int64_t kSectorSize = 4096;
+constexpr int64_t kSearchBlockSize = 64 * limits::kKiB;
+constexpr size_t kExtractedSizeMax = limits::kMiB;  // and one batch
+constexpr int64_t kReportedBytesMax = 16 * limits::kMiB;
+
+BatchView view_of(const Bytes& batch) { return BatchView::only(batch).value(); }
+
+bool has_epoch(const LeaderEpochs& epochs, Offset offset, LeaderEpoch epoch) {
+  const LeaderEpoch known = epochs.at(offset);
+  return known == kNoLeaderEpoch || known == epoch;
+}
+
+}  // namespace
+
+// Reads the intact batches of a segment in order, and skips all other bytes.
+class IntactBatches {
+ public:
+  // `file` is null if it is missing.
+  IntactBatches(FilePtr file, int64_t size, const LogSurvey::Segment& segment, Offset trusted_end, LeaderEpochs epochs)
+      : file_(std::move(file)),
+        size_(size),
+        offset_end_(segment.offset_end),
+        trusted_end_(trusted_end),
+        epochs_(std::move(epochs)),
+        end_(segment.base) {}
+
+  // Empty after the last one.
+  IoResult<Bytes> next() {
+    skipped_ = {position_, size_};
+    if (end_ >= offset_end_) return Bytes();
+    // Above the trusted end a crash may have torn the tail, and nothing counts behind a hole.
+    const bool is_tail = end_ >= trusted_end_;
+    OTTLA_TRY(Found found, is_tail ? read_at(position_) : find_from(position_));
+    while (!is_tail && !found.batch.empty() && view_of(found.batch).base_offset() != end_) {
+      // Either batches are missing before this one, or its own offset is damaged.
+      const BatchView batch = view_of(found.batch);
+      OTTLA_TRY(Found after, find_from(found.position + std::ssize(found.batch)));
+      const bool overlaps = !after.batch.empty() && view_of(after.batch).base_offset() <= batch.last_offset();
+      const bool begins_tail = batch.base_offset() == trusted_end_ && found.position > position_;
+      if (!overlaps && (batch.last_offset() < trusted_end_ || begins_tail)) break;
+      found = std::move(after);
+    }
+    if (found.batch.empty()) return Bytes();
+    skipped_.second = found.position;
+    position_ = found.position + std::ssize(found.batch);
+    end_ = view_of(found.batch).next_offset();
+    return std::move(found.batch);
+  }
+  [[nodiscard]] Offset end() const { return end_; }  // of the batches so far
+  // The bytes that the last call has skipped.
+  [[nodiscard]] int64_t skipped_size() const { return skipped_.second - skipped_.first; }
+  [[nodiscard]] bool has_skipped() const { return skipped_size() > 0; }
+  IoResult<Bytes> read_skipped() const { return read(skipped_.first, std::min(skipped_size(), kReportedBytesMax)); }
+
+ private:
+  struct Found {
+    int64_t position = 0;
+    Bytes batch{};  // empty: there is none
+  };
+
+  IoResult<Bytes> read(int64_t position, int64_t size) const {
+    BytesBuffer bytes;
+    bytes.resize(static_cast<size_t>(size));
+    const std::span<uint8_t> out(bytes.data(), bytes.size());
+    const IoResult<> done = size == 0 ? IoResult<>() : read_exactly(*file_, position, out);
+    if (done.ok()) return bytes.freeze();
+    // A bad sector counts as damage. If the file's first and last byte cannot be read either, the whole disk may fail.
+    std::array<uint8_t, 1> byte{};
+    if (done.error() != IoError::io ||
+        (!read_exactly(*file_, 0, byte).ok() && !read_exactly(*file_, size_ - 1, byte).ok()))
+      return Failure(done.error());
+    for (int64_t at = 0, count = 0; at < size; at += count) {
+      count = std::min(kSectorSize - (position + at) % kSectorSize, size - at);
+      const auto sector = out.subspan(static_cast<size_t>(at), static_cast<size_t>(count));
+      if (!read_exactly(*file_, position + at, sector).ok()) std::ranges::fill(sector, 0);
+    }
+    return bytes.freeze();
+  }
+  static int64_t size_in(const uint8_t* header) {
+    return int64_t{load_be<int32_t>(header + batch_format::kLength)} + int64_t{batch_format::kLengthEnd};
+  }
+  [[nodiscard]] bool is_plausible(const uint8_t* header, int64_t position) const {
+    if (header[batch_format::kMagic] != batch_format::kMagicV2) return false;
+    const Offset base(load_be<int64_t>(header + batch_format::kBaseOffset));
+    const auto delta = load_be<int32_t>(header + batch_format::kLastOffsetDelta);
+    const LeaderEpoch epoch(load_be<int32_t>(header + batch_format::kLeaderEpoch));
+    const int64_t size = size_in(header);
+    return size >= kHeaderSize && size <= std::min<int64_t>(size_ - position, limits::kBatchSizeMax) && base >= end_ &&
+           delta >= 0 && delta < offset_end_ - base && (base >= trusted_end_ || has_epoch(epochs_, base, epoch));
+  }
+  IoResult<Found> read_at(int64_t position) const {
+    if (size_ - position < kHeaderSize) return Found();
+    OTTLA_TRY(const Bytes header, read(position, kHeaderSize));
+    if (!is_plausible(header.data(), position)) return Found();
+    OTTLA_TRY(Bytes batch, read(position, size_in(header.data())));
+    const auto view = BatchView::only(batch);
+    return view.ok() && view->crc_matches() ? Found{position, std::move(batch)} : Found();
+  }
+  // A record may hold bytes that look like a batch. So the damaged batch's own length is tried before a search.
+  IoResult<Found> find_from(int64_t position) const {
+    OTTLA_TRY(Found found, read_at(position));
+    if (!found.batch.empty() || size_ - position < kHeaderSize) return found;
+    OTTLA_TRY(const Bytes header, read(position, kHeaderSize));
+    if (is_plausible(header.data(), position)) {
+      const int64_t after = position + size_in(header.data());
+      const Offset next(load_be<int64_t>(header.data()) +
+                        load_be<int32_t>(header.data() + batch_format::kLastOffsetDelta) + 1);
+      if (after == size_ && next == std::min(offset_end_, trusted_end_)) return Found();
+      OTTLA_TRY(found, read_at(after));
+      if (!found.batch.empty() && view_of(found.batch).base_offset() == next) return found;
+    }
+    for (int64_t start = position + 1; size_ - start >= kHeaderSize; start += kSearchBlockSize) {
+      OTTLA_TRY(const Bytes block, read(start, std::min(kSearchBlockSize + kHeaderSize - 1, size_ - start)));
+      for (int64_t at = 0; at + kHeaderSize <= std::ssize(block); ++at) {
+        if (!is_plausible(block.data() + at, start + at)) continue;
+        OTTLA_TRY(found, read_at(start + at));
+        if (!found.batch.empty()) return found;
+      }
+    }
+    return Found();
+  }
+
+  static constexpr int64_t kHeaderSize = batch_format::kHeaderSize;
+
+  const FilePtr file_;
+  const int64_t size_;
+  const Offset offset_end_;
+  const Offset trusted_end_;
+  const LeaderEpochs epochs_;
+  Offset end_;
+  int64_t position_ = 0;
+  std::pair<int64_t, int64_t> skipped_;
+};
+
+// Two replicas that have the same leader epoch at an offset have the same record there.
+bool LogSurvey::lacks(const BatchView& batch) const {
+  const auto holds = [&](const Gap& gap) {
+    return batch.base_offset() >= gap.start && batch.last_offset() < gap.end && batch.last_offset_delta() >= 0 &&
+           batch.leader_epoch() >= gap.epoch_before && batch.leader_epoch() <= gap.epoch_after;
+  };
+  return has_epoch(log.epochs, batch.base_offset(), batch.leader_epoch()) && batch.crc_matches() &&
+         std::ranges::any_of(segments, [&](const Segment& one) { return std::ranges::any_of(one.gaps, holds); });
+}
+
+SalvageJob::SalvageJob(Disk& disk, Marks& marks, std::string directory)
+    : Job(JobPriority::request), directory_{.disk = disk, .marks = marks, .name = std::move(directory)} {}
+
+SalvageJob::~SalvageJob() = default;
+
+Job::Step SalvageJob::step() {
+  const LoadResult<Step> next = advance();
+  if (next.ok() && *next == Step::more) return Step::more;
+  reader_.reset();
+  if (next.ok()) return Step::done;
+  const Damage* damage = std::get_if<Damage>(&next.error());
+  error_ = damage != nullptr ? damage->what : describe(std::get<IoError>(next.error()), directory_.name);
+  return Step::done;
+}
+
+std::vector<LogSurvey::Segment> SalvageJob::segments_of(const PartitionFiles& files) {
+  std::vector<LogSurvey::Segment> segments;
+  for (const SegmentFile& file : files.segments) segments.push_back({.base = file.base, .offset_end = kNoOffsetMax});
+  std::ranges::sort(segments, {}, &LogSurvey::Segment::base);
+  for (size_t at = 1; at < segments.size(); ++at) segments[at - 1].offset_end = segments[at].base;
+  return segments;
+}
+
+IoResult<> SalvageJob::open(const LogSurvey::Segment& segment, Offset trusted_end, const LeaderEpochs& epochs) {
+  FilePtr file;
+  int64_t size = 0;
+  if (segment.exists) {
+    OTTLA_TRY(file, directory_.disk.open(directory_.path(segment.base, kLogSuffix), Access::read));
+    OTTLA_TRY(size, file->size());
+  }
+  reader_ = std::make_unique<IntactBatches>(std::move(file), size, segment, trusted_end, epochs);
+  return {};
+}
+
+// --- The survey
+
+SurveyJob::SurveyJob(Disk& disk, Marks& marks, DamagedLog log)
+    : SalvageJob(disk, marks, log.directory), survey_{.log = std::move(log)} {}
+
+LoadResult<> SurveyJob::list() {
+  DamagedLog& log = survey_.log;
+  OTTLA_TRY(log.topic_id, identify_topic(directory_, log.topic_id, false));
+  OTTLA_TRY(PartitionListing listing, list_partition_directory(directory_));
+  for (const Leftover& leftover : listing.leftovers) {
+    const LoadResult<> resolved = resolve_leftover(leftover, directory_, listing.files);
+    if (!resolved.ok() && !std::holds_alternative<Damage>(resolved.error())) return resolved;
+    // A damaged segment no longer matches its replacement note.
+    if (!resolved.ok()) OTTLA_TRY_DONE(unlink_if_exists(directory_.disk, directory_.path(leftover.file)));
+  }
+  OTTLA_TRY_DONE(directory_.sync());
+  if (log.epochs.empty()) {
+    OTTLA_TRY(const auto side_file, read_side_file(directory_, log.topic_id));
+    OTTLA_TRY(const auto epochs, read_epochs(directory_, side_file.has_value() ? &*side_file : nullptr));
+    log.epochs = epochs.value_or(LeaderEpochs());
+  }
+  std::vector<LogSurvey::Segment>& segments = survey_.segments = segments_of(listing.files);
+  std::erase_if(segments, [&](const LogSurvey::Segment& one) { return one.offset_end <= log.log_start; });
+  const Offset first = segments.empty() ? kNoOffsetMax : segments.front().base;
+  if (first > log.log_start)
+    segments.insert(segments.begin(), {.base = log.log_start, .offset_end = first, .exists = false});
+  return {};
+}
+
+LoadResult<Job::Step> SurveyJob::advance() {
+  if (!next_.has_value()) {
+    OTTLA_TRY_DONE(list());
+    next_ = 0;
+  }
+  if (*next_ == survey_.segments.size()) {
+    std::erase_if(survey_.segments, [](const LogSurvey::Segment& one) { return one.gaps.empty(); });
+    return Step::done;
+  }
+  LogSurvey::Segment& segment = survey_.segments[*next_];
+  const auto add_gap = [&](Offset start, Offset end) {
+    segment.gaps.push_back({{start, end}, last_epoch_});
+    open_gaps_.push_back(*next_);
+  };
+  if (reader_ == nullptr) OTTLA_TRY_DONE(open(segment, survey_.log.trusted_end, survey_.log.epochs));
+  for (size_t size = 0; size < kSalvageStepSize;) {
+    const Offset start = reader_->end();
+    OTTLA_TRY(const Bytes batch, reader_->next());
+    size += batch.size();
+    if (!batch.empty()) {
+      // Compaction leaves offsets out, but no bytes.
+      if (reader_->has_skipped()) add_gap(start, view_of(batch).base_offset());
+      last_epoch_ = view_of(batch).leader_epoch();
+      for (const size_t one : std::exchange(open_gaps_, {}))
+        survey_.segments[one].gaps.back().epoch_after = last_epoch_;
+      continue;
+    }
+    // Offsets may jump further than an index can express, and then the next segment begins far away.
+    const Offset end = std::min(segment.offset_end, survey_.log.trusted_end);
+    if (start < end && end - segment.base <= INT32_MAX) add_gap(start, end);
+    reader_.reset();
+    ++*next_;
+    break;
+  }
+  return Step::more;
+}
+
+// --- Batches for another replica
+
+ExtractJob::ExtractJob(Disk& disk, Marks& marks, std::vector<std::string> directories, OffsetRange wanted)
+    : SalvageJob(disk, marks, ""), directories_(std::move(directories)), wanted_(wanted) {
+  std::ranges::reverse(directories_);
+}
+
+LoadResult<Job::Step> ExtractJob::advance() {
+  if (segments_.empty() && reader_ == nullptr) {
+    if (directories_.empty()) return Step::done;
+    directory_.name = std::move(directories_.back());
+    directories_.pop_back();
+    OTTLA_TRY(const PartitionListing listing, list_partition_directory(directory_));
+    segments_ = segments_of(listing.files);
+    std::erase_if(segments_,
+                  [&](const auto& one) { return one.offset_end <= wanted_.start || one.base >= wanted_.end; });
+    std::ranges::reverse(segments_);
+    return Step::more;
+  }
+  if (reader_ == nullptr) {
+    OTTLA_TRY_DONE(open(segments_.back(), kNoOffsetMax, {}));
+    segments_.pop_back();
+  }
+  for (size_t size = 0; size < kSalvageStepSize;) {
+    OTTLA_TRY(Bytes batch, reader_->next());
+    if (batch.empty() || reader_->end() > wanted_.end) {
+      reader_.reset();
+      break;
+    }
+    size += batch.size();
+    const BatchView view = view_of(batch);
+    // An empty batch of the log may stand for one that the folder still has.
+    const auto known = found_.find(view.base_offset());
+    if (view.base_offset() < wanted_.start || known != found_.end() || view.record_count() == 0) continue;
+    found_size_ += batch.size();
+    found_.emplace(view.base_offset(), std::move(batch));
+    while (found_.size() > 1 && found_size_ > kExtractedSizeMax) {
+      const auto last = found_.extract(std::prev(found_.end()));
+      found_size_ -= last.mapped().size();
+      wanted_.end = last.key();
+    }
+  }
+  return Step::more;
+}
+
+Bytes ExtractJob::batches() const {
+  BytesBuffer all;
+  for (const auto& [base, batch] : found_) all.append(batch);
+  return all.freeze();
+}
+
+// --- Mending
+
+MendJob::MendJob(Disk& disk, Marks& marks, LogSurvey survey, std::map<Offset, Bytes> donated, Timestamp now)
+    : SalvageJob(disk, marks, survey.log.directory),
+      survey_(std::move(survey)),
+      donated_(std::move(donated)),
+      last_timestamp_(now) {}
+
+// Without the side file a load reads every batch, and rebuilds the indexes.
+IoResult<> MendJob::drop_auxiliary_files() {
+  const std::string epochs_path = directory_.path(kLeaderEpochFile);
+  BytesBuffer epochs;
+  survey_.log.epochs.encode(epochs);
+  OTTLA_TRY_DONE(survey_.log.epochs.empty() ? unlink_if_exists(directory_.disk, epochs_path)
+                                            : replace_file(directory_.disk, epochs_path, epochs.view()));
+  OTTLA_TRY_DONE(unlink_if_exists(directory_.disk, directory_.path(kSideFile)));
+  return directory_.sync();
+}
+
+LoadResult<Job::Step> MendJob::advance() {
+  if (!next_.has_value()) {
+    OTTLA_TRY_DONE(drop_auxiliary_files());
+    next_ = 0;
+    return Step::more;
+  }
+  if (*next_ == survey_.segments.size()) return Step::done;
+  const LogSurvey::Segment& segment = survey_.segments[*next_];
+  const std::string path = directory_.path(segment.base, kLogSuffix);
+  const std::string new_path = path + std::string(kCleanedSuffix);
+  if (reader_ == nullptr) {
+    OTTLA_TRY_DONE(open(segment, survey_.log.trusted_end, survey_.log.epochs));
+    OTTLA_TRY(out_, directory_.disk.create(new_path));
+    out_size_ = 0;
+    next_gap_ = 0;
+  }
+  for (size_t size = 0; size < kSalvageStepSize;) {
+    const Offset start = reader_->end();
+    OTTLA_TRY(const Bytes batch, reader_->next());
+    if (next_gap_ < segment.gaps.size() && segment.gaps[next_gap_].start == start) {
+      const Gap& gap = segment.gaps[next_gap_++];
+      if (!batch.empty() && view_of(batch).base_offset() != gap.end) break;
+      OTTLA_TRY_DONE(fill(gap));
+    } else if (!batch.empty() && reader_->has_skipped()) {
+      break;
+    }
+    if (!batch.empty()) {
+      OTTLA_TRY_DONE(write(batch));
+      size += batch.size();
+      if (size >= kSalvageStepSize) return Step::more;
+      continue;
+    }
+    if (next_gap_ < segment.gaps.size()) break;
+    OTTLA_TRY_DONE(std::exchange(out_, nullptr)->sync());
+    reader_.reset();
+    OTTLA_TRY_DONE(directory_.disk.rename(new_path, path));
+    OTTLA_TRY_DONE(directory_.sync());
+    ++*next_;
+    return Step::more;
+  }
+  return Failure(Damage{path + " has changed since it was read"});
+}
+
+IoResult<> MendJob::fill(const Gap& gap) {
+  last_epoch_ = gap.epoch_before;
+  const bool is_compacted = survey_.log.is_compacted;
+  int64_t donated_size = 0;
+  for (Offset at = gap.start; at < gap.end;) {
+    const auto next = donated_.lower_bound(at);
+    const OffsetRange hole{at, next == donated_.end() ? gap.end : std::min(next->first, gap.end)};
+    if (!is_compacted) OTTLA_TRY_DONE(report_loss(hole));
+    OTTLA_TRY_DONE(write_empty(hole));
+    if (hole.end == gap.end) break;
+    OTTLA_TRY_DONE(write(next->second));
+    donated_size += std::ssize(next->second);
+    at = view_of(next->second).next_offset();
+  }
+  // Compaction has removed many of its offsets. So only the number of bytes shows whether something is missing.
+  if (is_compacted && donated_size < std::max<int64_t>(reader_->skipped_size(), 1)) return report_loss(gap);
+  return {};
+}
+
+IoResult<> MendJob::report_loss(OffsetRange offsets) {
+  const DamagedLog& log = survey_.log;
+  const Offset first = std::max(offsets.start, log.log_start);
+  if (first >= offsets.end) return {};
+  const std::string number = std::to_string(first.value());
+  const std::string index = log.directory.substr(log.directory.rfind('-'));
+  Loss loss{std::string(kLossReportPrefix) + log.topic_id.text() + index + "." + number, {first, offsets.end}};
+  BytesBuffer report;
+  report.append(BytesView::of(log.directory + " " + number + " " + std::to_string(offsets.end.value() - 1) + "\n"));
+  OTTLA_TRY(const Bytes damaged, reader_->read_skipped());
+  report.append(damaged);
+  OTTLA_TRY_DONE(replace_file(directory_.disk, loss.file, report.view()));
+  losses_.push_back(std::move(loss));
+  return {};
+}
+
+IoResult<> MendJob::write_empty(OffsetRange offsets) {
+  namespace format = batch_format;
+  const DamagedLog& log = survey_.log;
+  // One batch for each leader epoch, so that followers learn the same epochs.
+  for (Offset at = offsets.start; at < offsets.end;) {
+    const LeaderEpoch epoch = std::max(log.epochs.at(at), last_epoch_);
+    const auto next = std::ranges::upper_bound(log.epochs.lines(), at, {}, &EpochStart::start_offset);
+    const Offset end = next == log.epochs.lines().end() ? offsets.end : std::min(offsets.end, next->start_offset);
+    std::array<uint8_t, format::kHeaderSize> batch{};
+    store_be(batch.data() + format::kBaseOffset, at.value());
+    store_be(batch.data() + format::kLength, static_cast<int32_t>(format::kHeaderSize - format::kLengthEnd));
+    store_be(batch.data() + format::kLeaderEpoch, epoch.value());
+    batch[format::kMagic] = format::kMagicV2;
+    store_be(batch.data() + format::kLastOffsetDelta, static_cast<int32_t>(end - at - 1));
+    store_be(batch.data() + format::kBaseTimestamp, int64_t{-1});
+    store_be(batch.data() + format::kMaxTimestamp, last_timestamp_.ms());
+    store_be(batch.data() + format::kProducerId, int64_t{-1});
+    store_be(batch.data() + format::kProducerEpoch, int16_t{-1});
+    store_be(batch.data() + format::kBaseSequence, int32_t{-1});
+    store_be(batch.data() + format::kCrc, crc32c(BytesView(batch).from(format::kAttributes)));
+    OTTLA_TRY_DONE(write(BytesView(batch)));
+    at = end;
+  }
+  return {};
+}
+
+IoResult<> MendJob::write(BytesView batch) {
+  OTTLA_TRY_DONE(out_->write(out_size_, batch));
+  out_size_ += std::ssize(batch);
+  const BatchView view = BatchView::only(batch).value();
+  last_epoch_ = view.leader_epoch();
+  last_timestamp_ = view.max_timestamp();
+  return {};
+}
+
+}  // namespace ottla

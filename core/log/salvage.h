@@ -1,0 +1,159 @@
+// Gets what is intact out of the files of a damaged log, and puts the log together again. It is for the last replica of
+// a partition: any other one is copied anew (core/replica/replica_repair.h).
+//
+//   SurveyJob    finds the gaps: the offsets whose batches are damaged or missing
+//   ExtractJob   reads the intact batches of a gap from another replica's files, which may be damaged elsewhere
+//   MendJob      rewrites the segments that have gaps
+//
+// A batch is intact if its checksum matches, and the fields outside the checksum fit its neighbours and the leader
+// epochs. An offset that no replica has gets an empty batch, as compaction leaves them, so that no offset is used
+// twice. A loss report in the data directory names these offsets, and keeps the damaged bytes.
+//
+// Each segment is replaced by one rename, after its loss report is durable. After a crash the next load finds the
+// damage that is left, and all begins again.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/io/job.h"
+#include "core/log/load/load_directory.h"
+#include "core/record/batch_view.h"
+
+namespace ottla {
+
+// Its first line is "<partition> <first offset> <last offset>".
+inline constexpr std::string_view kLossReportPrefix = "ottla.lost.";
+
+struct OffsetRange {
+  Offset start;
+  Offset end;
+};
+
+struct Gap : OffsetRange {
+  // Of the intact batches around it.
+  LeaderEpoch epoch_before{0};
+  LeaderEpoch epoch_after{INT32_MAX};
+};
+
+// What is known of a quarantined log.
+struct DamagedLog {
+  std::string directory;
+  TopicId topic_id;
+  Offset log_start;
+  Offset trusted_end;   // it had all offsets below
+  LeaderEpochs epochs;  // empty: unknown
+  bool is_compacted = false;
+};
+
+struct LogSurvey {
+  struct Segment {
+    Offset base;
+    Offset offset_end;  // the next one's base
+    bool exists = true;
+    std::vector<Gap> gaps{};
+  };
+  DamagedLog log;
+  std::vector<Segment> segments{};  // those with gaps
+
+  // Whether a batch of another replica is one that this log has lost.
+  [[nodiscard]] bool lacks(const BatchView& batch) const;
+};
+
+class IntactBatches;
+
+// The common part: a job that reads segments, and ends at the first error.
+class SalvageJob : public Job {
+ public:
+  ~SalvageJob() override;
+  Step step() final;
+  [[nodiscard]] bool is_throttled() const final { return true; }
+  [[nodiscard]] const std::string& error() const { return error_; }  // empty: it has succeeded
+
+ protected:
+  SalvageJob(Disk& disk, Marks& marks, std::string directory);
+  virtual LoadResult<Step> advance() = 0;
+  // The partition directory's segments, by base.
+  static std::vector<LogSurvey::Segment> segments_of(const PartitionFiles& files);
+  IoResult<> open(const LogSurvey::Segment& segment, Offset trusted_end, const LeaderEpochs& epochs);
+
+  PartitionDirectory directory_;
+  std::unique_ptr<IntactBatches> reader_;
+
+ private:
+  std::string error_;
+};
+
+class SurveyJob final : public SalvageJob {
+ public:
+  static constexpr std::string_view kName = "survey log";
+  SurveyJob(Disk& disk, Marks& marks, DamagedLog log);
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] LogSurvey& survey() { return survey_; }
+
+ private:
+  LoadResult<Step> advance() override;
+  LoadResult<> list();
+
+  LogSurvey survey_;
+  std::optional<size_t> next_;  // segment; none before the listing
+  LeaderEpoch last_epoch_{0};
+  std::vector<size_t> open_gaps_;  // segments whose last gap has no batch after it yet
+};
+
+// It changes nothing, so the log may be in use.
+class ExtractJob final : public SalvageJob {
+ public:
+  static constexpr std::string_view kName = "extract batches";
+  // `directories` are of one partition: its log, and an earlier one that was set aside.
+  ExtractJob(Disk& disk, Marks& marks, std::vector<std::string> directories, OffsetRange wanted);
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  // All that the directories have from the start of the range up to end(), which is lower than its end if that is much.
+  [[nodiscard]] Bytes batches() const;
+  [[nodiscard]] Offset end() const { return wanted_.end; }
+
+ private:
+  LoadResult<Step> advance() override;
+
+  std::vector<std::string> directories_;      // that are left, the next one last
+  std::vector<LogSurvey::Segment> segments_;  // the same
+  OffsetRange wanted_;
+  std::map<Offset, Bytes> found_;
+  size_t found_size_ = 0;
+};
+
+class MendJob final : public SalvageJob {
+ public:
+  static constexpr std::string_view kName = "mend log";
+  struct Loss {
+    std::string file;
+    OffsetRange offsets;
+  };
+  // `donated` are batches that the log lacks, by their base offsets.
+  MendJob(Disk& disk, Marks& marks, LogSurvey survey, std::map<Offset, Bytes> donated, Timestamp now);
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] const std::vector<Loss>& losses() const { return losses_; }  // also after an error
+
+ private:
+  LoadResult<Step> advance() override;
+  IoResult<> drop_auxiliary_files();
+  IoResult<> fill(const Gap& gap);
+  IoResult<> report_loss(OffsetRange offsets);
+  IoResult<> write_empty(OffsetRange offsets);
+  IoResult<> write(BytesView batch);
+
+  LogSurvey survey_;
+  std::map<Offset, Bytes> donated_;
+  Timestamp last_timestamp_;    // of the batch that was written last; an empty batch gets it
+  std::optional<size_t> next_;  // segment
+  size_t next_gap_ = 0;
+  FilePtr out_;
+  int64_t out_size_ = 0;
+  LeaderEpoch last_epoch_ = kNoLeaderEpoch;
+  std::vector<Loss> losses_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,294 @@
+// Damaged replicas, full and failed disks, and the controller's automatic moves, while a producer writes.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "core/log/salvage.h"
+#include "core/sim/world/invariants/stored_replica.h"
+#include "core/sim/world/workloads/record_clients.h"
+#include "core/sim/world/world.h"
+
+namespace ottla::sim {
+namespace {
+
+class Repair : public testing::Test {
+ protected:
+  static constexpr const char* kSegment = "t-0/00000000000000000000.log";
+  static constexpr int64_t kPageSize = 4096;
+
+  struct Shape {
+    size_t node_count = 3;
+    size_t disk_count = 1;
+    int32_t partition_count = 1;
+    int16_t factor = 3;
+    std::map<std::string, std::string> settings{};
+  };
+
+  void begin(uint64_t seed, const Shape& shape) {
+    producer_.reset();
+    invariants_ = std::make_unique<Invariants>(seed);
+    WorldOptions options{.machine_count = shape.node_count};
+    options.machine.disk_count = shape.disk_count;
+    options.machine.settings = shape.settings;
+    options.machine.settings["min.insync.replicas"] = "2";
+    options.machine.settings["ottla.scrub.interval.ms"] = "200";
+    world_ = std::make_unique<World>(seed, options);
+    for (size_t node = 0; node < shape.node_count; ++node) ASSERT_TRUE(machine(node).start());
+    for (size_t node = 0; node < shape.node_count; ++node) ASSERT_TRUE(until([&] { return machine(node).ready(); }));
+    invariants_->add_topic("t", {.persisted = false});
+    std::optional<ErrorCode> result;
+    SimClient& client = world_->add_client();
+    client.client().admin().create_topic(
+        {.name = "t", .partition_count = shape.partition_count, .replication_factor = shape.factor},
+        Duration::from_s(10), [&](const TopicOutcome& outcome) { result = outcome.error; });
+    client.wakeup();
+    ASSERT_TRUE(until([&] { return result.has_value(); }));
+    ASSERT_EQ(result, ErrorCode::none);
+    partitions_.clear();
+    for (int32_t index = 0; index < shape.partition_count; ++index) partitions_.push_back({"t", PartitionIndex(index)});
+    producer_.emplace(*world_, *invariants_, 1, partitions_, ProducerOptions(), Duration::from_ms(10));
+    ASSERT_TRUE(keeps_writing());
+  }
+  void TearDown() override {
+    for (size_t node = 0; HasFailure() && node < world_->machine_count(); ++node)
+      std::printf("--- node %zu\n%s", node + 1, machine(node).log().text().c_str());
+  }
+  SimMachine& machine(size_t node) { return world_->machine(node); }
+  bool until(const std::function<bool()>& done, int64_t seconds = 20) {
+    return world_->run_until(done, Duration::from_s(seconds));
+  }
+  bool keeps_writing(int64_t seconds = 20) {
+    const uint64_t end = invariants_->acknowledged_count() + 30;
+    return until([&] { return invariants_->acknowledged_count() >= end; }, seconds);
+  }
+  const MetadataImage& image() {
+    size_t node = 0;
+    while (!machine(node).ready()) ++node;
+    return *machine(node).broker().image();
+  }
+  const PartitionImage& partition() { return image().find_topic("t")->partitions[0]; }
+  size_t leader() { return static_cast<size_t>(partition().leader.value()) - 1; }
+  int32_t replica_count(int32_t id) { return image().counts().of(BrokerId(id)).replicas; }
+  bool is_in_sync() {
+    return std::ranges::all_of(image().find_topic("t")->partitions, [](const PartitionImage& one) {
+      return one.isr().size() == one.replicas().size() && !one.is_reassigning();
+    });
+  }
+  size_t logged(std::string_view text) {
+    size_t count = 0;
+    for (size_t node = 0; node < world_->machine_count(); ++node) count += machine(node).log().count_of(text);
+    return count;
+  }
+  size_t count_files(size_t node, std::string_view part) {
+    const auto entries = machine(node).disk().list("");
+    return std::ranges::count_if(*entries,
+                                 [&](const DirectoryEntry& one) { return one.name.find(part) != std::string::npos; });
+  }
+  // The first pages are then on the medium, and are not written again.
+  void write_some_pages() {
+    ASSERT_TRUE(until([&] { return machine(leader()).disk().status(kSegment)->size > 6 * kPageSize; }, 60));
+    ASSERT_TRUE(keeps_writing());
+  }
+  void damage(size_t node, int64_t position, unsigned bit = 0) {
+    ASSERT_TRUE(machine(node).disk().flip_bit(kSegment, position, bit));
+    machine(node).disk().drop_cache();
+  }
+  bool replicas_are_equal() {
+    const StoredReplica first = read_stored_replica(machine(0), partitions_[0]);
+    return first == read_stored_replica(machine(1), partitions_[0]) &&
+           first == read_stored_replica(machine(2), partitions_[0]);
+  }
+  void stop_writing() {
+    producer_->quiesce();
+    ASSERT_TRUE(until([&] { return producer_->idle(); }, 150));
+  }
+  PartitionContents read(const TopicPartition& name) {
+    PartitionContents whole = read_all(*world_, world_->add_client(), *invariants_, name, Duration::from_s(30));
+    EXPECT_EQ(whole.error, "");
+    return whole;
+  }
+  void expect_all_records() {
+    stop_writing();
+    for (const TopicPartition& name : partitions_) {
+      const PartitionContents whole = read(name);
+      invariants_->check_final_state(name, whole.start, whole.end, whole.content);
+    }
+    EXPECT_EQ(invariants_->violation(), "");
+  }
+  void fill_disk(size_t node) {
+    const DiskSpace space = machine(node).disk().space().value();
+    machine(node).disk().set_capacity(space.capacity - space.available + 100'000);
+  }
+  void fail_disk(size_t node, size_t disk) {
+    for (const IoOperation operation : {IoOperation::write, IoOperation::sync, IoOperation::create})
+      machine(node).disk(disk).faults().add({.operation = operation, .permanent = true});
+  }
+
+  std::unique_ptr<Invariants> invariants_;
+  std::unique_ptr<World> world_;
+  std::vector<TopicPartition> partitions_;
+  std::optional<VerifiableProducer> producer_;
+};
+
+// In every second run a node loses power in the middle of it.
+TEST_F(Repair, heals_two_damaged_replicas_without_a_reader) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(
+        begin(seed, {.settings = {{"ottla.default.durability", seed % 4 == 1 ? "replicated" : "persisted"}}}));
+    write_some_pages();
+    for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).disk().sync_all().ok());
+    Prng prng(seed);
+    for (const size_t node : {seed % 3, (seed + 1) % 3}) damage(node, prng.between(0, 4 * kPageSize), seed % 8);
+    ASSERT_TRUE(until([&] { return logged("quarantined a partition") > 0; })) << "no scrub finds the damage";
+    if (seed % 2 == 0) {
+      world_->run(Duration::from_ms(prng.between(0, 30)));
+      machine(seed % 3).cut_power();
+      ASSERT_TRUE(machine(seed % 3).start());
+    }
+    EXPECT_TRUE(keeps_writing());
+    world_->run(Duration::from_s(2));
+    EXPECT_TRUE(until([&] { return is_in_sync(); })) << "a damaged replica does not come back";
+    expect_all_records();
+    EXPECT_TRUE(until([&] { return replicas_are_equal(); }));
+    for (size_t node = 0; node < 3; ++node) EXPECT_TRUE(until([&] { return count_files(node, "-stray") == 0; }));
+  }
+}
+
+TEST_F(Repair, loses_nothing_if_all_replicas_are_damaged_in_different_places) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {.settings = {{"log.flush.offset.checkpoint.interval.ms", "100"}}}));
+    write_some_pages();
+    world_->run(Duration::from_ms(500));  // a load takes damage above the recovery point for a torn tail
+    Prng prng(seed);
+    // Half of the runs hit the first batch's offset, length or epoch, which its checksum leaves out.
+    for (size_t node = 0; node < 3; ++node)
+      damage(node, 2 * kPageSize * static_cast<int64_t>((node + seed) % 3) +
+                       (seed % 2 == 0 ? 2 * static_cast<int64_t>(seed) - 1 : prng.between(0, 1000)));
+    // Then the load finds the damage.
+    for (size_t node = 0; node < 3 && seed > 6; ++node) machine(node).cut_power();
+    for (size_t node = 0; node < 3 && seed > 6; ++node) ASSERT_TRUE(machine(node).start());
+    ASSERT_TRUE(until([&] { return logged("repaired a damaged replica") == 3; })) << "the last replica is not mended";
+    EXPECT_TRUE(keeps_writing());
+    expect_all_records();
+    EXPECT_EQ(logged("records are lost"), 0U);
+    EXPECT_TRUE(until([&] { return is_in_sync() && replicas_are_equal(); }));
+  }
+}
+
+TEST_F(Repair, reports_the_loss_and_serves_the_rest_if_all_replicas_are_damaged_in_the_same_batch) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {}));
+    write_some_pages();
+    stop_writing();
+    const PartitionContents before = read(partitions_[0]);
+    const StoredReplica batches = read_stored_replica(machine(0), partitions_[0]);
+    // The last batch, whose offsets must not be used again, or an earlier one.
+    const int64_t position = seed % 2 == 0 ? machine(0).disk().status(kSegment)->size - 1 : kPageSize;
+    for (size_t node = 0; node < 3; ++node) damage(node, position);
+    ASSERT_TRUE(until([&] { return logged("repaired a damaged replica") == 3 && is_in_sync(); }));
+    EXPECT_EQ(logged("records are lost"), 1U);
+    EXPECT_EQ(count_files(0, kLossReportPrefix) + count_files(1, kLossReportPrefix) + count_files(2, kLossReportPrefix),
+              1U);
+    const StoredReplica now = read_stored_replica(machine(0), partitions_[0]);
+    EXPECT_EQ(std::ranges::count_if(batches, [&](const auto& one) { return now.at(one.first) != one.second; }), 1);
+    const PartitionContents after = read(partitions_[0]);
+    EXPECT_EQ(after.end, before.end);
+    EXPECT_LT(after.content.size(), before.content.size());
+    EXPECT_GT(after.content.size(), before.content.size() / 2);
+  }
+}
+
+TEST_F(Repair, waits_for_a_node_that_may_have_the_damaged_records) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  write_some_pages();
+  machine(2).kill();
+  ASSERT_TRUE(keeps_writing());
+  for (size_t node = 0; node < 2; ++node) damage(node, kPageSize);
+  ASSERT_TRUE(until([&] { return logged("node 3 does not answer") > 0; }, 60)) << "it does not wait";
+  ASSERT_TRUE(machine(2).start());
+  EXPECT_TRUE(keeps_writing(60));
+  expect_all_records();
+}
+
+TEST_F(Repair, moves_the_leadership_off_a_full_disk_and_back) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {}));
+    const size_t full = leader();
+    // Another program takes what the node frees, too.
+    ASSERT_TRUE(until([&] { return fill_disk(full), leader() != full; }, 3)) << "the full node still leads";
+    EXPECT_TRUE(until([&] { return fill_disk(full), !is_in_sync(); }, 3));
+    EXPECT_TRUE(keeps_writing(3));
+    machine(full).disk().set_capacity(SimDiskOptions().capacity);
+    EXPECT_TRUE(until([&] { return leader() == full && is_in_sync(); }));
+    expect_all_records();
+  }
+}
+
+TEST_F(Repair, rebuilds_the_replicas_of_a_failed_disk_on_the_other_one) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {.disk_count = 2, .partition_count = 6}));
+    const size_t node = seed % 3;
+    const BrokerId id = machine(node).options().node;
+    fail_disk(node, 1);
+    ASSERT_TRUE(until([&] { return image().find_broker(id)->directories.size() == 1; })) << "the disk is still in use";
+    EXPECT_TRUE(keeps_writing(3));
+    ASSERT_TRUE(until([&] { return is_in_sync() && count_files(node, "t-") >= 6; }));
+    EXPECT_FALSE(machine(node).broker().failed().has_value());
+    // The disk is back, with its stale logs.
+    machine(node).cut_power();
+    machine(node).disk(1).faults().clear();
+    ASSERT_TRUE(machine(node).start());
+    EXPECT_TRUE(until([&] { return machine(node).ready() && is_in_sync(); }));
+    EXPECT_EQ(logged("in two data directories"), 3U);
+    expect_all_records();
+  }
+}
+
+TEST_F(Repair, stops_a_node_whose_disk_with_the_metadata_log_fails) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.disk_count = 2, .partition_count = 6}));
+  fail_disk(1, 0);
+  ASSERT_TRUE(until([&] { return machine(1).broker().failed().has_value(); }));
+  EXPECT_NE(machine(1).broker().failed()->text.find("metadata log"), std::string::npos);
+}
+
+const std::map<std::string, std::string> kShortDelays{{"ottla.balance.dead.node.ms", "3000"},
+                                                      {"ottla.balance.delay.ms", "2000"}};
+
+TEST_F(Repair, rebuilds_a_dead_nodes_replicas_and_gives_it_its_share_when_it_is_back) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {.node_count = 5, .partition_count = 10, .settings = kShortDelays}));
+    machine(4).kill();
+    EXPECT_FALSE(until([&] { return image().counts().partitions().reassigning > 0; }, 2)) << "it does not wait";
+    ASSERT_TRUE(until([&] { return replica_count(5) == 0 && is_in_sync(); })) << "nothing is rebuilt";
+    ASSERT_TRUE(machine(4).start());
+    ASSERT_TRUE(until([&] { return image().counts().partitions().reassigning > 0; }));
+    const auto controller = static_cast<size_t>(machine(0).broker().quorum().leader.value()) - 1;
+    machine(controller).kill();
+    ASSERT_TRUE(machine(controller).start());
+    ASSERT_TRUE(until([&] { return replica_count(5) == 6 && is_in_sync(); }));
+    stop_writing();
+    world_->run(Duration::from_s(12));
+    const Offset end = image().end();
+    world_->run(Duration::from_s(6));
+    EXPECT_EQ(image().end(), end) << "the moves do not end";
+    expect_all_records();
+  }
+}
+
+TEST_F(Repair, rebuilds_nothing_while_a_third_of_the_nodes_is_down) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.node_count = 5, .partition_count = 10, .settings = kShortDelays}));
+  stop_writing();
+  machine(3).kill();
+  machine(4).kill();
+  EXPECT_FALSE(until([&] { return image().counts().partitions().reassigning > 0; }, 10)) << "it rebuilds in an outage";
+}
+
+}  // namespace
+}  // namespace ottla::sim
