@@ -250,3 +250,18 @@ def test_the_prompt_survives_errors_and_ctrl_c_and_runs_queries_until_it_ends(se
         shell.type("exit\n", "\n")
         assert shell.process.wait(SECONDS) == 0
     assert kafka.sql("SHOW QUERIES")["state"] == ["stopped"]
+
+
+def test_ctrl_c_inside_a_finalizer_is_not_lost():
+    program = """
+import signal, sys, time, weakref
+from ottla import _sql_command
+sys.unraisablehook = _sql_command._repeat_interrupt
+try:
+    weakref.finalize(set(), signal.raise_signal, signal.SIGINT)
+    time.sleep(30)
+except KeyboardInterrupt:
+    print("interrupted")
+"""
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=SECONDS)
+    assert (done.stdout, done.stderr) == ("interrupted\n", "")
