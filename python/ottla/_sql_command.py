@@ -97,7 +97,8 @@ def _repeat_interrupt(unraisable: Any) -> None:
     elif isinstance(error, SystemExit) and error.code in (128 + signal.SIGTERM, 128 + signal.SIGHUP):
         number = int(error.code) - 128
     else:
-        return sys.__unraisablehook__(unraisable)
+        sys.__unraisablehook__(unraisable)
+        return
     threading.Timer(0.01, os.kill, (os.getpid(), number)).start()
 
 

@@ -12,8 +12,9 @@ from node_program import OTTLA, ottla
     [
         (
             [],
-            "ottla needs a command: node, produce, consume, cluster, balance, quorum, upgrade, topic, schema, group, "
-            "config, transaction, health, invite, user, acl, report, demo, log, wire, completion; --help says more",
+            "ottla needs a command: node, produce, consume, cluster, balance, scrub, quorum, upgrade, topic, schema, "
+            "group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion; "
+            "--help says more",
         ),
         (
             ["sim", "--seed", "7"],
@@ -23,8 +24,8 @@ from node_program import OTTLA, ottla
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
         (
             ["nodes", "--config", "x"],
-            'ottla has no command "nodes", only node, produce, consume, cluster, balance, quorum, upgrade, topic, '
-            "schema, group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion",
+            'ottla has no command "nodes", only node, produce, consume, cluster, balance, scrub, quorum, upgrade, '
+            "topic, schema, group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion",
         ),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
@@ -50,6 +51,7 @@ CLIENT_COMMANDS = [
     "consume t",
     "cluster",
     "quorum",
+    "scrub",
     "upgrade",
     "topic list",
     "schema list",

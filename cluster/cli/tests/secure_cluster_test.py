@@ -113,9 +113,9 @@ class Tap:
 def test_three_nodes_stay_available_without_the_first(cluster):
     first = cluster.first_node.start("--secure")
     second = cluster.grow()
+    assert not has_ca_keys(second), "it is not a voter until there is a third node"
     third = cluster.grow(by=second)
     assert [node.ready[1] for node in cluster.nodes] == ["1", "2", "3"]
-    assert not has_ca_keys(second), "it is not a voter yet"
     assert eventually(lambda: has_ca_keys(second) and has_ca_keys(third))
     assert all(
         path.stat().st_mode & 0o077 == 0 for path in [third.admin_config.parent, *third.admin_config.parent.iterdir()]

@@ -336,10 +336,13 @@ TEST(LeaderTail, serves_whole_batches_from_any_of_its_batches_and_never_across_a
 TEST_F(ReplicationTrafficTest, limits_the_rate_for_catching_up_but_not_for_the_isr) {
   ASSERT_TRUE(
       world.node.set("ottla.replication.catch.up.bytes.per.second", "400000", ConfigSource::static_broker).ok());
-  create_followed(2, {1});
+  world.create_topic("t", 2);
+  world.assign("t", 0, {1, 2}, {1});
   world.assign("t", 1, {1, 2}, {1, 2});
+  world.settle();
   const std::string big(200'000, 'x');
   for (int i = 0; i < 10; ++i) ASSERT_TRUE(world.append("t", 0, {big}).ok());
+  follow(2);
   world.settle();
   size_t count = sent<ReplicationBatches>().size();
   ASSERT_TRUE(world.append("t", 1, {"a"}).ok());
@@ -350,6 +353,13 @@ TEST_F(ReplicationTrafficTest, limits_the_rate_for_catching_up_but_not_for_the_i
     count += sent<ReplicationBatches>().size();
   }
   EXPECT_EQ(count, 5U);  // one at once, and two in each second
+  // What producers add meanwhile comes on top. Otherwise a follower of a busy partition would never catch up.
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(world.append("t", 0, {big}).ok());
+  for (int step = 0; step < 10; ++step) {
+    world.pass(Duration::from_ms(100));
+    count += sent<ReplicationBatches>().size();
+  }
+  EXPECT_EQ(count, 5U + 2U + 3U);
 }
 
 TEST_F(ReplicationTrafficTest, splits_messages_with_many_partitions) {

@@ -34,7 +34,7 @@ std::vector<StoredRecord> read_stored_log(SimMachine& machine, const TopicPartit
   std::vector<StoredRecord> records;
   std::map<ProducerId, std::vector<size_t>> open;  // records of transactions that have no marker yet
   DecompressionScratch scratch;
-  for_each_stored_batch(machine, partition, [&](const BatchView& batch) {
+  for_each_stored_batch(machine, partition, [&](const BatchView& batch, const BatchPlace&) {
     StoredRecord record{.producer = batch.producer_id(), .epoch = batch.producer_epoch()};
     RecordIterator each(batch, scratch);
     RecordView view;

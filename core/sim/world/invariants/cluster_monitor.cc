@@ -9,7 +9,13 @@ namespace {
 constexpr std::pair<std::string_view, const char*> kCounted[] = {
     {"truncates records that the leader of the metadata", "truncations"},
     {"fetches a snapshot", "snapshots sent"},
-    {"changes the voters", "changes of voters"}};
+    {"changes the voters", "changes of voters"},
+    {"set a damaged replica aside, and copies", "damaged replicas copied"},
+    {"repaired a damaged replica", "replicas repaired"},
+    {"a disk is full, so its replicas", "full disks noticed"},
+    {"a disk has failed. Its replicas", "failed disks noticed"},
+    {"rebuilds the replicas of dead nodes", "rebuilds of dead nodes"},
+    {"moves replicas to balance", "automatic balances"}};
 
 // Such as "orders-2 has leader 1 in epoch 4, replicas 1 2 3, ISR 1 2, adding 3".
 std::string text(const std::string& topic, size_t index, const PartitionImage& partition) {
@@ -54,6 +60,7 @@ bool ClusterMonitor::observe(size_t node) {
     for (const auto& [fragment, what] : kCounted) {
       if (line.find(fragment) != std::string::npos) ++log_counts_[what];
     }
+    if (line.find("records are lost") != std::string::npos) invariants_.report_violation(line);
     if (line.find("set a stray partition aside") != std::string::npos) check_stray_replica(id, line);
   }
   seen.lines = count;

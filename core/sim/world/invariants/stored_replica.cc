@@ -13,19 +13,19 @@ namespace {
 constexpr size_t kFileSizeMax = size_t{1} << 30;
 
 // A file may extend past its segment's end, which is the base offset of the next segment.
-void read_segment(BytesView bytes, Offset end, const std::function<void(const BatchView&)>& visit) {
+void read_segment(BytesView bytes, Offset end, BatchPlace place, const BatchVisitor& visit) {
   while (!bytes.empty()) {
     const auto batch = BatchView::first_of(bytes);
     if (!batch.ok() || batch->base_offset() >= end) return;
-    visit(*batch);
+    visit(*batch, place);
+    place.position += static_cast<int64_t>(batch->size());
     bytes = bytes.from(batch->size());
   }
 }
 
 }  // namespace
 
-void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
-                           const std::function<void(const BatchView&)>& visit) {
+void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition, const BatchVisitor& visit) {
   for (size_t disk = 0; disk < machine.disk_count(); ++disk) {
     const auto entries = machine.disk(disk).list(partition.text());
     if (!entries.ok()) continue;  // it is on another disk
@@ -35,18 +35,20 @@ void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
       if (name.has_value() && name->suffix == kLogSuffix && name->state.empty()) segments[name->base] = entry.name;
     }
     for (auto at = segments.begin(); at != segments.end(); ++at) {
-      const auto bytes = read_whole_file(machine.disk(disk), partition.text() + "/" + at->second, kFileSizeMax);
+      const BatchPlace place{.disk = disk, .path = partition.text() + "/" + at->second};
+      const auto bytes = read_whole_file(machine.disk(disk), place.path, kFileSizeMax);
       if (!bytes.ok()) continue;
       const auto next = std::next(at);
-      read_segment(bytes->view(), next == segments.end() ? Offset(INT64_MAX) : next->first, visit);
+      read_segment(bytes->view(), next == segments.end() ? Offset(INT64_MAX) : next->first, place, visit);
     }
   }
 }
 
 StoredReplica read_stored_replica(SimMachine& machine, const TopicPartition& partition) {
   StoredReplica replica;
-  for_each_stored_batch(machine, partition,
-                        [&](const BatchView& batch) { replica[batch.base_offset()] = crc32c(batch.bytes()); });
+  for_each_stored_batch(machine, partition, [&](const BatchView& batch, const BatchPlace&) {
+    replica[batch.base_offset()] = crc32c(batch.bytes());
+  });
   return replica;
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "core/model/ids.h"
@@ -13,9 +14,15 @@
 
 namespace ottla::sim {
 
-// Calls visit(batch) for each batch of the replica, in order. The view is valid during the call.
-void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
-                           const std::function<void(const BatchView&)>& visit);
+struct BatchPlace {
+  size_t disk = 0;
+  std::string path;
+  int64_t position = 0;
+};
+using BatchVisitor = std::function<void(const BatchView&, const BatchPlace&)>;
+
+// Calls visit for each batch of the replica, in order. The view is valid during the call.
+void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition, const BatchVisitor& visit);
 
 // The checksums of the batches by their first offsets.
 using StoredReplica = std::map<Offset, uint32_t>;

@@ -43,6 +43,12 @@ constexpr const char* kRequiredEvents[] = {
     "new producer ids",
     "double failovers",
     "failovers that a follower misses",
+    "damaged replicas copied",
+    "replicas repaired",
+    "full disks noticed",
+    "failed disks noticed",
+    "rebuilds of dead nodes",
+    "automatic balances",
 };
 
 uint64_t from_environment(const char* name, uint64_t otherwise) {

@@ -131,7 +131,10 @@ TEST_F(OneBroker, a_new_topic_is_usable_at_once_in_300_seeds) {
 
 TEST_F(OneBroker, a_full_disk_loses_nothing_and_works_again_when_it_has_space) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
-    begin(seed);
+    const bool has_reserve = seed % 4 < 2;
+    WorldOptions options;
+    if (!has_reserve) options.machine.settings["ottla.disk.reserve.bytes"] = "0";
+    begin(seed, options);
     const bool persisted = seed % 2 == 0;
     ASSERT_EQ(create("t", persisted), ErrorCode::none);
     const TopicPartition partition{"t", PartitionIndex(0)};
@@ -140,7 +143,8 @@ TEST_F(OneBroker, a_full_disk_loses_nothing_and_works_again_when_it_has_space) {
     ASSERT_TRUE(until([&] { return producer.idle(); }));
     delivery_errors(producer);
     const DiskSpace space = machine().disk().space().value();
-    machine().disk().set_capacity(space.capacity - space.available);
+    // Another program takes what the node frees of its reserve, too.
+    machine().disk().set_capacity(has_reserve ? 1'000 : space.capacity - space.available);
     // A write that comes now is refused with an error that allows a retry.
     Producer& no_retries = client().add_producer({.idempotent = false, .retries = false});
     write(no_retries, partition, 1);

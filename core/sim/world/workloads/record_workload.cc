@@ -170,15 +170,13 @@ void RecordWorkload::check_partition(SimClient& client, const TopicPartition& pa
   }
 }
 
-// All replicas are in sync, so each has everything below the high watermark. Compaction and retention work on each by
-// itself.
+// All replicas are in sync, but for one that an automatic move has just added. So each has everything below the high
+// watermark. Compaction and retention work on each by itself.
 void RecordWorkload::check_replicas(const TopicPartition& partition, Offset start, Offset end) {
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
   std::vector<StoredReplica> replicas;
-  for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (monitor_.has_replica_on(node, partition))
-      replicas.push_back(read_stored_replica(world_.machine(node), partition));
-  }
+  for (const BrokerId id : monitor_.find(partition)->isr())
+    replicas.push_back(read_stored_replica(world_.machine(static_cast<size_t>(id.value()) - 1), partition));
   const Offset different = first_difference(replicas, start, end);
   if (different >= Offset(0)) {
     invariants_.report_violation(partition.text() + " at " + std::to_string(different.value()) +

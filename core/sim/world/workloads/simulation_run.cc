@@ -53,6 +53,16 @@ void SimulationRun::enable_frequent_compaction(WorldOptions& world, Prng& prng) 
 
 namespace {
 
+constexpr Duration kScrubInterval = Duration::from_ms(700);
+
+bool damages_replicas(uint64_t seed, const RunOptions& options) {
+  return options.replication_factor >= 3 && (seed % 5 == 2 || seed % 10 == 4);
+}
+
+bool fails_a_disk(uint64_t seed, const RunOptions& options) {
+  return options.disk_faults && options.replication_factor >= 3 && seed % 10 == 3;
+}
+
 // In every second run each batch of the metadata goes in a message of its own. In every third one a follower takes
 // only a few batches at a time.
 WorldOptions with(WorldOptions world, const RunOptions& run_options, uint64_t seed) {
@@ -68,6 +78,17 @@ WorldOptions with(WorldOptions world, const RunOptions& run_options, uint64_t se
   world.machine.settings["transaction.state.log.replication.factor"] = replication_factor;
   if (run_options.replication_factor > 1)
     world.machine.settings["min.insync.replicas"] = std::to_string(ClusterMonitor::kMinIsr);
+  if (seed % 7 < 3) world.machine.settings["ottla.disk.reserve.bytes"] = "0";  // so that writes fail for lack of space
+  if (damages_replicas(seed, run_options)) {
+    world.machine.settings["ottla.scrub.interval.ms"] = std::to_string(kScrubInterval.ms());
+    world.machine.settings["log.flush.offset.checkpoint.interval.ms"] = "200";
+  }
+  if (fails_a_disk(seed, run_options)) world.machine.disk_count = std::max<size_t>(world.machine.disk_count, 2);
+  // A node counts as dead during an ordinary restart, and gets replicas again soon after it.
+  if (run_options.replication_factor > 1 && run_options.machine_count > 3 && seed % 3 != 0) {
+    world.machine.settings["ottla.balance.dead.node.ms"] = std::to_string(seed % 4 * 300);
+    world.machine.settings["ottla.balance.delay.ms"] = std::to_string(seed % 11 * 100);
+  }
   return world;
 }
 
@@ -89,9 +110,12 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
       monitor_(world_, invariants_),
       has_bad_disk_(has_bad_disk(seed, options)),
       replaces_disks_(has_rolling_disk_replacement(seed, options)),
+      damages_replicas_(damages_replicas(seed, options)),
+      has_disk_to_fail_(fails_a_disk(seed, options)),
+      damage_(world_, monitor_),
       replica_invariants_(world_, monitor_, invariants_),
       machines_(world_.machine_count()) {
-  disk_faults_ = options_.disk_faults && prng_.chance(1, 4);
+  disk_faults_ = (options_.disk_faults && prng_.chance(1, 4)) || has_disk_to_fail_;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
     machine.log().set_min_level(LogLevel::info);
@@ -229,6 +253,7 @@ void SimulationRun::inject_faults() {
 // Ends all faults but the last one of run().
 void SimulationRun::stop_faults() {
   cluster_faults_.reset();
+  medium_faults_.reset();
   if (aimed_faults_.has_value()) aimed_faults_->stop();
   minor_faults_.reset();
   world_.links().heal_all();
@@ -272,6 +297,12 @@ RunOutcome SimulationRun::run() {
 
 // The last fault hits one machine, or all at once.
 void SimulationRun::inject_last_fault_and_check() {
+  if (damage_.count() > 0) {
+    // Damage that no reader has met is left to the scrub.
+    if (!wait_until_healthy()) return;
+    const Instant end = world_.clock().now() + kScrubInterval * 4;
+    wait([&] { return world_.clock().now() >= end; }, "time does not pass");
+  }
   // A restart would cure a replica that is stuck. So in most runs the cluster has to recover without one.
   if (prng_.chance(2, 3) && !wait_until_healthy()) return;
   const size_t victim = random_machine();
@@ -317,6 +348,7 @@ void SimulationRun::finish() {
     for (const auto& [what, count] : monitor_.counts()) outcome_.done[what] += count;
   }
   if (aimed_faults_.has_value()) outcome_.done.insert(aimed_faults_->counts().begin(), aimed_faults_->counts().end());
+  if (damage_.count() > 0) outcome_.done["flipped bits"] = damage_.count();
   outcome_.time = world_.clock().now() - Instant();
   TraceHash hash;
   hash.add(world_.trace_hash());
@@ -409,9 +441,9 @@ void SimulationRun::inject_minor_fault() {
       const auto space = disk.space();
       if (!space.ok()) return;
       disk.set_capacity(space.value().capacity - space.value().available + prng_.between(0, 20'000));
-      world_.clock().after(Duration::from_ms(prng_.between(5, 400)),
-                           [&machine, index] { machine.disk(index).set_capacity(SimDiskOptions().capacity); });
-      return;
+      // Some last until the node has looked at its disk.
+      const int64_t longest_ms = outcome_.disk_full % 3 == 0 ? 2'000 : 400;
+      return fill_disk(machine, index, world_.clock().now() + Duration::from_ms(prng_.between(5, longest_ms)));
     }
     default:
       ++outcome_.failed_syncs;
@@ -422,6 +454,16 @@ void SimulationRun::inject_minor_fault() {
   }
 }
 
+// Another program takes most of what the node frees.
+void SimulationRun::fill_disk(SimMachine& machine, size_t index, Instant end) {
+  constexpr int64_t kLeftSizeMax = 20'000;
+  SimDisk& disk = machine.disk(index);
+  if (world_.clock().now() >= end || !minor_faults_.has_value()) return disk.set_capacity(SimDiskOptions().capacity);
+  if (const auto space = disk.space(); space.ok() && space->available > kLeftSizeMax)
+    disk.set_capacity(space->capacity - space->available + kLeftSizeMax);
+  world_.clock().after(Duration::from_ms(5), [this, &machine, index, end] { fill_disk(machine, index, end); });
+}
+
 // A coordinator whose log's disk failed twice in a row stays out of service until the broker is started again, as an
 // operator would do.
 void SimulationRun::restart_if_coordinator_failed(size_t node) {
@@ -429,6 +471,8 @@ void SimulationRun::restart_if_coordinator_failed(size_t node) {
   if (!machine.ready() || machine.stopping()) return;
   const std::string error = machine.broker().coordinator_error();
   if (error.empty()) return;
+  // It is loaded again when its log is repaired.
+  if (damage_.count() > 0 && error.ends_with(text(LogError::quarantined))) return;
   for (size_t i = 0; i < machine.disk_count(); ++i) {
     if (!machine.disk(i).has_power()) return;  // the machine is about to end anyway
   }
@@ -453,6 +497,13 @@ void SimulationRun::power_cut(size_t node) {
   machines_[node].power_cut_pending = false;
   record_failed_syncs(node);
   world_.machine(node).cut_power();
+  record_losses(node);
+  for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
+  restart(node);
+}
+
+// Tells the checkers that the node may have lost its unsynced records.
+void SimulationRun::record_losses(size_t node) {
   if (is_cluster()) monitor_.lost_power(node);
   const auto is_tolerated = [this](const TopicPartition& partition) {
     return is_cluster() && monitor_.tolerates_losses(partition);
@@ -462,8 +513,6 @@ void SimulationRun::power_cut(size_t node) {
                                  [&](const TopicPartition& one) { return is_on_node(one) && is_tolerated(one); });
   invariants_.power_was_cut(world_.clock().now(),
                             [&](const TopicPartition& one) { return is_on_node(one) && !is_tolerated(one); });
-  for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
-  restart(node);
 }
 
 void SimulationRun::kill(size_t node) {
@@ -480,6 +529,8 @@ void SimulationRun::restart(size_t node) {
   const int64_t longest_us = prng_.chance(1, 3) ? is_cluster() ? 4'000'000 : 2'000'000 : 20'000;
   world_.clock().after(Duration::from_us(prng_.between(1, longest_us)), [this, node] {
     SimMachine& machine = world_.machine(node);
+    if (!machine.running() && std::exchange(machines_[node].has_failed_disk, false))
+      machine.disk(1).faults().clear();  // it is back, with its stale logs
     // The value in a single node's configuration file has no effect on a cluster.
     if (is_cluster()) machine.write_setting("min.insync.replicas", std::to_string(prng_.between(1, 3)));
     if (!machine.running() && !machine.start())
@@ -516,6 +567,9 @@ void SimulationRun::inject(Fault fault, size_t node) {
 void SimulationRun::start_cluster_faults() {
   cluster_faults_.emplace(world_, prng_.fork(), Duration::from_ms(5), cluster_fault_interval_max(),
                           [this] { inject_cluster_fault(); });
+  if (damages_replicas_)
+    medium_faults_.emplace(world_, prng_.fork(), Duration::from_ms(1), Duration::from_ms(1000),
+                           [this] { damage_replica(); });
   aimed_faults_.emplace(world_, prng_.fork(), [this](BrokerId victim, bool loses_power) {
     const size_t node = static_cast<size_t>(victim.value()) - 1;
     if (can_crash(node)) loses_power ? power_cut(node) : kill(node);
@@ -587,6 +641,7 @@ void SimulationRun::inject_cluster_fault() {
   const BrokerId here = machine.options().node;
   const BrokerId there = world_.machine(other).options().node;
   if (has_bad_disk_ && !lost_disk() && prng_.chance(1, 2)) return lose_first_disk(node);
+  if (has_disk_to_fail_ && prng_.chance(1, 2)) return fail_disk(node);
   switch (prng_.below(13)) {
     case 0:
     case 1: return can_crash(node) ? kill(node) : void();
@@ -653,6 +708,37 @@ void SimulationRun::lose_disk(size_t node) {
   power_cut(node);
   world_.replace_disks(node);
   record_failed_syncs(node);
+}
+
+void SimulationRun::damage_replica() {
+  std::vector<TopicPartition> all = partitions_;
+  for (const std::string_view name : {kOffsetsTopic, kTransactionStateTopic, kSchemasTopic}) {
+    const TopicImage* topic = monitor_.newest_image()->find_topic(name);
+    for (size_t at = 0; topic != nullptr && at < topic->partitions.size(); ++at)
+      all.push_back({topic->name, PartitionIndex(static_cast<int32_t>(at))});
+  }
+  if (all.empty() || std::ranges::any_of(machines_, &Machine::power_cut_pending)) return;
+  // Sometimes it hits several replicas, before the first is repaired.
+  const TopicPartition partition = prng_.pick(std::span(all));
+  std::set<BrokerId> victims;
+  for (int64_t count = prng_.chance(1, 3) ? prng_.between(2, 6) : 1; count > 0; --count)
+    victims.insert(damage_.inject(partition, prng_));
+  // A process may serve bytes that it has written or checked without another check. The next process checks them.
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    if (victims.contains(world_.machine(node).options().node)) kill(node);
+  }
+}
+
+// The second disk, which does not hold the metadata log.
+void SimulationRun::fail_disk(size_t node) {
+  if (!can_crash(node) || monitor_.has_last_complete_replica(node)) return;
+  has_disk_to_fail_ = false;
+  machines_[node].has_failed_disk = true;
+  SimMachine& machine = world_.machine(node);
+  world_.trace().record(machine.options().node, "has a failed disk");
+  for (const IoOperation operation : {IoOperation::write, IoOperation::sync, IoOperation::create})
+    machine.disk(1).faults().add({.operation = operation, .permanent = true});
+  record_losses(node);
 }
 
 }  // namespace ottla::sim

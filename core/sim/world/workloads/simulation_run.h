@@ -12,6 +12,7 @@
 #include "core/sim/world/invariants/replica_invariants.h"
 #include "core/sim/world/workloads/aimed_faults.h"
 #include "core/sim/world/workloads/record_clients.h"
+#include "core/sim/world/workloads/replica_damage.h"
 #include "core/sim/world/workloads/workloads.h"
 
 namespace ottla::sim {
@@ -88,6 +89,7 @@ class SimulationRun {
     uint64_t power_cuts = 0;
     uint64_t failed_syncs_recorded = 0;
     bool has_new_disk = false;
+    bool has_failed_disk = false;    // until its next start
     bool power_cut_pending = false;  // its power ends with the next changes on a disk
   };
 
@@ -107,6 +109,8 @@ class SimulationRun {
   void on_broker_failed(size_t node);
   void kill(size_t node);
   void power_cut(size_t node);
+  void record_losses(size_t node);
+  void fill_disk(SimMachine& machine, size_t index, Instant end);
   void restart(size_t node);
   // Whether a sync has failed since the machine last started. The cache may then show pages that no disk has, and that
   // the system will not write again.
@@ -127,15 +131,21 @@ class SimulationRun {
   void lose_first_disk(size_t node);
   void lose_next_disk();
   void lose_disk(size_t node);
+  void damage_replica();
+  void fail_disk(size_t node);
 
   // One of the first cluster faults wipes a disk. Only in some runs, because after it a majority is harder to find.
   const bool has_bad_disk_;
   const bool replaces_disks_;  // see has_rolling_disk_replacement()
+  const bool damages_replicas_;
+  bool has_disk_to_fail_;  // one of several on a machine
+  ReplicaDamage damage_;
   ReplicaInvariants replica_invariants_;
   RunOutcome outcome_;
   std::vector<Machine> machines_;
   std::optional<PeriodicTask> minor_faults_;
   std::optional<PeriodicTask> cluster_faults_;        // of several machines
+  std::optional<PeriodicTask> medium_faults_;         // of several machines
   std::optional<AimedFaults> aimed_faults_;           // of several machines
   std::optional<PeriodicTask> coordinator_watchdog_;  // restarts a broker whose coordinator has failed
   size_t disks_lost_ = 0;

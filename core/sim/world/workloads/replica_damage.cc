@@ -1,0 +1,71 @@
+#include "core/sim/world/workloads/replica_damage.h"
+
+#include <algorithm>
+
+#include "core/io/whole_file.h"
+#include "core/log/files/checkpoints.h"
+#include "core/replica/replica.h"
+#include "core/sim/world/invariants/stored_replica.h"
+
+namespace ottla::sim {
+namespace {
+
+constexpr size_t kCopiesMin = 3;
+
+Offset recovery_point(SimDisk& disk, const TopicPartition& partition) {
+  const auto file = read_whole_file(disk, kDirectoryCheckpointFile, 1 << 20);
+  if (!file.ok()) return Offset(0);
+  const auto checkpoint = decode_directory_checkpoint(file->view());
+  if (!checkpoint.ok()) return Offset(0);
+  const auto found = std::ranges::find(checkpoint->partitions, partition, &PartitionCheckpoint::partition);
+  return found == checkpoint->partitions.end() ? Offset(0) : found->recovery_point;
+}
+
+}  // namespace
+
+Offset ReplicaDamage::safe_end(const TopicPartition& partition) {
+  const PartitionImage* image = monitor_.find(partition);
+  if (image == nullptr || image->isr().size() < kCopiesMin) return Offset(0);
+  const TopicImage& topic = *monitor_.newest_image()->find_topic(partition.topic);
+  Offset end(INT64_MAX);
+  for (const BrokerId id : image->isr()) {
+    SimMachine& machine = machine_of(id);
+    const Replica* replica = machine.ready() ? machine.broker().replica(topic, partition.partition) : nullptr;
+    if (replica == nullptr || !replica->ready()) return Offset(0);
+    end = std::min({end, replica->log().synced_end(), replica->high_watermark()});
+  }
+  return end;
+}
+
+BrokerId ReplicaDamage::inject(const TopicPartition& partition, Prng& prng) {
+  const Offset end = safe_end(partition);
+  if (end == Offset(0)) return kNoBroker;
+  SimMachine& machine = machine_of(prng.pick(monitor_.find(partition)->isr()));
+  std::vector<Offset> ends;
+  for (size_t disk = 0; disk < machine.disk_count(); ++disk)
+    ends.push_back(std::min(end, recovery_point(machine.disk(disk), partition)));
+  struct Target {
+    BatchPlace place;
+    Offset base;
+    int64_t size = 0;
+  };
+  std::vector<Target> targets;
+  for_each_stored_batch(machine, partition, [&](const BatchView& batch, const BatchPlace& place) {
+    if (batch.last_offset() < ends[place.disk] && !damaged_.contains({partition, batch.base_offset()}))
+      targets.push_back({place, batch.base_offset(), static_cast<int64_t>(batch.size())});
+  });
+  if (targets.empty()) return kNoBroker;
+  const Target& target = targets[prng.below(targets.size())];
+  SimDisk& disk = machine.disk(target.place.disk);
+  const int64_t byte = prng.between(0, target.size - 1);
+  if (!disk.flip_bit(target.place.path, target.place.position + byte, static_cast<unsigned>(prng.below(8))))
+    return kNoBroker;
+  disk.drop_cache();
+  damaged_.emplace(partition, target.base);
+  world_.trace().record(machine.options().node, "has a flipped bit in " + target.place.path + ", in byte " +
+                                                    std::to_string(byte) + " of the batch at " +
+                                                    std::to_string(target.base.value()));
+  return machine.options().node;
+}
+
+}  // namespace ottla::sim
