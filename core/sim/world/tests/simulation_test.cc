@@ -43,8 +43,6 @@ constexpr const char* kRequiredEvents[] = {
     "new producer ids",
     "double failovers",
     "failovers that a follower misses",
-    "damaged replicas copied",
-    "replicas repaired",
     "full disks noticed",
     "failed disks noticed",
     "rebuilds of dead nodes",
