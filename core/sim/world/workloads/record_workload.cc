@@ -188,6 +188,9 @@ void RecordWorkload::check_reassignments() {
   for (const auto& [partition, replicas] : reassigner_->target_replicas()) {
     const PartitionImage* now = monitor_.find(partition);
     if (now != nullptr && std::ranges::equal(now->replicas(), replicas)) continue;
+    // A request for the replicas that a partition already has changes nothing, and does not pin it.
+    const bool moves_unasked = world_.options().machine.settings.contains("ottla.balance.delay.ms");
+    if (now != nullptr && moves_unasked && !now->is_pinned) continue;
     return invariants_.report_violation(partition.text() + " is not on the brokers that it was reassigned to");
   }
 }
