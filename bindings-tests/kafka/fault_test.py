@@ -97,6 +97,11 @@ def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
             made[leader].fill_disk()
             time.sleep(FAULT_SECONDS)
             made[leader].empty_disk()
+            # The disk may get full more than once while it is filled. Any other error fails the test.
+            reports = [line for line in nodes[leader].output if 'level=error msg="a disk is full' in line]
+            assert reports
+            for report in reports:
+                nodes[leader].output.remove(report)
 
         def wipe(leader):
             nodes.kill(leader)

@@ -103,7 +103,8 @@ class Node:
 
     def close(self):
         self.stop()
-        assert not [line for line in self.output if "level=error" in line]
+        errors = [line for line in self.output if "level=error" in line]
+        assert not errors, errors
 
 
 class Nodes:
