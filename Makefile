@@ -177,7 +177,8 @@ deploy-test: ## test the image, the Compose files, the chart, the .deb, the aler
 bench-failover: ## measure the failover time when nodes are killed, paused, restarted or upgraded, ROUNDS (20) times each
 	@.ci/setup build test clients
 	@.ci/build test cluster_cli ottla_next
-	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s bindings-tests/kafka/failover_bench.py bindings-tests/kafka/rolling_test.py bindings-tests/kafka/moving_test.py
+	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s \
+	  $(addprefix bindings-tests/kafka/,failover_bench.py rolling_test.py moving_test.py repairing_test.py throttle_bench.py)
 
 format: ## rewrite the sources with clang-format, and with the Ruff that `make test` has installed
 	@.ci/setup lint

@@ -169,11 +169,12 @@ class Ticker(Writer):
     def __init__(self, *arguments):
         super().__init__(*arguments)
         self.producer = self.confluent.Producer(self.settings | FAST_FAILOVER)
-        self.sent, self.times = 0, []
+        self.sent, self.times, self.latencies = 0, [], []
         self.start()
 
-    def delivered(self, error, _):
+    def delivered(self, error, record):
         self.times.append(time.monotonic())
+        self.latencies.append(record.latency())
         if error:
             self.failures.append(str(error))
 

@@ -264,6 +264,7 @@ void Log::schedule_deletion(Segment& segment, Instant now) {
 }
 
 std::shared_ptr<const std::atomic<bool>> Log::begin_compaction() {
+  for (size_t index = 0; index + 1 < segments_.size(); ++index) segments_[index]->expect_disk_read();
   if (!seal_job_.has_value()) compaction_cancelled_ = std::make_shared<std::atomic<bool>>(false);
   return compaction_cancelled_;
 }

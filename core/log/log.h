@@ -296,7 +296,7 @@ class Log {
   // then opens it by its path.
   IoResult<FilePtr> lend_segment(size_t index);
   LogError lookup_failed(const Segment& segment, IoError error);
-  JobId start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max,
+  JobId start_cold_read(Segment& segment, FilePtr file, Offset offset, int64_t size_max,
                         std::optional<int64_t> scrub_start);
   [[nodiscard]] Segment* find_unchanged(const SegmentSummary& summary);
   void cold_read_done(ColdRead& job);

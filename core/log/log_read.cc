@@ -118,7 +118,7 @@ LogResult<JobId> Log::start_scrub(size_t index, int64_t start, int64_t end) {
                          std::min(end, segments_[index]->size()) - start, start);
 }
 
-JobId Log::start_cold_read(const Segment& segment, FilePtr file, Offset offset, int64_t size_max,
+JobId Log::start_cold_read(Segment& segment, FilePtr file, Offset offset, int64_t size_max,
                            std::optional<int64_t> scrub_start) {
   const SegmentIndexes* indexes = segment.content().indexes();
   ColdRead::Input input{.disk = &host_.disk,
@@ -133,6 +133,8 @@ JobId Log::start_cold_read(const Segment& segment, FilePtr file, Offset offset, 
                         .size_max = size_max,
                         .scrub_start = scrub_start,
                         .index_interval = settings_->index_interval};
+  input.has_indexes ? segment.expect_disk_read(scrub_start.value_or(input.floor), size_max)
+                    : segment.expect_disk_read();
   auto job = std::make_unique<ColdRead>(std::move(input));
   if (scrub_start.has_value()) job->set_priority(JobPriority::background);
   const JobId id = host_.start(number_, std::move(job));
@@ -164,7 +166,8 @@ void Log::cold_read_done(ColdRead& job) {
   if (job.damage().has_value()) {
     if (!segment->is_unsynced()) return quarantine(*job.damage());  // see lookup_failed()
     // The active segment of a busy log is never without unsynced bytes.
-    if (!job.is_scrub() || (suspected_ != nullptr && suspected_->generation == generation_)) return;
+    segment->on_damage(job.position());
+    if (suspected_ != nullptr && suspected_->generation == generation_) return;
     suspected_ = std::make_unique<SuspectedDamage>(SuspectedDamage{*job.damage(), log_end_, generation_});
     if (!settings_->persisted && dirty() && sync_.take_flush()) host_.on_flush_due(*this);
     return;
@@ -257,6 +260,7 @@ LogResult<JobId> Log::start_search(std::span<const size_t> segments, TimestampSe
     const SegmentContent& content = segments_[index]->content();
     const auto file = lend_segment(index);
     if (!file.ok()) return Failure(LogError(file.error()));
+    segments_[index]->expect_disk_read();
     parts.push_back({.file = *file, .summary = content.summary(), .start = std::nullopt});
     if (content.indexes() != nullptr) {
       parts.back().start = OffsetForTime::search_start(*content.indexes(), timestamp);

@@ -65,6 +65,12 @@ class IntactBatches {
   // The bytes that the last call has skipped.
   [[nodiscard]] int64_t skipped_size() const { return skipped_.second - skipped_.first; }
   [[nodiscard]] bool has_skipped() const { return skipped_size() > 0; }
+  // Whether they are a header without records, as compaction leaves it. One of its two sizes may be damaged.
+  [[nodiscard]] IoResult<bool> has_skipped_empty_batch() const {
+    if (skipped_size() != kHeaderSize) return false;
+    OTTLA_TRY(const Bytes header, read_skipped());
+    return size_in(header.data()) == kHeaderSize || load_be<int32_t>(header.data() + batch_format::kRecordCount) == 0;
+  }
   IoResult<Bytes> read_skipped() const { return read(skipped_.first, std::min(skipped_size(), kReportedBytesMax)); }
 
  private:
@@ -385,8 +391,9 @@ IoResult<> MendJob::fill(const Gap& gap) {
     at = view_of(next->second).next_offset();
   }
   // Compaction has removed many of its offsets. So only the number of bytes shows whether something is missing.
-  if (is_compacted && donated_size < std::max<int64_t>(reader_->skipped_size(), 1)) return report_loss(gap);
-  return {};
+  if (!is_compacted || donated_size >= std::max<int64_t>(reader_->skipped_size(), 1)) return {};
+  OTTLA_TRY(const bool had_no_records, reader_->has_skipped_empty_batch());
+  return had_no_records ? IoResult<>() : report_loss(gap);
 }
 
 IoResult<> MendJob::report_loss(OffsetRange offsets) {

@@ -19,6 +19,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the controller has fenced {{ $value }} of the brokers."
 
+      # Rebuilding a dead node's replicas ends this alert.
+      - alert: OttlaNodeDead
+        expr: max by (job) (ottla_nodes_dead) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} of the nodes have been down for long, and still have replicas."
+
       - alert: OttlaNoController
         expr: max by (job) (ottla_quorum_leader_id) < 0 or max by (job) (up{job=~".*ottla.*"}) == 0
         for: 1m
@@ -70,6 +78,33 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: {{ $value }} of the logs on {{ $labels.instance }} are damaged, or their disk has failed."
+
+      - alert: OttlaReplicaDamaged
+        expr: >-
+          increase(ottla_replicas_damaged_total[15m]) > 0 or
+          ottla_replicas_damaged_total > 0 and time() - process_start_time_seconds < 15 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has found damage in a replica."
+
+      - alert: OttlaRecordsLost
+        expr: ottla_loss_reports > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} reports records that no replica had intact."
+
+      - alert: OttlaDiskFailed
+        expr: ottla_directories_failed > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} of the disks of {{ $labels.instance }} have failed."
+
+      - alert: OttlaDiskFull
+        expr: ottla_directories_full > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} of the disks of {{ $labels.instance }} take no more records."
 
       - alert: OttlaDiskAlmostFull
         expr: ottla_disk_free_bytes / ottla_disk_size_bytes < 0.15

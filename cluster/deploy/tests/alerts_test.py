@@ -84,6 +84,7 @@ def nodes(network, tmp_path_factory):
     folder = tmp_path_factory.mktemp("alerts")
     make_certificate(folder / "node.pem", 90)
     settings = {"ssl.keystore.type": "PEM", "ssl.keystore.location": folder / "node.pem"}
+    settings |= {"ottla.balance.dead.node.ms": 1000, "log.flush.offset.checkpoint.interval.ms": 500}
     settings |= {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
     fleet = Fleet(folder, settings | {"ottla.metrics.lag.interval.ms": 200})
     fleet.certificate, fleet.disks = folder / "node.pem", {}
@@ -150,14 +151,14 @@ def test_every_query_of_the_dashboard_returns_data_and_promtool_accepts_the_metr
         run("promtool", "check", "metrics", input=get(f"http://127.0.0.1:{node.probe_port}/metrics")[1])
 
 
-@causes("ConsumerLag", "DiskAlmostFull", "CertificateExpires", "LongTransaction", "LimitReached")
+@causes("ConsumerLag", "DiskAlmostFull", "DiskFull", "CertificateExpires", "LongTransaction", "LimitReached")
 def test_faults_while_all_nodes_run(nodes, fire):
     nodes.run("topic", "create", "orders", "--partitions", "3")
     nodes.run("produce", "orders", input="read\n" * 5)
     nodes.run("consume", "orders", "--group", "billing")
     nodes.run("group", "reset", "billing", "orders", "--to", "latest")
     nodes.run("produce", "orders", *KEYED, input=RECORDS)
-    nodes.disks[3].ballast.write_bytes(bytes(nodes.disks[3].available() - (1 << 20)))
+    nodes.disks[3].ballast.write_bytes(bytes(nodes.disks[3].available() - (512 << 10)))
     make_certificate(nodes.certificate, 7)
     with RawClient(nodes[1].port) as client:
         # FindCoordinator: throttle time, error, a message that is null or empty, and the node.
@@ -183,6 +184,7 @@ def test_faults_while_all_nodes_run(nodes, fire):
 @causes(
     "NodeUnreachable",
     "BrokerFenced",
+    "NodeDead",
     "PartitionsOffline",
     "PartitionsUnderMinIsr",
     "PartitionsUnderReplicated",
@@ -227,7 +229,7 @@ def test_a_replica_that_lacks_records_is_elected(nodes, fire):
     nodes.run("topic", "delete", "lossy")
 
 
-@causes("LogsOffline")
+@causes("LogsOffline", "ReplicaDamaged", "RecordsLost")
 def test_a_segment_is_damaged(nodes, fire):
     nodes.run("topic", "create", "damaged", "--replication-factor", "1")
     nodes.run("produce", "damaged", input="tea\n" * 10)
@@ -240,8 +242,29 @@ def test_a_segment_is_damaged(nodes, fire):
         with RawClient(nodes[id].port) as client:
             client.request(1, 4, client.fetch_body("damaged", 0))
 
+        if "LogsOffline" in firing():
+            nodes.run("config", "set", "topic", "damaged", "unclean.leader.election.enable=true")
+
     fire(fetch)
+    [report] = nodes.disks[id].folder.glob("ottla.lost.*")
+    report.unlink()
     nodes.run("topic", "delete", "damaged")
+
+
+@causes("DiskFailed")
+def test_a_second_disk_fails(nodes, fire):
+    node = nodes[3]
+    first, second = node.data, node.folder / "second"
+    node.stop()
+    node.data = f"{first},{second}"
+    node.start().await_ready()
+    nodes.run("topic", "create", "spread", "--partitions", "4")
+    nodes.run("produce", "spread", *KEYED, input=RECORDS)
+    assert eventually(lambda: subprocess.run(["rm", "-rf", second], capture_output=True).returncode == 0)
+    fire()
+    node.stop()
+    node.data = first
+    node.start().await_ready()
 
 
 @causes("FrequentElections")

@@ -32,6 +32,13 @@ void LogReplay::visit(const BatchView& batch, SegmentContent& content) {
   record_trusted_size(content);
   producers_.visit(batch, content);
   const LeaderEpoch epoch = batch.leader_epoch();
+  const Offset trusted_end = plan_.trusted_end;
+  if (content.end() < std::min(batch.base_offset(), trusted_end) && batch.last_offset() >= trusted_end) {
+    // The trusted end may also be where an epoch begins, behind a gap that compaction has left.
+    const bool begins_epoch = batch.base_offset() == trusted_end && epoch > log_.epochs.at(trusted_end - 1);
+    jump_ = {.end = batch.next_offset(),
+             .fits_gap = !begins_epoch && trusted_end - content.end() == batch.next_offset() - batch.base_offset()};
+  }
   if (epoch <= log_.epochs.latest() || !log_.epochs.assign(epoch, batch.base_offset())) return;
   if (!log_.epochs_unsaved_from.has_value()) log_.epochs_unsaved_from = batch.base_offset();
 }
@@ -61,6 +68,7 @@ LoadResult<bool> LogReplay::begin_scan(const PlannedSegment& segment) {
   OTTLA_TRY(FilePtr file, directory_.disk.open(directory_.path(segment.base, kLogSuffix), Access::read_write));
   const Offset next_base = plan_.next_base(log_.segments.size());
   trusted_size_ = -1;
+  jump_.reset();
   const SegmentScan::Bounds bounds{.offset_max = std::min(next_base, plan_.truncate_to.value_or(next_base)),
                                    .size_max = segment.size_max,
                                    .epoch_min = last_epoch_,
@@ -75,7 +83,8 @@ LoadResult<bool> LogReplay::end_scan() {
   const SegmentRead read{.content = scan_->content(),
                          .stop = scan_->stop(),
                          .file_size = scan_->file_size(),
-                         .trusted_size = trusted_size_};
+                         .trusted_size = trusted_size_,
+                         .jump = jump_};
   OTTLA_TRY(const ContinueReplay continues,
             check_segment_end(directory_.name, plan_, log_.segments.size(), read, directory_.marks));
   last_epoch_ = scan_->last_epoch();

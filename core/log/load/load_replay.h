@@ -62,6 +62,12 @@ struct OpenSegment {
   FilePtr file;
 };
 
+// A batch that begins above the end of the one before it, and thereby reaches over the trusted end.
+struct OffsetJump {
+  Offset end;             // of that batch
+  bool fits_gap = false;  // without the jump, it would end exactly at the trusted end
+};
+
 class LogReplay final : private SegmentScan::Visitor {
  public:
   static constexpr size_t kOpenMax = 2;  // files that were read and wait for their sync
@@ -95,6 +101,7 @@ class LogReplay final : private SegmentScan::Visitor {
   std::vector<OpenSegment> open_;
 
   std::optional<SegmentScan> scan_;          // of the segment after the last one in log_
+  std::optional<OffsetJump> jump_;           // in it
   int64_t trusted_size_ = -1;                // where the trusted end stands in it
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;  // of the last batch that was read
   bool ended_ = false;
@@ -107,6 +114,7 @@ struct SegmentRead {
   SegmentScan::Stop stop = SegmentScan::Stop::end;
   int64_t file_size = 0;
   int64_t trusted_size = -1;  // where the trusted end stands in the file; -1: not in this one
+  std::optional<OffsetJump> jump;
 };
 enum class ContinueReplay : bool { no, yes };  // with the next segment
 

@@ -29,7 +29,7 @@ class TailChecker {
   }
 
   LoadResult<ContinueReplay> after_recovery(const std::string& directory) const {
-    if (contradicts_side_file() || (last_ && contradicts_checkpoint())) {
+    if (contradicts_side_file() || has_damaged_offset() || (last_ && contradicts_checkpoint())) {
       return damage(Mark::damage_below_recovery_point, "batches in " + log_path_ + " are not those that were written");
     }
     const bool reaches_next = read_.stop == SegmentScan::Stop::bound;
@@ -98,6 +98,14 @@ class TailChecker {
     if (!plan_.synced.has_value() || plan_.synced->base != segment_.base) return false;
     if (segment_.replaced || read_.file_size < plan_.synced->size) return false;
     return read_.trusted_size != plan_.synced->size;
+  }
+
+  // The checkpoint of a log that had unsynced batches does not have that number. A base offset that damage has raised
+  // above the recovery point then shows in the next batch, which goes back. If there is none, the batch fits its gap.
+  [[nodiscard]] bool has_damaged_offset() const {
+    if (!read_.jump.has_value() || read_.jump->end != end_) return false;
+    if (read_.stop == SegmentScan::Stop::out_of_order) return true;
+    return read_.jump->fits_gap && last_ && !segment_.replaced && segment_.listed == nullptr;
   }
 
   // Compares a segment that was read with its description in the side file. A batch's own checksum does not cover its

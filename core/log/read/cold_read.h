@@ -1,5 +1,5 @@
-// Fetches and checks a part of a segment that an earlier process wrote, before the loop serves it: the indexes, if they
-// are not in memory, and the chunks around the place that a reader wants. Each step reads one chunk.
+// Fetches and checks a part of a segment that comes from the disk, before the loop serves it: the indexes, if they are
+// not in memory, and the chunks around the place that a reader wants. Each step reads one chunk.
 //
 // Chunks are compared with the checksums in the side file, which cover every byte. A missing or wrong index file is no
 // damage: the job rebuilds it from the batches, after it has checked all of them.
@@ -50,6 +50,8 @@ class ColdRead final : public Job {
   [[nodiscard]] uint64_t generation() const { return input_.generation; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
+  // In the first chunk that it has not verified.
+  [[nodiscard]] int64_t position() const { return position_; }
   [[nodiscard]] const std::vector<std::pair<int64_t, int64_t>>& verified() const { return verified_; }
   // Null if they were in memory.
   [[nodiscard]] std::unique_ptr<SegmentIndexes> take_indexes() { return std::move(indexes_); }

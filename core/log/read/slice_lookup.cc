@@ -1,6 +1,7 @@
 #include "core/log/read/slice_lookup.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "core/log/read/batch_header_iterator.h"
 
@@ -14,82 +15,86 @@ struct Located {
   Offset base;
 };
 
-// How far the bytes from `position` on are known to be good.
-int64_t readable_end(const Segment& segment, int64_t position) { return segment.verified().covered_until(position); }
+// One lookup, which looks only at the bytes that are `trusted`.
+struct SliceSearch {
+  const Segment& segment;
+  const File& file;
+  const ReadRequest& request;
+  const ByteRanges& trusted;
 
-// The batch that holds `offset`, or the first after it.
-IoResult<Lookup> locate(const Segment& segment, const File& file, Offset offset, bool may_block, Located& out) {
-  // The header is read even if the place is known: after a failed sync the file may have lost it.
-  const auto known = segment.find_latest(offset);
-  const int64_t start = known ? *known : segment.content().indexes()->offsets.floor(offset).position;
-  const int64_t covered_until = readable_end(segment, start);
-  BatchHeaderIterator walk(file, start, covered_until, may_block);
-  BatchHeaderIterator::Header header;
-  while (true) {
-    OTTLA_TRY(const bool more, walk.next(header));
-    if (!more) break;
-    if (header.last < offset) continue;
-    out = {.position = header.position, .size = header.size, .base = header.base};
-    return Lookup::found;
+  // At or before the batch that holds `offset`.
+  [[nodiscard]] int64_t floor(Offset offset) const {
+    const auto known = segment.find_latest(offset);
+    return known ? *known : segment.content().indexes()->offsets.floor(offset).position;
   }
-  if (covered_until < segment.size()) return Lookup::cold;
-  out = {.position = segment.size(), .size = 0, .base = segment.end()};
-  return Lookup::found;
-}
 
-// The last boundary between two batches at or below `limit`, from the one at `from` on.
-IoResult<int64_t> boundary_below(const Segment& segment, const File& file, int64_t from, int64_t limit,
-                                 bool may_block) {
-  const int64_t start = std::max(segment.content().indexes()->offsets.floor_position(limit).position, from);
-  BatchHeaderIterator walk(file, start, readable_end(segment, start), may_block);
-  BatchHeaderIterator::Header header;
-  int64_t boundary = start;
-  while (boundary < limit) {
-    OTTLA_TRY(const bool more, walk.next(header));
-    if (!more || header.position + header.size > limit) break;
-    boundary = header.position + header.size;
-  }
-  return boundary;
-}
-
-IoResult<Lookup> search(const Segment& segment, const File& file, const ReadRequest& request, Offset end,
-                        SegmentSlice& out) {
-  Located first;
-  OTTLA_TRY(Lookup lookup, locate(segment, file, request.offset, request.may_block, first));
-  if (lookup == Lookup::cold) return lookup;
-  if (first.size == 0 || first.base >= end) return Lookup::nothing;
-
-  int64_t last = readable_end(segment, first.position);
-  if (end < segment.end()) {
-    Located beyond;
-    OTTLA_TRY(lookup, locate(segment, file, end, request.may_block, beyond));
-    if (lookup == Lookup::cold) return lookup;
-    last = std::min(last, beyond.position);
-  }
-  if (last <= first.position) return Lookup::nothing;
-  if (last - first.position > request.size_max) {
-    if (first.size >= request.size_max) {
-      if (first.size > request.size_max && !request.at_least_one) return Lookup::nothing;
-      last = first.position + first.size;
-    } else {
-      OTTLA_TRY(last,
-                boundary_below(segment, file, first.position, first.position + request.size_max, request.may_block));
+  // The batch that holds `offset`, or the first after it. Nothing if it is not trusted.
+  [[nodiscard]] IoResult<std::optional<Located>> locate(Offset offset, int64_t start) const {
+    // The header is read even if the place is known: after a failed sync the file may have lost it.
+    const int64_t trusted_end = trusted.covered_until(start);
+    BatchHeaderIterator walk(file, start, trusted_end, request.may_block);
+    BatchHeaderIterator::Header header;
+    while (true) {
+      OTTLA_TRY(const bool more, walk.next(header));
+      if (!more) break;
+      if (header.last >= offset) return std::optional(Located{header.position, header.size, header.base});
     }
+    if (trusted_end < segment.size()) return std::optional<Located>();
+    return std::optional(Located{.position = segment.size(), .size = 0, .base = segment.end()});
   }
-  out = {.position = first.position, .size = last - first.position, .first_base = first.base};
-  // Only headers were looked at so far. Unsynced bytes are in memory; for the rest, the socket that sends them must not
-  // wait.
-  const bool in_memory = request.may_block || segment.dirty || is_cached(file, out.position, out.size);
-  return in_memory ? Lookup::found : Lookup::cold;
-}
+
+  // The last boundary between two batches at or below `limit`, from the one at `from` on.
+  [[nodiscard]] IoResult<int64_t> boundary_below(int64_t from, int64_t limit) const {
+    const int64_t start = std::max(segment.content().indexes()->offsets.floor_position(limit).position, from);
+    BatchHeaderIterator walk(file, start, trusted.covered_until(start), request.may_block);
+    BatchHeaderIterator::Header header;
+    int64_t boundary = start;
+    while (boundary < limit) {
+      OTTLA_TRY(const bool more, walk.next(header));
+      if (!more || header.position + header.size > limit) break;
+      boundary = header.position + header.size;
+    }
+    return boundary;
+  }
+
+  IoResult<Lookup> run(Offset end, SegmentSlice& out) const {
+    OTTLA_TRY(const auto first, locate(request.offset, floor(request.offset)));
+    if (!first.has_value()) return Lookup::cold;
+    if (first->size == 0 || first->base >= end) return Lookup::nothing;
+
+    int64_t last = trusted.covered_until(first->position);
+    // The end matters only if the slice could reach it. No cold read would check the bytes of one that is further away.
+    const int64_t end_floor = end < segment.end() ? floor(end) : last;
+    if (end_floor < last && end_floor - first->position <= request.size_max) {
+      OTTLA_TRY(const auto beyond, locate(end, end_floor));
+      if (beyond.has_value()) last = beyond->position;
+    }
+    if (last <= first->position) return Lookup::nothing;
+    if (last - first->position > request.size_max) {
+      if (first->size >= request.size_max) {
+        if (first->size > request.size_max && !request.at_least_one) return Lookup::nothing;
+        last = first->position + first->size;
+      } else {
+        OTTLA_TRY(last, boundary_below(first->position, first->position + request.size_max));
+      }
+    }
+    out = {.position = first->position, .size = last - first->position, .first_base = first->base};
+    // Only headers were looked at so far. Batches that were just written are in memory. For the others, the socket that
+    // sends them must not wait, and must not get them from the disk unchecked.
+    const bool is_new = segment.dirty && segment.find_latest(request.offset).has_value();
+    return request.may_block || is_new || is_cached(file, out.position, out.size) ? Lookup::found : Lookup::cold;
+  }
+};
 
 }  // namespace
 
 IoResult<Lookup> find_slice(const Segment& segment, const File& file, const ReadRequest& request, Offset end,
                             SegmentSlice& out) {
-  const auto found = search(segment, file, request, end, out);
+  const auto found = SliceSearch{segment, file, request, segment.resident()}.run(end, out);
   if (!found.ok() && found.error() == IoError::would_block) return Lookup::cold;
-  return found;
+  if (!found.ok() || *found != Lookup::cold || !request.may_block) return found;
+  // A cold read has just checked this place, and another job has begun to read near it since.
+  return SliceSearch{segment, file, request, segment.verified()}.run(end, out);
 }
 
 }  // namespace ottla

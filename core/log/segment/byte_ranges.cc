@@ -27,9 +27,15 @@ void ByteRanges::add(int64_t start, int64_t end) {
   }
 }
 
-void ByteRanges::truncate(int64_t end) {
-  while (!ranges_.empty() && ranges_.back().start >= end) ranges_.pop_back();
-  if (!ranges_.empty()) ranges_.back().end = std::min(ranges_.back().end, end);
+void ByteRanges::remove(int64_t start, int64_t end) {
+  const auto first = std::ranges::upper_bound(ranges_, start, {}, &Range::end);
+  const auto last = std::ranges::lower_bound(first, ranges_.end(), end, {}, &Range::start);
+  if (start >= end || first == last) return;
+  const Range below{first->start, start};
+  const Range above{end, std::prev(last)->end};
+  ranges_.erase(first, last);
+  add(below.start, below.end);
+  add(above.start, above.end);
 }
 
 int64_t ByteRanges::covered_until(int64_t position) const {

@@ -9,8 +9,7 @@ namespace ottla {
 class ByteRanges {
  public:
   void add(int64_t start, int64_t end);
-  // Drops everything at and above `end`.
-  void truncate(int64_t end);
+  void remove(int64_t start, int64_t end);
   // The end of the range that holds `position`, or `position` when no range does.
   [[nodiscard]] int64_t covered_until(int64_t position) const;
   [[nodiscard]] bool covers(int64_t start, int64_t end) const { return start >= end || covered_until(start) >= end; }

@@ -6,14 +6,17 @@
 // slice of those bytes. Otherwise the file stays as it is, and the segment ends before its file does (size() is below
 // the file's size). Recovery's rule makes that safe: a segment ends where the next one's base begins.
 //
-// Bytes that this process wrote or checked are "verified", and served at once. The others were written by an earlier
-// process and may be corrupt, so a ColdRead job checks them first.
+// Bytes that this process wrote or checked are "verified". The others were written by an earlier process and may be
+// corrupt, so a ColdRead job checks them first. Verified bytes can leave the page cache, and come back damaged with the
+// pages that the kernel reads ahead for a job. So they are served at once only while they are "resident" as well: no job
+// has read near them since.
 //
 // The active segment's indexes are always in memory; a closed segment's from when they are read until they are dropped.
 // The index files are written when a segment closes, and at a clean shutdown. They may be missing or wrong: the batches
 // are the truth.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -26,6 +29,7 @@
 #include "core/log/segment/latest_batches.h"
 #include "core/log/segment/segment_content.h"
 #include "core/model/ids.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 
@@ -41,7 +45,7 @@ class Segment {
   // A new segment, whose empty file was just created.
   explicit Segment(Offset base) : content_(base) {}
   explicit Segment(LoadedSegment loaded) : content_(std::move(loaded.content)), sealed_(loaded.sealed) {
-    if (loaded.verified) verified_.add(0, content_.size());
+    if (loaded.verified) verify(0, content_.size());
   }
 
   [[nodiscard]] const SegmentContent& content() const { return content_; }
@@ -56,14 +60,30 @@ class Segment {
     const int64_t start = content_.size();
     content_.append(batch, index_interval);
     latest_.add(base(), batch.base_offset, batch.last_offset, start);
-    verified_.add(start, content_.size());
+    verify(start, content_.size());
     sealed_ = false;
   }
 
   // Where the batch lies that holds `offset`, or the first after it, if this process wrote it lately.
   [[nodiscard]] std::optional<int64_t> find_latest(Offset offset) const { return latest_.find(base(), offset); }
+  // The ranges of both sets begin and end between two batches.
   [[nodiscard]] const ByteRanges& verified() const { return verified_; }
-  void verify(int64_t start, int64_t end) { verified_.add(start, end); }
+  [[nodiscard]] const ByteRanges& resident() const { return resident_; }
+  void verify(int64_t start, int64_t end) {
+    verified_.add(start, end);
+    resident_.add(start, end);
+  }
+  // To be called before a job reads these bytes of the file.
+  void expect_disk_read(int64_t start = 0, int64_t size = INT32_MAX) {
+    constexpr int64_t kPageSizeMax = 64 * limits::kKiB;
+    constexpr int64_t kReadAheadMax = 16 * limits::kMiB;
+    const auto last = content_.checksums().chunk_at(start + std::min<int64_t>(size, INT32_MAX) + kReadAheadMax);
+    resident_.remove(chunk_start(chunk_start(start) - kPageSizeMax), last.has_value() ? last->end : this->size());
+  }
+  void on_damage(int64_t position) {
+    verified_.remove(chunk_start(position), size());
+    resident_.remove(chunk_start(position), size());
+  }
   // The end of the highest slice that a reader got.
   [[nodiscard]] int64_t served_end() const { return served_end_; }
   void served(int64_t end) {
@@ -85,8 +105,14 @@ class Segment {
   PooledFile file;
 
  private:
+  [[nodiscard]] int64_t chunk_start(int64_t position) const {
+    const auto chunk = content_.checksums().chunk_at(std::max<int64_t>(position, 0));
+    return chunk.has_value() ? chunk->start : size();
+  }
+
   SegmentContent content_;
   ByteRanges verified_;
+  ByteRanges resident_;
   LatestBatches latest_;
   int64_t served_end_ = 0;
   bool sealed_ = false;

@@ -135,6 +135,36 @@ TEST_F(Recovery, damage_in_a_synced_batch_is_never_truncated) {
   EXPECT_EQ(count(Mark::damage_below_recovery_point), 1U);
 }
 
+// The checkpoint of a log with unsynced batches does not say where the recovery point lies in the file.
+TEST(DamagedOffset, that_jumps_over_the_recovery_point_is_no_torn_tail) {
+  for (const int damaged : {1, 3}) {
+    for (const bool keeps_tail : {false, true}) {
+      SCOPED_TRACE(testing::Message() << "batch " << damaged << ", the tail is kept: " << keeps_tail);
+      LogWorld world(1);
+      Log& log = world.create();
+      for (int i = 0; i < 4; ++i) world.append(log, {"synced"});
+      const int64_t batch_size = log.size() / 4;
+      world.run_until_idle();
+      world.now = world.now + Duration::from_s(61);
+      world.directory().tick(world.now, world.wall);
+      world.run_until_idle();
+      world.append(log, {"unsynced"});
+      ASSERT_EQ(log.checkpoint().recovery_point, Offset(4));
+      world.directory().write_checkpoints();
+      world.run_jobs();
+      world.kill();
+      const std::string path = "t-0/" + offset_file_name(Offset(0), kLogSuffix);
+      if (!keeps_tail) {
+        ASSERT_TRUE(world.disk.open(path, Access::read_write).value()->truncate(4 * batch_size).ok());
+      }
+      ASSERT_TRUE(world.disk.sync_all().ok());
+      ASSERT_TRUE(world.disk.flip_bit(path, damaged * batch_size + 7, 5));
+      world.disk.drop_cache();
+      EXPECT_EQ(text(world.load().state()), "quarantined") << "takes damage for a torn tail";
+    }
+  }
+}
+
 TEST_F(Recovery, damage_in_a_closed_segment_is_found_before_it_is_served) {
   fill();
   world.restart();

@@ -237,6 +237,11 @@ void SimMachine::wake() {
   turn_event_ = clock_.at(std::max(paused_until_, clock_.now() + delay), [this] { turn(); });
 }
 
+bool SimMachine::is_idle() const {
+  return jobs_.running_count() == 0 && completed_.empty() && !turn_event_.has_value() &&
+         std::ranges::all_of(connections_, [](const auto& one) { return one.second.outputs.empty(); });
+}
+
 void SimMachine::turn() {
   turn_event_.reset();
   if (detect_power_loss()) return;

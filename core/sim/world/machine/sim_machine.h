@@ -110,6 +110,8 @@ class SimMachine {
   [[nodiscard]] bool has_power() const { return has_power_; }
   [[nodiscard]] bool stopping() const { return stopping_; }
   [[nodiscard]] bool ready() const { return broker_ != nullptr && broker_->ready(); }
+  // No job runs, no turn is due, and all output is sent.
+  [[nodiscard]] bool is_idle() const;
   [[nodiscard]] const std::string& start_error() const { return start_error_; }
   Broker& broker() { return *broker_; }
   SimDisk& disk(size_t index = 0) { return *disks_[index]; }

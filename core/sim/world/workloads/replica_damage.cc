@@ -37,9 +37,9 @@ Offset ReplicaDamage::safe_end(const TopicPartition& partition) {
   return end;
 }
 
-BrokerId ReplicaDamage::inject(const TopicPartition& partition, Prng& prng) {
+std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& partition, Prng& prng) {
   const Offset end = safe_end(partition);
-  if (end == Offset(0)) return kNoBroker;
+  if (end == Offset(0)) return std::nullopt;
   SimMachine& machine = machine_of(prng.pick(monitor_.find(partition)->isr()));
   std::vector<Offset> ends;
   for (size_t disk = 0; disk < machine.disk_count(); ++disk)
@@ -50,22 +50,27 @@ BrokerId ReplicaDamage::inject(const TopicPartition& partition, Prng& prng) {
     int64_t size = 0;
   };
   std::vector<Target> targets;
+  std::string last_path;
   for_each_stored_batch(machine, partition, [&](const BatchView& batch, const BatchPlace& place) {
+    last_path = place.path;
     if (batch.last_offset() < ends[place.disk] && !damaged_.contains({partition, batch.base_offset()}))
       targets.push_back({place, batch.base_offset(), static_cast<int64_t>(batch.size())});
   });
-  if (targets.empty()) return kNoBroker;
+  if (targets.empty()) return std::nullopt;
   const Target& target = targets[prng.below(targets.size())];
   SimDisk& disk = machine.disk(target.place.disk);
   const int64_t byte = prng.between(0, target.size - 1);
   if (!disk.flip_bit(target.place.path, target.place.position + byte, static_cast<unsigned>(prng.below(8))))
-    return kNoBroker;
+    return std::nullopt;
   disk.drop_cache();
   damaged_.emplace(partition, target.base);
   world_.trace().record(machine.options().node, "has a flipped bit in " + target.place.path + ", in byte " +
                                                     std::to_string(byte) + " of the batch at " +
                                                     std::to_string(target.base.value()));
-  return machine.options().node;
+  const int64_t page_end = ((target.place.position + byte) | int64_t{kPageSize - 1}) + 1;
+  const bool is_in_last_page = target.place.path == last_path && disk.status(last_path)->size < page_end;
+  return Flip{.node = static_cast<size_t>(machine.options().node.value()) - 1,
+              .is_unnoticeable = is_in_last_page || !machine.is_idle()};
 }
 
 }  // namespace ottla::sim

@@ -4,6 +4,7 @@
 // below the recovery point of its replica: above it, a log that loads after a crash takes damage for a torn tail.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -15,8 +16,13 @@ class ReplicaDamage {
  public:
   ReplicaDamage(World& world, const ClusterMonitor& monitor) : world_(world), monitor_(monitor) {}
 
-  // Damages one replica of the partition, and returns its broker. kNoBroker: none has such a batch at the moment.
-  BrokerId inject(const TopicPartition& partition, Prng& prng);
+  struct Flip {
+    size_t node = 0;
+    // The process may be about to send the page that it has checked, or brings it back from the disk by an append.
+    bool is_unnoticeable = false;
+  };
+  // Damages one replica of the partition. Nothing: none has such a batch at the moment.
+  std::optional<Flip> inject(const TopicPartition& partition, Prng& prng);
   [[nodiscard]] size_t count() const { return damaged_.size(); }
 
  private:

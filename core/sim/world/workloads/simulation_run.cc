@@ -55,9 +55,8 @@ namespace {
 
 constexpr Duration kScrubInterval = Duration::from_ms(700);
 
-// Only in the seeds of `make sim`, because the repair does not pass all of them yet.
 bool damages_replicas(uint64_t seed, const RunOptions& options) {
-  return seed > 1'000 && options.replication_factor >= 3 && (seed % 5 == 2 || seed % 10 == 4);
+  return options.replication_factor >= 3 && (seed % 5 == 2 || seed % 10 == 4);
 }
 
 bool fails_a_disk(uint64_t seed, const RunOptions& options) {
@@ -721,12 +720,13 @@ void SimulationRun::damage_replica() {
   if (all.empty() || std::ranges::any_of(machines_, &Machine::power_cut_pending)) return;
   // Sometimes it hits several replicas, before the first is repaired.
   const TopicPartition partition = prng_.pick(std::span(all));
-  std::set<BrokerId> victims;
-  for (int64_t count = prng_.chance(1, 3) ? prng_.between(2, 6) : 1; count > 0; --count)
-    victims.insert(damage_.inject(partition, prng_));
-  // A process may serve bytes that it has written or checked without another check. The next process checks them.
-  for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (victims.contains(world_.machine(node).options().node)) kill(node);
+  std::map<size_t, bool> victims;  // and whether only the next process can notice it
+  for (int64_t count = prng_.chance(1, 3) ? prng_.between(2, 6) : 1; count > 0; --count) {
+    if (const auto flip = damage_.inject(partition, prng_)) victims[flip->node] |= flip->is_unnoticeable;
+  }
+  for (const auto& [node, must_restart] : victims) {
+    if (must_restart) kill(node);
+    outcome_.done["bits flipped under a running process"] += must_restart ? 0 : 1;
   }
 }
 

@@ -1,0 +1,93 @@
+"""A cluster repairs itself under the load of real clients. With OTTLA_ROUNDS it checks the pauses, too."""
+
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+import pytest
+from writers import Counter, Ticker, Topic
+
+sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
+from fleet import Fleet  # noqa: E402
+from moves_test import partitions, replicas  # noqa: E402
+from node_program import eventually  # noqa: E402
+from repair_test import damage, is_in_sync, small_disk  # noqa: E402
+
+SETTINGS = {"min.insync.replicas": 2, "ottla.balance.delay.ms": 500, "ottla.balance.dead.node.ms": 1000}
+
+# Each case prepares the nodes, yields while they start and get their load, and then has its fault. Node 1 leads.
+
+
+def two_replicas_are_damaged(nodes, _):
+    yield
+    damage(nodes[1], "t", 100), damage(nodes[2], "t", 3000)
+    nodes.run("scrub", "t", check=False)
+    assert eventually(lambda: nodes.total("ottla_replicas_repaired_total") == 2)
+
+
+def the_leaders_disk_is_full(nodes, cleanup):
+    disk = small_disk(cleanup, nodes[1])
+    yield
+    disk.ballast.write_bytes(bytes(disk.available() - (256 << 10)))
+    assert eventually(lambda: all(one["leader"] != 1 for one in partitions(nodes, "t")))
+    disk.empty()
+    assert eventually(lambda: all(one["leader"] == 1 for one in partitions(nodes, "t")))
+
+
+def one_of_the_leaders_disks_fails(nodes, _):
+    second = nodes[1].folder / "second"
+    nodes[1].data = f"{second.with_name('data')},{second}"
+    nodes[1].settings["log.flush.offset.checkpoint.interval.ms"] = 100
+    yield
+    assert any(second.glob("t-*"))
+    assert eventually(lambda: subprocess.run(["rm", "-rf", second], capture_output=True).returncode == 0)
+    assert eventually(lambda: len(list(nodes[1].folder.glob("data/t-*"))) == 3)
+
+
+def a_node_joins_and_another_stays_dead(nodes, _):
+    yield
+    nodes.run("topic", "alter", "t", "--replication-factor", "2")  # this ends the pin
+    nodes.run("topic", "alter", "t", "--replication-factor", "3")
+    nodes[4].start().await_ready()
+    assert eventually(lambda: any(4 in one for one in replicas(nodes, "t")) and is_in_sync(nodes, "t"))
+    dead = partitions(nodes, "t")[0]["leader"]
+    nodes[dead].stop(signal.SIGKILL)
+    assert eventually(lambda: all(len(one) == 3 and dead not in one for one in replicas(nodes, "t")))
+
+
+@pytest.mark.parametrize(
+    ("case", "pause_max_ms"),
+    [
+        (two_replicas_are_damaged, 100),
+        (the_leaders_disk_is_full, 100),
+        (one_of_the_leaders_disks_fails, 100),
+        (a_node_joins_and_another_stays_dead, 250),
+    ],
+)
+def test_nothing_is_lost_or_doubled_and_writes_go_on(confluent, tmp_path, case, pause_max_ms):
+    pauses = []
+    for round in range(int(os.environ.get("OTTLA_ROUNDS", "1"))):
+        (tmp_path / str(round)).mkdir()
+        with contextlib.ExitStack() as cleanup:
+            nodes = cleanup.enter_context(contextlib.closing(Fleet(tmp_path / str(round), SETTINGS, count=4)))
+            steps = case(nodes, cleanup)
+            next(steps)
+            for node in [nodes[id].start() for id in (1, 2, 3)]:
+                node.await_ready()
+            Topic(confluent, nodes).await_isr()
+            address = ",".join(node.address for node in nodes.running())
+            ticker, counter = Ticker(confluent, address, 0), Counter(confluent, address, 1, rest_seconds=0.02)
+            try:
+                ticker.await_more(100)
+                next(steps, None)
+                assert eventually(lambda nodes=nodes: is_in_sync(nodes, "t"))
+                ticker.await_more(100)
+            finally:
+                ticker.stop(), counter.stop()
+            counter.check()
+            pauses.append(ticker.longest_pause_ms())
+    print(f"\n{case.__name__}: longest pauses in ms:", *(f"{pause:.0f}" for pause in pauses))
+    assert max(pauses) <= (pause_max_ms if "OTTLA_ROUNDS" in os.environ else 10_000)
