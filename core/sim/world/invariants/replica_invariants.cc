@@ -161,6 +161,8 @@ void ReplicaInvariants::check_complete(BrokerId broker, const Replica& replica, 
   for (const EpochRange& range : partition.committed) {
     for (const Offset offset : {range.start, range.end - 1}) {
       if (offset < log.log_start() || log.epochs().at(offset) == range.epoch) continue;
+      // A crash may undo a deletion of records whose epochs are already gone from the epochs' file.
+      if (offset < partition.deleted_end && log.epochs().at(offset) == kNoLeaderEpoch) continue;
       return report(broker, partition,
                     std::string(role) + ", but has diverged: offset " + std::to_string(offset.value()) +
                         " was committed in epoch " + std::to_string(range.epoch.value()) + ", and it has epoch " +
