@@ -56,7 +56,11 @@ std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& p
     if (batch.last_offset() < ends[place.disk] && !damaged_.contains({partition, batch.base_offset()}))
       targets.push_back({place, batch.base_offset(), static_cast<int64_t>(batch.size())});
   });
-  if (targets.empty()) return std::nullopt;
+  if (targets.empty()) {
+    // The search has brought earlier damage into the cache, behind the broker's back.
+    for (size_t disk = 0; disk < machine.disk_count(); ++disk) machine.disk(disk).drop_cache();
+    return std::nullopt;
+  }
   const Target& target = targets[prng.below(targets.size())];
   SimDisk& disk = machine.disk(target.place.disk);
   const int64_t byte = prng.between(0, target.size - 1);
