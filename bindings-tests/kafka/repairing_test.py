@@ -49,8 +49,11 @@ def one_of_the_leaders_disks_fails(nodes, _):
 
 def a_node_joins_and_another_stays_dead(nodes, _):
     yield
-    nodes.run("topic", "alter", "t", "--replication-factor", "2")  # this ends the pin
+    # Another replication factor ends the pin. An automatic move must not overtake the command that waits for it.
+    nodes.run("balance", "--pause")
+    nodes.run("topic", "alter", "t", "--replication-factor", "2")
     nodes.run("topic", "alter", "t", "--replication-factor", "3")
+    nodes.run("balance", "--resume")
     nodes[4].start().await_ready()
     assert eventually(lambda: any(4 in one for one in replicas(nodes, "t")) and is_in_sync(nodes, "t"))
     dead = partitions(nodes, "t")[0]["leader"]
