@@ -43,6 +43,7 @@ class RecoveryPlanner {
                   const CheckpointedOffsets& known, Marks& marks)
       : directory_(directory), files_(files), side_file_(auxiliary.side_file), known_(known), marks_(marks) {
     plan_.trusted_end = known.trusted_end;
+    plan_.log_start = known.log_start;
     plan_.has_side_file = side_file_ != nullptr;
     plan_.synced = known.synced;
     for (const SegmentFile& file : files.segments) {

@@ -85,6 +85,7 @@ struct LoadPlan {
   std::vector<PlannedSegment> segments;  // by base; none: the log restarts empty
   std::vector<Offset> dropped;           // segments that are deleted whole, the oldest first
   Offset trusted_end;                    // everything below was synced: something missing or wrong there is damage
+  Offset log_start;                      // of the checkpoint
   std::optional<Offset> truncate_to;     // only for a truncation: a batch that reaches it does not count
   bool exact = false;                    // the shutdown was clean, and the files are as it left them
   bool exceeds_checkpoint = false;       // the checkpoint claims a clean shutdown, and the files extend beyond its end

@@ -34,10 +34,10 @@ void LogReplay::visit(const BatchView& batch, SegmentContent& content) {
   const LeaderEpoch epoch = batch.leader_epoch();
   const Offset trusted_end = plan_.trusted_end;
   if (content.end() < std::min(batch.base_offset(), trusted_end) && batch.last_offset() >= trusted_end) {
-    // The trusted end may also be where an epoch begins, behind a gap that compaction has left.
+    // A gap that compaction has left may hold the trusted end, if the log starts there or an epoch begins there.
     const bool begins_epoch = batch.base_offset() == trusted_end && epoch > log_.epochs.at(trusted_end - 1);
-    jump_ = {.end = batch.next_offset(),
-             .fits_gap = !begins_epoch && trusted_end - content.end() == batch.next_offset() - batch.base_offset()};
+    const bool has_gap_size = trusted_end - content.end() == batch.next_offset() - batch.base_offset();
+    jump_ = {.end = batch.next_offset(), .fits_gap = has_gap_size && !begins_epoch && plan_.log_start < trusted_end};
   }
   if (epoch <= log_.epochs.latest() || !log_.epochs.assign(epoch, batch.base_offset())) return;
   if (!log_.epochs_unsaved_from.has_value()) log_.epochs_unsaved_from = batch.base_offset();

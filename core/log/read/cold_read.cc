@@ -9,6 +9,17 @@
 #include "core/model/limits.h"
 
 namespace ottla {
+namespace {
+
+bool reaches(BytesView batches, Offset offset) {
+  for (auto batch = BatchView::first_of(batches); batch.ok(); batch = BatchView::first_of(batches)) {
+    if (batch->last_offset() >= offset) return true;
+    batches = batches.from(batch->size());
+  }
+  return false;
+}
+
+}  // namespace
 
 Job::Step ColdRead::step() {
   switch (phase_) {
@@ -77,6 +88,9 @@ Job::Step ColdRead::check_chunk() {
     verified_.emplace_back(chunk->start, chunk->end);
   }
   position_ = chunk->end;
+  // The index entry may be that of a large batch before the one that the reader wants.
+  if (position_ >= end_ && !is_scrub() && !reaches(buffer_.view(), input_.offset))
+    end_ = position_ + std::min(std::max<int64_t>(input_.size_max, 1), input_.summary.size - position_);
   if (position_ < end_) return Step::more;
   if (!rebuilt_) return Step::done;
   phase_ = Phase::rebuilding;

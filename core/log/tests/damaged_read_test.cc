@@ -83,6 +83,17 @@ TEST_F(DamagedRead, an_end_far_ahead_in_an_unchecked_segment_does_not_hold_up_th
   EXPECT_EQ(read.value().records.size, 2 * batch_size);
 }
 
+TEST(UncheckedSegment, is_read_in_steps_that_are_smaller_than_its_batches) {
+  LogWorld world(1);
+  Log& log = world.create();
+  for (int i = 0; i < 4; ++i) world.append(log, {std::string(kChunkSize, 'x'), std::string(kChunkSize, 'y')});
+  const int64_t batch_size = log.size() / 4;
+  world.restart();
+  const auto read = world.read_once(world.ready(), {.offset = Offset(4), .end = Offset(8), .size_max = 1});
+  EXPECT_EQ(read.value().first_base, Offset(4));
+  EXPECT_EQ(read.value().records.size, batch_size);
+}
+
 TEST(ByteRanges, lose_what_is_removed_and_nothing_else) {
   Prng prng(1);
   ByteRanges ranges;
