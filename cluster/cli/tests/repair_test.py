@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import signal
 import subprocess
 import time
@@ -21,8 +22,8 @@ def is_in_sync(nodes, topic):
 
 def damage(node, topic, position):
     with open(node.data / f"{topic}-0/00000000000000000000.log", "r+b") as segment:
-        segment.seek(position)
-        segment.write(b"\xff")
+        assert eventually(lambda: os.pread(segment.fileno(), 1, position)), "the segment is not that long"
+        os.pwrite(segment.fileno(), bytes([os.pread(segment.fileno(), 1, position)[0] ^ 0xFF]), position)
 
 
 def small_disk(cleanup, node, name="data"):
