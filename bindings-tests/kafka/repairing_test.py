@@ -31,7 +31,8 @@ def two_replicas_are_damaged(nodes, _):
 def the_leaders_disk_is_full(nodes, cleanup):
     disk = small_disk(cleanup, nodes[1])
     yield
-    disk.ballast.write_bytes(bytes(disk.available() - (256 << 10)))
+    with contextlib.suppress(OSError):  # the node may take the rest meanwhile, and then the disk is full, too
+        disk.ballast.write_bytes(bytes(disk.available() - (256 << 10)))
     assert eventually(lambda: all(one["leader"] != 1 for one in partitions(nodes, "t")))
     disk.empty()
     assert eventually(lambda: all(one["leader"] == 1 for one in partitions(nodes, "t")))
