@@ -405,6 +405,8 @@ void Quorum::send_vote_response(BrokerId to, LeaderEpoch vote_epoch, bool pre_vo
 
 void Quorum::on_message(BrokerId from, const VoteResponse& response) {
   context_.election.on_epoch_reported(response.latest_epoch);
+  // This vote was not needed. The voter has dropped BeginQuorumEpoch if that came while it saved the vote.
+  if (!response.pre_vote && as_leader_of(response.epoch) != nullptr) return on_message(from, FindLeaderRequest());
   raft::VoteRound* round = vote_round();
   if (round == nullptr) return;
   const bool has_won = round->on_response(from, response);

@@ -238,6 +238,22 @@ TEST(Quorum, has_a_new_leader_at_once_when_the_old_one_resigns) {
   EXPECT_EQ(cluster.committed.size(), 20U);
 }
 
+// One voter's vote is enough, and the other may still be saving its own when the new leader announces itself.
+TEST(Quorum, tells_all_voters_the_new_leader_before_its_first_heartbeat) {
+  for (uint64_t seed = 1; seed <= 50; ++seed) {
+    QuorumCluster cluster(seed, 3);
+    ASSERT_TRUE(cluster.run_until_leader());
+    cluster.run(Duration::from_s(1));
+    const size_t old = *cluster.leader();
+    cluster[old].quorum->resign();
+    cluster[old].needs_turn = true;
+    cluster.run(Duration::from_ms(150));
+    for (size_t node = 0; node < 3; ++node)
+      ASSERT_NE(cluster[node].quorum->leader(), kNoBroker) << "a voter knows no leader, with seed " << seed;
+    ASSERT_NE(cluster.leader(), old);
+  }
+}
+
 TEST(Quorum, keeps_its_invariants_whatever_fails) {
   raft_testing::ClusterCounts counts;
   for (uint64_t seed = 1; seed <= 400; ++seed) ASSERT_EQ(raft_testing::run_cluster_workload(seed, counts), "");
