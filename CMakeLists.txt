@@ -114,7 +114,7 @@ ottla_module(core/raft     USES core/base core/model core/record core/wire core/
 ottla_module(core/client   USES core/base core/model core/wire core/record core/assignor core/access core/metadata)
 ottla_module(core/broker   USES core/base core/model core/json core/http core/registry core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/access core/group core/transaction core/raft core/controller core/replica TEST_USES core/sim core/os)
 ottla_module(core/sim      USES core/base core/model core/io core/record core/wire core/assignor)
-ottla_module(core/sim/world USES core/base core/model core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/group core/transaction core/raft core/controller
+ottla_module(core/sim/world USES core/base core/balance core/model core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/group core/transaction core/raft core/controller
                                core/replica core/client core/json core/http core/registry core/broker core/sim)
 ottla_module(core/sim/lab USES core/base core/model core/io core/record core/wire core/log core/metadata core/group core/transaction core/replica
                              core/client core/broker core/sim core/sim/world)

@@ -65,17 +65,19 @@ void World::make_cluster(bool serves_closest_replica) {
 }
 
 // The data directories are formatted before the first start, so that all nodes know the cluster's id.
-void World::format(SimMachine& machine) {
+void World::format(SimMachine& machine, Offset recovery) {
   BytesBuffer bytes;
-  encode_meta_properties(
-      {.cluster_id = Uuid{{0xc1}}.text(), .node = machine.options().node, .directory = Uuid{{0xd1, ++formatted_}}},
-      bytes);
+  encode_meta_properties({.cluster_id = Uuid{{0xc1}}.text(),
+                          .node = machine.options().node,
+                          .directory = Uuid{{0xd1, ++formatted_}},
+                          .recovery = recovery},
+                         bytes);
   OTTLA_ASSERT(replace_file(machine.disk(), kMetaPropertiesFile, bytes.view()).ok());
 }
 
-void World::replace_disks(size_t index) {
+void World::replace_disks(size_t index, Offset recovery) {
   machine(index).replace_disks();
-  format(machine(index));
+  format(machine(index), recovery);
 }
 
 std::vector<ClientEndpoint> World::addresses() const {

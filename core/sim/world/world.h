@@ -93,8 +93,9 @@ class World {
   [[nodiscard]] size_t machine_count() const { return machines_.size(); }
   SimLinks& links() { return links_; }
   [[nodiscard]] const SimTrace& trace() const { return trace_; }
-  // Gives a machine of a cluster empty disks. It has no power.
-  void replace_disks(size_t index);
+  // Gives a machine of a cluster empty disks. It has no power. `recovery` is the id of the quorum's last forced
+  // recovery, which a real node learns from the cluster that it joins.
+  void replace_disks(size_t index, Offset recovery = Offset(0));
   Prng& prng() { return prng_; }
   [[nodiscard]] const WorldOptions& options() const { return options_; }
   void set_network(const SimPipe::Options& network) { options_.network = network; }  // of connections to come
@@ -119,7 +120,7 @@ class World {
 
  private:
   void make_cluster(bool serves_closest_replica);
-  void format(SimMachine& machine);
+  void format(SimMachine& machine, Offset recovery = Offset(0));
 
   WorldOptions options_;
   Prng prng_;

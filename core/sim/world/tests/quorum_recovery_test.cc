@@ -3,8 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include "core/io/whole_file.h"
-#include "core/replica/data_directories.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/world.h"
 
@@ -62,16 +60,6 @@ class ForcedRecovery : public testing::Test {
   bool is_whole_again() {
     return until([&] { return partition().isr().size() == 3 && machine(0).broker().voters().size() == 3; });
   }
-  // A real node learns the id from the cluster that it joins, before it formats its directory.
-  void replace_disks(size_t node, Offset recovery) {
-    world_->replace_disks(index_of(node));
-    Disk& disk = machine(node).disk();
-    MetaProperties properties = *decode_meta_properties(*read_whole_file(disk, kMetaPropertiesFile, 1000));
-    properties.recovery = recovery;
-    BytesBuffer bytes;
-    encode_meta_properties(properties, bytes);
-    ASSERT_TRUE(replace_file(disk, kMetaPropertiesFile, bytes.view()).ok());
-  }
   void check() {
     ASSERT_TRUE(keeps_writing());
     producer_->quiesce();
@@ -115,7 +103,7 @@ TEST_F(ForcedRecovery, keeps_the_records_shuts_the_old_voters_out_and_takes_empt
       const auto old = plan_quorum_recovery(machine(node).disk());
       EXPECT_TRUE(old.ok() && old->log_end < id && old->other_voters.size() == 2) << "it has lost its own metadata";
       machine(node).cut_power();
-      replace_disks(node, id);
+      world_->replace_disks(index_of(node), id);
       ASSERT_TRUE(machine(node).start());
     }
     EXPECT_TRUE(is_whole_again());

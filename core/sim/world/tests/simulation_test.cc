@@ -50,6 +50,10 @@ constexpr const char* kRequiredEvents[] = {
     "failed disks noticed",
     "rebuilds of dead nodes",
     "automatic balances",
+    "drains completed",
+    "drains cancelled",
+    "quorum recoveries with one node",
+    "quorum recoveries with all nodes",
 };
 
 uint64_t from_environment(const char* name, uint64_t otherwise) {

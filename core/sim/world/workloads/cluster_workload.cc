@@ -20,7 +20,7 @@ ClusterWorkload::ClusterWorkload(uint64_t seed, const RunOptions& options)
 
 void ClusterWorkload::begin() {
   for (uint32_t number = 0; number < 3; ++number) topic_admins_.emplace_back(world_, monitor_.invariants(), number);
-  if (prng_.chance(1, 2)) voter_admin_.emplace(world_, monitor_.invariants());
+  if (prng_.chance(1, 2) && !recovers_quorum_) voter_admin_.emplace(world_, monitor_.invariants());
 }
 
 uint64_t ClusterWorkload::operations() const {

@@ -22,8 +22,8 @@ class ClusterWorkload : public SimulationRun {
   void check() override;
   void add_counts(RunOutcome& outcome) const override;
   [[nodiscard]] Duration cluster_fault_interval_max() const override { return Duration::from_ms(1'500); }
-  // While an admin client changes the voters there may be only two, and two do not tolerate the loss of a disk.
-  [[nodiscard]] bool tolerates_disk_loss() const override { return !voter_admin_.has_value(); }
+  // While an admin client changes the voters, and after a recovery, there may be too few to tolerate the loss of a disk.
+  [[nodiscard]] bool tolerates_disk_loss() const override { return !voter_admin_.has_value() && !recovers_quorum_; }
 
   std::list<TopicAdminClient> topic_admins_;
   std::optional<VoterAdminClient> voter_admin_;  // in every second run

@@ -75,7 +75,7 @@ void RecordWorkload::begin() {
   ProducerOptions simple = plain;  // without idempotence: a lost batch is not sent again
   simple.idempotent = false;
   simple.retries = false;
-  const bool reassigns = is_cluster() && prng_.chance(1, 2);
+  const bool reassigns = is_cluster() && prng_.chance(1, 2) && !drains_node_;
   simple.acks = prng_.chance(1, 2) && options_.replication_factor == 1 && !reassigns
                     ? 1
                     : -1;  // a leader may lose what only it has

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/broker/quorum_recovery.h"
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
 #include "core/model/limits.h"
@@ -108,6 +109,9 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
       world_(prng_.next(), with(std::move(world), options, seed)),
       invariants_(seed),
       monitor_(world_, invariants_),
+      drains_node_(options.replication_factor > 1 && options.machine_count > 3 && seed % 13 < 5),
+      // No disk of these seeds is lost, fails or has damage, which a recovery could turn into a loss of records.
+      recovers_quorum_(options.replication_factor > 1 && seed % 10 == 8),
       has_bad_disk_(has_bad_disk(seed, options)),
       replaces_disks_(has_rolling_disk_replacement(seed, options)),
       damages_replicas_(damages_replicas(seed, options)),
@@ -233,6 +237,7 @@ void SimulationRun::inject_faults() {
     if (!wait([&] { return operations() >= due && machine.running(); }, "operations stopped")) return;
     // Some faults hit a broker that has just started.
     if (prng_.chance(1, 2)) world_.run(Duration::from_us(prng_.between(0, 20'000)));
+    if (recovers_quorum_ && (fault == 2 || prng_.chance(1, 4))) force_quorum_recovery();
     if (!inject_failover() && machine.running()) inject(static_cast<Fault>(prng_.below(4)), node);
     if (prng_.chance(1, 4) && !violated()) {
       world_.run_until([&] { return machine.running() || violated(); }, kWaitMax);
@@ -282,6 +287,7 @@ RunOutcome SimulationRun::run() {
     const Duration longest = Duration::from_ms(is_cluster() ? 1'500 : 500);
     minor_faults_.emplace(world_, prng_.fork(), Duration::from_ms(10), longest, [this] { inject_minor_fault(); });
     if (is_cluster()) start_cluster_faults();
+    if (drains_node_) drain_.emplace(world_, monitor_, invariants_);
     inject_faults();
   }
   if (!violated()) {
@@ -289,6 +295,8 @@ RunOutcome SimulationRun::run() {
     if (is_cluster() && prng_.chance(1, 2)) lose_last_messages(random_machine());
     quiesce();
   }
+  if (drain_.has_value() && wait([&] { return drain_->is_done(); }, "a drain does not end"))
+    ++outcome_.done[drain_->is_cancelled() ? "drains cancelled" : "drains completed"];
   // Some may have been restarted for the sake of a lost coordinator.
   if (!violated() && wait([&] { return all_running(); }, "a broker does not run")) inject_last_fault_and_check();
   finish();
@@ -318,6 +326,7 @@ void SimulationRun::inject_last_fault_and_check() {
     }
   }
   if (wait_until_healthy()) check();
+  if (drain_.has_value()) drain_->check_final_state();
   check_responses();
 }
 
@@ -740,6 +749,40 @@ void SimulationRun::fail_disk(size_t node) {
   for (const IoOperation operation : {IoOperation::write, IoOperation::sync, IoOperation::create})
     machine.disk(1).faults().add({.operation = operation, .permanent = true});
   record_losses(node);
+}
+
+// All nodes end, and the one with the newest metadata log becomes the only voter. The others follow it with their data.
+// If its plan announces no loss, they may get empty disks instead.
+void SimulationRun::force_quorum_recovery() {
+  std::map<size_t, RecoveryPlan> plans;
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    SimMachine& machine = world_.machine(node);
+    if (machine.running()) prng_.chance(1, 4) ? power_cut(node) : kill(node);
+    machine.disk().set_capacity(SimDiskOptions().capacity);
+    if (const auto plan = plan_quorum_recovery(machine.disk()); plan.ok()) plans.emplace(node, *plan);
+  }
+  const auto newest = std::ranges::max_element(
+      plans, {}, [](const auto& one) { return std::pair(one.second.log_epoch, one.second.log_end); });
+  if (newest == plans.end()) return invariants_.report_violation("no node can recover the quorum");
+  const auto& [survivor, plan] = *newest;
+  if (!plan.is_needed) return;
+  world_.trace().record(plan.node, "recovers the quorum");
+  Result<void, std::string> done = recover_quorum(world_.machine(survivor).disk(), plan, Timestamp::from_ms(1));
+  const bool loses_others = plan.incomplete.empty() && plan.absent.empty() && prng_.chance(1, 2);
+  ++outcome_.done[loses_others ? "quorum recoveries with one node" : "quorum recoveries with all nodes"];
+  for (size_t node = 0; node < world_.machine_count() && done.ok(); ++node) {
+    if (node == survivor) continue;
+    // A node without a plan has got no metadata since the last recovery.
+    if (loses_others || !plans.contains(node)) {
+      power_cut(node);
+      world_.replace_disks(node, plan.id);
+      record_failed_syncs(node);
+    } else {
+      record_losses(node);  // the recovery has taken it out of the ISRs, however few are left
+      done = follow_quorum_recovery(world_.machine(node).disk(), plan.id);
+    }
+  }
+  if (!done.ok()) invariants_.report_violation("the quorum cannot be recovered: " + done.error());
 }
 
 }  // namespace ottla::sim

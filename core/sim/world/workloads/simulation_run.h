@@ -11,6 +11,7 @@
 #include "core/sim/world/invariants/cluster_monitor.h"
 #include "core/sim/world/invariants/replica_invariants.h"
 #include "core/sim/world/workloads/aimed_faults.h"
+#include "core/sim/world/workloads/drain_client.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/workloads/replica_damage.h"
 #include "core/sim/world/workloads/workloads.h"
@@ -83,6 +84,8 @@ class SimulationRun {
   ClusterMonitor monitor_;                  // of several machines
   std::vector<TopicPartition> partitions_;  // of permanent topics
   bool disk_faults_ = false;
+  const bool drains_node_;
+  const bool recovers_quorum_;  // by force, as after the loss of a majority
 
  private:
   struct Machine {
@@ -133,6 +136,7 @@ class SimulationRun {
   void lose_disk(size_t node);
   void damage_replica();
   void fail_disk(size_t node);
+  void force_quorum_recovery();
 
   // One of the first cluster faults wipes a disk. Only in some runs, because after it a majority is harder to find.
   const bool has_bad_disk_;
@@ -148,6 +152,7 @@ class SimulationRun {
   std::optional<PeriodicTask> medium_faults_;         // of several machines
   std::optional<AimedFaults> aimed_faults_;           // of several machines
   std::optional<PeriodicTask> coordinator_watchdog_;  // restarts a broker whose coordinator has failed
+  std::optional<DrainClient> drain_;
   size_t disks_lost_ = 0;
   size_t last_wiped_ = 0;  // the node
 };
