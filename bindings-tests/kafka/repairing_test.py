@@ -1,14 +1,13 @@
 """A cluster repairs itself under the load of real clients. With OTTLA_ROUNDS it checks the pauses, too."""
 
 import contextlib
-import os
 import pathlib
 import signal
 import subprocess
 import sys
 
 import pytest
-from writers import Counter, Ticker, Topic
+from writers import ROUNDS, Load, Topic, check_pauses
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from fleet import Fleet  # noqa: E402
@@ -73,7 +72,7 @@ def a_node_joins_and_another_stays_dead(nodes, _):
 )
 def test_nothing_is_lost_or_doubled_and_writes_go_on(confluent, tmp_path, case, pause_max_ms):
     pauses = []
-    for round in range(int(os.environ.get("OTTLA_ROUNDS", "1"))):
+    for round in range(ROUNDS):
         (tmp_path / str(round)).mkdir()
         with contextlib.ExitStack() as cleanup:
             nodes = cleanup.enter_context(contextlib.closing(Fleet(tmp_path / str(round), SETTINGS, count=4)))
@@ -82,16 +81,8 @@ def test_nothing_is_lost_or_doubled_and_writes_go_on(confluent, tmp_path, case, 
             for node in [nodes[id].start() for id in (1, 2, 3)]:
                 node.await_ready()
             Topic(confluent, nodes).await_isr()
-            address = ",".join(node.address for node in nodes.running())
-            ticker, counter = Ticker(confluent, address, 0), Counter(confluent, address, 1, rest_seconds=0.02)
-            try:
-                ticker.await_more(100)
+            with Load(confluent, ",".join(node.address for node in nodes.running())) as load:
                 next(steps, None)
                 assert eventually(lambda nodes=nodes: is_in_sync(nodes, "t"))
-                ticker.await_more(100)
-            finally:
-                ticker.stop(), counter.stop()
-            counter.check()
-            pauses.append(ticker.longest_pause_ms())
-    print(f"\n{case.__name__}: longest pauses in ms:", *(f"{pause:.0f}" for pause in pauses))
-    assert max(pauses) <= (pause_max_ms if "OTTLA_ROUNDS" in os.environ else 10_000)
+            pauses.append(load.pause_ms)
+    check_pauses(case.__name__, pauses, pause_max_ms)

@@ -4,20 +4,17 @@ With OTTLA_ROUNDS it repeats that, and checks the pauses of an idle machine: `ma
 """
 
 import contextlib
-import os
 import pathlib
 import signal
 import sys
 import time
 
 import pytest
-from writers import Counter, Ticker, Topic
+from writers import ROUNDS, Load, Topic, check_pauses
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from fleet import NEXT_RELEASE, Fleet  # noqa: E402
 from node_program import OTTLA  # noqa: E402
-
-ROUNDS = int(os.environ.get("OTTLA_ROUNDS", "1"))
 
 
 def start_until_ready(node):
@@ -57,17 +54,7 @@ def test_nothing_is_lost_and_writes_go_on(confluent, tmp_path, act, pause_max_ms
         with contextlib.closing(Fleet(tmp_path / str(round), {"min.insync.replicas": 2})) as nodes:
             nodes.start()
             Topic(confluent, nodes, leader=round // 2 % 3 + 1).await_isr()
-            ticker, counter = (
-                Ticker(confluent, nodes.address, 0),
-                Counter(confluent, nodes.address, 1, rest_seconds=0.02),
-            )
-            try:
-                ticker.await_more(100)
+            with Load(confluent, nodes.address) as load:
                 act(nodes, round)
-                ticker.await_more(100)
-            finally:
-                ticker.stop(), counter.stop()
-            counter.check()
-            pauses.append(ticker.longest_pause_ms())
-    print(f"\n{act.__name__}: longest pauses in ms:", *(f"{pause:.0f}" for pause in pauses))
-    assert max(pauses) <= (pause_max_ms if "OTTLA_ROUNDS" in os.environ else 10_000)
+            pauses.append(load.pause_ms)
+    check_pauses(act.__name__, pauses, pause_max_ms)

@@ -4,6 +4,7 @@
 """
 
 import contextlib
+import os
 import threading
 import time
 
@@ -12,6 +13,7 @@ import pytest
 from programs import Program
 
 TIMEOUT_SECONDS = 120
+ROUNDS = int(os.environ.get("OTTLA_ROUNDS", "1"))
 FAST_RECONNECT = {
     "reconnect.backoff.max.ms": 200,  # clients wait for up to ten seconds otherwise
     "socket.timeout.ms": 2000,  # a machine that is cut off does not say so
@@ -199,6 +201,36 @@ class Ticker(Writer):
         assert self.producer.flush(TIMEOUT_SECONDS) == 0 and not self.failures
         assert [int(record.value()) for record in self.read_all()] == list(range(self.sent))
         return 1000 * max(later - earlier for earlier, later in zip(self.times, self.times[1:]))
+
+
+class Load:
+    """A Ticker and a Counter that write during a `with` block. Afterwards `pause_ms` is the longest pause.
+
+    It expects all that was acknowledged, once and in order.
+    """
+
+    def __init__(self, confluent, address):
+        self.ticker, self.counter = Ticker(confluent, address, 0), Counter(confluent, address, 1, rest_seconds=0.02)
+
+    def __enter__(self):
+        self.ticker.await_more(100)
+        return self
+
+    def __exit__(self, failure, *_):
+        try:
+            if not failure:
+                self.ticker.await_more(100)
+        finally:
+            self.ticker.stop(), self.counter.stop()
+        if not failure:
+            self.counter.check()
+            self.pause_ms = self.ticker.longest_pause_ms()
+
+
+def check_pauses(name, pauses, idle_max_ms):
+    """The limit holds on an idle machine, which OTTLA_ROUNDS promises."""
+    print(f"\n{name}: longest pauses in ms:", *(f"{pause:.0f}" for pause in pauses))
+    assert max(pauses) <= (idle_max_ms if "OTTLA_ROUNDS" in os.environ else 10_000)
 
 
 class Transactor(Writer):
