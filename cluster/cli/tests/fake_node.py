@@ -1,5 +1,6 @@
 """A fake node that serves canned responses, so that every state of a cluster can be shown."""
 
+import contextlib
 import json
 import socket
 import struct
@@ -114,7 +115,8 @@ class FakeNode:
             self.requests.append(api)
             self.frames[api] = frame
             if api in self.responses:
-                connection.sendall(encode(api, version, correlation, self.responses[api]))
+                with contextlib.suppress(ConnectionError):  # a command may end before its last response
+                    connection.sendall(encode(api, version, correlation, self.responses[api]))
 
     def close(self):
         # A close alone does not end accept(). If the system restarted that call, it would take a client of the next

@@ -54,7 +54,8 @@ def test_a_node_is_ready_only_when_its_replicas_are_in_the_isr(fleet):
     for node in nodes:
         del node.settings[THROTTLE]
     nodes.start()
-    assert "Nothing is wrong" in nodes.run("topic", "describe", "orders")
+    # A node is also ready while its partitions have no leader yet, and another node's metadata may lag.
+    assert eventually(lambda: "Nothing is wrong" in nodes.run("topic", "describe", "orders"))
     assert nodes.total('ottla_replica_catch_up_bytes{follower="3"}') == 0
 
 
