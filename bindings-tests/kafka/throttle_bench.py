@@ -1,6 +1,7 @@
 """How closely a move keeps to its throttle, and what it costs a producer on the same nodes: `make bench-failover`."""
 
 import contextlib
+import os
 import pathlib
 import statistics
 import sys
@@ -29,8 +30,10 @@ def test_a_move_keeps_to_its_throttle_and_producers_keep_their_latency(confluent
         for _ in range(rate * SECONDS // 100_000):
             filler.produce("large", bytes(100_000))
         assert filler.flush(120) == 0
+        del filler
+        os.sync()  # or writing these records back would slow the usual latency
         nodes.run("config", "set", "node", "1", f"{setting}={rate}")
-        size = nodes[1].metrics()['ottla_log_size_bytes{topic="large",partition="0"}']
+        size = sum(one.stat().st_size for one in nodes[1].folder.glob("data/large-0/*.log"))
 
         def p99_ms(latencies):
             return 1000 * statistics.quantiles(latencies, n=100)[98]
