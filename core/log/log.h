@@ -89,6 +89,10 @@ class Log {
   [[nodiscard]] LogState state() const { return state_; }
   // A human-readable reason why the log is quarantined or offline.
   [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
+  // Whether its recovery has truncated it at a wrong batch above the recovery point. That was a torn write, or damage
+  // that has taken committed records. It holds until set_complete() or the end of the process.
+  [[nodiscard]] bool may_lack_records() const { return may_lack_records_; }
+  void set_complete() { may_lack_records_ = false; }
   // False while a log that was not shut down cleanly has yet to be loaded: log_end() and size() mean nothing then.
   [[nodiscard]] bool ends_known() const { return !segments_.empty() || dormant_.is_exact(); }
 
@@ -321,6 +325,7 @@ class Log {
   LogSettingsPtr settings_;
   LogState state_ = LogState::dormant;
   std::string failure_reason_;
+  bool may_lack_records_ = false;
   uint64_t generation_ = 1;
 
   Offset log_start_;

@@ -152,6 +152,7 @@ void Log::loaded(LoadJob& job) {
                      {"high_watermark", high_watermark_.value()}});
   }
   for (const RecoveryTruncation& truncation : output.truncations) {
+    may_lack_records_ |= truncation.may_be_damage;
     host_.sink.warn("recovery truncated a log", {{"partition", partition_.text()},
                                                  {"offset", truncation.at.value()},
                                                  {"bytes", truncation.size},

@@ -369,7 +369,7 @@ Instant PartitionLeader::next_deadline(Duration lag_max) const {
 
 // A request in flight may still be applied, so this one waits for its result.
 Instant PartitionLeader::resign(Instant now) {
-  if (in_flight_ || std::ranges::none_of(followers_, &Follower::in_isr_or_elr)) return Instant::never();
+  if (in_flight_ || !has_electable_follower()) return Instant::never();
   if (pending_isr_.has_value() || now < send_at_) return send_at_;
   pending_isr_ = {.topic = topic_,
                   .index = index_,

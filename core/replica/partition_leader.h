@@ -155,6 +155,9 @@ class PartitionLeader {
   // Decides whether to shrink or expand the ISR. Call it when a follower has reported progress, and at next_deadline().
   void maybe_alter_isr(const LocalState& local, Duration lag_max);
   [[nodiscard]] Instant next_deadline(Duration lag_max) const;
+  [[nodiscard]] bool has_electable_follower() const {
+    return std::ranges::any_of(followers_, &Follower::in_isr_or_elr);
+  }
   // The leader's log has failed. Requests an ISR without this broker, so that a complete replica is elected. Returns
   // when to call this again.
   Instant resign(Instant now);

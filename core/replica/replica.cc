@@ -32,7 +32,12 @@ ReplicaState Replica::state() const {
     case LogState::ready: break;
     default: return ReplicaState::loading;
   }
+  if (hands_over()) return ReplicaState::loading;
   return is_leader() ? ReplicaState::leading : ReplicaState::following;
+}
+
+bool Replica::hands_over() const {
+  return log_.may_lack_records() && as_leader_ != nullptr && as_leader_->has_electable_follower();
 }
 
 ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
@@ -41,7 +46,7 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
     if (claimed < leader_epoch_) return ErrorCode::fenced_leader_epoch;
     if (claimed > leader_epoch_) return ErrorCode::unknown_leader_epoch;
   }
-  return is_leader() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
+  return is_leader() && !hands_over() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
 bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->has_min_isr() : in_isr_; }
@@ -172,7 +177,7 @@ void Replica::on_log_notice(std::optional<JobId> job) {
 // that this log was written under, and it is not safe to write to it.
 void Replica::begin_epoch() {
   const bool leader_has_begun = as_leader_ == nullptr || as_leader_->has_begun();
-  if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready) return;
+  if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready || hands_over()) return;
   // What readers have seen before a restart they see after it, even if the ISR is too small now.
   high_watermark_ = std::clamp(std::max(high_watermark_, log_.last_high_watermark()), log_.log_start(), log_.log_end());
   if (is_leader() && !epoch_begun_) {
@@ -184,6 +189,7 @@ void Replica::begin_epoch() {
       return;
     }
     epoch_start_ = log_.log_end();
+    log_.set_complete();  // no other replica is known to have more
   }
   if (as_leader_ != nullptr)
     as_leader_->begin_epoch(epoch_start_, local_state());  // perhaps late: replicas were added to a single one
@@ -250,7 +256,7 @@ bool Replica::has_request_due() const {
 }
 
 void Replica::poll() {
-  const bool resigns = as_leader_ != nullptr && state() == ReplicaState::failed;
+  const bool resigns = as_leader_ != nullptr && (state() == ReplicaState::failed || hands_over());
   if (!ready() && !resigns) return;  // the log's notice comes here again
   Instant next = as_follower_ == nullptr ? Instant::never() : as_follower_->next_deadline();
   if (as_leader_ != nullptr) {
@@ -295,6 +301,7 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
   if (waits_for_space()) return as_follower_->on_disconnect(context_.now);
   if (!as_follower_->on_batches(data, log_, wall, context_.now)) return;
   follow_high_watermark(data.high_watermark);
+  if (log_.log_end() >= data.high_watermark) log_.set_complete();
   const Offset start = std::min(data.log_start, high_watermark_);
   if (start > log_.log_start() && log_.raise_log_start(start).ok()) context_.log_starts.push_back(number());
 }

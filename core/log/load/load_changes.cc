@@ -29,6 +29,7 @@ std::vector<RecoveryTruncation> truncations_of(const PartitionFiles& files, cons
   const SegmentContent& last = log.segments.back().content;
   RecoveryTruncation front{.reason = "the segments are below the log start offset", .at = files.segments.front().base};
   RecoveryTruncation tail{.reason = reason_of(log.stop), .at = last.end()};
+  tail.may_be_damage = log.stop == SegmentScan::Stop::damaged || log.stop == SegmentScan::Stop::out_of_order;
   for (const SegmentFile& file : files.segments) {
     if (file.base == last.base() && last_was_read) tail.size += file.size - last.size();
     if (file.base >= log.segments.front().content.base() && file.base <= last.base()) continue;

@@ -28,7 +28,8 @@ struct RecoveryTruncation {
   std::string_view reason;
   Offset at;  // where they began
   int64_t size = 0;
-  size_t segment_count = 0;  // that were deleted whole
+  size_t segment_count = 0;    // that were deleted whole
+  bool may_be_damage = false;  // they begin with a wrong batch, which a crash seldom leaves
 };
 
 // A log as a load found it.

@@ -156,6 +156,33 @@ TEST_F(Repair, heals_two_damaged_replicas_without_a_reader) {
   }
 }
 
+// No checkpoint has these records yet, so the recovery takes the damage for a torn write.
+TEST_F(Repair, lets_no_replica_lead_that_a_recovery_has_truncated_at_damage) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {.settings = {{"ottla.default.durability", "persisted"}}}));
+    write_some_pages();
+    const size_t damaged = leader();
+    for (size_t node = 0; node < 3; ++node) {
+      if (node == damaged || seed > 2) seed % 2 == 0 ? machine(node).kill() : machine(node).cut_power();
+    }
+    int64_t position = 0;
+    for_each_stored_batch(machine(damaged), partitions_[0], [&](const BatchView& batch, const BatchPlace& place) {
+      if (place.position < 2 * kPageSize) position = place.position + static_cast<int64_t>(batch.size()) - 1;
+    });
+    damage(damaged, position);
+    for (size_t step = 0; step < 3; ++step) {
+      SimMachine& next = machine((damaged + step) % 3);
+      ASSERT_TRUE(next.running() || next.start());
+      world_->run(Duration::from_s(1));
+    }
+    EXPECT_EQ(machine(damaged).log().count_of("recovery truncated a log"), 1U);
+    EXPECT_TRUE(keeps_writing());
+    EXPECT_TRUE(until([&] { return is_in_sync(); }));
+    expect_all_records();
+  }
+}
+
 TEST_F(Repair, loses_nothing_if_all_replicas_are_damaged_in_different_places) {
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     SCOPED_TRACE(seed);
