@@ -28,6 +28,11 @@ class PartitionCreator {
     if (topic == nullptr) return refuse(ErrorCode::unknown_topic_or_partition, "No topic has this name.");
     if (topic->name == kSchemasTopic)
       return refuse(ErrorCode::invalid_partitions, "The topic holds the schema registry, which has one partition.");
+    if (topic->name == kOffsetsTopic || topic->name == kTransactionStateTopic) {
+      return refuse(ErrorCode::invalid_partitions,
+                    "Coordinators are found by the number of this topic's partitions. With another number they would "
+                    "lose their groups or transactions.");
+    }
     const size_t existing = topic->partitions.size();
     if (requested.count < 0 || static_cast<size_t>(requested.count) < existing) {
       return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(existing) + " partition(s), and " +
