@@ -202,6 +202,11 @@ IoResult<> PosixDisk::sync_all() {
 }
 
 IoResult<DiskSpace> PosixDisk::space() {
+  // Files that are open take writes even when their directory was removed. So nothing else would notice that soon.
+  if (struct stat root{}; ::fstat(root_.number(), &root) == 0 && root.st_nlink == 0) {
+    errno = ENOENT;
+    return last_os_failure(IoOperation::space);
+  }
   struct statvfs status {};
   if (retry_interrupted([&] { return ::fstatvfs(root_.number(), &status); }) < 0) {
     return last_os_failure(IoOperation::space);
