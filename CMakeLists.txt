@@ -129,6 +129,10 @@ ottla_module(cluster/client USES core/base core/model core/os core/record core/w
 ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client core/json core/http core/registry core/broker cluster/net cluster/http cluster/schema cluster/admin cluster/client cluster/node cluster/embedded LINKS nlohmann_json::nlohmann_json CLI11::CLI11 PROGRAM ottla)
 ottla_module(capi USES core/base core/model core/client core/record core/os core/json core/registry core/sim/lab cluster/schema cluster/client cluster/embedded LINKS ottla_headers)
 
+# The linker takes the test's own copy of each template that the libraries use too. Unoptimised, those slow every seed.
+if(TARGET core_sim_world_test)
+  target_compile_options(core_sim_world_test PRIVATE -O1)
+endif()
 if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing
   target_link_options(sasl_fuzz PRIVATE LINKER:--wrap=_ZN5ottla6pbkdf2ENS_4Sha2ENS_9BytesViewES1_i)
 endif()
