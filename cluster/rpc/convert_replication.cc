@@ -111,13 +111,14 @@ ReplicationProgress::Partition read_progress_partition(peer::ReplicationProgress
 }
 
 void write(const RepairMessage& value, peer::ReplicationMessage::Builder message) {
-  const auto& [topic, index, start, end, is_response, batches] = value;
+  const auto& [topic, index, start, end, is_response, batches, is_complete] = value;
   auto to = message.initRepair();
   ottla::write(topic, to.initTopic());
   to.setPartition(index.value());
   to.setStart(start.value());
   to.setEnd(end.value());
   to.setIsResponse(is_response);
+  to.setIsComplete(is_complete);
   to.setBatches(data_of(batches));
 }
 
@@ -197,7 +198,8 @@ std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Rea
                            .start = Offset(from.getStart()),
                            .end = Offset(from.getEnd()),
                            .is_response = from.getIsResponse(),
-                           .batches = read_data(from.getBatches())};
+                           .batches = read_data(from.getBatches()),
+                           .is_complete = from.getIsComplete()};
     }
   }
   return std::nullopt;

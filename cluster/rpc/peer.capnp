@@ -528,6 +528,7 @@ struct ReplicationMessage @0xcaa209ed801bf966 {
       end @11 :Int64;
       isResponse @12 :Bool;
       batches @13 :Data;
+      isComplete @14 :Bool;
     }
   }
 }

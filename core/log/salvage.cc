@@ -163,6 +163,16 @@ bool LogSurvey::lacks(const BatchView& batch) const {
          std::ranges::any_of(segments, [&](const Segment& one) { return std::ranges::any_of(one.gaps, holds); });
 }
 
+bool LogSurvey::is_complete_elsewhere(OffsetRange range) const {
+  while (range.start < range.end) {
+    const auto found = std::ranges::find_if(
+        complete, [&](const OffsetRange& one) { return one.start <= range.start && range.start < one.end; });
+    if (found == complete.end()) return false;
+    range.start = found->end;
+  }
+  return true;
+}
+
 SalvageJob::SalvageJob(Disk& disk, Marks& marks, std::string directory)
     : Job(JobPriority::request), directory_{.disk = disk, .marks = marks, .name = std::move(directory)} {}
 
@@ -277,23 +287,37 @@ LoadResult<Job::Step> ExtractJob::advance() {
     directories_.pop_back();
     OTTLA_TRY(const PartitionListing listing, list_partition_directory(directory_));
     segments_ = segments_of(listing.files);
-    std::erase_if(segments_,
-                  [&](const auto& one) { return one.offset_end <= wanted_.start || one.base >= wanted_.end; });
+    std::erase_if(segments_, [&](const auto& one) { return one.offset_end <= wanted_.start; });
+    is_intact_ = !segments_.empty() && segments_.front().base <= wanted_.start;
+    later_count_ = 0;
     std::ranges::reverse(segments_);
     return Step::more;
   }
   if (reader_ == nullptr) {
     OTTLA_TRY_DONE(open(segments_.back(), kNoOffsetMax, {}));
+    segment_end_ = segments_.back().offset_end;
     segments_.pop_back();
   }
   for (size_t size = 0; size < kSalvageStepSize;) {
     OTTLA_TRY(Bytes batch, reader_->next());
-    if (batch.empty() || reader_->end() > wanted_.end) {
+    if (batch.empty()) {
+      is_intact_ &= reader_->end() >= segment_end_ || !reader_->has_skipped();
       reader_.reset();
       break;
     }
     size += batch.size();
     const BatchView view = view_of(batch);
+    const auto spans = [&](Offset offset) { return view.base_offset() < offset && offset < view.next_offset(); };
+    if (reader_->has_skipped() && view.base_offset() > wanted_.start) is_intact_ = false;
+    if (view.record_count() > 0 && (spans(wanted_.start) || spans(wanted_.end))) is_intact_ = false;  // it has diverged
+    if (reader_->end() > wanted_.end) {
+      // The first one could be a batch of the range whose offset is damaged.
+      if (++later_count_ < 2) continue;
+      is_complete_ |= is_intact_;
+      segments_.clear();
+      reader_.reset();
+      break;
+    }
     // An empty batch of the log may stand for one that the folder still has.
     const auto known = found_.find(view.base_offset());
     if (view.base_offset() < wanted_.start || known != found_.end() || view.record_count() == 0) continue;
@@ -390,8 +414,9 @@ IoResult<> MendJob::fill(const Gap& gap) {
     donated_size += std::ssize(next->second);
     at = view_of(next->second).next_offset();
   }
+  if (!is_compacted || survey_.is_complete_elsewhere(gap)) return {};
   // Compaction has removed many of its offsets. So only the number of bytes shows whether something is missing.
-  if (!is_compacted || donated_size >= std::max<int64_t>(reader_->skipped_size(), 1)) return {};
+  if (donated_size >= std::max<int64_t>(reader_->skipped_size(), 1)) return {};
   OTTLA_TRY(const bool had_no_records, reader_->has_skipped_empty_batch());
   return had_no_records ? IoResult<>() : report_loss(gap);
 }

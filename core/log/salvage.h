@@ -58,9 +58,12 @@ struct LogSurvey {
   };
   DamagedLog log;
   std::vector<Segment> segments{};  // those with gaps
+  // Another replica has no damage in these. What it lacks there, compaction has removed.
+  std::vector<OffsetRange> complete{};
 
   // Whether a batch of another replica is one that this log has lost.
   [[nodiscard]] bool lacks(const BatchView& batch) const;
+  [[nodiscard]] bool is_complete_elsewhere(OffsetRange range) const;
 };
 
 class IntactBatches;
@@ -114,6 +117,8 @@ class ExtractJob final : public SalvageJob {
   // All that the directories have from the start of the range up to end(), which is lower than its end if that is much.
   [[nodiscard]] Bytes batches() const;
   [[nodiscard]] Offset end() const { return wanted_.end; }
+  // Whether one of the directories reaches over that range, and has no damage in it.
+  [[nodiscard]] bool is_complete() const { return is_complete_; }
 
  private:
   LoadResult<Step> advance() override;
@@ -123,6 +128,11 @@ class ExtractJob final : public SalvageJob {
   OffsetRange wanted_;
   std::map<Offset, Bytes> found_;
   size_t found_size_ = 0;
+  bool is_complete_ = false;
+  // Of the directory that is being read:
+  Offset segment_end_;
+  bool is_intact_ = false;
+  int later_count_ = 0;  // batches behind the range
 };
 
 class MendJob final : public SalvageJob {

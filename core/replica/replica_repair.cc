@@ -235,16 +235,20 @@ void ReplicaRepair::on_response(BrokerId from, const RepairMessage& response) {
   if (ranges == salvage.unanswered.end() || ranges->second.empty()) return;
   OffsetRange& asked = ranges->second.back();
   if (response.start != asked.start || response.end <= asked.start) return;
+  bool is_complete = response.is_complete;
   for (BytesView rest = response.batches; !rest.empty();) {
     const auto batch = BatchView::first_of(rest);
     if (!batch.ok()) return;
     rest = rest.from(batch->size());
-    if (!salvage.survey->lacks(*batch) || salvage.donated.contains(batch->base_offset())) continue;
+    const bool is_lacking = salvage.survey->lacks(*batch);
+    is_complete &= is_lacking;  // or that replica has diverged
+    if (!is_lacking || salvage.donated.contains(batch->base_offset())) continue;
     salvage.donated.emplace(batch->base_offset(), Bytes::copy_of(batch->bytes()));
     salvage.donated_size += batch->size();
   }
   if (salvage.donated_size > kDonatedSizeMax)
     return give_up_salvage("too much of it is missing; elect another replica uncleanly");
+  if (is_complete) salvage.survey->complete.push_back({response.start, response.end});
   asked.start = response.end;
   if (asked.start >= asked.end) ranges->second.pop_back();
   salvage.began = salvage.next_request = next_step_ = context_.now;
@@ -260,6 +264,7 @@ bool ReplicaRepair::completed(JobId id, Job& result) {
     }
     done.response.end = job.end();
     done.response.batches = job.batches();
+    done.response.is_complete = job.is_complete();
     outbox_.push_back({.to = done.asker, .message = std::move(done.response)});
     return true;
   }

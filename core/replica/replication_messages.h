@@ -102,7 +102,8 @@ struct RepairMessage {
   Offset start;
   Offset end;  // a response may have a lower one than its request
   bool is_response = false;
-  Bytes batches{};  // all that the replica has intact between the two
+  Bytes batches{};           // all that the replica has intact between the two
+  bool is_complete = false;  // it has no damage there, so it lacks only what compaction has removed
 };
 
 using ReplicationMessage =
