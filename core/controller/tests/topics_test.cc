@@ -140,6 +140,14 @@ TEST_F(Partitions, their_number_can_only_grow) {
   EXPECT_EQ(cluster.image().find_topic("a")->partitions[4].leader, BrokerId(1));
 }
 
+TEST_F(Partitions, the_topics_of_coordinators_get_no_more) {
+  for (const char* name : {"__consumer_offsets", "__transaction_state"}) {
+    create(name, 2);
+    EXPECT_EQ(add_partitions(name, 3), ErrorCode::invalid_partitions);
+    EXPECT_EQ(cluster.image().find_topic(name)->partitions.size(), 2U);
+  }
+}
+
 TEST_F(Partitions, many_requests_together_stay_within_the_limits_of_a_topic_and_of_a_broker) {
   constexpr auto kStep = static_cast<int32_t>(limits::kPartitionsPerRequestMax);
   constexpr auto kMost = static_cast<int32_t>(limits::kPartitionsPerTopicMax);

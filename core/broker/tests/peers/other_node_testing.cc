@@ -6,7 +6,6 @@
 #include <stdexcept>
 
 #include "core/wire/messages/19_create_topics.h"
-#include "core/wire/messages/37_create_partitions.h"
 
 namespace ottla {
 namespace {
@@ -111,19 +110,6 @@ void TwoNodeHost::create_on(std::string_view name, const std::vector<int32_t>& n
   wire::CreateTopicsRequest request;
   request.topics = std::span(&topic, 1);
   EXPECT_EQ(call<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code, 0);
-}
-
-void TwoNodeHost::add_partition_on_peer(std::string_view name) {
-  const int32_t node = kOther.value();
-  wire::CreatePartitionsRequest::Assignment assignment;
-  assignment.broker_ids = std::span(&node, 1);
-  wire::CreatePartitionsRequest::Topic topic;
-  topic.name = name;
-  topic.count = static_cast<int32_t>(broker().image()->find_topic(name)->partitions.size()) + 1;
-  topic.assignments = wire::Array<wire::CreatePartitionsRequest::Assignment>(std::span(&assignment, 1));
-  wire::CreatePartitionsRequest request;
-  request.topics = std::span(&topic, 1);
-  EXPECT_EQ(call<wire::CreatePartitionsResponse>(client, request, 3).results[0].error_code, 0);
 }
 
 const PartitionImage& TwoNodeHost::partition(std::string_view topic, int32_t index) {

@@ -32,8 +32,6 @@ struct TwoNodeHost : TransactionHost {
   void create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count = 1);
   // Node 2 leads the partition, and asks for another ISR.
   void set_isr(std::string_view name, const std::vector<int32_t>& nodes);
-  // Adds a partition on node 2 to a topic.
-  void add_partition_on_peer(std::string_view name);
   // Fences node 2 and lets it return, so that it leads its partitions in a new epoch.
   void renew_leadership();
   [[nodiscard]] const PartitionImage& partition(std::string_view topic, int32_t index = 0);

@@ -151,8 +151,8 @@ TEST_F(CoordinatorHere, does_not_respond_on_a_later_link) {
 class CoordinatorElsewhere : public testing::Test {
  protected:
   CoordinatorElsewhere() {
-    host.add_partition_on_peer("__transaction_state");
-    while (coordinating_partition(id, 2) != PartitionIndex(1)) id += "d";
+    host.delete_topic("__transaction_state");
+    host.create_on_peer("__transaction_state");
   }
   void send(wire::Version version, int32_t sequence = 0) {
     SinglePartitionProduce one(
