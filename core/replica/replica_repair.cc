@@ -21,6 +21,12 @@ bool may_be_elected(const PartitionImage& partition, BrokerId broker) {
   return std::ranges::count(partition.isr(), broker) + std::ranges::count(partition.elr(), broker) > 0;
 }
 
+// Whether no other replica can be elected at the moment.
+bool is_last_replica(const MetadataImage& image, const PartitionImage& partition, BrokerId self) {
+  const auto is_down = [&](BrokerId id) { return image.find_broker(id) == nullptr || image.find_broker(id)->fenced; };
+  return partition.leader == self && partition.isr().size() == 1 && std::ranges::all_of(partition.elr(), is_down);
+}
+
 }  // namespace
 
 std::string_view text(DamageState state) {
@@ -43,6 +49,7 @@ ReplicaRepair::ReplicaRepair(Owner& owner, ReplicaContext& context, std::vector<
 
 void ReplicaRepair::on_log_notice(const Replica& replica) {
   const LogState state = replica.log().state();
+  if (replica.log().may_lack_records()) truncated_.try_emplace(replica.number(), context_.now);
   if (state == LogState::ready && !found_.empty()) {
     const auto found = found_.find(replica.partition());
     if (found != found_.end() && std::exchange(found->second.is_mended, false))
@@ -72,8 +79,9 @@ void ReplicaRepair::note_repaired(const TopicPartition& partition, Found& found)
 }
 
 void ReplicaRepair::tick(const MetadataImage& image, Timestamp wall) {
-  if (failed_.empty() || context_.now < next_step_) return;
+  if (context_.now < next_deadline()) return;
   next_step_ = context_.now + kRepairInterval;
+  check_truncated(image);
   size_t discard_count = 0;
   for (auto at = failed_.begin(); at != failed_.end() && discard_count < kDiscardsPerTurnMax;) {
     if (Replica* replica = owner_.find(at->first)) {
@@ -88,6 +96,27 @@ void ReplicaRepair::tick(const MetadataImage& image, Timestamp wall) {
   if (discard_count > 0) next_step_ = context_.now;
 }
 
+bool ReplicaRepair::accepts_loss(const MetadataImage& image, const TopicImage& topic) const {
+  return DurabilityPolicies(image, node_).of(image.configs(ConfigResource::Type::topic, topic.name)).unclean_election;
+}
+
+void ReplicaRepair::check_truncated(const MetadataImage& image) {
+  std::erase_if(truncated_, [&](const auto& entry) {
+    Replica* replica = owner_.find(entry.first);
+    if (replica == nullptr || !replica->log().may_lack_records()) return true;
+    if (!replica->hands_over() || context_.now - entry.second < kDonorWaitMax) return false;
+    const TopicImage* topic = image.find_topic(replica->topic_id());
+    const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica->partition().partition);
+    if (partition == nullptr || !is_last_replica(image, *partition, context_.self) || !accepts_loss(image, *topic))
+      return false;
+    sink_.warn("leads with a truncated log, because unclean elections are enabled",
+               {{"partition", replica->partition().text()}, {"log_end", replica->log().log_end().value()}});
+    replica->log().set_complete();
+    replica->on_log_notice(std::nullopt);
+    return true;
+  });
+}
+
 bool ReplicaRepair::step(Replica& replica, Failed& failed, const MetadataImage& image, Timestamp wall) {
   const TopicImage* topic = image.find_topic(replica.topic_id());
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica.partition().partition);
@@ -97,14 +126,11 @@ bool ReplicaRepair::step(Replica& replica, Failed& failed, const MetadataImage& 
   const bool is_salvaged = salvage_.has_value() && salvage_->log == replica.number();
   if (is_salvaged && salvage_->job.has_value()) return false;
 
-  const auto is_down = [&](BrokerId id) { return image.find_broker(id) == nullptr || image.find_broker(id)->fenced; };
-  if (partition->leader == context_.self && is_damaged && partition->isr().size() == 1 &&
-      std::ranges::all_of(partition->elr(), is_down)) {
-    const bool accepts_loss =
-        DurabilityPolicies(image, node_).of(image.configs(ConfigResource::Type::topic, topic->name)).unclean_election;
+  if (is_damaged && is_last_replica(image, *partition, context_.self)) {
+    const bool may_lose = accepts_loss(image, *topic);
     const bool has_others = partition->replicas().size() - partition->adding().size() > 1;
-    if (is_salvaged || (!salvage_.has_value() && (has_others || accepts_loss) && context_.now >= failed.next_try))
-      continue_salvage(replica, *partition, accepts_loss, wall);
+    if (is_salvaged || (!salvage_.has_value() && (has_others || may_lose) && context_.now >= failed.next_try))
+      continue_salvage(replica, *partition, may_lose, wall);
     return false;
   }
   if (is_salvaged) salvage_.reset();
@@ -151,8 +177,7 @@ void ReplicaRepair::discard(Replica& replica) {
 
 // --- The last replica
 
-void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& partition, bool accepts_loss,
-                                     Timestamp wall) {
+void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose, Timestamp wall) {
   Log& log = replica.log();
   LogDirectory& logs = *directories_[directory_of(log.number())];
   if (logs.has_jobs(log)) return;
@@ -177,7 +202,7 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
   std::erase_if(salvage.unanswered,
                 [&](const auto& one) { return one.second.empty() || !partition.has_replica(one.first); });
   const bool is_late = context_.now - salvage.began >= kDonorWaitMax;
-  if (salvage.unanswered.empty() || (is_late && accepts_loss)) {
+  if (salvage.unanswered.empty() || (is_late && may_lose)) {
     salvage.job = logs.start(log.number(), std::make_unique<MendJob>(logs.disk, logs.marks, std::move(*salvage.survey),
                                                                      std::move(salvage.donated), wall));
     salvage.survey.reset();
@@ -326,6 +351,13 @@ std::vector<DamageReport> ReplicaRepair::reports(size_t directory) {
   std::vector<DamageReport> all;
   for (const Loss& loss : losses_) {
     if (loss.directory == directory) all.push_back(loss.report);
+  }
+  for (const auto& [number, since] : truncated_) {
+    const Replica* replica = directory_of(number) == directory ? owner_.find(number) : nullptr;
+    if (replica == nullptr || !replica->hands_over() || all.size() >= kDamageReportsMax) continue;
+    all.push_back({replica->partition().text(), DamageState::damaged,
+                   "its recovery has truncated it at offset " + std::to_string(replica->log().log_end().value()) +
+                       ", and it serves nothing until a replica in the ISR or the ELR can lead"});
   }
   for (const bool is_repaired : {false, true}) {
     for (const auto& [partition, found] : found_) {

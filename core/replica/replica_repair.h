@@ -9,7 +9,8 @@
 //                  they have set aside. So a record is lost only if it is damaged on all replicas
 //
 // The last replica waits until all others have answered, and a partition's only replica stays quarantined: an operator
-// may have a disk or a backup. With unclean.leader.election.enable both go on with what there is.
+// may have a disk or a backup. A leader whose recovery has truncated its log waits for the replicas in the ELR
+// (Replica::hands_over()). With unclean.leader.election.enable all three go on with what there is.
 #pragma once
 
 #include <functional>
@@ -55,7 +56,9 @@ class ReplicaRepair {
   void on_removed(const TopicPartition& partition) { found_.erase(partition); }
   void on_image() { next_step_ = std::min(next_step_, context_.now); }
   void tick(const MetadataImage& image, Timestamp wall);
-  [[nodiscard]] Instant next_deadline() const { return failed_.empty() ? Instant::never() : next_step_; }
+  [[nodiscard]] Instant next_deadline() const {
+    return failed_.empty() && truncated_.empty() ? Instant::never() : next_step_;
+  }
   void receive(BrokerId from, const RepairMessage& message, const MetadataImage& image);
   void drain_messages(std::vector<ReplicationEnvelope>& out);
   bool completed(JobId id, Job& result);
@@ -101,10 +104,12 @@ class ReplicaRepair {
     RepairMessage response;
   };
 
+  [[nodiscard]] bool accepts_loss(const MetadataImage& image, const TopicImage& topic) const;
+  void check_truncated(const MetadataImage& image);
   // Returns whether it has changed files.
   bool step(Replica& replica, Failed& failed, const MetadataImage& image, Timestamp wall);
   void discard(Replica& replica);
-  void continue_salvage(Replica& replica, const PartitionImage& partition, bool accepts_loss, Timestamp wall);
+  void continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose, Timestamp wall);
   void give_up_salvage(std::string_view why);
   void on_response(BrokerId from, const RepairMessage& response);
   void note_loss(size_t directory, std::string file);
@@ -117,7 +122,8 @@ class ReplicaRepair {
   Jobs& jobs_;
   LogSink& sink_;
   std::map<LogNumber, Failed> failed_;
-  std::map<TopicPartition, Found> found_;  // at most one for each replica
+  std::map<LogNumber, Instant> truncated_;  // logs that may lack records, and when they were loaded
+  std::map<TopicPartition, Found> found_;   // at most one for each replica
   std::vector<Loss> losses_;
   std::optional<Salvage> salvage_;
   std::optional<Extraction> extraction_;

@@ -74,6 +74,19 @@ def test_an_only_replica_drops_its_damaged_records_when_it_is_told_to(fleet):
     assert nodes.run("consume", "orders") == "tea\nsugar\n"
 
 
+def test_a_leader_with_a_truncated_log_says_that_it_waits_and_loses_nothing(fleet):
+    nodes = fleet({"min.insync.replicas": 2}).start()
+    fill(nodes, "orders", "--partitions", "1", "--replication-factor", "2")
+    leader, follower = (nodes[id] for id in replicas(nodes, "orders")[0])
+    follower.stop(signal.SIGKILL), leader.stop(signal.SIGKILL)
+    damage(leader, "orders", 100)
+    leader.start()
+    assert eventually(lambda: "recovery has truncated it" in nodes.run("scrub", "--status", check=False).stdout)
+    assert f"orders-0 is damaged on node {leader.id}" in report(nodes)
+    follower.start().await_ready()
+    assert eventually(lambda: report(nodes).endswith("Nothing is wrong.")) and has_all_records(nodes, "orders")
+
+
 def test_a_full_leader_hands_over_and_returns(fleet):
     nodes = fleet({"min.insync.replicas": 2})
     with contextlib.ExitStack() as cleanup:

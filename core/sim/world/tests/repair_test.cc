@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "core/log/salvage.h"
+#include "core/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/world.h"
@@ -94,6 +95,14 @@ class Repair : public testing::Test {
     ASSERT_TRUE(machine(node).disk().flip_bit(kSegment, position, bit));
     machine(node).disk().drop_cache();
   }
+  // The last byte of an early batch, so that its header stays intact.
+  void damage_records(size_t node) {
+    int64_t position = 0;
+    for_each_stored_batch(machine(node), partitions_[0], [&](const BatchView& batch, const BatchPlace& place) {
+      if (place.position < 2 * kPageSize) position = place.position + static_cast<int64_t>(batch.size()) - 1;
+    });
+    damage(node, position);
+  }
   bool replicas_are_equal() {
     const StoredReplica first = read_stored_replica(machine(0), partitions_[0]);
     return first == read_stored_replica(machine(1), partitions_[0]) &&
@@ -166,11 +175,7 @@ TEST_F(Repair, lets_no_replica_lead_that_a_recovery_has_truncated_at_damage) {
     for (size_t node = 0; node < 3; ++node) {
       if (node == damaged || seed > 2) seed % 2 == 0 ? machine(node).kill() : machine(node).cut_power();
     }
-    int64_t position = 0;
-    for_each_stored_batch(machine(damaged), partitions_[0], [&](const BatchView& batch, const BatchPlace& place) {
-      if (place.position < 2 * kPageSize) position = place.position + static_cast<int64_t>(batch.size()) - 1;
-    });
-    damage(damaged, position);
+    damage_records(damaged);
     for (size_t step = 0; step < 3; ++step) {
       SimMachine& next = machine((damaged + step) % 3);
       ASSERT_TRUE(next.running() || next.start());
@@ -180,6 +185,33 @@ TEST_F(Repair, lets_no_replica_lead_that_a_recovery_has_truncated_at_damage) {
     EXPECT_TRUE(keeps_writing());
     EXPECT_TRUE(until([&] { return is_in_sync(); }));
     expect_all_records();
+  }
+}
+
+TEST_F(Repair, lets_a_truncated_replica_wait_for_the_elr_unless_unclean_elections_are_enabled) {
+  for (const bool is_unclean : {false, true}) {
+    SCOPED_TRACE(is_unclean);
+    ASSERT_NO_FATAL_FAILURE(
+        begin(1, {.factor = 2,
+                  .settings = {{"ottla.default.durability", "persisted"},
+                               {"unclean.leader.election.enable", is_unclean ? "true" : "false"}}}));
+    write_some_pages();
+    stop_writing();
+    const size_t damaged = leader();
+    const size_t other = static_cast<size_t>(partition().replicas()[1].value()) - 1;
+    for (const size_t node : {other, damaged}) machine(node).kill();
+    damage_records(damaged);
+    ASSERT_TRUE(machine(damaged).start());
+    const auto leads = [&] {
+      if (!machine(damaged).ready()) return false;
+      const Replica* replica = machine(damaged).broker().replica(*image().find_topic("t"), PartitionIndex(0));
+      return replica != nullptr && replica->state() == ReplicaState::leading;
+    };
+    EXPECT_FALSE(until(leads, 20)) << "it does not wait";
+    EXPECT_EQ(until(leads, 20), is_unclean);
+    ASSERT_TRUE(machine(other).start());
+    EXPECT_TRUE(until([&] { return is_in_sync(); }));
+    if (!is_unclean) expect_all_records();
   }
 }
 
