@@ -111,10 +111,12 @@ void DiskMonitor::read_space(Instant now) {
 
 // Without the file the rest of the reserve still holds, so a file system that cannot preallocate is no error.
 void DiskMonitor::hold_reserve(bool holds) {
-  if (std::exchange(holds_reserve_, holds) == holds) return;
-  if (!unlink_if_exists(logs_.disk, std::string(kReserveFile)).ok() || !holds) return;
-  if (const auto file = logs_.disk.create(kReserveFile); file.ok())
-    (void)(*file)->preallocate(std::min(reserve_ / 4, kReserveFileSizeMax));
+  const std::optional<bool> held = std::exchange(holds_reserve_, holds);
+  if (held == holds) return;
+  const int64_t whole_size = std::min(reserve_ / 4, kReserveFileSizeMax);
+  const int64_t size = holds ? whole_size : held.has_value() ? whole_size / 2 : 0;
+  if (!unlink_if_exists(logs_.disk, std::string(kReserveFile)).ok() || size == 0) return;
+  if (const auto file = logs_.disk.create(kReserveFile); file.ok()) (void)(*file)->preallocate(size);
 }
 
 }  // namespace ottla

@@ -2,7 +2,8 @@
 //
 // Space. The reserve is ottla.disk.reserve.bytes, and at most 5 % of the disk. The directory is full when less than that
 // is free, and until half as much again is. Another program may take the reserve. So the file `ottla.reserve` holds a
-// part of it, and is deleted when the disk is full: then the metadata log can still record that, and a node can start.
+// part of it. Half of the file is freed when the disk becomes full, so that the metadata log can still record that. The
+// rest is freed when the node starts on a full disk.
 // The space is read once a second, and whenever the logs may have used half of what was left.
 //
 // Failure. After an error of any operation, a job writes and syncs a small file. The disk has failed if that fails
