@@ -1,6 +1,7 @@
 #include "core/controller/auto_balancer.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "core/balance/planner.h"
@@ -121,17 +122,17 @@ std::vector<PlannedMove> AutoBalancer::step(const ImagePtr& image, const BrokerS
     if (dead_count() > 0) status_ = "The replicas of dead nodes are not rebuilt, because " + outage + ".";
     return {};
   }
-  if (const auto running = static_cast<size_t>(image->counts().partitions().reassigning); running > 0) {
+  const auto running = static_cast<size_t>(image->counts().partitions().reassigning);
+  if (StuckMoves stuck = running == 0 ? StuckMoves() : find_stuck_moves(*image); running > stuck.other_count) {
     if (dead_count() > 0)
       status_ = "The replicas of dead nodes are rebuilt when the running reassignments are complete.";
     if (is_moving_)
       status_ = "The controller is moving " + partition_count_text(running + planned_.size()) +
                 ". `ottla balance --pause` stops it.";
-    std::vector<PlannedMove> cancelled = cancel_stuck_moves(*image);
-    if (!cancelled.empty())
-      sink_.warn("cancels moves to a node that is dead or full", {{"partitions", cancelled.size()}});
-    if (!cancelled.empty() || !is_moving_) planned_.clear();
-    return cancelled;
+    if (!stuck.changed.empty())
+      sink_.warn("cancels or changes moves that wait for a dead or full node", {{"partitions", stuck.changed.size()}});
+    if (!stuck.changed.empty() || !is_moving_) planned_.clear();
+    return std::move(stuck.changed);
   }
   std::vector<PlannedMove> moves = take_planned_moves(*image);
   is_moving_ = !moves.empty();
@@ -178,30 +179,46 @@ std::string AutoBalancer::find_outage(const MetadataImage& image) const {
   return {};
 }
 
-// Such a move would never complete, and all others wait for it.
-std::vector<PlannedMove> AutoBalancer::cancel_stuck_moves(const MetadataImage& image) const {
-  std::vector<PlannedMove> moves;
+AutoBalancer::StuckMoves AutoBalancer::find_stuck_moves(const MetadataImage& image) const {
+  StuckMoves stuck;
   const auto has_full = [](const auto& one) { return !one.second->full.empty(); };
-  if (dead_count() == 0 && std::ranges::none_of(image.brokers(), has_full)) return moves;
-  image.for_each_topic([&](const TopicImage& topic) {
-    for (size_t at = 0; topic.counts.reassigning > 0 && at < topic.partitions.size() && moves.size() < kMovesAtOnceMax;
-         ++at) {
-      const PartitionImage& partition = topic.partitions[at];
-      const auto is_stuck = [&](BrokerId id) {
-        const auto node = nodes_.find(id);
-        if (node == nodes_.end() || contains(partition.isr(), id) || contains(partition.elr(), id)) return false;
-        return node->second == NodeState::dead || has_full_directory(partition, {id, {}, image.find_broker(id)->full});
-      };
-      if (partition.is_pinned || partition.leader == kNoBroker || std::ranges::none_of(partition.adding(), is_stuck))
-        continue;
-      PlannedMove move{topic.id, PartitionIndex(static_cast<int32_t>(at)), replicas_of(partition),
-                       replicas_of(partition)};
+  if (dead_count() == 0 && std::ranges::none_of(image.brokers(), has_full)) return stuck;
+  const auto is_dead = [&](BrokerId id) { return nodes_.contains(id) && nodes_.at(id) == NodeState::dead; };
+  const DurabilityPolicies policies(image, node_);
+  const auto visit = [&](const TopicImage& topic, PartitionIndex index, const PartitionImage& partition) {
+    const auto is_in_sync = [&](BrokerId id) { return contains(partition.isr(), id); };
+    const auto cannot_join = [&](BrokerId id) {
+      if (!nodes_.contains(id) || is_in_sync(id) || contains(partition.elr(), id)) return false;
+      return is_dead(id) || has_full_directory(partition, {id, {}, image.find_broker(id)->full});
+    };
+    PlannedMove move{topic.id, index, replicas_of(partition), replicas_of(partition)};
+    bool may_change = !partition.is_pinned && partition.leader != kNoBroker;
+    if (std::ranges::any_of(partition.adding(), cannot_join)) {
       std::erase_if(move.to, [&](BrokerId id) { return contains(partition.adding(), id); });
-      moves.push_back(std::move(move));
+    } else if (partition.leader != kNoBroker) {
+      // If the move needs a replica on a dead node, one that was to go stays in its place.
+      std::erase_if(move.to, [&](BrokerId id) { return contains(partition.removing(), id); });
+      const size_t live_count = std::ranges::count_if(move.to, std::not_fn(is_dead));
+      if (live_count == move.to.size()) return;
+      const int64_t min_isr = policies.of(image.configs(ConfigResource::Type::topic, topic.name)).min_isr;
+      const bool has_enough =
+          partition.removing().empty() || live_count >= effective_min_isr(min_isr, move.to.size(), 0);
+      if (has_enough && std::ranges::none_of(partition.adding(), is_dead)) return;
+      const auto spare = std::ranges::find_if(partition.removing(), is_in_sync);
+      may_change &= spare != partition.removing().end();
+      if (may_change) *std::ranges::find_if(move.to, is_dead) = *spare;
     }
-    return moves.size() < kMovesAtOnceMax;
+    may_change ? stuck.changed.push_back(std::move(move)) : void(++stuck.other_count);
+  };
+  image.for_each_topic([&](const TopicImage& topic) {
+    for (size_t at = 0; topic.counts.reassigning > 0 && at < topic.partitions.size(); ++at) {
+      if (stuck.changed.size() == kMovesAtOnceMax) return false;
+      const PartitionImage& partition = topic.partitions[at];
+      if (partition.is_reassigning()) visit(topic, PartitionIndex(static_cast<int32_t>(at)), partition);
+    }
+    return true;
   });
-  return moves;
+  return stuck;
 }
 
 // If somebody has changed a partition since the plan, its other moves may be wrong, too.

@@ -5,7 +5,7 @@
 //                 only add to the load
 //   a balance     evens out replicas and leaders, when no node has come or gone for ottla.balance.delay.ms
 //
-// It starts some moves at a time, and only while no reassignment runs. It changes no pinned partition. Its moves are
+// It starts some moves at a time, and only while no reassignment makes progress. It changes no pinned partition. Its moves are
 // ordinary reassignments, so they are in the metadata and survive this controller. All else is lost with the leadership:
 // the next controller waits its own delays, and plans again.
 #pragma once
@@ -50,7 +50,12 @@ class AutoBalancer {
   void observe_nodes(const MetadataImage& image, const BrokerSessions& sessions, Instant now);
   // Why no dead node's replicas are rebuilt; empty if they may be.
   [[nodiscard]] std::string find_outage(const MetadataImage& image) const;
-  [[nodiscard]] std::vector<PlannedMove> cancel_stuck_moves(const MetadataImage& image) const;
+  // Reassignments that cannot complete.
+  struct StuckMoves {
+    std::vector<PlannedMove> changed;  // those that the controller may cancel, or give another target
+    size_t other_count = 0;
+  };
+  [[nodiscard]] StuckMoves find_stuck_moves(const MetadataImage& image) const;
   std::vector<PlannedMove> take_planned_moves(const MetadataImage& image);
   void plan_if_due(const ImagePtr& image, Instant now);
   void take_plan(Job& result, Instant now);
