@@ -385,7 +385,8 @@ std::string PeerLinks::compatibility_error(const PeerNode& other, BrokerId wante
   if (other.recovery != self_.recovery) {
     const PeerNode& later = other.recovery > self_.recovery ? other : self_;
     return describe(later) + " belongs to recovery " + std::to_string(later.recovery.value()) +
-           " of the metadata quorum, and " + describe(&later == &other ? self_ : other) + " does not";
+           " of the metadata quorum, and " + describe(&later == &other ? self_ : other) +
+           " does not; `ottla quorum recover --follow` sets or corrects the recovery of a node";
   }
   if (other.last_version < self_.first_version || other.first_version > self_.last_version) {
     return describe(other) + " speaks versions " + versions_text(other) + " of the protocol between nodes, and " +

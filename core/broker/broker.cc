@@ -452,12 +452,12 @@ void Broker::superseded_by(BrokerId peer, Offset later_recovery) {
   if (p.failure.has_value()) return;
   p.woken = true;
   const std::string data(p.options.disks.front()->name());
-  p.failure = StartError{"the metadata quorum was recovered without this node, as node " +
-                             std::to_string(peer.value()) + " reports. The data in " + data +
-                             " is kept. To bring the node back, start it with its node.id and an empty directory, or " +
-                             "first run `ottla quorum recover --follow " + std::to_string(later_recovery.value()) +
-                             " --data " + data + "`",
-                         ErrorCode::bad_setting};
+  p.failure = StartError{
+      "the metadata quorum was recovered without this node, as node " + std::to_string(peer.value()) +
+          " reports. The data in " + data +
+          " is kept, and may be the only copy of some records. To bring the node back with it, run " +
+          "`ottla quorum recover --follow " + std::to_string(later_recovery.value()) + " --data " + data + "`",
+      ErrorCode::bad_setting};
 }
 
 // The process of a peer, by its latest link. If there was none yet, only the metadata know it.
@@ -803,7 +803,7 @@ void Broker::write_metrics(std::string& page) const {
   write_metrics_page(page, *parts_->metrics, parts_->image.get(), parts_->replicas.get(),
                      static_cast<size_t>(parts_->settings->get(settings::kMetricsPartitionsMax)));
   write_replication_metrics(page, *parts_, parts_->quorum->leading().has_value());
-  write_repair_metrics(page, *parts_, parts_->controller->balancer());
+  write_repair_metrics(page, *parts_, parts_->controller->balancer(), recovery());
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);

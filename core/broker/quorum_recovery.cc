@@ -147,7 +147,9 @@ Result<RecoveryPlan, std::string> make_recovery_plan(const Disk& disk, const Sto
   plan.has_unreadable_tail = stored.has_unreadable_tail;
   plan.raises_version = image.feature(kOttlaVersion) < ottla_version::kQuorumRecovery;
   for (const Voter& voter : stored.voters) {
-    if (voter.id != plan.node) plan.other_voters.push_back(voter.id);
+    if (voter.id == plan.node) continue;
+    std::vector<ListenerImage>& listeners = plan.other_voters[voter.id];
+    if (const BrokerImage* broker = image.find_broker(voter.id)) listeners = broker->listeners;
   }
   LeaderEpoch highest = std::max(stored.vote_epoch, image.epoch());
   image.for_each_topic([&](const TopicImage& topic) {

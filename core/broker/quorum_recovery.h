@@ -9,13 +9,14 @@
 // for the user.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/io/disk.h"
-#include "core/model/ids.h"
+#include "core/metadata/image.h"
 
 namespace ottla {
 
@@ -27,7 +28,7 @@ struct RecoveryPlan {
   LeaderEpoch log_epoch = kNoLeaderEpoch;
   bool has_unreadable_tail = false;  // the log's files have torn or damaged batches after log_end
   bool raises_version = false;       // the recovery finalizes the level of ottla.version that it needs
-  std::vector<BrokerId> other_voters{};
+  std::map<BrokerId, std::vector<ListenerImage>> other_voters{};
   size_t complete_count = 0;                 // partitions that have this node in their ISR or ELR
   std::vector<TopicPartition> incomplete{};  // it has a replica, which is in neither
   std::vector<TopicPartition> absent{};      // it has no replica

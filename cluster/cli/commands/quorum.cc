@@ -4,6 +4,7 @@
 //   ottla quorum add 3           makes node 3 a voter
 //   ottla quorum remove 3        removes it from the voters
 //   ottla quorum recover         makes a stopped node the only voter, after a majority was lost for good
+#include <poll.h>
 #include <unistd.h>
 
 #include <CLI/App.hpp>
@@ -18,6 +19,7 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/net/socket.h"
 #include "cluster/node/security/secrets_directory.h"
 #include "core/broker/quorum_recovery.h"
 #include "core/os/posix_clock.h"
@@ -90,6 +92,7 @@ struct RecoverOptions {
   std::optional<int64_t> follow;
   bool dry_run = false;
   bool yes = false;
+  bool force = false;
 };
 
 template <class T>
@@ -122,7 +125,7 @@ void print_recovery_plan(const RecoveryPlan& plan, const std::string& node) {
                 ". Recover only the surviving node with the highest epoch, and then the highest offset.");
   std::puts("\nA recovery makes this node the only voter:");
   std::set<int32_t> voters;
-  for (const BrokerId voter : plan.other_voters) voters.insert(voter.value());
+  for (const auto& [voter, listeners] : plan.other_voters) voters.insert(voter.value());
   if (!voters.empty()) print_recovery_risk("The quorum loses " + admin::nodes_text(voters) + ".");
   print_recovery_risk("All other nodes are shut out until they follow the recovery, or have empty directories.");
   print_recovery_risk("Changes of the metadata that " + node +
@@ -139,6 +142,28 @@ void print_recovery_plan(const RecoveryPlan& plan, const std::string& node) {
   print_partitions(plan.incomplete, "It may lack committed records, and leads only after an unclean election, in ");
   print_partitions(plan.absent, "It has no replica of ");
   if (plan.raises_version) print_recovery_risk("Level 1 of ottla.version is finalized, so no rollback is possible.");
+}
+
+bool accepts_connections(const ListenerImage& listener) {
+  constexpr Duration kConnectTimeout = Duration::from_s(1);
+  const auto address = look_up(listener.host, listener.port);
+  if (!address.ok()) return false;
+  const auto socket = connect_to(*address, kConnectTimeout);
+  if (!socket.ok()) return false;
+  pollfd polled{socket->number(), POLLOUT, 0};
+  return ::poll(&polled, 1, static_cast<int>(kConnectTimeout.ms())) == 1 && polled.revents == POLLOUT;
+}
+
+// A recovery would shut them out, even if they are a majority that serves clients.
+void refuse_if_voters_run(const RecoveryPlan& plan) {
+  std::set<int32_t> running;
+  for (const auto& [voter, listeners] : plan.other_voters) {
+    if (std::ranges::any_of(listeners, accepts_connections)) running.insert(voter.value());
+  }
+  if (running.empty()) return;
+  throw CommandError("other voters still accept connections: " + admin::nodes_text(running) +
+                     ". If they and this node are a majority, start this node, and recover nothing. Otherwise stop "
+                     "them first. If other programs have their addresses, add --force. Nothing was changed");
 }
 
 void follow_recovery(const RecoverOptions& options, Disk& disk) {
@@ -160,6 +185,7 @@ void run_recovery(const RecoverOptions& options) {
   const RecoveryPlan plan = recovery_result(plan_quorum_recovery(**disk));
   const std::string node = "node " + std::to_string(plan.node.value());
   if (!plan.is_needed) return print_wrapped("There is nothing to recover: " + node + " is the only voter already.");
+  if (!options.force) refuse_if_voters_run(plan);
   print_recovery_plan(plan, node);
   const SecretsDirectory secrets(options.data);
   if (secrets.exists() && !(secrets.has(secure_file::kNodeCa) && secrets.has(secure_file::kClientCa))) {
@@ -187,6 +213,7 @@ void add_recover_command(CLI::App& quorum) {
                       "The id of another node's recovery. This node joins that cluster with its data instead.");
   CLI::Option* dry_run = command->add_flag("--dry-run", options->dry_run, "Only show what may be lost.");
   command->add_flag("--yes", options->yes, "Do not ask for confirmation.")->excludes(dry_run);
+  command->add_flag("--force", options->force, "Go on although the address of another voter accepts connections.");
   command->callback([options] { run_recovery(*options); });
 }
 

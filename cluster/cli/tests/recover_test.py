@@ -45,8 +45,10 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     nodes.run("topic", "create", "orders", "--partitions", "1")
     nodes.run("produce", "orders", input="tea\n")
     assert "is in use; stop its node first" in refusal(survivor.data, "--yes")
-    for node in (survivor, nodes[1], nodes[2]):
-        node.stop(signal.SIGKILL)
+    survivor.stop(signal.SIGKILL)
+    assert "other voters still accept connections: nodes 1 and 2." in refusal(survivor.data, "--yes")
+    assert recover(survivor.data, "--force", "--dry-run")[0] == 0
+    nodes[1].stop(signal.SIGKILL), nodes[2].stop(signal.SIGKILL)
 
     before = files(survivor.data)
     code, text = recover(survivor.data, "--dry-run")
@@ -61,6 +63,7 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
 
     survivor.start().await_ready()
     assert "starts as the only voter after a forced recovery" in survivor.log()
+    assert survivor.metrics()["ottla_quorum_recovery_id"] == 2000000003
     nodes.run("produce", "orders", input="milk\n")
     assert is_shut_out(nodes[1]), nodes[1].log()
     assert nodes.run("consume", "orders") == "tea\nmilk\n"

@@ -204,7 +204,7 @@ void write_replication_metrics(std::string& text, const Services& services, bool
            "Time for which ottla.replication.catch.up.bytes.per.second has held batches back.", stats.throttled_time);
 }
 
-void write_repair_metrics(std::string& text, const Services& services, const AutoBalancer* balancer) {
+void write_repair_metrics(std::string& text, const Services& services, const AutoBalancer* balancer, Offset recovery) {
   PrometheusPage page(text);
   ReplicaManager& replicas = *services.replicas;
   const BrokerImage* self = services.image->find_broker(services.self);
@@ -235,6 +235,8 @@ void write_repair_metrics(std::string& text, const Services& services, const Aut
   page.one("ottla_nodes_dead", "gauge",
            "Nodes with replicas that are down for ottla.balance.dead.node.ms. It is 0 on all nodes but the controller.",
            balancer == nullptr ? 0 : balancer->dead_count());
+  page.one("ottla_quorum_recovery_id", "gauge", "The forced recovery that this node belongs to; 0 if there was none.",
+           recovery.value());
 }
 
 void write_coordinator_metrics(std::string& text, const Services& services, const GroupLagMonitor::Result& lags) {
