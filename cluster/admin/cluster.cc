@@ -354,6 +354,7 @@ Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t 
         for (const auto& one : response.results) {
           directories.push_back({node, std::string(one.log_dir.view()), error_from_wire(one.error_code),
                                  one.total_bytes, one.usable_bytes});
+          directories.back().is_cordoned = one.is_cordoned;
           directories.back().is_full = one.ottla_is_full;
           directories.back().broker_epoch = response.ottla_broker_epoch;
           directories.back().scrub_left_count = static_cast<size_t>(one.ottla_scrub_left);

@@ -78,6 +78,7 @@ struct LogDirectory {
   int64_t total_size = -1;  // of its volume; -1: unknown
   int64_t usable_size = -1;
   std::map<TopicPartition, int64_t> replica_sizes{};
+  bool is_cordoned = false;
   // Only Ottla reports the rest.
   bool is_full = false;
   int64_t broker_epoch = -1;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/admin/moves.h"
 #include "cluster/admin/upgrade.h"
 
 namespace ottla::admin {
@@ -141,6 +142,28 @@ void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagno
                          " under-replicated: " + lacks + nodes_text(nodes) + ".",
                      remedy});
   }
+}
+
+void find_moving(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  std::vector<const PartitionInfo*> moving;
+  for (const PartitionInfo& partition : cluster.partitions) {
+    if (partition.is_moving) moving.push_back(&partition);
+  }
+  if (moving.empty()) return;
+  found.push_back({partitions_text(moving) + (moving.size() == 1 ? " is" : " are") + " moving to other nodes.",
+                   "The old replicas are in sync, and stay until the new ones have caught up.", true});
+}
+
+void find_cordoned(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  Nodes cordoned;
+  for (const LogDirectory& directory : cluster.directories) {
+    if (directory.is_cordoned) cordoned.insert(directory.node);
+  }
+  if (cordoned.empty()) return;
+  found.push_back({capital(nodes_text(cordoned)) +
+                       (cordoned.size() == 1 ? " is cordoned, and gets" : " are cordoned, and get") +
+                       " no new replicas.",
+                   "`ottla cluster drain " + std::to_string(*cordoned.begin()) + " --cancel` ends that."});
 }
 
 void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
@@ -475,6 +498,7 @@ std::vector<Diagnosis> diagnose_partitions(const ClusterDescription& cluster) {
   find_down(cluster, by_down, found);
   diagnose_lost_disks(by_diskless, found);
   find_under_replicated(cluster, found);
+  find_moving(cluster, found);
   return found;
 }
 
@@ -487,6 +511,7 @@ std::vector<Diagnosis> diagnose(const ClusterDescription& cluster) {
     std::ranges::move(diagnose(*cluster.quorum), std::back_inserter(found));
   }
   const size_t first_advice = found.size();
+  find_cordoned(cluster, found);
   find_unknown_names(cluster, found);
   find_shared_machines(cluster, found);
   find_unfinalized_upgrade(cluster, found);
@@ -510,9 +535,9 @@ Future<ClusterDescription> inspect_cluster(Admin admin) {
           cluster->finalizable_level = level;
           return inspect_log_directories(admin, *cluster);
         })
-        .then([cluster](std::vector<LogDirectory> directories) {
+        .then([admin, cluster](std::vector<LogDirectory> directories) {
           cluster->directories = std::move(directories);
-          return std::move(*cluster);
+          return mark_moves(admin, std::move(*cluster));
         });
   });
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "cluster/admin/cluster.h"
 #include "cluster/admin/settings.h"
 #include "core/balance/planner.h"
 #include "core/model/settings_handles.h"
@@ -138,9 +137,13 @@ struct ClusterState {
   ClusterDescription cluster;
   Moves running;
   std::set<int32_t> cordoned;
+  std::set<std::pair<int32_t, std::string>> damaged;  // nodes and partitions
   std::map<int32_t, int64_t> free_sizes;
   std::map<int32_t, std::map<TopicPartition, int64_t>> replica_sizes;
 
+  [[nodiscard]] bool has_damaged_leader(const PartitionInfo& partition) const {
+    return !damaged.empty() && damaged.contains({partition.leader, partition.name()});
+  }
   [[nodiscard]] int64_t size_on(int32_t node, const TopicPartition& partition) const {
     const auto sizes = replica_sizes.find(node);
     if (sizes == replica_sizes.end()) return 0;
@@ -159,6 +162,9 @@ Future<Done> add_node_state(Admin admin, const std::shared_ptr<ClusterState>& st
   return fetch_log_directories(admin, node).then([=](std::vector<LogDirectory> directories) -> Future<Done> {
     for (LogDirectory& directory : directories) {
       state->replica_sizes[node].merge(directory.replica_sizes);
+      for (const ReplicaDamage& one : directory.damage) {
+        if (one.state == "damaged") state->damaged.emplace(node, one.partition);
+      }
       if (directory.usable_size < 0 && directory.error == ErrorCode::none) continue;  // an old broker does not tell
       state->free_sizes[node] +=
           std::max<int64_t>(directory.usable_size - directory.total_size / 100 * kDiskReservePercent, 0);
@@ -229,6 +235,10 @@ std::vector<balance::Move> plan_assignment(const ClusterState& state, const Move
     check_nodes_exist(state.cluster, distinct);
     for (const int32_t id : ids_without(replicas, partition->replicas)) {
       if (!state.cluster.brokers.at(id).is_up) refuse_plan(nodes_text({id}) + " is down, and cannot get a replica");
+      if (state.cordoned.contains(id)) {
+        refuse_plan(nodes_text({id}) + " is cordoned, and gets no replica until `ottla cluster drain " +
+                    std::to_string(id) + " --cancel`");
+      }
     }
     if (replicas != partition->replicas)
       moves.push_back({static_cast<size_t>(partition - partitions.data()), replicas});
@@ -263,7 +273,7 @@ std::vector<balance::Move> run_planner(const ClusterState& state, const MoveGoal
                           .factor = one.topic == goal.topic ? static_cast<size_t>(goal.factor) : 0,
                           .size = state.size_of(one),
                           .lagging = ids_without(one.replicas, one.isr),
-                          .is_pinned = is_moving || one.leader < 0});
+                          .is_pinned = is_moving || one.leader < 0 || state.has_damaged_leader(one)});
   }
   auto moves = balance::plan(brokers, partitions, goal.balances);
   if (moves.ok()) return std::move(*moves);
@@ -303,6 +313,15 @@ MovePlan make_plan(const ClusterState& state, const MoveGoal& goal) {
     if (partition.leader < 0) {
       refuse_plan("partition " + partition.name() +
                   " has no leader, so its records cannot be copied. `ottla cluster` tells why");
+    }
+    if (state.has_damaged_leader(partition)) {
+      refuse_plan("the leader of partition " + partition.name() +
+                  " is damaged, and its repair needs the other replicas. `ottla cluster` tells what it waits for");
+    }
+    if (move.replicas.size() < std::min(partition.min_isr, partition.replicas.size())) {
+      refuse_plan("partition " + partition.name() + " would acknowledge writes with " +
+                  count_text(move.replicas.size(), "replica") + ", although min.insync.replicas is " +
+                  std::to_string(partition.min_isr) + ". Lower that setting of the topic first");
     }
     --plan.nodes[partition.replicas.front()].leaders_after;
     ++plan.nodes[move.replicas.front()].leaders_after;
@@ -411,9 +430,28 @@ Future<Moves> fetch_moves(Admin admin) {
       });
 }
 
+Future<ClusterDescription> mark_moves(Admin admin, ClusterDescription cluster) {
+  if (!cluster.quorum || std::ranges::none_of(cluster.partitions, &PartitionInfo::is_under_replicated)) return cluster;
+  return fetch_moves(admin.once())
+      .recover([](const Error&) { return Moves(); })  // they count as under-replicated then
+      .then([cluster = std::move(cluster)](const Moves& moves) mutable {
+        for (const ReplicaMove& move : moves) {
+          PartitionInfo* partition = find_partition(cluster.partitions, move.partition);
+          if (partition == nullptr) continue;
+          partition->is_moving = move.from.size() >= move.to.size() && ids_without(move.from, partition->isr).empty();
+        }
+        return std::move(cluster);
+      });
+}
+
 Future<MovePlan> plan_moves(Admin admin, MoveGoal goal) {
-  return fetch_state(admin, true).then([goal = std::move(goal)](const ClusterState& state) {
-    return make_plan(state, goal);
+  return fetch_state(admin, true).then([admin, goal = std::move(goal)](ClusterState state) {
+    const auto with_min_isr = fetch_min_isr(admin, std::exchange(state.cluster, {}),
+                                            [&](const PartitionInfo& one) { return one.topic == goal.topic; });
+    return with_min_isr.then([goal, state = std::move(state)](ClusterDescription cluster) mutable {
+      state.cluster = std::move(cluster);
+      return make_plan(state, goal);
+    });
   });
 }
 

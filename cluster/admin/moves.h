@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/admin/topics.h"
+#include "cluster/admin/cluster.h"
 
 namespace ottla::admin {
 
@@ -69,6 +69,8 @@ Future<MovePlan> move_replicas(Admin admin, MoveGoal goal);
 
 // The reassignments that are running, without their sizes.
 Future<std::vector<ReplicaMove>> fetch_moves(Admin admin);
+// Sets is_moving in its partitions, if the user may list reassignments.
+Future<ClusterDescription> mark_moves(Admin admin, ClusterDescription cluster);
 // Both return the moves that they have cancelled, whose partitions have their earlier replicas again. The first takes
 // all topics if none is named. The second also lets the nodes get replicas again.
 Future<std::vector<ReplicaMove>> cancel_moves(Admin admin, std::string topic);

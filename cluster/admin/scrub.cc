@@ -27,7 +27,9 @@ Future<ScrubReport> ask_nodes(Admin admin, ScrubReport report, const PartitionsB
         report.left_count += directory.scrub_left_count;
         report.replica_count += directory.replica_sizes.size();
         for (const auto& [partition, size] : directory.replica_sizes) report.size += size;
-        report.damage.insert(report.damage.end(), directory.damage.begin(), directory.damage.end());
+        std::ranges::copy_if(directory.damage, std::back_inserter(report.damage), [&](const ReplicaDamage& one) {
+          return report.topics.empty() || report.topics.contains(one.partition.substr(0, one.partition.rfind('-')));
+        });
       }
     }
     return report;
@@ -43,13 +45,13 @@ size_t ScrubReport::count(std::string_view state) const {
 }
 
 Future<ScrubReport> start_scrub(Admin admin, std::vector<std::string> topics, bool starts) {
-  const bool takes_all = topics.empty();
+  const std::set<std::string> names(topics.begin(), topics.end());
   return fetch_cluster(admin, std::move(topics)).then([=](const ClusterDescription& cluster) {
-    ScrubReport report{.endpoints = cluster.endpoints_of_live_brokers()};
+    ScrubReport report{.endpoints = cluster.endpoints_of_live_brokers(), .topics = names};
     for (const auto& [id, broker] : cluster.brokers) {
       if (!broker.is_up && broker.replica_count > 0) report.down.insert(id);
     }
-    if (!starts || takes_all) return ask_nodes(admin, report, starts ? nullptr : no_partitions(), starts);
+    if (!starts || names.empty()) return ask_nodes(admin, report, starts ? nullptr : no_partitions(), starts);
     const auto named = std::make_shared<std::map<std::string, std::vector<int32_t>>>();
     for (const PartitionInfo& partition : cluster.partitions) (*named)[partition.topic].push_back(partition.index);
     return ask_nodes(admin, report, named, true);

@@ -19,6 +19,7 @@ struct ScrubReport {
   std::set<int32_t> down{};             // nodes that were not checked
   std::map<int32_t, ClientEndpoint> endpoints{};
   std::map<int32_t, int64_t> broker_epochs{};
+  std::set<std::string> topics{};  // that it is about; empty: all
 
   [[nodiscard]] size_t count(std::string_view state) const;
   [[nodiscard]] bool is_repairing() const { return count("damaged") + count("copying") > 0; }

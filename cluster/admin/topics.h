@@ -25,11 +25,12 @@ struct PartitionInfo {
   size_t min_isr = 0;                            // of its topic; 0: it was not fetched (cluster.h)
   std::map<int32_t, int64_t> log_ends{};         // of the replicas whose nodes have responded to fetch_log_ends()
   std::vector<std::optional<Offset>> offsets{};  // of fetch_offsets(), for each timestamp
+  bool is_moving = false;  // its ISR lacks only replicas that are to replace others (mark_moves())
 
   [[nodiscard]] TopicPartition id() const { return {topic, PartitionIndex(index)}; }
   [[nodiscard]] std::string name() const { return topic + "-" + std::to_string(index); }
   [[nodiscard]] bool is_in_isr(int32_t node) const { return std::ranges::find(isr, node) != isr.end(); }
-  [[nodiscard]] bool is_under_replicated() const { return leader >= 0 && isr.size() < replicas.size(); }
+  [[nodiscard]] bool is_under_replicated() const { return leader >= 0 && isr.size() < replicas.size() && !is_moving; }
   // For long tables: offline partitions come first, then those that lack most replicas.
   [[nodiscard]] int64_t urgency() const { return leader < 0 ? INT32_MAX : std::ssize(replicas) - std::ssize(isr); }
   // The replica's lag behind the leader, in offsets; -1: unknown.

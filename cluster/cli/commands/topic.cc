@@ -52,7 +52,8 @@ void print_summary(const ClusterDescription& info) {
 // ---- list
 
 void list_topics(const TopicOptions& options) {
-  ClusterDescription info = ClusterClient(options).call(admin::fetch_cluster, {});
+  ClusterClient client(options);
+  ClusterDescription info = client.call(admin::mark_moves, client.call(admin::fetch_cluster, {}));
   const std::vector<admin::TopicSummary> topics = admin::summarize_topics(info.partitions);
   if (options.json) return print_json(topics);
   if (topics.empty()) return void(std::puts("There are no topics."));
@@ -105,7 +106,7 @@ void print_text(const ClusterDescription& info, const ShownRows& rows, bool all)
 
 void describe_topics(const TopicOptions& options) {
   ClusterClient client(options);
-  ClusterDescription info = client.call(admin::fetch_cluster, options.topics);
+  ClusterDescription info = client.call(admin::mark_moves, client.call(admin::fetch_cluster, options.topics));
   const ShownRows rows(info.partitions.size(), options.all || options.json,
                        [&](size_t row) { return info.partitions[row].urgency(); });
   std::vector<PartitionInfo> shown;

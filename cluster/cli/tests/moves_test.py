@@ -85,6 +85,10 @@ def test_a_drain_is_refused_before_anything_moves_and_can_be_cancelled(fleet):
     assert replicas(nodes, "orders") == before and "cordoned" not in nodes.run("config", "show", "node", "3")
 
     assert "Node 3 is a voter" in nodes.run("cluster", "drain", "3", "--no-wait")
+    advice = ("moving to other nodes", "Node 3 is cordoned")
+    assert eventually(lambda: all(one in " ".join(nodes.run("cluster", "--check").split()) for one in advice))
+    assert "moving to other nodes" in " ".join(nodes.run("topic", "describe", "orders").split())
+    assert "node 3 is cordoned" in refusal(nodes, "topic", "reassign", "orders", "--partition", "0", "--replicas", "3")
     count = sum(3 in one for one in before)
     assert nodes.run("cluster", "drain", "3", "--cancel").startswith(f"Cancelled {count} move")
     assert eventually(lambda: [sorted(one) for one in replicas(nodes, "orders")] == [sorted(one) for one in before])
@@ -120,6 +124,9 @@ def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     assert [len(one) for one in replicas(nodes, "orders")] == [3] * 5
     nodes.run("topic", "alter", "orders", "--replication-factor", "2")
     assert [len(one) for one in replicas(nodes, "orders")] == [2] * 5 and has_all_records(nodes, "orders")
+    nodes.run("config", "set", "topic", "orders", "min.insync.replicas=2")
+    lower = ("topic", "alter", "orders", "--replication-factor", "1", "--plan")
+    assert eventually(lambda: "min.insync.replicas is 2" in " ".join(nodes.run(*lower, check=False).stderr.split()))
 
     nodes.run("topic", "create", "prices")
     nodes.run("topic", "alter", "prices", "--replication-factor", "2")

@@ -13,6 +13,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/request_steps.h"
+#include "core/controller/replica_placer.h"
 #include "core/model/topic_name.h"
 #include "core/replica/replica_manager.h"
 #include "core/wire/messages/35_describe_log_dirs.h"
@@ -134,6 +135,7 @@ class DirectoryListing {
     result.total_bytes = space->capacity;
     result.usable_bytes = space->available;
     result.topics = topics;
+    result.is_cordoned = is_cordoned(*services_->image, services_->self);
     if (includes_health_) add_health(directory, result);
   }
 
