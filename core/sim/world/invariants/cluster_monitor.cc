@@ -60,7 +60,10 @@ bool ClusterMonitor::observe(size_t node) {
     for (const auto& [fragment, what] : kCounted) {
       if (line.find(fragment) != std::string::npos) ++log_counts_[what];
     }
-    if (line.find("records are lost") != std::string::npos) invariants_.report_violation(line);
+    if (line.find("records are lost") != std::string::npos) {
+      explains_loss(line) ? void(++log_counts_["losses reported of compacted batches"])
+                          : invariants_.report_violation(line);
+    }
     if (line.find("set a stray partition aside") != std::string::npos) check_stray_replica(id, line);
   }
   seen.lines = count;

@@ -41,6 +41,8 @@ class ClusterMonitor {
   // A node that loses power loses its unsynced records. Its replica counts as lost until it is back in the ISR.
   static constexpr size_t kMinIsr = 2;  // min.insync.replicas of partitions with several replicas
   void lost_power(size_t node);
+  // A log line that reports lost records is a violation, unless this accepts it.
+  std::function<bool(const std::string& line)> explains_loss = [](const std::string&) { return false; };
   // Whether a partition with several replicas depends on this node's disk alone, because the disks of others failed.
   [[nodiscard]] bool has_last_complete_replica(size_t node) const;
   // Whether no acknowledged record may be lost, because fewer than kMinIsr replicas are lost.

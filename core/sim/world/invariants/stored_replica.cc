@@ -26,8 +26,12 @@ void read_segment(BytesView bytes, Offset end, BatchPlace place, const BatchVisi
 }  // namespace
 
 void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition, const BatchVisitor& visit) {
+  for_each_stored_batch(machine, partition.text(), visit);
+}
+
+void for_each_stored_batch(SimMachine& machine, const std::string& folder, const BatchVisitor& visit) {
   for (size_t disk = 0; disk < machine.disk_count(); ++disk) {
-    const auto entries = machine.disk(disk).list(partition.text());
+    const auto entries = machine.disk(disk).list(folder);
     if (!entries.ok()) continue;  // it is on another disk
     std::map<Offset, std::string> segments;
     for (const DirectoryEntry& entry : *entries) {
@@ -35,7 +39,7 @@ void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition,
       if (name.has_value() && name->suffix == kLogSuffix && name->state.empty()) segments[name->base] = entry.name;
     }
     for (auto at = segments.begin(); at != segments.end(); ++at) {
-      const BatchPlace place{.disk = disk, .path = partition.text() + "/" + at->second};
+      const BatchPlace place{.disk = disk, .path = folder + "/" + at->second};
       const auto bytes = read_whole_file(machine.disk(disk), place.path, kFileSizeMax);
       if (!bytes.ok()) continue;
       const auto next = std::next(at);

@@ -23,6 +23,7 @@ using BatchVisitor = std::function<void(const BatchView&, const BatchPlace&)>;
 
 // Calls visit for each batch of the replica, in order. The view is valid during the call.
 void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition, const BatchVisitor& visit);
+void for_each_stored_batch(SimMachine& machine, const std::string& folder, const BatchVisitor& visit);
 
 // The checksums of the batches by their first offsets.
 using StoredReplica = std::map<Offset, uint32_t>;

@@ -1,7 +1,11 @@
 #include "core/sim/world/workloads/replica_damage.h"
 
 #include <algorithm>
+#include <cinttypes>
+#include <cstdio>
+#include <set>
 
+#include "core/base/crc32c.h"
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
 #include "core/replica/replica.h"
@@ -48,13 +52,14 @@ std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& p
     BatchPlace place;
     Offset base;
     int64_t size = 0;
+    uint32_t checksum = 0;
   };
   std::vector<Target> targets;
   std::string last_path;
   for_each_stored_batch(machine, partition, [&](const BatchView& batch, const BatchPlace& place) {
     last_path = place.path;
     if (batch.last_offset() < ends[place.disk] && !damaged_.contains({partition, batch.base_offset()}))
-      targets.push_back({place, batch.base_offset(), static_cast<int64_t>(batch.size())});
+      targets.push_back({place, batch.base_offset(), static_cast<int64_t>(batch.size()), crc32c(batch.bytes())});
   });
   if (targets.empty()) {
     // The search has brought earlier damage into the cache, behind the broker's back.
@@ -67,7 +72,9 @@ std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& p
   if (!disk.flip_bit(target.place.path, target.place.position + byte, static_cast<unsigned>(prng.below(8))))
     return std::nullopt;
   disk.drop_cache();
-  damaged_.emplace(partition, target.base);
+  const Replica* replica =
+      machine.broker().replica(*monitor_.newest_image()->find_topic(partition.topic), partition.partition);
+  damaged_[{partition, target.base}] = {machine.options().node, target.checksum, replica->log().settings().compacts};
   world_.trace().record(machine.options().node, "has a flipped bit in " + target.place.path + ", in byte " +
                                                     std::to_string(byte) + " of the batch at " +
                                                     std::to_string(target.base.value()));
@@ -75,6 +82,37 @@ std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& p
   const bool is_in_last_page = target.place.path == last_path && disk.status(last_path)->size < page_end;
   return Flip{.node = static_cast<size_t>(machine.options().node.value()) - 1,
               .is_unnoticeable = is_in_last_page || !machine.is_idle()};
+}
+
+bool ReplicaDamage::has_intact_copy(const TopicPartition& partition, const Damaged& damaged) {
+  const TopicId& topic = monitor_.newest_image()->find_topic(partition.topic)->id;
+  bool found = false;
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    SimMachine& machine = world_.machine(node);
+    for (const std::string& folder : {partition.text(), stray_directory_name(partition, topic)}) {
+      for_each_stored_batch(machine, folder, [&](const BatchView& batch, const BatchPlace&) {
+        found |= crc32c(batch.bytes()) == damaged.checksum;
+      });
+    }
+    for (size_t disk = 0; disk < machine.disk_count(); ++disk) machine.disk(disk).drop_cache();
+  }
+  return found;
+}
+
+bool ReplicaDamage::explains_loss(const std::string& line) {
+  int64_t first = 0;
+  int64_t last = 0;
+  const size_t at = std::min(line.find("had offsets"), line.size());
+  if (std::sscanf(line.c_str() + at, "had offsets %" SCNd64 " to %" SCNd64, &first, &last) != 2) return false;
+  std::set<BrokerId> nodes;
+  bool is_gone = false;
+  for (const auto& [place, damaged] : damaged_) {
+    const auto& [partition, base] = place;
+    if (!damaged.is_compacted || line.find("partition=" + partition.text() + " ") == std::string::npos) continue;
+    nodes.insert(damaged.node);
+    is_gone |= base >= Offset(first) && base <= Offset(last) && !has_intact_copy(partition, damaged);
+  }
+  return is_gone && nodes.size() >= kCopiesMin;
 }
 
 }  // namespace ottla::sim

@@ -4,8 +4,8 @@
 // below the recovery point of its replica: above it, a log that loads after a crash takes damage for a torn tail.
 #pragma once
 
+#include <map>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "core/sim/world/invariants/cluster_monitor.h"
@@ -24,15 +24,25 @@ class ReplicaDamage {
   // Damages one replica of the partition. Nothing: none has such a batch at the moment.
   std::optional<Flip> inject(const TopicPartition& partition, Prng& prng);
   [[nodiscard]] size_t count() const { return damaged_.size(); }
+  // Whether this report of a loss is about a damaged batch that compaction has changed or removed on all other replicas.
+  // If those are damaged, too, no broker can know that. The workloads still check that no record is missing.
+  bool explains_loss(const std::string& line);
 
  private:
+  struct Damaged {
+    BrokerId node;
+    uint32_t checksum = 0;  // of the intact batch
+    bool is_compacted = false;
+  };
+
+  bool has_intact_copy(const TopicPartition& partition, const Damaged& damaged);
   SimMachine& machine_of(BrokerId id) { return world_.machine(static_cast<size_t>(id.value()) - 1); }
   // What is committed, and on the disks of three replicas, ends here.
   Offset safe_end(const TopicPartition& partition);
 
   World& world_;
   const ClusterMonitor& monitor_;
-  std::set<std::pair<TopicPartition, Offset>> damaged_;
+  std::map<std::pair<TopicPartition, Offset>, Damaged> damaged_;
 };
 
 }  // namespace ottla::sim

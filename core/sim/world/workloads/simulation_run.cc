@@ -119,6 +119,7 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
       damage_(world_, monitor_),
       replica_invariants_(world_, monitor_, invariants_),
       machines_(world_.machine_count()) {
+  monitor_.explains_loss = [this](const std::string& line) { return damage_.explains_loss(line); };
   disk_faults_ = (options_.disk_faults && prng_.chance(1, 4)) || has_disk_to_fail_;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
