@@ -29,13 +29,14 @@ void write(const ReplicationRequest& value, peer::ReplicationMessage::Builder me
   to.setBrokerEpoch(broker_epoch);
   auto list = to.initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
-    const auto& [stream, leader_epoch, partition_epoch, log_start, log_end, last_epoch] = partitions[i];
+    const auto& [stream, leader_epoch, partition_epoch, log_start, log_end, last_epoch, is_durable] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setLeaderEpoch(leader_epoch.value());
     list[i].setPartitionEpoch(partition_epoch);
     list[i].setLogStart(log_start.value());
     list[i].setLogEnd(log_end.value());
     list[i].setLastEpoch(last_epoch.value());
+    list[i].setIsDurable(is_durable);
   }
 }
 ReplicationRequest::Partition read_request_partition(peer::ReplicationRequestPartition::Reader from) {
@@ -44,7 +45,8 @@ ReplicationRequest::Partition read_request_partition(peer::ReplicationRequestPar
           .partition_epoch = from.getPartitionEpoch(),
           .log_start = Offset(from.getLogStart()),
           .log_end = Offset(from.getLogEnd()),
-          .last_epoch = LeaderEpoch(from.getLastEpoch())};
+          .last_epoch = LeaderEpoch(from.getLastEpoch()),
+          .is_durable = from.getIsDurable()};
 }
 
 void write(const ReplicationResponse& value, peer::ReplicationMessage::Builder message) {

@@ -470,6 +470,7 @@ struct ReplicationRequestPartition @0xe3a3687c27d9cbf8 {
   logEnd @3 :Int64;
   lastEpoch @4 :Int32;  # of the last batch
   partitionEpoch @5 :Int32;
+  isDurable @6 :Bool;
 }
 
 enum ReplicationVerdict @0x8c61b18266677c67 {

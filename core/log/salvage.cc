@@ -301,7 +301,7 @@ LoadResult<Job::Step> ExtractJob::advance() {
   for (size_t size = 0; size < kSalvageStepSize;) {
     OTTLA_TRY(Bytes batch, reader_->next());
     if (batch.empty()) {
-      is_intact_ &= reader_->end() >= segment_end_ || !reader_->has_skipped();
+      is_intact_ &= reader_->end() >= segment_end_;  // compaction keeps the last batch of a segment
       reader_.reset();
       break;
     }

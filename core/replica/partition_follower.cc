@@ -47,7 +47,8 @@ std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log
                                        .partition_epoch = partition_epoch,
                                        .log_start = start_inside_batch_.value_or(log.log_start()),
                                        .log_end = next_offset(log),
-                                       .last_epoch = log.epochs().latest()};
+                                       .last_epoch = log.epochs().latest(),
+                                       .is_durable = log.durable_end() >= log.log_end()};
 }
 
 void PartitionFollower::on_response(const ReplicationResponse::Partition& response, Log& log, Instant now) {

@@ -61,6 +61,7 @@ void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) 
     replica.in_sync = is_in_sync(id);
     followers.push_back(before == nullptr || is_new_epoch ? Follower{.id = id} : *before);
     followers.back().in_isr_or_elr = replica.in_sync || std::ranges::find(image.elr(), id) != image.elr().end();
+    followers.back().was_electable = followers.back().in_isr_or_elr || (before != nullptr && before->was_electable);
     known.push_back(replica);
   }
   followers_ = std::move(followers);
@@ -170,7 +171,7 @@ bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::
 }
 
 void PartitionLeader::close(BrokerId follower) {
-  if (Follower* one = find(follower)) one->stream = {};
+  if (Follower* one = find(follower)) one->stream = {}, one->compared_end.reset();
   dequeue(follower);
   tail_.drop_below(awaited_from());
 }
@@ -369,7 +370,7 @@ Instant PartitionLeader::next_deadline(Duration lag_max) const {
 
 // A request in flight may still be applied, so this one waits for its result.
 Instant PartitionLeader::resign(Instant now) {
-  if (in_flight_ || !has_electable_follower()) return Instant::never();
+  if (in_flight_ || std::ranges::none_of(followers_, &Follower::in_isr_or_elr)) return Instant::never();
   if (pending_isr_.has_value() || now < send_at_) return send_at_;
   pending_isr_ = {.topic = topic_,
                   .index = index_,
@@ -381,6 +382,35 @@ Instant PartitionLeader::resign(Instant now) {
   }
   check_invariants();
   return Instant::never();
+}
+
+void PartitionLeader::compare_log(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& request,
+                                  const Log& log) {
+  Follower* one = find(follower);
+  if (one == nullptr || request.leader_epoch != leader_epoch_) return;
+  const bool has_more = extends_log({log.log_start(), log.log_end(), log.epochs().at(log.log_end() - 1)},
+                                    {request.log_start, request.log_end, request.last_epoch});
+  if (has_more && !request.is_durable) return;  // it repeats its request
+  one->broker_epoch = broker_epoch;
+  one->compared_end = has_more ? request.log_end : log.log_end();
+}
+
+bool PartitionLeader::seek_successor(const Log& log, bool is_late, Instant now) {
+  const auto is_awaited = [&](const Follower& one) {
+    return one.in_isr_or_elr || (!one.compared_end.has_value() && (one.was_electable || !is_late));
+  };
+  if (pending_isr_.has_value() || std::ranges::any_of(followers_, is_awaited)) return true;
+  const Follower& longest = *std::ranges::max_element(followers_, {}, &Follower::compared_end);
+  if (longest.compared_end <= log.log_end()) return false;
+  if (now < send_at_) return true;
+  known(longest).in_pending_isr = true;
+  pending_isr_ = {.topic = topic_,
+                  .index = index_,
+                  .leader_epoch = leader_epoch_,
+                  .partition_epoch = partition_epoch_,
+                  .members = {{.id = self_}, {.id = longest.id, .broker_epoch = longest.broker_epoch}}};
+  check_invariants();
+  return true;
 }
 
 std::optional<AlterIsrRequest> PartitionLeader::take_request(Instant now) {

@@ -155,15 +155,21 @@ class PartitionLeader {
   // Decides whether to shrink or expand the ISR. Call it when a follower has reported progress, and at next_deadline().
   void maybe_alter_isr(const LocalState& local, Duration lag_max);
   [[nodiscard]] Instant next_deadline(Duration lag_max) const;
-  [[nodiscard]] bool has_electable_follower() const {
-    return std::ranges::any_of(followers_, &Follower::in_isr_or_elr);
-  }
   // The leader's log has failed. Requests an ISR without this broker, so that a complete replica is elected. Returns
   // when to call this again.
   Instant resign(Instant now);
   // The request that has to be sent now. It is in flight until its result arrives.
   std::optional<AlterIsrRequest> take_request(Instant now);
   void on_alter_isr_result(int32_t partition_epoch, AlterIsrResult result, Instant now);
+
+  // --- While its log may lack committed records (Log::may_lack_records()), and its epoch has not begun
+
+  // Notes whether the follower has more records. The request opens no stream.
+  void compare_log(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& request,
+                   const Log& log);
+  // Requests to add the follower with the most records to the ISR, so that resign() can succeed. Returns false if there
+  // is no successor to wait for. `is_late`: it waits only for followers that were in the ISR or the ELR.
+  bool seek_successor(const Log& log, bool is_late, Instant now);
 
  private:
   struct Follower {
@@ -186,6 +192,9 @@ class PartitionLeader {
     Instant behind_since = Instant::never();
     Offset catch_up_target{};
     Instant catch_up_target_at{};
+    // For seek_successor(). A lower min.insync.replicas empties the ELR, and must not end the wait.
+    bool was_electable = false;
+    std::optional<Offset> compared_end{};  // how far it could extend this log
   };
 
   // Whether the follower would miss tombstones that were dropped before they were sent to it.

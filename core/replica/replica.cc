@@ -37,7 +37,7 @@ ReplicaState Replica::state() const {
 }
 
 bool Replica::hands_over() const {
-  return log_.may_lack_records() && as_leader_ != nullptr && as_leader_->has_electable_follower();
+  return log_.may_lack_records() && as_leader_ != nullptr && log_.state() == LogState::ready;
 }
 
 ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
@@ -189,7 +189,7 @@ void Replica::begin_epoch() {
       return;
     }
     epoch_start_ = log_.log_end();
-    log_.set_complete();  // no other replica is known to have more
+    log_.set_complete();  // it is the only replica
   }
   if (as_leader_ != nullptr)
     as_leader_->begin_epoch(epoch_start_, local_state());  // perhaps late: replicas were added to a single one

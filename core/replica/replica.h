@@ -169,8 +169,8 @@ class Replica {
   void on_response(BrokerId leader, const ReplicationResponse::Partition& response);
   void on_disconnect(BrokerId broker);
 
-  // Whether it was elected with a log that may lack committed records, and another replica has them all. It serves
-  // nothing then, because the followers would truncate these records.
+  // Whether it was elected with a log that may lack committed records, and another replica may have them. It serves
+  // nothing then, because the followers would truncate these records. ReplicaRepair ends that.
   [[nodiscard]] bool hands_over() const;
   [[nodiscard]] DiskState disk_state() const;
   // Whether this follower takes no batches because its disk is full. It goes on while the ISR needs it.

@@ -475,7 +475,7 @@ void ReplicaManager::apply_image(Replica& replica, const TopicImage& topic, cons
     replica.apply_image(image, *settings_of(topic));
     if (image.recovering) keep_damaged_folders(topic.id, replica.partition(), image.leader_epoch);
     if (was_in_isr || !replica.in_isr_ || !replica.ready()) return;
-    repair_.on_joined_isr(replica);
+    if (!repair_.on_joined_isr(replica)) keep_damaged_folders(topic.id, replica.partition(), image.leader_epoch);
     return delete_damaged_folders(topic.id, replica.partition());
   }
   sink_.error("ignored a partition change with an older leader epoch", {{"partition", replica.partition().text()},

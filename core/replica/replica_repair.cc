@@ -49,7 +49,7 @@ ReplicaRepair::ReplicaRepair(Owner& owner, ReplicaContext& context, std::vector<
 
 void ReplicaRepair::on_log_notice(const Replica& replica) {
   const LogState state = replica.log().state();
-  if (replica.log().may_lack_records()) truncated_.try_emplace(replica.number(), context_.now);
+  if (replica.log().may_lack_records()) truncated_.try_emplace(replica.number());
   if (state == LogState::ready && !found_.empty()) {
     const auto found = found_.find(replica.partition());
     if (found != found_.end() && std::exchange(found->second.is_mended, false))
@@ -67,9 +67,14 @@ void ReplicaRepair::on_log_notice(const Replica& replica) {
   ++damaged_count_;
 }
 
-void ReplicaRepair::on_joined_isr(const Replica& replica) {
-  const auto found = found_.find(replica.partition());
-  if (found != found_.end() && found->second.state == DamageState::copying) note_repaired(found->first, found->second);
+bool ReplicaRepair::on_joined_isr(const Replica& replica) {
+  const auto at = found_.find(replica.partition());
+  if (at == found_.end() || at->second.state != DamageState::copying) return true;
+  Found& found = at->second;
+  note_repaired(at->first, found);
+  const bool is_overwritten = found.committed_epoch != kNoLeaderEpoch &&
+                              replica.log().epochs().at(found.committed_last) > found.committed_epoch;
+  return found.committed_last < replica.log_end() && !is_overwritten;
 }
 
 void ReplicaRepair::note_repaired(const TopicPartition& partition, Found& found) {
@@ -81,7 +86,11 @@ void ReplicaRepair::note_repaired(const TopicPartition& partition, Found& found)
 void ReplicaRepair::tick(const MetadataImage& image, Timestamp wall) {
   if (context_.now < next_deadline()) return;
   next_step_ = context_.now + kRepairInterval;
-  check_truncated(image);
+  for (auto at = truncated_.begin(); at != truncated_.end();) {
+    Replica* replica = owner_.find(at->first);
+    if (replica != nullptr) step(*replica, at->second, image);
+    at = replica != nullptr && replica->log().may_lack_records() ? std::next(at) : truncated_.erase(at);
+  }
   size_t discard_count = 0;
   for (auto at = failed_.begin(); at != failed_.end() && discard_count < kDiscardsPerTurnMax;) {
     if (Replica* replica = owner_.find(at->first)) {
@@ -100,21 +109,28 @@ bool ReplicaRepair::accepts_loss(const MetadataImage& image, const TopicImage& t
   return DurabilityPolicies(image, node_).of(image.configs(ConfigResource::Type::topic, topic.name)).unclean_election;
 }
 
-void ReplicaRepair::check_truncated(const MetadataImage& image) {
-  std::erase_if(truncated_, [&](const auto& entry) {
-    Replica* replica = owner_.find(entry.first);
-    if (replica == nullptr || !replica->log().may_lack_records()) return true;
-    if (!replica->hands_over() || context_.now - entry.second < kDonorWaitMax) return false;
-    const TopicImage* topic = image.find_topic(replica->topic_id());
-    const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica->partition().partition);
-    if (partition == nullptr || !is_last_replica(image, *partition, context_.self) || !accepts_loss(image, *topic))
-      return false;
-    sink_.warn("leads with a truncated log, because unclean elections are enabled",
-               {{"partition", replica->partition().text()}, {"log_end", replica->log().log_end().value()}});
-    replica->log().set_complete();
-    replica->on_log_notice(std::nullopt);
-    return true;
-  });
+void ReplicaRepair::step(Replica& replica, Truncated& truncated, const MetadataImage& image) {
+  const TopicImage* topic = image.find_topic(replica.topic_id());
+  const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica.partition().partition);
+  if (partition == nullptr || !replica.hands_over()) {
+    truncated = {};
+    return;
+  }
+  truncated.waits_since = std::min(truncated.waits_since, context_.now);
+  const bool is_late = context_.now - truncated.waits_since >= kDonorWaitMax;
+  replica.mark_changed();
+  // An unclean election has waited for the other replicas already.
+  if (replica.as_leader_->seek_successor(replica.log(), is_late || partition->recovering, context_.now)) {
+    if (!is_late) return;
+    damaged_count_ += std::exchange(truncated.is_late, true) ? 0 : 1;
+    if (!is_last_replica(image, *partition, context_.self) || !accepts_loss(image, *topic)) return;
+  }
+  if (is_late) {
+    sink_.warn("leads with a log that its recovery has truncated. Records from log_end on may be missing",
+               {{"partition", replica.partition().text()}, {"log_end", replica.log_end().value()}});
+  }
+  replica.log().set_complete();
+  replica.on_log_notice(std::nullopt);
 }
 
 bool ReplicaRepair::step(Replica& replica, Failed& failed, const MetadataImage& image, Timestamp wall) {
@@ -158,6 +174,9 @@ void ReplicaRepair::discard(Replica& replica) {
   const TopicPartition partition = replica.partition();  // NOLINT(performance-unnecessary-copy-initialization)
   const TopicId topic = replica.topic_id();
   LogDirectory& logs = *directories_[directory_of(replica.number())];
+  const Offset committed_last = std::max(replica.high_watermark_, replica.log().last_high_watermark()) - 1;
+  found_[partition].committed_last = committed_last;
+  found_[partition].committed_epoch = replica.log().epochs().at(committed_last);
   owner_.replace_log(replica.log(), [&] {
     // Somebody may have deleted the folder.
     if (!logs.disk.status(partition.text()).ok()) (void)logs.disk.make_directory(partition.text());
@@ -352,12 +371,12 @@ std::vector<DamageReport> ReplicaRepair::reports(size_t directory) {
   for (const Loss& loss : losses_) {
     if (loss.directory == directory) all.push_back(loss.report);
   }
-  for (const auto& [number, since] : truncated_) {
+  for (const auto& [number, truncated] : truncated_) {
     const Replica* replica = directory_of(number) == directory ? owner_.find(number) : nullptr;
     if (replica == nullptr || !replica->hands_over() || all.size() >= kDamageReportsMax) continue;
     all.push_back({replica->partition().text(), DamageState::damaged,
                    "its recovery has truncated it at offset " + std::to_string(replica->log().log_end().value()) +
-                       ", and it serves nothing until a replica in the ISR or the ELR can lead"});
+                       ", and it serves nothing while another replica may have more"});
   }
   for (const bool is_repaired : {false, true}) {
     for (const auto& [partition, found] : found_) {

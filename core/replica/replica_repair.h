@@ -9,7 +9,7 @@
 //                  they have set aside. So a record is lost only if it is damaged on all replicas
 //
 // The last replica waits until all others have answered, and a partition's only replica stays quarantined: an operator
-// may have a disk or a backup. A leader whose recovery has truncated its log waits for the replicas in the ELR
+// may have a disk or a backup. A leader whose recovery has truncated its log waits for a replica that has more
 // (Replica::hands_over()). With unclean.leader.election.enable all three go on with what there is.
 #pragma once
 
@@ -49,7 +49,8 @@ class ReplicaRepair {
                 const SettingValues& node, Jobs& jobs, LogSink& sink);
 
   void on_log_notice(const Replica& replica);
-  void on_joined_isr(const Replica& replica);
+  // Returns false if the folder that it has set aside has committed records which its leader lacks.
+  bool on_joined_isr(const Replica& replica);
   void on_report_result(LogNumber log) {
     if (const auto failed = failed_.find(log); failed != failed_.end()) failed->second.is_reporting = false;
   }
@@ -74,12 +75,20 @@ class ReplicaRepair {
     Instant next_try{};
     bool is_reporting = false;  // the controller's response has not come
   };
+  // A log that may lack committed records.
+  struct Truncated {
+    Instant waits_since = Instant::never();  // as the leader
+    bool is_late = false;
+  };
   struct Found {
     size_t directory = 0;
     DamageState state = DamageState::damaged;
     std::string reason;
     bool is_mended = false;  // and not loaded since
     bool is_stuck = false;   // its folder could not be set aside
+    // The last record in that folder which is known to be committed.
+    Offset committed_last{-1};
+    LeaderEpoch committed_epoch = kNoLeaderEpoch;
   };
   struct Loss {
     size_t directory = 0;
@@ -105,7 +114,7 @@ class ReplicaRepair {
   };
 
   [[nodiscard]] bool accepts_loss(const MetadataImage& image, const TopicImage& topic) const;
-  void check_truncated(const MetadataImage& image);
+  void step(Replica& replica, Truncated& truncated, const MetadataImage& image);
   // Returns whether it has changed files.
   bool step(Replica& replica, Failed& failed, const MetadataImage& image, Timestamp wall);
   void discard(Replica& replica);
@@ -122,8 +131,8 @@ class ReplicaRepair {
   Jobs& jobs_;
   LogSink& sink_;
   std::map<LogNumber, Failed> failed_;
-  std::map<LogNumber, Instant> truncated_;  // logs that may lack records, and when they were loaded
-  std::map<TopicPartition, Found> found_;   // at most one for each replica
+  std::map<LogNumber, Truncated> truncated_;
+  std::map<TopicPartition, Found> found_;  // at most one for each replica
   std::vector<Loss> losses_;
   std::optional<Salvage> salvage_;
   std::optional<Extraction> extraction_;

@@ -46,6 +46,7 @@ struct ReplicationRequest {
     Offset log_start;
     Offset log_end;
     LeaderEpoch last_epoch = kNoLeaderEpoch;  // of its last batch
+    bool is_durable = false;                  // all its batches are, as far as the topic needs that
   };
   int64_t broker_epoch = -1;  // the follower's
   std::vector<Partition> partitions;

@@ -85,6 +85,12 @@ bool may_discard_log(LeaderEpoch failed_in, LeaderEpoch now, bool has_other_lead
   return now > failed_in && has_other_leader && !is_in_isr_or_elr;
 }
 
+// A later epoch proves nothing. A leader commits the records of earlier epochs without writing one of its own.
+bool extends_log(const LogExtent& own, const LogExtent& other) {
+  if (other.end <= own.end || other.start == other.end) return false;
+  return own.start == own.end ? other.start >= own.start : other.last_epoch == own.last_epoch;
+}
+
 // --- The controller
 
 ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker) {

@@ -86,6 +86,14 @@ enum class ReplicaFailure : uint8_t {
 // of that epoch may still add the replica to the ISR, by the offsets that it had reported.
 bool may_discard_log(LeaderEpoch failed_in, LeaderEpoch now, bool has_other_leader, bool is_in_isr_or_elr);
 
+struct LogExtent {
+  Offset start;
+  Offset end;
+  LeaderEpoch last_epoch = kNoLeaderEpoch;  // of its last batch
+};
+// Whether the other log has all records of this one, and more. Then it may lead wherever this one may.
+bool extends_log(const LogExtent& own, const LogExtent& other);
+
 // --- The controller
 
 struct ReplicaStatus {

@@ -129,6 +129,8 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request
                                 const ReplicationRequest::Partition& one) {
   Peer& peer = notify(from);
   Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
+  if (replica != nullptr && replica->hands_over())
+    replica->as_leader_->compare_log(from, request.broker_epoch, one, replica->log());
   if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr) {
     return peer.responses.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
   }

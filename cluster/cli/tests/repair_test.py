@@ -3,12 +3,13 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 import time
 
 from full_disk_test import SmallDisk
-from moves_test import RECORDS, fill, has_all_records, partitions, replicas
+from moves_test import RECORDS, fill, has_all_records, partitions, refusal, replicas
 from node_program import eventually
 
 
@@ -17,7 +18,7 @@ def report(nodes):
 
 
 def is_in_sync(nodes, topic):
-    return "under-replicated" not in nodes.run("topic", "describe", topic)
+    return not re.search("under-replicated|moving", nodes.run("topic", "describe", topic))
 
 
 def damage(node, topic, position):
@@ -69,6 +70,8 @@ def test_an_only_replica_drops_its_damaged_records_when_it_is_told_to(fleet):
         nodes.run("produce", "orders", input=word + "\n")
     damage(nodes[1], "orders", 71 + 68)
     assert "damaged" in nodes.run("scrub", check=False).stdout and "unclean.leader.election.enable" in report(nodes)
+    nodes.run("topic", "create", "prices")
+    assert "orders" not in nodes.run("scrub", "prices")
     nodes.run("config", "set", "topic", "orders", "unclean.leader.election.enable=true")
     assert eventually(lambda: "offsets 1 to 1" in report(nodes))
     assert nodes.run("consume", "orders") == "tea\nsugar\n"
@@ -83,6 +86,9 @@ def test_a_leader_with_a_truncated_log_says_that_it_waits_and_loses_nothing(flee
     leader.start()
     assert eventually(lambda: "recovery has truncated it" in nodes.run("scrub", "--status", check=False).stdout)
     assert f"orders-0 is damaged on node {leader.id}" in report(nodes)
+    # Neither of these may end the wait.
+    nodes.run("config", "set", "topic", "orders", "min.insync.replicas=1")
+    assert "is damaged" in refusal(nodes, "topic", "alter", "orders", "--replication-factor", "1")
     follower.start().await_ready()
     assert eventually(lambda: report(nodes).endswith("Nothing is wrong.")) and has_all_records(nodes, "orders")
 
@@ -108,8 +114,11 @@ def test_a_single_full_node_says_so_and_starts_and_retention_frees_it(fleet):
         disk = small_disk(cleanup, nodes[1])
         nodes.start()
         fill(nodes, "orders", "--partitions", "1")
+        with contextlib.suppress(OSError):  # all that is free, until there is no space
+            disk.ballast.write_bytes(bytes(disk.available()))
+        assert eventually(lambda: "on node 1 is full" in report(nodes))
         nodes[1].stop()
-        disk.fill()
+        disk.fill()  # also what the node has freed
         nodes.start()
         assert eventually(lambda: "on node 1 is full" in report(nodes)) and has_all_records(nodes, "orders")
         short = ("--set", "delivery.timeout.ms=1000", "--set", "request.timeout.ms=900")

@@ -79,7 +79,7 @@ Job::Step ColdRead::check_chunk() {
   if (*count < buffer_.size())
     return report_damage(path + " ends at " + std::to_string(chunk->start + int64_t(*count)));
   if (crc32c(buffer_.view()) != chunk->crc) {
-    return report_damage("checksum does not match in " + path + " at " + std::to_string(chunk->start));
+    return report_damage("checksum does not match in " + path + " after byte " + std::to_string(chunk->start));
   }
   input_.marks->hit(Mark::cold_read_verified);
   if (!verified_.empty() && verified_.back().second == chunk->start) {

@@ -73,7 +73,7 @@ Job::Step OffsetForTime::search_chunk(const Part& part) {
     return Step::done;
   }
   if (*count < buffer_.size() || crc32c(buffer_.view()) != chunk->crc) {
-    damage_ = "checksum does not match in " + path + " at " + std::to_string(chunk->start);
+    damage_ = "checksum does not match in " + path + " after byte " + std::to_string(chunk->start);
     return Step::done;
   }
   BytesView rest = buffer_.view().from(static_cast<size_t>(position_ - chunk->start));

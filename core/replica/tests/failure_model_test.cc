@@ -92,5 +92,64 @@ TEST(FailureModel, a_damaged_follower_is_never_electable_after_it_has_dropped_it
   EXPECT_GT(found.states, 10'000U);
 }
 
+// Any of three replicas leads in a new epoch. Leaders write, also deposed ones, and a follower truncates or copies one
+// record at a time.
+struct LogsModel {
+  static constexpr uint8_t kEpochMax = 4;
+  static constexpr uint8_t kSizeMax = 3;
+  struct Log {
+    std::array<uint8_t, kSizeMax> epochs{};  // of its records
+    uint8_t size = 0;
+    uint8_t leads_in = 0;
+
+    [[nodiscard]] LogExtent extent() const {
+      return {Offset(0), Offset(size), size == 0 ? kNoLeaderEpoch : LeaderEpoch(epochs[size - 1])};
+    }
+    [[nodiscard]] bool is_prefix_of(const Log& other) const {
+      return std::equal(epochs.begin(), epochs.begin() + size, other.epochs.begin());
+    }
+  };
+  struct State {
+    std::array<Log, 3> logs{};
+    uint8_t epoch = 0;
+  };
+
+  template <class Emit>
+  static void steps(const State& now, Emit&& emit) {
+    for (size_t node = 0; node < now.logs.size(); ++node) {
+      const auto with = [&](const char* what, bool is_possible, const std::function<void(Log&)>& change) {
+        State next = now;
+        if (!is_possible) return;
+        change(next.logs[node]);
+        next.epoch = std::max(next.epoch, next.logs[node].leads_in);
+        emit(what, next);
+      };
+      const Log& own = now.logs[node];
+      with("it is elected", now.epoch < kEpochMax, [&](Log& log) { log.leads_in = now.epoch + 1; });
+      with("it writes", own.leads_in > 0 && own.size < kSizeMax,
+           [](Log& log) { log.epochs[log.size++] = log.leads_in; });
+      with("it truncates", own.size > 0, [](Log& log) { log.leads_in = log.epochs[--log.size] = 0; });
+      for (const Log& leader : now.logs) {
+        with("it copies", leader.leads_in > 0 && own.size < leader.size && own.is_prefix_of(leader),
+             [&](Log& log) { log.leads_in = 0, log.epochs[log.size++] = leader.epochs[own.size]; });
+      }
+    }
+  }
+
+  static const char* broken(const State& state) {
+    const auto& [own, other, third] = state.logs;
+    return extends_log(own.extent(), other.extent()) && !own.is_prefix_of(other) ? "the successor lacks a record"
+                                                                                 : nullptr;
+  }
+};
+
+TEST(FailureModel, the_successor_of_a_truncated_leader_has_all_its_records) {
+  const auto found = explore_testing::explore(
+      LogsModel::State(), [](const auto& state, auto&& emit) { LogsModel::steps(state, emit); }, LogsModel::broken,
+      5'000'000);
+  EXPECT_TRUE(found.holds()) << explore_testing::describe("a truncated leader", found);
+  EXPECT_GT(found.states, 10'000U);
+}
+
 }  // namespace
 }  // namespace ottla

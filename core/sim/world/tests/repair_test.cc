@@ -32,7 +32,7 @@ class Repair : public testing::Test {
     WorldOptions options{.machine_count = shape.node_count};
     options.machine.disk_count = shape.disk_count;
     options.machine.settings = shape.settings;
-    options.machine.settings["min.insync.replicas"] = "2";
+    options.machine.settings.try_emplace("min.insync.replicas", "2");
     options.machine.settings["ottla.scrub.interval.ms"] = "200";
     world_ = std::make_unique<World>(seed, options);
     for (size_t node = 0; node < shape.node_count; ++node) ASSERT_TRUE(machine(node).start());
@@ -96,10 +96,10 @@ class Repair : public testing::Test {
     machine(node).disk().drop_cache();
   }
   // The last byte of an early batch, so that its header stays intact.
-  void damage_records(size_t node) {
+  void damage_records(size_t node, int64_t page = 2) {
     int64_t position = 0;
     for_each_stored_batch(machine(node), partitions_[0], [&](const BatchView& batch, const BatchPlace& place) {
-      if (place.position < 2 * kPageSize) position = place.position + static_cast<int64_t>(batch.size()) - 1;
+      if (place.position <= page * kPageSize) position = place.position + static_cast<int64_t>(batch.size()) - 1;
     });
     damage(node, position);
   }
@@ -186,6 +186,44 @@ TEST_F(Repair, lets_no_replica_lead_that_a_recovery_has_truncated_at_damage) {
     EXPECT_TRUE(until([&] { return is_in_sync(); }));
     expect_all_records();
   }
+}
+
+// With min.insync.replicas=1, the election of the truncated replica empties the ELR.
+TEST_F(Repair, lets_a_truncated_leader_hand_over_to_the_longest_log) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(
+        begin(seed, {.settings = {{"ottla.default.durability", "persisted"}, {"min.insync.replicas", "1"}}}));
+    write_some_pages();
+    const size_t first = leader();
+    for (size_t node = 0; node < 3; ++node) seed % 2 == 0 ? machine(node).kill() : machine(node).cut_power();
+    damage_records(first, static_cast<int64_t>(seed % 3) * 2);
+    damage_records((first + 1) % 3, 1);
+    for (size_t step = 0; step < 3; ++step) {
+      ASSERT_TRUE(machine((first + step) % 3).start());
+      world_->run(Duration::from_s(5));
+    }
+    EXPECT_EQ(logged("recovery truncated a log"), 2U);
+    EXPECT_TRUE(keeps_writing());
+    EXPECT_TRUE(until([&] { return is_in_sync(); }));
+    expect_all_records();
+  }
+}
+
+TEST_F(Repair, keeps_a_damaged_folder_that_has_records_which_the_truncated_leader_lacks) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.factor = 2, .settings = {{"ottla.default.durability", "persisted"}}}));
+  write_some_pages();
+  stop_writing();
+  const size_t quarantined = leader();
+  const size_t truncated = static_cast<size_t>(partition().replicas()[1].value()) - 1;
+  machine(truncated).kill();
+  damage_records(truncated);
+  damage_records(quarantined, 0);
+  ASSERT_TRUE(until([&] { return logged("quarantined a partition") > 0; }));
+  ASSERT_TRUE(machine(truncated).start());
+  ASSERT_TRUE(until([&] { return logged("repaired a damaged replica") > 0 && is_in_sync(); }));
+  world_->run(Duration::from_s(5));
+  EXPECT_EQ(count_files(quarantined, "-stray"), 1U) << "the only copy is deleted";
 }
 
 TEST_F(Repair, lets_a_truncated_replica_wait_for_the_elr_unless_unclean_elections_are_enabled) {
@@ -339,6 +377,26 @@ TEST_F(Repair, rebuilds_a_dead_nodes_replicas_and_gives_it_its_share_when_it_is_
     EXPECT_EQ(image().end(), end) << "the moves do not end";
     expect_all_records();
   }
+}
+
+TEST_F(Repair, rebuilds_the_replicas_of_a_node_that_dies_while_a_move_needs_it) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.node_count = 5, .partition_count = 10, .factor = 2, .settings = kShortDelays}));
+  stop_writing();
+  machine(4).kill();
+  ASSERT_TRUE(until([&] { return replica_count(5) == 0 && is_in_sync(); }));
+  ASSERT_TRUE(machine(4).start());
+  std::optional<int32_t> kept;
+  ASSERT_TRUE(until([&] {
+    for (const PartitionImage& one : image().find_topic("t")->partitions) {
+      if (!one.adding().empty()) kept = one.replicas()[one.replicas()[0] == one.adding()[0] ? 1 : 0].value();
+    }
+    return kept.has_value();
+  }));
+  machine(static_cast<size_t>(*kept) - 1).kill();
+  ASSERT_TRUE(until([&] { return replica_count(*kept) == 0 && is_in_sync(); }))
+      << "a stuck move holds back the rebuild";
+  EXPECT_GT(logged("changes moves that wait for a dead"), 0U);
+  expect_all_records();
 }
 
 TEST_F(Repair, rebuilds_nothing_while_a_third_of_the_nodes_is_down) {

@@ -1,0 +1,48 @@
+// What a replica tells a damaged one. The repairs themselves are tested in the simulator.
+#include "core/log/salvage.h"
+
+#include <gtest/gtest.h>
+
+#include "core/log/tests/log_testing.h"
+
+namespace ottla::log_testing {
+namespace {
+
+class Extraction : public testing::Test {
+ protected:
+  static constexpr const char* kWanted = "t-0/00000000000000000001.log";
+
+  // Each offset has a segment of its own.
+  Extraction() {
+    Log& log = world_.create();
+    for (const char* value : {"a", "b", "c", "d", "e"}) {
+      world_.append(log, {value});
+      EXPECT_TRUE(log.roll().ok());
+      world_.run_until_idle();
+    }
+  }
+  bool is_complete() {
+    ExtractJob job(world_.disk, world_.marks, {"t-0"}, {Offset(1), Offset(2)});
+    run_to_completion(job);
+    EXPECT_EQ(job.error(), "");
+    return job.is_complete();
+  }
+
+  LogWorld world_{1};
+};
+
+TEST_F(Extraction, of_intact_segments_has_everything) { EXPECT_TRUE(is_complete()); }
+
+TEST_F(Extraction, does_not_take_damage_for_compaction) {
+  ASSERT_TRUE(world_.disk.flip_bit(kWanted, batch_format::kHeaderSize, 0));
+  world_.disk.drop_cache();
+  EXPECT_FALSE(is_complete());
+}
+
+TEST_F(Extraction, does_not_take_a_missing_segment_for_compaction) {
+  ASSERT_TRUE(world_.disk.unlink(kWanted).ok());
+  EXPECT_FALSE(is_complete());
+}
+
+}  // namespace
+}  // namespace ottla::log_testing
