@@ -193,20 +193,23 @@ AutoBalancer::StuckMoves AutoBalancer::find_stuck_moves(const MetadataImage& ima
     };
     PlannedMove move{topic.id, index, replicas_of(partition), replicas_of(partition)};
     bool may_change = !partition.is_pinned && partition.leader != kNoBroker;
-    if (std::ranges::any_of(partition.adding(), cannot_join)) {
+    std::vector<BrokerId> incoming(partition.adding().begin(), partition.adding().end());
+    std::erase_if(incoming, [&](BrokerId id) { return contains(partition.removing(), id); });
+    if (std::ranges::any_of(incoming, cannot_join)) {
       std::erase_if(move.to, [&](BrokerId id) { return contains(partition.adding(), id); });
     } else if (partition.leader != kNoBroker) {
-      // If the move needs a replica on a dead node, one that was to go stays in its place.
+      // If the move needs a replica on a dead node or a full disk, one that was to go stays in its place.
+      const auto is_lost = [&](BrokerId id) { return is_dead(id) || cannot_join(id); };
       std::erase_if(move.to, [&](BrokerId id) { return contains(partition.removing(), id); });
-      const size_t live_count = std::ranges::count_if(move.to, std::not_fn(is_dead));
+      const size_t live_count = std::ranges::count_if(move.to, std::not_fn(is_lost));
       if (live_count == move.to.size()) return;
       const int64_t min_isr = policies.of(image.configs(ConfigResource::Type::topic, topic.name)).min_isr;
       const bool has_enough =
           partition.removing().empty() || live_count >= effective_min_isr(min_isr, move.to.size(), 0);
-      if (has_enough && std::ranges::none_of(partition.adding(), is_dead)) return;
+      if (has_enough && std::ranges::none_of(incoming, is_dead)) return;
       const auto spare = std::ranges::find_if(partition.removing(), is_in_sync);
       may_change &= spare != partition.removing().end();
-      if (may_change) *std::ranges::find_if(move.to, is_dead) = *spare;
+      if (may_change) *std::ranges::find_if(move.to, is_lost) = *spare;
     }
     may_change ? stuck.changed.push_back(std::move(move)) : void(++stuck.other_count);
   };

@@ -27,8 +27,7 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
   PartitionChangeBuilder builder(partition, {}, policy_of(operation, topic, partition).min_isr_size);
   for (const BrokerId id : partition.replicas()) {
     if (contains(wanted, id)) continue;
-    // A replica that was still being added would count as an original one, and hold producers back. But it stays if
-    // it may have what the others have lost.
+    // A replica that was still being added goes at once, unless it may have what the others have lost.
     const bool may_lead = contains(partition.isr(), id) || contains(partition.elr(), id);
     if (contains(partition.adding(), id) && !may_lead && !needs_unclean_recovery(partition)) {
       remove_replica(builder.now(), id);
@@ -36,6 +35,8 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
     }
     now.replicas.push_back(id);
     now.removing.push_back(id);
+    // It stays among the added ones, or a cancellation would keep it and raise the replication factor.
+    if (contains(partition.adding(), id)) now.adding.push_back(id);
   }
   for (const BrokerId id : now.replicas) {
     const auto known = partition.directory_of(id);
@@ -51,8 +52,10 @@ void start_reassignment(Operation& operation, ReplicaPlacer& placer, const Topic
 void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, const TopicImage& topic,
                                  PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  const auto is_in_sync = [&](BrokerId id) { return contains(partition.isr(), id); };
-  if (!partition.is_reassigning() || !std::ranges::all_of(partition.adding(), is_in_sync)) return;
+  const auto is_settled = [&](BrokerId id) {
+    return contains(partition.isr(), id) || contains(partition.removing(), id);
+  };
+  if (!partition.is_reassigning() || !std::ranges::all_of(partition.adding(), is_settled)) return;
   Assignment after;
   for (const BrokerId id : partition.replicas()) {
     if (contains(partition.removing(), id)) continue;

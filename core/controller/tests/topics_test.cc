@@ -396,6 +396,8 @@ TEST_F(Reassignments, keep_the_last_replica_that_is_left_when_they_are_cancelled
   ASSERT_TRUE(needs_unclean_recovery(partition()));
   EXPECT_EQ(move(std::nullopt), ErrorCode::none);
   EXPECT_TRUE(partition().has_replica(third));
+  EXPECT_EQ(move(std::nullopt), ErrorCode::none);
+  EXPECT_EQ(ids(partition().removing()), Ids{third.value()}) << "a second cancellation raises the replication factor";
 }
 
 // Otherwise the partition would need more replicas in sync than it had before it began to grow.
