@@ -161,9 +161,11 @@ FormatResult<bool> ProducerState::restore_windows(BytesView bytes) {
   if (!reader.done()) return Failure(FormatError::size_mismatch);
 
   bool all_known = true;
-  for (const Restored& restored : all) {
-    Producer* producer = producers_.find(restored.id);
-    const Batch& last = restored.window.batches[restored.window.count - 1];
+  for (auto& [id, window] : all) {
+    Producer* producer = producers_.find(id);
+    // The windows of a later snapshot may reach back to this one.
+    while (window.count > 1 && window.batches[window.count - 1].last_offset >= map_end_) --window.count;
+    const Batch& last = window.batches[window.count - 1];
     if (producer == nullptr || producer->window.count == 0) {
       all_known = false;
       continue;
@@ -174,7 +176,7 @@ FormatResult<bool> ProducerState::restore_windows(BytesView bytes) {
       all_known = false;
       continue;
     }
-    producer->window = restored.window;
+    if (window.count >= producer->window.count) producer->window = window;
   }
   return all_known;
 }

@@ -214,11 +214,10 @@ void LoadJob::finish() {
 }
 
 // A snapshot has one batch of each producer. The side file has the earlier ones, but only of the snapshot that it was
-// written with. So a truncation below that snapshot leaves a producer's last batch and no earlier one, except in the
-// memory of a log that continues (ProducerState::merge_windows). If the windows do not fit, they belong to another
-// snapshot at the same offset, and the last batches stay known too.
+// written with. A replay from an older snapshot takes what these windows have below it. If the windows do not fit, they
+// are from before a truncation, and only the last batches stay known.
 void LoadJob::restore_windows(ProducerState& producers) const {
-  if (!read_.side_file.has_value() || read_.side_file->windows_offset != producers.map_end()) return;
+  if (!read_.side_file.has_value() || read_.side_file->windows_offset < producers.map_end()) return;
   (void)producers.restore_windows(read_.side_file->windows);
 }
 

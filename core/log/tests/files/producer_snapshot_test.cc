@@ -92,6 +92,16 @@ TEST(ProducerSnapshot, and_its_windows_hold_everything) {
   EXPECT_EQ(windows_of(after.state), windows_of(p.state));
 }
 
+TEST(ProducerWindows, of_a_later_snapshot_give_the_batches_below_this_one) {
+  Partition p = busy();
+  Partition after;
+  after.state = read(snapshot_of(p.state), p.end()).value();
+  const std::string later = p.send(1, 0, 14, 1);
+  ASSERT_TRUE(after.state.restore_windows(BytesView::of(windows_of(p.state))).ok());
+  EXPECT_EQ(after.send(1, 0, 10, 2), "again 15-16");
+  EXPECT_EQ(after.send(1, 0, 14, 1), later);
+}
+
 TEST(ProducerWindows, of_another_snapshot_are_ignored) {
   Partition p = busy();
   const std::string windows = windows_of(p.state);
