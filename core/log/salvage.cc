@@ -52,7 +52,9 @@ class IntactBatches {
       OTTLA_TRY(Found after, find_from(found.position + std::ssize(found.batch)));
       const bool overlaps = !after.batch.empty() && view_of(after.batch).base_offset() <= batch.last_offset();
       const bool begins_tail = batch.base_offset() == trusted_end_ && found.position > position_;
-      if (!overlaps && (batch.last_offset() < trusted_end_ || begins_tail)) break;
+      // Compaction may have left a gap at the trusted end. What follows confirms the offset then.
+      const bool is_confirmed = !after.batch.empty() || batch.next_offset() == offset_end_;
+      if (!overlaps && (batch.last_offset() < trusted_end_ || begins_tail || is_confirmed)) break;
       found = std::move(after);
     }
     if (found.batch.empty()) return Bytes();

@@ -44,5 +44,16 @@ TEST_F(Extraction, does_not_take_a_missing_segment_for_compaction) {
   EXPECT_FALSE(is_complete());
 }
 
+TEST(Survey, keeps_the_batches_behind_a_compaction_gap_at_the_recovery_point) {
+  LogWorld world(1);
+  Log& log = world.create();
+  for (const int64_t base : {0, 3, 4})
+    ASSERT_TRUE(log.append_as_follower(world.batch({"a"}, {}, Offset(base), LeaderEpoch(0)), world.wall).ok());
+  SurveyJob job(world.disk, world.marks, {"t-0", log.topic_id(), Offset(0), Offset(3), log.epochs(), true});
+  run_to_completion(job);
+  EXPECT_EQ(job.error(), "");
+  EXPECT_TRUE(job.survey().segments.empty());
+}
+
 }  // namespace
 }  // namespace ottla::log_testing
