@@ -219,6 +219,8 @@ void GroupMember::commit(const TopicPartition& partition, Offset offset) {
         if (error != ErrorCode::none) return;
         error = error_from_wire(response.topics[0].partitions[0].error_code);
         if (should_retry(error) || is_about_membership(error)) return;
+        // A group without members and offsets is deleted.
+        if (error == ErrorCode::group_id_not_found && *min_offset <= Offset(0)) return;
         if (error != ErrorCode::none) return on_fatal_error("commit", error);
         ++operations_;
         groups_.commit_acknowledged(options_.group, partition, offset, *min_offset);
