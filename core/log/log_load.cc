@@ -57,6 +57,8 @@ void Log::schedule_load(PlannedLoad plan) {
   // changes nothing.)
   if (state_ != LogState::dormant || plan.restart_at.has_value()) ++generation_;
   pending_load_.plan(plan, recovery_point_after(plan));
+  // The checkpoints must have a lower log start, too, whatever their recovery point is.
+  if (plan.restart_at.value_or(log_start_) < log_start_) pending_load_.checkpointed(Offset(INT64_MAX));
   if (compaction_cancelled_ != nullptr) compaction_cancelled_->store(true);
   set_state(LogState::loading);
   if (pending_load_.waits_for_checkpoints()) {

@@ -106,7 +106,8 @@ PartitionCheckpoint Log::checkpoint() const {
   const bool exact = open ? state_ == LogState::ready : ends_known();
   return {.partition = partition_,
           .topic_id = topic_id_,
-          .log_start = log_start_,
+          // After a full truncation to a lower offset, a recovery would delete the new records below the old start.
+          .log_start = std::min(log_start_, pending_load_.plan().restart_at.value_or(log_start_)),
           .recovery_point = std::max(recovery_point, Offset(0)),
           .active_base = open ? active().base() : dormant_.active_base,
           // (A log that went offline while it was rewritten may end below its start.)

@@ -125,6 +125,18 @@ TEST(LogUnload, an_unloaded_log_can_be_truncated) {
 }
 
 // The failed restart has removed the segments already. The next load must continue with it, not miss them.
+TEST(FullTruncation, to_a_lower_offset_keeps_the_new_records_through_a_crash) {
+  LogWorld world(1);
+  ASSERT_TRUE(world.create().restart_at(Offset(2)).ok());
+  world.run_until_idle();
+  world.restart();
+  ASSERT_TRUE(world.ready().restart_at(Offset(0)).ok());
+  world.run_until_idle();
+  for (const char* value : {"a", "b", "c"}) world.append(world.ready(), {value});
+  world.kill();
+  EXPECT_EQ(world.read(world.ready()).values.size(), 3U) << "the old log start is back";
+}
+
 TEST(LogUnload, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {
   LogWorld world(1);
   world.append(world.create(), {"x"});
