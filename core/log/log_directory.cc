@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/endian.h"
 #include "core/io/whole_file.h"
 #include "core/log/directory_jobs.h"
 #include "core/log/files/checkpoints.h"
@@ -130,6 +131,33 @@ std::optional<std::string> LogDirectory::find_damaged(const TopicPartition& part
   if (strays_.empty()) return std::nullopt;
   std::string name = stray_directory_name(partition, topic_id);
   return strays_.contains(name) ? std::optional(std::move(name)) : std::nullopt;
+}
+
+std::optional<std::string> LogDirectory::keep_damaged(const TopicPartition& partition, const TopicId& topic_id,
+                                                      LeaderEpoch epoch) {
+  const std::optional<std::string> folder = find_damaged(partition, topic_id);
+  if (!folder.has_value()) return std::nullopt;
+  Uuid unique = topic_id;
+  store_be(unique.bytes.data(), epoch.value());
+  std::string kept = stray_directory_name(partition, unique);
+  if (!disk.rename(*folder, kept).ok()) return std::nullopt;
+  strays_.erase(*folder);
+  strays_.insert(kept);
+  return kept;
+}
+
+std::vector<std::string> LogDirectory::list_damaged(const TopicPartition& partition, const TopicId& topic_id) const {
+  constexpr size_t kEpochDigits = 8;
+  const std::string own = stray_directory_name(partition, topic_id);
+  const size_t id_start = own.rfind('.') + 1;
+  const std::string prefix = own.substr(0, id_start);
+  std::vector<std::string> folders;
+  for (auto at = strays_.lower_bound(prefix); at != strays_.end() && at->starts_with(prefix); ++at) {
+    if (*at != own && at->ends_with(own.substr(id_start + kEpochDigits))) folders.push_back(*at);
+  }
+  if (strays_.contains(own)) folders.push_back(own);
+  std::ranges::reverse(folders);
+  return folders;
 }
 
 void LogDirectory::delete_damaged(const TopicPartition& partition, const TopicId& topic_id) {

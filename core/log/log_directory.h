@@ -103,6 +103,10 @@ class LogDirectory final : public LogHost {
   LogResult<> set_aside_damaged(const TopicPartition& partition, const TopicId& topic_id);
   // The name of that folder, if there is one.
   [[nodiscard]] std::optional<std::string> find_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
+  // Renames that folder, so that only an operator deletes it: the epoch replaces the start of the id in its name.
+  std::optional<std::string> keep_damaged(const TopicPartition& partition, const TopicId& topic_id, LeaderEpoch epoch);
+  // The folders of both kinds, the newest first. An operator may have deleted some.
+  [[nodiscard]] std::vector<std::string> list_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
   void delete_damaged(const TopicPartition& partition, const TopicId& topic_id);
   // Puts a dormant log in the place of a quarantined one whose files were repaired. No job of it may be running.
   void reopen(const TopicPartition& partition);

@@ -141,8 +141,11 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   // An empty log has no epoch to compare. If its start comes from a deletion that this log forgot in a power loss,
   // other records may lie below it now. A replica that may lead shares this log's history, and its end must not fall.
   const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
+  // A crash in a full truncation leaves only the last segments. As a leader, the follower would delete the first ones
+  // everywhere. Without compaction, such a truncation drops only what this log has deleted.
+  const bool lacks_start = log.settings().compacts && !may_lead(*one) && request.log_start > log.log_start();
   response.epoch_end = log.epoch_end(request.last_epoch);
-  if (needs_full_truncation(request.log_start, request.log_end, log.log_start()) ||
+  if (needs_full_truncation(request.log_start, request.log_end, log.log_start()) || lacks_start ||
       (is_empty && request.log_end > empty_end_max) ||
       (!is_empty && !one->in_isr_or_elr && request.log_end < log.removed_tombstones_end())) {
     response.verdict = Verdict::needs_full_truncation;
@@ -387,22 +390,23 @@ Instant PartitionLeader::resign(Instant now) {
 void PartitionLeader::compare_log(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& request,
                                   const Log& log) {
   Follower* one = find(follower);
-  if (one == nullptr || request.leader_epoch != leader_epoch_) return;
+  const bool is_full = request.leader_epoch == kNoLeaderEpoch;
+  if (one == nullptr || (request.leader_epoch != leader_epoch_ && !is_full)) return;
   const bool has_more = extends_log({log.log_start(), log.log_end(), log.epochs().at(log.log_end() - 1)},
                                     {request.log_start, request.log_end, request.last_epoch});
-  if (has_more && !request.is_durable) return;  // it repeats its request
+  if (has_more && (is_full || !request.is_durable)) return;  // it repeats its request
   one->broker_epoch = broker_epoch;
   one->compared_end = has_more ? request.log_end : log.log_end();
 }
 
-bool PartitionLeader::seek_successor(const Log& log, bool is_late, Instant now) {
+bool PartitionLeader::seek_successor(const Log& log, Awaited awaited) {
   const auto is_awaited = [&](const Follower& one) {
-    return one.in_isr_or_elr || (!one.compared_end.has_value() && (one.was_electable || !is_late));
+    if (awaited == Awaited::none) return false;
+    return one.in_isr_or_elr || (!one.compared_end.has_value() && (one.was_electable || awaited == Awaited::all));
   };
   if (pending_isr_.has_value() || std::ranges::any_of(followers_, is_awaited)) return true;
   const Follower& longest = *std::ranges::max_element(followers_, {}, &Follower::compared_end);
   if (longest.compared_end <= log.log_end()) return false;
-  if (now < send_at_) return true;
   known(longest).in_pending_isr = true;
   pending_isr_ = {.topic = topic_,
                   .index = index_,

@@ -167,9 +167,11 @@ class PartitionLeader {
   // Notes whether the follower has more records. The request opens no stream.
   void compare_log(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& request,
                    const Log& log);
+  // For which silent followers it waits. `electable`: those that are or were in the ISR or the ELR.
+  enum class Awaited : uint8_t { all, electable, none };
   // Requests to add the follower with the most records to the ISR, so that resign() can succeed. Returns false if there
-  // is no successor to wait for. `is_late`: it waits only for followers that were in the ISR or the ELR.
-  bool seek_successor(const Log& log, bool is_late, Instant now);
+  // is no successor to wait for.
+  bool seek_successor(const Log& log, Awaited awaited);
 
  private:
   struct Follower {

@@ -4,8 +4,8 @@
 #include <map>
 #include <utility>
 
-#include "core/base/endian.h"
 #include "core/io/whole_file.h"
+#include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
@@ -608,7 +608,11 @@ std::vector<ReplicaLogInfo> ReplicaManager::log_infos() {
     if (at == leaderless_.end()) at = leaderless_.begin();
     last_reported_ = *at;
     const Replica* replica = find(at->first, at->second);
-    if (replica == nullptr || !replica->ready()) continue;
+    if (replica == nullptr) continue;
+    // Without an epoch, a damaged replica is elected only if no intact one has records. It then mends its log.
+    if (replica->log().state() == LogState::quarantined && image_->feature(kOttlaVersion) >= ottla_version::kRepair)
+      infos.push_back({at->first, at->second, replica->leader_epoch(), kNoLeaderEpoch, replica->log().log_end()});
+    if (!replica->ready()) continue;
     const LeaderEpochs& epochs = replica->log().epochs();
     const Offset end = replica->log_end();
     infos.push_back({.topic = at->first,
@@ -774,14 +778,10 @@ void ReplicaManager::replace_log(Log& log, const std::function<void()>& change) 
 // After an unclean election the folder may have records that the leader lacks. Under another name it is an ordinary stray.
 void ReplicaManager::keep_damaged_folders(const TopicId& topic, const TopicPartition& partition, LeaderEpoch epoch) {
   for (const Directory& directory : directories_) {
-    const std::optional<std::string> folder = directory.logs->find_damaged(partition, topic);
-    if (!folder.has_value()) continue;
-    Uuid unique = topic;
-    store_be(unique.bytes.data(), epoch.value());
-    const std::string kept = stray_directory_name(partition, unique);
-    if (!directory.logs->disk.rename(*folder, kept).ok()) continue;
+    const std::optional<std::string> kept = directory.logs->keep_damaged(partition, topic, epoch);
+    if (!kept.has_value()) continue;
     sink_.warn("keeps a damaged replica, because the new leader may lack its records",
-               {{"partition", partition.text()}, {"folder", kept}});
+               {{"partition", partition.text()}, {"folder", *kept}});
   }
 }
 

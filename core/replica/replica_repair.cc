@@ -119,12 +119,13 @@ void ReplicaRepair::step(Replica& replica, Truncated& truncated, const MetadataI
   truncated.waits_since = std::min(truncated.waits_since, context_.now);
   const bool is_late = context_.now - truncated.waits_since >= kDonorWaitMax;
   replica.mark_changed();
+  if (is_late && !std::exchange(truncated.is_late, true)) ++damaged_count_;
   // An unclean election has waited for the other replicas already.
-  if (replica.as_leader_->seek_successor(replica.log(), is_late || partition->recovering, context_.now)) {
-    if (!is_late) return;
-    damaged_count_ += std::exchange(truncated.is_late, true) ? 0 : 1;
-    if (!is_last_replica(image, *partition, context_.self) || !accepts_loss(image, *topic)) return;
-  }
+  using Awaited = PartitionLeader::Awaited;
+  Awaited awaited = is_late || partition->recovering ? Awaited::electable : Awaited::all;
+  if (is_late && is_last_replica(image, *partition, context_.self) && accepts_loss(image, *topic))
+    awaited = Awaited::none;
+  if (replica.as_leader_->seek_successor(replica.log(), awaited)) return;
   if (is_late) {
     sink_.warn("leads with a log that its recovery has truncated. Records from log_end on may be missing",
                {{"partition", replica.partition().text()}, {"log_end", replica.log_end().value()}});
@@ -258,8 +259,9 @@ void ReplicaRepair::receive(BrokerId from, const RepairMessage& message, const M
     std::vector<std::string> folders;
     const Log* log = logs->find(partition);
     if (log != nullptr && log->topic_id() == topic->id) folders.push_back(log->directory());
-    if (auto aside = logs->find_damaged(partition, topic->id); aside && logs->disk.status(*aside).ok())
-      folders.push_back(std::move(*aside));
+    for (std::string& aside : logs->list_damaged(partition, topic->id)) {
+      if (logs->disk.status(aside).ok()) folders.push_back(std::move(aside));
+    }
     if (folders.empty() || logs->has_failed()) continue;
     auto job = std::make_unique<ExtractJob>(logs->disk, logs->marks, std::move(folders),
                                             OffsetRange{message.start, message.end});

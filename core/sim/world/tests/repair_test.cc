@@ -275,6 +275,25 @@ TEST_F(Repair, loses_nothing_if_all_replicas_are_damaged_in_different_places) {
   }
 }
 
+TEST_F(Repair, elects_and_mends_a_damaged_replica_if_a_power_cut_has_left_no_other) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"ottla.default.durability", "replicated"}}}));
+  write_some_pages();
+  stop_writing();
+  for (size_t node = 0; node < 3; ++node) {
+    machine(node).stop(Duration::from_s(1));
+    ASSERT_TRUE(until([&] { return !machine(node).running(); }));
+    ASSERT_TRUE(machine(node).start());
+    ASSERT_TRUE(until([&] { return machine(node).ready() && is_in_sync(); }));
+  }
+  for (size_t node = 0; node < 3; ++node) machine(node).cut_power();
+  for (size_t node = 0; node < 3; ++node) damage_records(node, 2 * static_cast<int64_t>(node));
+  for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).start());
+  ASSERT_TRUE(until([&] { return logged("repaired a damaged replica") == 3 && is_in_sync(); }));
+  EXPECT_GT(logged("elected the replica with the most records"), 0U);
+  EXPECT_EQ(logged("records are lost"), 0U);
+  expect_all_records();
+}
+
 TEST_F(Repair, reports_the_loss_and_serves_the_rest_if_all_replicas_are_damaged_in_the_same_batch) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     SCOPED_TRACE(seed);
