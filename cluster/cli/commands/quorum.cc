@@ -4,7 +4,6 @@
 //   ottla quorum add 3           makes node 3 a voter
 //   ottla quorum remove 3        removes it from the voters
 //   ottla quorum recover         makes a stopped node the only voter, after a majority was lost for good
-#include <poll.h>
 #include <unistd.h>
 
 #include <CLI/App.hpp>
@@ -19,7 +18,7 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/net/socket.h"
+#include "cluster/net/tcp_probe.h"
 #include "cluster/node/security/secrets_directory.h"
 #include "core/broker/quorum_recovery.h"
 #include "core/os/posix_clock.h"
@@ -144,21 +143,12 @@ void print_recovery_plan(const RecoveryPlan& plan, const std::string& node) {
   if (plan.raises_version) print_recovery_risk("Level 1 of ottla.version is finalized, so no rollback is possible.");
 }
 
-bool accepts_connections(const ListenerImage& listener) {
-  constexpr Duration kConnectTimeout = Duration::from_s(1);
-  const auto address = look_up(listener.host, listener.port);
-  if (!address.ok()) return false;
-  const auto socket = connect_to(*address, kConnectTimeout);
-  if (!socket.ok()) return false;
-  pollfd polled{socket->number(), POLLOUT, 0};
-  return ::poll(&polled, 1, static_cast<int>(kConnectTimeout.ms())) == 1 && polled.revents == POLLOUT;
-}
-
 // A recovery would shut them out, even if they are a majority that serves clients.
 void refuse_if_voters_run(const RecoveryPlan& plan) {
+  const auto is_open = [](const ListenerImage& one) { return accepts_connections(one.host, one.port); };
   std::set<int32_t> running;
   for (const auto& [voter, listeners] : plan.other_voters) {
-    if (std::ranges::any_of(listeners, accepts_connections)) running.insert(voter.value());
+    if (std::ranges::any_of(listeners, is_open)) running.insert(voter.value());
   }
   if (running.empty()) return;
   throw CommandError("other voters still accept connections: " + admin::nodes_text(running) +

@@ -1,8 +1,7 @@
 #include "core/sim/world/workloads/replica_damage.h"
 
 #include <algorithm>
-#include <cinttypes>
-#include <cstdio>
+#include <charconv>
 #include <set>
 
 #include "core/base/crc32c.h"
@@ -100,17 +99,21 @@ bool ReplicaDamage::has_intact_copy(const TopicPartition& partition, const Damag
 }
 
 bool ReplicaDamage::explains_loss(const std::string& line) {
-  int64_t first = 0;
-  int64_t last = 0;
-  const size_t at = std::min(line.find("had offsets"), line.size());
-  if (std::sscanf(line.c_str() + at, "had offsets %" SCNd64 " to %" SCNd64, &first, &last) != 2) return false;
+  const auto offset_after = [&](std::string_view words) {
+    int64_t number = -1;
+    if (const size_t at = line.find(words); at != std::string::npos)
+      std::from_chars(line.data() + at + words.size(), line.data() + line.size(), number);
+    return Offset(number);
+  };
+  const Offset first = offset_after("had offsets ");
+  const Offset last = offset_after(" to ");
   std::set<BrokerId> nodes;
   bool is_gone = false;
   for (const auto& [place, damaged] : damaged_) {
     const auto& [partition, base] = place;
     if (!damaged.is_compacted || line.find("partition=" + partition.text() + " ") == std::string::npos) continue;
     nodes.insert(damaged.node);
-    is_gone |= base >= Offset(first) && base <= Offset(last) && !has_intact_copy(partition, damaged);
+    is_gone |= base >= first && base <= last && !has_intact_copy(partition, damaged);
   }
   return is_gone && nodes.size() >= kCopiesMin;
 }
