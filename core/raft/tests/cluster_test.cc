@@ -247,6 +247,7 @@ TEST(Quorum, tells_all_voters_the_new_leader_before_its_first_heartbeat) {
     const size_t old = *cluster.leader();
     cluster[old].quorum->resign();
     cluster[old].needs_turn = true;
+    cluster[(old + seed) % 3].jobs_wait_until = cluster.now + Duration::from_ms(40);
     cluster.run(Duration::from_ms(150));
     for (size_t node = 0; node < 3; ++node)
       ASSERT_NE(cluster[node].quorum->leader(), kNoBroker) << "a voter knows no leader, with seed " << seed;

@@ -184,6 +184,7 @@ void QuorumCluster::run_node(size_t node) {
     }
   }
   for (uint64_t steps = has_fixed_delays ? 1000 : prng.below(6); steps > 0 && machine.jobs.count() > 0; --steps) {
+    if (now < machine.jobs_wait_until) break;
     auto done = machine.jobs.step(has_fixed_delays ? 0 : prng.below(machine.jobs.count()));
     machine.needs_turn = true;
     if (done.has_value() && !quorum.completed(done->first, *done->second)) {

@@ -45,8 +45,9 @@ class QuorumCluster {
     std::unique_ptr<Quorum> quorum;  // null while the node is down
     std::unique_ptr<Consumer> consumer;
     Instant paused_until;
-    bool needs_turn = true;  // something happened to it
-    Offset checked_end;      // of the consumer's values that were compared
+    Instant jobs_wait_until;  // as on a slow disk
+    bool needs_turn = true;   // something happened to it
+    Offset checked_end;       // of the consumer's values that were compared
   };
 
   // --- Faults
