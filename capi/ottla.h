@@ -285,6 +285,12 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_data_directory(const ottla_
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_schema_registry_url(ottla_cluster* cluster,
                                                                          const char** url) OTTLA_NOEXCEPT;
 
+/* The URL of the cluster's web console, for a browser on this machine. The first call opens its port on loopback, which
+ * stays open until the cluster closes. The URL has a token: whoever knows it can do what a client can, and kill nodes.
+ * Fails with INVALID_STATE if ottla.console.listener is off. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_console_url(ottla_cluster* cluster,
+                                                                 const char** url) OTTLA_NOEXCEPT;
+
 /* Ends one node as kill -9 ends a process. `number` counts from 1, and is the node's id in a cluster of several. Fails
  * with INVALID_STATE if the node does not run. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
@@ -1000,6 +1006,12 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_export(ottla_simulation*
  * time is not replayed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_rewind(ottla_simulation* simulation, int64_t to_us,
                                                                ottla_simulation** earlier) OTTLA_NOEXCEPT;
+
+/* The URL of a page that shows the simulation as it is now, with a slider for its time. The first call opens a port on
+ * loopback, which stays open until the simulation is destroyed. The page replays the steps, and does not change this
+ * simulation. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_simulation_console_url(ottla_simulation* simulation,
+                                                                    const char** url) OTTLA_NOEXCEPT;
 
 /* Frees the simulation. (since 0.1) */
 OTTLA_API void ottla_simulation_destroy(ottla_simulation* simulation) OTTLA_NOEXCEPT;

@@ -147,6 +147,12 @@ class Cluster {
     throw_if(ottla_cluster_schema_registry_url(handle_.get(), &url));
     return url;
   }
+  // Opens the port of the web console at the first call (ottla_cluster_console_url).
+  [[nodiscard]] std::string console_url() const {
+    const char* url = nullptr;
+    throw_if(ottla_cluster_console_url(handle_.get(), &url));
+    return url;
+  }
 
   // One node of the cluster, by its number from 1 on (ottla_cluster_kill_node, ottla_cluster_start_node).
   void kill_node(int32_t number) const { throw_if(ottla_cluster_kill_node(handle_.get(), number)); }
@@ -894,6 +900,12 @@ class Simulation {
     ottla_simulation* earlier = nullptr;
     throw_if(ottla_simulation_rewind(handle_.get(), to_us, &earlier));
     return Simulation(earlier);
+  }
+  // Opens the port of the web console at the first call (ottla_simulation_console_url).
+  [[nodiscard]] std::string console_url() const {
+    const char* url = nullptr;
+    throw_if(ottla_simulation_console_url(handle_.get(), &url));
+    return url;
   }
   [[nodiscard]] ottla_simulation* handle() const noexcept { return handle_.get(); }
 

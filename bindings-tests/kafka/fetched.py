@@ -22,6 +22,7 @@ from fetching import BUILD, CLIENTS, Missing, alone, run
 HERE = pathlib.Path(__file__).parent
 SOURCES = HERE / "drivers"
 OF_REGISTRY = "../../schemas/clients"  # from SOURCES: the clients of the schema registry
+OF_CONSOLE = "../../console/tools"  # what checks the console's pages
 JARS = BUILD / "kafka-tools"
 DEPENDENCY_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
 
@@ -101,6 +102,12 @@ def make_node(to, sources="node"):
         shutil.copy(source, to)
 
 
+def make_console(to):
+    make_node(to, OF_CONSOLE)
+    pip = [sys.executable, "-m", "pip", "install", "-q", "--no-input", "--target", to / "python"]
+    run("Playwright", [*pip, "-r", SOURCES / OF_CONSOLE / "requirements.txt"])
+
+
 def go_environment():
     """Go keeps what it fetches and compiles in build/, too."""
     places = {
@@ -150,6 +157,7 @@ GROUPS = {
     "registry_node": Group(
         CLIENTS / "registry-node", (), (f"{OF_REGISTRY}/node/*",), lambda to: make_node(to, f"{OF_REGISTRY}/node")
     ),
+    "console": Group(CLIENTS / "console", (), (f"{OF_CONSOLE}/*",), make_console, lambda: sys.version_info[:2]),
     "registry_go": Group(
         CLIENTS / "registry-go", (), (f"{OF_REGISTRY}/go/*",), lambda to: make_go(to, f"{OF_REGISTRY}/go")
     ),

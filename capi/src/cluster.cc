@@ -7,6 +7,7 @@
 
 #include "capi/src/handle.h"
 #include "capi/src/options.h"
+#include "capi/src/simulation_view.h"
 #include "cluster/embedded/embedded_cluster.h"
 
 using ottla::EmbeddedCluster;
@@ -90,6 +91,16 @@ ottla_error* ottla_cluster_schema_registry_url(ottla_cluster* cluster, const cha
   *url = nullptr;
   return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
     auto opened = nodes.schema_registry_url();
+    if (opened.ok()) *url = *opened;
+    return opened;
+  });
+}
+
+ottla_error* ottla_cluster_console_url(ottla_cluster* cluster, const char** url) noexcept {
+  if (url == nullptr) return null_argument_error(__func__, "the output pointer for the URL");
+  *url = nullptr;
+  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
+    auto opened = nodes.console_url(ottla::capi::simulate);
     if (opened.ok()) *url = *opened;
     return opened;
   });

@@ -7,6 +7,8 @@
 
 #include "capi/src/arrow_parts.h"
 #include "capi/src/options.h"
+#include "capi/src/simulation_view.h"
+#include "cluster/embedded/standalone_console.h"
 #include "core/sim/lab/lab.h"
 
 using ottla::Duration;
@@ -28,7 +30,8 @@ struct ottla_simulation : ottla::capi::Handle {
 
   std::mutex mutex;  // guards everything below
   const std::unique_ptr<Lab> lab;
-  std::set<std::string> results;  // that callers may still read
+  std::set<std::string> results;                      // that callers may still read
+  std::unique_ptr<ottla::StandaloneConsole> console;  // null until somebody asks for it
 };
 
 namespace {
@@ -152,6 +155,22 @@ ottla_error* ottla_simulation_rewind(ottla_simulation* simulation, int64_t to_us
   auto then = simulation->lab->rewind(Duration::from_us(to_us));
   if (!then.ok()) return fail(then.error().code, then.error().text);
   *earlier = new ottla_simulation(std::move(then).value());
+  return nullptr;
+}
+
+ottla_error* ottla_simulation_console_url(ottla_simulation* simulation, const char** url) noexcept {
+  if (url == nullptr) return null_argument_error(__func__, "the output pointer for the URL");
+  *url = nullptr;
+  if (ottla_error* error = check(simulation, __func__)) return error;
+  const std::lock_guard lock(simulation->mutex);
+  if (simulation->console == nullptr) {
+    auto opened = ottla::StandaloneConsole::open(
+        {.port = 0, .link = ottla::console::Options::Link::framed, .simulate = ottla::capi::simulate});
+    if (!opened.ok()) return fail(opened.error().code, opened.error().text);
+    simulation->console = std::move(opened).value();
+  }
+  *url = simulation->results.insert(simulation->console->url(ottla::capi::simulation_page(*simulation->lab)))
+             .first->c_str();
   return nullptr;
 }
 

@@ -257,6 +257,33 @@ Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster
       });
 }
 
+// It waits only for a majority of them, so a broker that hangs delays nothing.
+Future<BrokerId> find_freshest_broker(Admin admin) {
+  constexpr size_t kAskedMax = 5;
+  constexpr Duration kWaitMax = Duration::from_ms(250);
+  using Request = wire::DescribeClusterRequest;
+  Client& client = admin.scheduler->client();
+  const Admin brief = admin.within(kWaitMax).once();
+  const auto ends = std::make_shared<std::map<BrokerId, int64_t>>();
+  size_t asked_count = 0;
+  for (const auto& [id, endpoint] : client.metadata().brokers()) {
+    if (asked_count == kAskedMax) break;
+    if (!client.network().ready(id) || client.network().is_unresponsive(id)) continue;
+    ++asked_count;
+    (void)brief.send<Request, wire::DescribeClusterResponse>(
+        {.to = id}, [](Request& request, wire::Arena&) { request.ottla_include_metadata_end = true; },
+        [ends, node = id](const wire::DescribeClusterResponse& response) {
+          (*ends)[node] = response.ottla_metadata_end;
+          return Done();
+        });
+  }
+  if (asked_count == 0) return kNoBroker;
+  return admin.scheduler->wait(brief.deadline, [=] { return 2 * ends->size() > asked_count; }).then([ends](Done) {
+    const auto best = std::ranges::max_element(*ends, {}, [](const auto& each) { return each.second; });
+    return best == ends->end() ? kNoBroker : best->first;
+  });
+}
+
 Future<QuorumInfo> fetch_quorum(Admin admin) {
   return describe_quorum(admin).then([admin](std::optional<QuorumInfo> quorum) -> Future<QuorumInfo> {
     if (!quorum) {

@@ -112,6 +112,10 @@ Future<ClusterDescription> fetch_nodes(Admin admin);
 Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster,
                                          const std::function<bool(const PartitionInfo&)>& is_needed);
 
+// Of up to five brokers that respond, the one with the newest metadata; kNoBroker if none does. A broker that is cut off
+// from the controller still serves its old metadata. Apache Kafka's brokers do not tell, and count as equal.
+Future<BrokerId> find_freshest_broker(Admin admin);
+
 // Fails if the quorum has no leader. The members have their machines only if there are fewer than three voters.
 Future<QuorumInfo> fetch_quorum(Admin admin);
 // Both take a member of fetch_quorum(), and return the leader's message, which may be empty. They are not retried.

@@ -584,9 +584,17 @@ void write(const QuorumInfo& quorum, JsonWriter& json) {
 }
 
 void write(const ClusterDescription& cluster, JsonWriter& json) {
+  json.begin_object();
+  write_members(cluster, json);
+  json.key("partitions"), json.begin_array();
+  for (const PartitionInfo& partition : cluster.partitions) write_briefly(partition, json);
+  json.end_array();
+  json.end_object();
+}
+
+void write_members(const ClusterDescription& cluster, JsonWriter& json) {
   constexpr const char* kHealthNames[] = {"healthy", "degraded", "unavailable", "unknown"};
   const std::vector<Diagnosis> diagnoses = diagnose(cluster);
-  json.begin_object();
   json.key("clusterId"), json.string(cluster.id);
   json.key("health"), json.string(kHealthNames[static_cast<size_t>(health_of(cluster, diagnoses))]);
   json.key("controllerId"), json.number(cluster.quorum.has_value() ? cluster.quorum->leader : -1);
@@ -601,19 +609,16 @@ void write(const ClusterDescription& cluster, JsonWriter& json) {
     json.end_array();
     json.key("address"), json.string(node.address);
     if (!broker.machine.empty()) json.key("machine"), json.string(broker.machine);
+    if (!broker.rack.empty()) json.key("rack"), json.string(broker.rack);
     json.key("state"), json.string(node.state);
     json.key("leaderCount"), json.number(broker.leader_count);
     json.key("replicaCount"), json.number(broker.replica_count);
     json.end_object();
   }
   json.end_array();
-  json.key("partitions"), json.begin_array();
-  for (const PartitionInfo& partition : cluster.partitions) write_briefly(partition, json);
-  json.end_array();
   if (cluster.quorum && !cluster.quorum->balancer_status.empty())
     json.key("balancer"), json.string(cluster.quorum->balancer_status);
   json.key("problems"), write(diagnoses, json);
-  json.end_object();
 }
 
 void write(const StopVerdict& verdict, JsonWriter& json) {

@@ -41,6 +41,8 @@ Future<ClusterDescription> inspect_cluster(Admin admin);
 // Both have their diagnoses, as the member "problems".
 void write(const QuorumInfo& quorum, JsonWriter& json);
 void write(const ClusterDescription& cluster, JsonWriter& json);
+// All but its partitions, as members of an object.
+void write_members(const ClusterDescription& cluster, JsonWriter& json);
 
 struct StopVerdict {
   std::set<int32_t> nodes;

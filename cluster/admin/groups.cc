@@ -83,12 +83,18 @@ Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
       });
 }
 
-Future<GroupDescription> add_log_offsets(Admin admin, GroupDescription group) {
+// For the first offsets and the ends of all partitions of these topics.
+OffsetQuery bounds_query(const std::map<TopicPartition, GroupPartitionInfo>& partitions) {
   OffsetQuery query{
       .topics = {}, .timestamps = {kOffsetEarliest, kOffsetLatest}, .required = OffsetQuery::Required::none};
-  for (const auto& [name, partition] : group.partitions) {
+  for (const auto& [name, partition] : partitions) {
     if (query.topics.empty() || query.topics.back() != name.topic) query.topics.push_back(name.topic);
   }
+  return query;
+}
+
+Future<GroupDescription> add_log_offsets(Admin admin, GroupDescription group) {
+  OffsetQuery query = bounds_query(group.partitions);
   if (query.topics.empty()) return group;
   return fetch_offsets(admin, std::move(query)).then([group = std::move(group)](const Metadata& metadata) mutable {
     // A partition that was empty so far has no committed offset, but belongs to what the group reads.
@@ -119,6 +125,69 @@ Future<GroupList> list_groups_once(Admin admin) {
     GroupList list{{}, std::move(missing)};
     for (auto& [name, group] : *found) list.groups.push_back(std::move(group));
     return list;
+  });
+}
+
+using GroupPartitions = std::map<TopicPartition, GroupPartitionInfo>;
+
+// The partitions that the goal names, with what the group has committed there.
+Future<GroupPartitions> choose_partitions(Admin admin, const ResetGoal& goal) {
+  return fetch_members(admin, goal.group)
+      .then([admin, goal](const FoundGroup& found) -> Future<GroupDescription> {
+        if (!found) return GroupDescription();
+        if (found->members.empty()) return fetch_group(admin, goal.group);
+        throw Error(ErrorCode::non_empty_group,
+                    "group " + goal.group + " has active members, which would ignore the reset. Stop them first; " +
+                        "`ottla group describe " + goal.group + "` shows them");
+      })
+      .then([admin, goal](GroupDescription group) -> Future<GroupPartitions> {
+        if (goal.topic.empty() && group.partitions.empty()) {
+          throw Error(ErrorCode::invalid_argument,
+                      "group " + goal.group + " has committed nothing yet. Name the topic that it shall read, too");
+        }
+        if (goal.topic.empty()) return std::move(group.partitions);
+        return fetch_metadata(admin, {goal.topic}).then([goal, group](const Metadata& metadata) mutable {
+          if (goal.partition) check_partition(metadata, goal.topic, *goal.partition);
+          GroupPartitions chosen;
+          for (const PartitionInfo& one : metadata.partitions) {
+            if (goal.partition.value_or(one.index) == one.index) chosen[one.id()] = group.partitions[one.id()];
+          }
+          return chosen;
+        });
+      });
+}
+
+// `offsets` are the partition's first one, its end, and for a time the offset of that.
+Offset resolve_offset(const OffsetSpec& to, const TopicPartition& name,
+                      std::span<const std::optional<Offset>> offsets) {
+  if (offsets.empty() || !std::ranges::all_of(offsets, [](const auto& one) { return one.has_value(); }))
+    throw Error(ErrorCode::leader_not_available, "partition " + name.text() + " has no leader");
+  const Offset start = *offsets[0];
+  const Offset end = *offsets[1];
+  if (const auto* at = std::get_if<Timestamp>(&to)) {
+    if (*at == kOffsetEarliest) return start;
+    return *offsets.back() < Offset(0) ? end : *offsets.back();  // -1: no record has such a late timestamp
+  }
+  const Offset offset = std::get<Offset>(to);
+  if (offset >= start && offset <= end) return offset;
+  throw Error(ErrorCode::offset_out_of_range, "offset " + std::to_string(offset.value()) + ": partition " +
+                                                  name.text() + " has the offsets " + std::to_string(start.value()) +
+                                                  " to " + std::to_string(end.value()));
+}
+
+Future<std::vector<PartitionReset>> plan_reset(Admin admin, const ResetGoal& goal, const GroupPartitions& partitions) {
+  OffsetQuery query = bounds_query(partitions);
+  if (const auto* at = std::get_if<Timestamp>(&goal.to); at != nullptr && at->ms() >= 0)
+    query.timestamps.push_back(*at);
+  return fetch_offsets(admin, std::move(query)).then([goal, partitions](Metadata metadata) {
+    std::map<TopicPartition, std::vector<std::optional<Offset>>> listed;
+    for (PartitionInfo& partition : metadata.partitions) listed[partition.id()] = std::move(partition.offsets);
+    std::vector<PartitionReset> resets;
+    for (const auto& [name, partition] : partitions) {
+      const Offset offset = resolve_offset(goal.to, name, listed[name]);
+      resets.push_back({goal.group, name, partition.committed, offset, *listed[name][1]});
+    }
+    return resets;
   });
 }
 
@@ -209,6 +278,19 @@ Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartit
       });
 }
 
+Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal) {
+  if (goal.partition && goal.topic.empty())
+    throw Error(ErrorCode::invalid_argument, "a partition needs the name of its topic, too");
+  return choose_partitions(admin, goal)
+      .then([admin, goal](const GroupPartitions& partitions) { return plan_reset(admin, goal, partitions); })
+      .then([admin, goal](std::vector<PartitionReset> resets) -> Future<std::vector<PartitionReset>> {
+        if (goal.is_dry_run) return resets;
+        std::map<TopicPartition, Offset> offsets;
+        for (const PartitionReset& one : resets) offsets[one.partition] = one.offset;
+        return commit_offsets(admin, goal.group, std::move(offsets)).then([resets](Done) { return resets; });
+      });
+}
+
 Future<DeletedGroup> delete_group(Admin admin, std::string group, bool may_be_missing) {
   return admin.send<wire::DeleteGroupsRequest, wire::DeleteGroupsResponse>(
       {.to = CoordinatorKey::of_group(group), .is_change = true},
@@ -242,12 +324,14 @@ std::vector<GroupRow> rows_of(const GroupDescription& group) {
 }
 
 void write(const GroupListing& group, JsonWriter& json) {
-  json.begin_object();
+  json.begin_object(), write_members(group, json), json.end_object();
+}
+
+void write_members(const GroupListing& group, JsonWriter& json) {
   json.key("group"), json.string(group.name);
   json.key("type"), json.string(group.type);
   json.key("state"), json.string(group.state);
   json.key("coordinator"), json.number(group.coordinator);
-  json.end_object();
 }
 
 void write(const GroupList& list, JsonWriter& json) {
@@ -269,8 +353,9 @@ void write(const MemberDescription& member, JsonWriter& json) {
   json.end_object();
 }
 
-void write(const GroupRow& row, JsonWriter& json) {
-  json.begin_object();
+void write(const GroupRow& row, JsonWriter& json) { json.begin_object(), write_members(row, json), json.end_object(); }
+
+void write_members(const GroupRow& row, JsonWriter& json) {
   json.key("group"), json.string(row.group->name);
   json.key("state"), json.string(row.group->state);
   json.key("topic"), row.name == nullptr ? json.null() : json.string(row.name->topic);
@@ -281,7 +366,6 @@ void write(const GroupRow& row, JsonWriter& json) {
   json.key("memberId"), row.member == nullptr ? json.null() : json.string(row.member->id);
   json.key("clientId"), row.member == nullptr ? json.null() : json.string(row.member->client);
   json.key("clientHost"), row.member == nullptr ? json.null() : json.string(row.member->host);
-  json.end_object();
 }
 
 void write(const GroupDescription& group, JsonWriter& json) { write(rows_of(group), json); }
@@ -295,6 +379,16 @@ void write(const CommittedOffsets& committed, JsonWriter& json) {
     json.end_object();
   }
   json.end_array();
+}
+
+void write(const PartitionReset& reset, JsonWriter& json) {
+  json.begin_object();
+  json.key("group"), json.string(reset.group);
+  write_partition_members(reset.partition, json);
+  json.key("previousOffset"), write_offset(reset.previous, json);
+  json.key("offset"), json.number(reset.offset.value());
+  json.key("logEndOffset"), json.number(reset.end.value());
+  json.end_object();
 }
 
 void write(const DeletedGroup& group, JsonWriter& json) {

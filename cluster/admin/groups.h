@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/admin/offset_spec.h"
 #include "cluster/admin/topics.h"
 
 namespace ottla::admin {
@@ -18,6 +19,7 @@ struct GroupListing {
   int32_t coordinator = -1;
 };
 void write(const GroupListing& group, JsonWriter& json);
+void write_members(const GroupListing& group, JsonWriter& json);
 
 struct GroupList {
   std::vector<GroupListing> groups;  // in the order of their names
@@ -68,6 +70,7 @@ struct GroupRow {
 };
 std::vector<GroupRow> rows_of(const GroupDescription& group);
 void write(const GroupRow& row, JsonWriter& json);
+void write_members(const GroupRow& row, JsonWriter& json);
 // An array of its rows.
 void write(const GroupDescription& group, JsonWriter& json);
 
@@ -79,6 +82,24 @@ void write(const CommittedOffsets& committed, JsonWriter& json);
 Future<CommittedOffsets> fetch_committed_offsets(Admin admin, std::string group, bool requires_stable);
 // For a group without members, which need not exist yet.
 Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets);
+
+struct ResetGoal {
+  std::string group;  // it need not exist yet
+  std::string topic;  // empty: all that the group has read
+  std::optional<int32_t> partition;
+  OffsetSpec to;
+  bool is_dry_run = false;
+};
+struct PartitionReset {
+  std::string group;
+  TopicPartition partition;
+  std::optional<Offset> previous;
+  Offset offset{0};
+  Offset end{0};  // the last stable offset
+};
+void write(const PartitionReset& reset, JsonWriter& json);
+// Fails if the group has members, and if a partition has no such offset. Nothing has changed then.
+Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal);
 
 struct DeletedGroup {
   std::string name;

@@ -100,10 +100,11 @@ Future<Done> alter_reassignments(Admin admin, const Moves& all, bool cancels, bo
   });
 }
 
-// The results of single partitions do not matter: the controller elects a preferred leader when it can.
-Future<Done> elect_preferred_leaders(Admin admin, const Moves& all) {
+// Unless `must_succeed`, the results of single partitions do not matter: the controller elects a preferred leader when
+// it can.
+Future<Done> elect_preferred_leaders(Admin admin, const Moves& all, bool must_succeed) {
   using Request = wire::ElectLeadersRequest;
-  return in_parts(all, [admin](Moves moves) {
+  return in_parts(all, [admin, must_succeed](Moves moves) {
     const auto build = [moves = std::move(moves)](Request& request, wire::Arena& arena) {
       request.timeout_ms = kControllerTimeoutMs;
       request.topic_partitions = by_topic<Request::TopicPartitions>(moves, arena, [&](auto& topic, auto own) {
@@ -112,11 +113,17 @@ Future<Done> elect_preferred_leaders(Admin admin, const Moves& all) {
         topic = {std::string_view(own.front().partition.topic), indexes};
       });
     };
-    return admin.send<Request, wire::ElectLeadersResponse>({.is_change = true}, build,
-                                                           [](const wire::ElectLeadersResponse& response) {
-                                                             check_code(response.error_code, "");
-                                                             return Done();
-                                                           });
+    const auto read = [must_succeed](const wire::ElectLeadersResponse& response) {
+      check_code(response.error_code, "");
+      for (const auto& topic : response.replica_election_results) {
+        for (const auto& one : topic.partition_result) {
+          if (!must_succeed || error_from_wire(one.error_code) == ErrorCode::election_not_needed) continue;
+          check_code(one.error_code, "topic " + std::string(topic.topic.view()), one.error_message);
+        }
+      }
+      return Done();
+    };
+    return admin.send<Request, wire::ElectLeadersResponse>({.is_change = true}, build, read);
   });
 }
 
@@ -473,7 +480,7 @@ Future<MoveProgress> check_moves(Admin admin, Moves moves) {
       .retry<MoveProgress>(check)
       .then([admin, moves = std::move(moves)](MoveProgress progress) -> Future<MoveProgress> {
         if (progress.left_count > 0) return progress;
-        return elect_preferred_leaders(admin, moves).then([progress](Done) { return progress; });
+        return elect_preferred_leaders(admin, moves, false).then([progress](Done) { return progress; });
       });
 }
 
@@ -518,6 +525,25 @@ Future<Moves> cancel_drain(Admin admin, std::set<int32_t> nodes) {
       .then([=](const auto&) { return cancel_if(admin, leaves); });
 }
 
+Future<std::vector<Election>> elect_leaders(Admin admin, std::string topic, std::optional<int32_t> partition) {
+  return fetch_metadata(admin, {topic}).then([=](const Metadata& metadata) {
+    if (partition) check_partition(metadata, topic, *partition);
+    std::vector<Election> elections;
+    Moves needed;
+    for (const PartitionInfo& one : metadata.partitions) {
+      if (partition.value_or(one.index) != one.index) continue;
+      const int32_t preferred = one.replicas.front();
+      if (!one.is_in_isr(preferred)) {
+        throw Error(ErrorCode::preferred_leader_not_available, "partition " + one.name() + ": its preferred leader, " +
+                                                                   nodes_text({preferred}) + ", is not in the ISR");
+      }
+      elections.push_back({one.id(), preferred, one.leader != preferred});
+      if (one.leader != preferred) needed.push_back({one.id(), one.replicas, one.replicas});
+    }
+    return elect_preferred_leaders(admin, needed, true).then([elections](Done) { return elections; });
+  });
+}
+
 Future<Done> set_automatic_moves(Admin admin, bool is_on) {
   const SettingChange change(settings::kBalanceAuto.name, is_on ? "true" : "false");
   return change_settings(admin, {"node", "all"}, {change}).then([](const auto&) { return Done(); });
@@ -555,6 +581,15 @@ void write(const ReplicaMove& move, JsonWriter& json) {
   json.key("partition"), json.number(move.partition.partition.value());
   json.key("from"), write_ids(move.from, json);
   json.key("to"), write_ids(move.to, json);
+  json.end_object();
+}
+
+void write(const Election& election, JsonWriter& json) {
+  json.begin_object();
+  json.key("topic"), json.string(election.partition.topic);
+  json.key("partition"), json.number(election.partition.partition.value());
+  json.key("leader"), json.number(election.leader);
+  json.key("changed"), json.boolean(election.was_needed);
   json.end_object();
 }
 

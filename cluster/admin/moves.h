@@ -79,6 +79,15 @@ Future<std::vector<ReplicaMove>> cancel_drain(Admin admin, std::set<int32_t> nod
 // Turns the controller's automatic moves on or off. Moves that have started go on.
 Future<Done> set_automatic_moves(Admin admin, bool is_on);
 
+struct Election {
+  TopicPartition partition;
+  int32_t leader = -1;
+  bool was_needed = false;
+};
+void write(const Election& election, JsonWriter& json);
+// Makes the first replica of each partition of a topic its leader, or of one partition. Fails if one is not in the ISR.
+Future<std::vector<Election>> elect_leaders(Admin admin, std::string topic, std::optional<int32_t> partition);
+
 // Gives the topic `count` partitions in all. It does nothing if the topic has as many.
 Future<Done> add_partitions(Admin admin, std::string topic, int32_t count, bool only_checks);
 

@@ -143,6 +143,13 @@ Future<Metadata> fetch_offsets(Admin admin, OffsetQuery query) {
       });
 }
 
+Future<Metadata> add_offsets(Admin admin, Metadata metadata, OffsetQuery query) {
+  query.required = OffsetQuery::Required::none;
+  return ask_leaders(admin, query, std::move(metadata)).then([](FoundOffsets found) {
+    return std::move(found.metadata);
+  });
+}
+
 Future<std::vector<PartitionInfo>> fetch_log_ends(Admin admin, std::map<int32_t, ClientEndpoint> nodes,
                                                   std::vector<PartitionInfo> partitions) {
   std::set<int32_t> needed;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/admin/access.h"
+#include "cluster/admin/activity.h"
 #include "cluster/admin/diagnosis.h"
 #include "cluster/admin/groups.h"
 #include "cluster/admin/moves.h"
@@ -10,118 +11,9 @@
 #include "cluster/admin/settings.h"
 #include "cluster/admin/transactions.h"
 #include "cluster/admin/upgrade.h"
-#include "core/json/json.h"
-#include "core/model/settings.h"
 
 namespace ottla::admin {
 namespace {
-
-// The members of an object. One that is null counts as missing. All functions throw an Error for a wrong value.
-class Arguments {
- public:
-  explicit Arguments(const JsonValue& object) : object_(object) {}
-
-  [[nodiscard]] std::string text(const char* name) const { return text_of(name, required(name)); }
-  [[nodiscard]] std::string text(const char* name, const char* otherwise) const {
-    return find(name) == nullptr ? otherwise : text(name);
-  }
-  [[nodiscard]] bool flag(const char* name, bool otherwise = false) const {
-    const JsonValue* value = find(name);
-    if (value != nullptr && !value->is_boolean()) refuse(name, "true or false");
-    return value == nullptr ? otherwise : value->is_true();
-  }
-  template <class Int>
-  [[nodiscard]] std::optional<Int> number(const char* name) const {
-    const JsonValue* value = find(name);
-    return value == nullptr ? std::nullopt : std::optional(number_of<Int>(name, *value));
-  }
-  // Both are empty if the member is missing.
-  [[nodiscard]] std::vector<std::string> texts(const char* name) const {
-    std::vector<std::string> all;
-    if (find(name) == nullptr) return all;
-    for (const JsonValue& one : list(name)) all.push_back(text_of(name, one));
-    return all;
-  }
-  [[nodiscard]] std::vector<SettingChange> settings(const char* name) const {
-    std::vector<SettingChange> all;
-    if (find(name) == nullptr) return all;
-    for (const auto& one : members(name)) {
-      all.emplace_back(one.name, one.value.is_null() ? std::nullopt : std::optional(text_of(name, one.value)));
-    }
-    return all;
-  }
-  [[nodiscard]] std::set<int32_t> ids(const char* name) const {
-    std::set<int32_t> all;
-    for (const JsonValue& one : list(name)) all.insert(number_of<int32_t>(name, one));
-    return all;
-  }
-  [[nodiscard]] std::map<int32_t, std::vector<int32_t>> assignment(const char* name) const {
-    std::map<int32_t, std::vector<int32_t>> all;
-    for (const auto& one : members(name)) {
-      if (!one.value.is_array()) refuse(name, "arrays of nodes as its values");
-      std::vector<int32_t>& replicas = all[index_of(name, one.name)];
-      for (const JsonValue& id : one.value.elements()) replicas.push_back(number_of<int32_t>(name, id));
-    }
-    return all;
-  }
-  [[nodiscard]] std::vector<Timestamp> timestamps(const char* name) const {
-    std::vector<Timestamp> all;
-    for (const JsonValue& one : list(name)) {
-      const bool is_end = one.text() == "earliest" || one.text() == "latest";
-      if (!is_end && one.integer().value_or(-1) < 0) refuse(name, R"("earliest", "latest", or ms since 1970)");
-      all.push_back(!is_end                  ? Timestamp::from_ms(*one.integer())
-                    : one.text() == "latest" ? kOffsetLatest
-                                             : kOffsetEarliest);
-    }
-    return all;
-  }
-  [[nodiscard]] std::map<int32_t, Offset> offsets(const char* name) const {
-    std::map<int32_t, Offset> all;
-    for (const auto& one : members(name)) all[index_of(name, one.name)] = Offset(number_of<int64_t>(name, one.value));
-    return all;
-  }
-  // Null if the member is missing.
-  [[nodiscard]] const JsonValue* find(const char* name) const {
-    const JsonValue* value = object_.find(name);
-    return value == nullptr || value->is_null() ? nullptr : value;
-  }
-  [[noreturn]] static void refuse(const char* name, const std::string& expected) {
-    throw Error(ErrorCode::invalid_argument, std::string(name) + ": expects " + expected);
-  }
-
- private:
-  [[nodiscard]] const JsonValue& required(const char* name) const {
-    if (find(name) == nullptr) throw Error(ErrorCode::invalid_argument, std::string("needs the argument ") + name);
-    return *find(name);
-  }
-  [[nodiscard]] const std::vector<JsonValue>& list(const char* name) const {
-    if (!required(name).is_array()) refuse(name, "an array");
-    return required(name).elements();
-  }
-  [[nodiscard]] const std::vector<JsonValue::Member>& members(const char* name) const {
-    if (!required(name).is_object()) refuse(name, "an object");
-    return required(name).members();
-  }
-  static int32_t index_of(const char* name, std::string_view key) {
-    const int64_t index = read_integer(key).value_or(-1);
-    if (index < 0 || index > INT32_MAX) refuse(name, "numbers of partitions as its keys");
-    return static_cast<int32_t>(index);
-  }
-  static std::string text_of(const char* name, const JsonValue& value) {
-    if (!value.is_string()) refuse(name, "a string, not " + std::string(value.kind_name()));
-    return value.text();
-  }
-  template <class Int>
-  static Int number_of(const char* name, const JsonValue& value) {
-    constexpr int64_t kMax = std::numeric_limits<Int>::max();
-    const int64_t number = value.integer().value_or(-1);
-    if (number < 0 || number > kMax)
-      refuse(name, "a number from 0 to " + std::to_string(kMax) + ", not " + value.dump());
-    return static_cast<Int>(number);
-  }
-
-  const JsonValue& object_;
-};
 
 template <class T>
 Future<std::string> as_json(const Future<T>& future) {
@@ -168,7 +60,42 @@ Future<std::string> start_group_members(Admin admin, const Arguments& given) {
 }
 
 Future<std::string> start_moving(Admin admin, const Arguments& given, MoveGoal goal) {
-  return as_json(given.flag("dryRun") ? plan_moves(admin, std::move(goal)) : move_replicas(admin, std::move(goal)));
+  if (given.flag("dryRun")) return as_json(plan_moves(admin, std::move(goal)));
+  if (given.flag("wait", true)) return as_json(move_replicas(admin, std::move(goal)));
+  return plan_moves(admin, std::move(goal)).then([admin](const MovePlan& plan) {
+    return start_moves(admin, plan).then([json = to_json(plan)](Done) { return json; });
+  });
+}
+
+Future<std::string> start_reset_offsets(Admin admin, const Arguments& given) {
+  return as_json(reset_offsets(admin, {given.text("group"), given.text("topic", ""), given.number<int32_t>("partition"),
+                                       parse_offset_spec("to", given.text("to")), given.flag("dryRun")}));
+}
+
+AclWords acl_words_of(const Arguments& given) {
+  return {given.text("user"), given.text("operation"), given.text("type"), given.text("name", ""),
+          given.text("host", "*")};
+}
+
+StandardAcl acl_of(const Arguments& given) {
+  return read_acl(acl_words_of(given), given.flag("deny") ? AclPermission::deny : AclPermission::allow);
+}
+
+Future<std::string> start_create_acl(Admin admin, const Arguments& given) {
+  const AclInfo acl{acl_of(given)};
+  return create_acls(admin, {acl}).then([acl](Done) { return to_json(acl); });
+}
+
+Future<std::string> start_delete_acl(Admin admin, const Arguments& given) {
+  const AclInfo acl{acl_of(given)};
+  return remove_acl(admin, {acl}).then([acl](Done) { return to_json(acl); });
+}
+
+Future<std::string> start_abort_transaction(Admin admin, const Arguments& given) {
+  if ((given.find("id") == nullptr) == (given.find("partition") == nullptr))
+    throw Error(ErrorCode::invalid_argument, "needs either id or partition");
+  return as_json(given.find("id") != nullptr ? abort_transaction(admin, given.text("id"))
+                                             : abort_hanging_in(admin, given.text("partition")));
 }
 
 Future<std::string> start_alter_topic(Admin admin, const Arguments& given) {
@@ -183,64 +110,73 @@ Future<std::string> start_alter_topic(Admin admin, const Arguments& given) {
       .then([=](const MovePlan& plan) { return add(false).then([json = to_json(plan)](Done) { return json; }); });
 }
 
-struct NamedOperation {
-  std::string_view name;
-  std::string_view arguments;  // beyond kCommonArguments, with a comma and a space between them
-  Future<std::string> (*start)(Admin, const Arguments&);
-};
-
 constexpr std::string_view kCommonArguments = "node, requestTimeoutMs, confirmUnknownTopics";
 
 using Given = const Arguments&;
-constexpr NamedOperation kOperations[] = {
+constexpr bool kChanges = true;
+constexpr Operation kOperations[] = {
     {"describe_cluster", "", [](Admin admin, Given) { return as_json(inspect_cluster(admin)); }},
     {"describe_quorum", "", [](Admin admin, Given) { return as_json(fetch_quorum(admin)); }},
+    {"describe_activity", "", [](Admin admin, Given) { return as_json(fetch_activity(admin)); }},
     {"can_stop", "nodes", [](Admin admin, Given given) { return as_json(can_stop(admin, given.ids("nodes"))); }},
     {"describe_upgrade", "", [](Admin admin, Given) { return as_json(fetch_upgrade_status(admin)); }},
     {"finalize_upgrade", "level, dryRun",
      [](Admin admin, Given given) {
        return as_json(finalize_upgrade(admin, given.number<int16_t>("level"), given.flag("dryRun")));
-     }},
+     },
+     kChanges},
     {"list_topics", "", start_list_topics},
     {"describe_topics", "topics", start_describe_topics},
     {"metadata", "topics",
      [](Admin admin, Given given) { return as_json(fetch_metadata(admin, given.texts("topics"))); }},
     {"find_or_create_topic", "topic",
-     [](Admin admin, Given given) { return as_json(find_or_create_topic(admin, given.text("topic"))); }},
-    {"create_topic", "topic, partitions, replicationFactor, settings, existOk", start_create_topic},
+     [](Admin admin, Given given) { return as_json(find_or_create_topic(admin, given.text("topic"))); }, kChanges},
+    {"create_topic", "topic, partitions, replicationFactor, settings, existOk", start_create_topic, kChanges},
     {"delete_topic", "topic, missingOk",
      [](Admin admin, Given given) {
        return as_json(delete_topic(admin, given.text("topic"), given.flag("missingOk")));
-     }},
+     },
+     kChanges},
     {"list_offsets", "topics, timestamps, partition, readCommitted, required, leaders", start_list_offsets},
     {"delete_records", "topic, offsets",
      [](Admin admin, Given given) {
        return as_json(delete_records(admin, given.text("topic"), given.offsets("offsets")));
-     }},
-    {"alter_topic", "topic, partitions, replicationFactor", start_alter_topic},
-    {"reassign", "topic, replicas, dryRun",
+     },
+     kChanges},
+    {"alter_topic", "topic, partitions, replicationFactor", start_alter_topic, kChanges},
+    {"reassign", "topic, replicas, dryRun, wait",
      [](Admin admin, Given given) {
        return start_moving(admin, given, {.topic = given.text("topic"), .assignment = given.assignment("replicas")});
-     }},
-    {"balance", "dryRun", [](Admin admin, Given given) { return start_moving(admin, given, {.balances = true}); }},
-    {"drain", "nodes, dryRun",
-     [](Admin admin, Given given) { return start_moving(admin, given, {.drained = given.ids("nodes")}); }},
-    {"cancel_drain", "nodes",
-     [](Admin admin, Given given) { return as_json(cancel_drain(admin, given.ids("nodes"))); }},
+     },
+     kChanges},
+    {"balance", "dryRun, wait", [](Admin admin, Given given) { return start_moving(admin, given, {.balances = true}); },
+     kChanges},
+    {"drain", "nodes, dryRun, wait",
+     [](Admin admin, Given given) { return start_moving(admin, given, {.drained = given.ids("nodes")}); }, kChanges},
+    {"cancel_drain", "nodes", [](Admin admin, Given given) { return as_json(cancel_drain(admin, given.ids("nodes"))); },
+     kChanges},
     {"list_moves", "", [](Admin admin, Given) { return as_json(fetch_moves(admin)); }},
     {"cancel_moves", "topic",
-     [](Admin admin, Given given) { return as_json(cancel_moves(admin, given.text("topic", ""))); }},
-    {"scrub", "topics", [](Admin admin, Given given) { return as_json(scrub(admin, given.texts("topics"))); }},
+     [](Admin admin, Given given) { return as_json(cancel_moves(admin, given.text("topic", ""))); }, kChanges},
+    {"elect_leaders", "topic, partition",
+     [](Admin admin, Given given) {
+       return as_json(elect_leaders(admin, given.text("topic"), given.number<int32_t>("partition")));
+     },
+     kChanges},
+    {"scrub", "topics", [](Admin admin, Given given) { return as_json(scrub(admin, given.texts("topics"))); },
+     kChanges},
     {"list_groups", "", [](Admin admin, Given) { return as_json(fetch_groups(admin)); }},
     {"describe_group", "group",
      [](Admin admin, Given given) { return as_json(fetch_group(admin, given.text("group"))); }},
     {"group_members", "group", start_group_members},
     {"group_offsets", "group",
      [](Admin admin, Given given) { return as_json(fetch_committed_offsets(admin, given.text("group"), true)); }},
+    {"reset_offsets", "group, topic, partition, to, dryRun", start_reset_offsets, kChanges},
     {"delete_group", "group, missingOk",
      [](Admin admin, Given given) {
        return as_json(delete_group(admin, given.text("group"), given.flag("missingOk")));
-     }},
+     },
+     kChanges},
     {"describe_settings", "kind, name, settings",
      [](Admin admin, Given given) {
        return as_json(fetch_settings(admin, {given.text("kind"), given.text("name")}, given.texts("settings")));
@@ -248,21 +184,31 @@ constexpr NamedOperation kOperations[] = {
     {"change_settings", "kind, name, settings",
      [](Admin admin, Given given) {
        return as_json(change_settings(admin, {given.text("kind"), given.text("name")}, given.settings("settings")));
-     }},
+     },
+     kChanges},
     {"list_transactions", "", [](Admin admin, Given) { return as_json(fetch_transactions(admin)); }},
+    {"list_hanging_transactions", "", [](Admin admin, Given) { return as_json(find_hanging(admin)); }},
+    {"abort_transaction", "id, partition", start_abort_transaction, kChanges},
+    {"describe_permissions", "topic, group",
+     [](Admin admin, Given given) {
+       return as_json(fetch_permissions(admin, given.text("topic", ""), given.text("group", "")));
+     }},
     {"list_acls", "", [](Admin admin, Given) { return as_json(fetch_acls(admin)); }},
+    {"create_acl", "user, operation, type, name, host, deny", start_create_acl, kChanges},
+    {"delete_acl", "user, operation, type, name, host, deny", start_delete_acl, kChanges},
+    {"explain_acl", "user, operation, type, name, host",
+     [](Admin admin, Given given) { return as_json(explain_acl(admin, acl_words_of(given))); }},
     {"list_users", "", [](Admin admin, Given) { return as_json(fetch_users(admin)); }},
+    {"set_password", "user, password",
+     [](Admin admin, Given given) { return as_json(set_password(admin, given.text("user"), given.text("password"))); },
+     kChanges},
+    {"delete_user", "user", [](Admin admin, Given given) { return as_json(delete_user(admin, given.text("user"))); },
+     kChanges},
 };
 
-Future<std::string> start_with(Admin admin, const NamedOperation& operation, const JsonValue& object) {
-  if (!object.is_object()) Arguments::refuse("the arguments", "an object");
-  const std::string known =
-      std::string(operation.arguments) + (operation.arguments.empty() ? "" : ", ") + std::string(kCommonArguments);
-  for (const auto& member : object.members()) {
-    if ((", " + known + ", ").find(", " + member.name + ", ") != known.npos) continue;
-    throw Error(ErrorCode::invalid_argument, "has no argument " + member.name + ", only " + known);
-  }
-  const Arguments given(object);
+Future<std::string> start_with(Admin admin, const Operation& operation, const JsonValue& object) {
+  const Arguments given(object, std::string(operation.arguments) + (operation.arguments.empty() ? "" : ", ") +
+                                    std::string(kCommonArguments));
   if (const auto node = given.number<int32_t>("node")) admin.node = BrokerId(*node);
   if (const auto ms = given.number<int32_t>("requestTimeoutMs")) admin.request_timeout = Duration::from_ms(*ms);
   admin.confirms_unknown_topics = given.flag("confirmUnknownTopics");
@@ -271,12 +217,14 @@ Future<std::string> start_with(Admin admin, const NamedOperation& operation, con
 
 }  // namespace
 
+std::span<const Operation> all_operations() { return kOperations; }
+
 Result<Future<std::string>, std::string> start_operation(Admin admin, std::string_view name,
                                                          std::string_view arguments) {
-  const NamedOperation* operation = std::ranges::find(kOperations, name, &NamedOperation::name);
+  const Operation* operation = std::ranges::find(kOperations, name, &Operation::name);
   if (operation == std::end(kOperations)) {
     std::string names;
-    for (const NamedOperation& one : kOperations) names.append(names.empty() ? "" : ", ").append(one.name);
+    for (const Operation& one : kOperations) names.append(names.empty() ? "" : ", ").append(one.name);
     return Failure("there is no operation " + std::string(name) + ", only " + names);
   }
   const auto object = parse_json(arguments);

@@ -1,4 +1,5 @@
-// Words and JSON for the results of operations. Each result has one JSON form: its overload of write().
+// Words and JSON for the results of operations. Each result has one JSON form: its overload of write(). An overload
+// of write_members() writes the same without the braces, for an object that has further members.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/admin/future.h"
 #include "core/base/json_writer.h"
 #include "core/model/ids.h"
 
@@ -24,6 +26,8 @@ std::string lower_case(std::string_view text);
 void write_ids(std::span<const int32_t> ids, JsonWriter& json);
 // A number, or null.
 void write_offset(const std::optional<Offset>& offset, JsonWriter& json);
+
+inline void write(Done, JsonWriter& json) { json.begin_object(), json.end_object(); }
 
 template <class T>
 void write(const std::vector<T>& list, JsonWriter& json) {

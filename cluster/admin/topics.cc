@@ -304,7 +304,10 @@ Future<MissingNodes> ask_coordinators(Admin admin, std::string topic, std::funct
 // --- JSON
 
 void write(const PartitionInfo& partition, JsonWriter& json) {
-  json.begin_object();
+  json.begin_object(), write_members(partition, json), json.end_object();
+}
+
+void write_members(const PartitionInfo& partition, JsonWriter& json) {
   json.key("topic"), json.string(partition.topic);
   json.key("partition"), json.number(partition.index);
   json.key("leader"), json.number(partition.leader);
@@ -320,7 +323,6 @@ void write(const PartitionInfo& partition, JsonWriter& json) {
     json.end_object();
   }
   json.end_array();
-  json.end_object();
 }
 
 void write_briefly(const PartitionInfo& partition, JsonWriter& json) {
@@ -367,13 +369,15 @@ void write(const Metadata& metadata, JsonWriter& json) {
 }
 
 void write(const TopicSummary& topic, JsonWriter& json) {
-  json.begin_object();
+  json.begin_object(), write_members(topic, json), json.end_object();
+}
+
+void write_members(const TopicSummary& topic, JsonWriter& json) {
   json.key("topic"), json.string(topic.name);
   json.key("partitions"), json.number(topic.partitions);
   json.key("replicationFactor"), json.number(topic.replication_factor);
   json.key("offlinePartitions"), json.number(topic.offline);
   json.key("underReplicatedPartitions"), json.number(topic.under_replicated);
-  json.end_object();
 }
 
 void write(const ChangedTopic& topic, JsonWriter& json) {

@@ -38,6 +38,7 @@ struct PartitionInfo {
 };
 // With the log end offset and the lag of each replica.
 void write(const PartitionInfo& partition, JsonWriter& json);
+void write_members(const PartitionInfo& partition, JsonWriter& json);
 // With only the ids of the replicas, and with its offsets if they were fetched.
 void write_briefly(const PartitionInfo& partition, JsonWriter& json);
 
@@ -79,6 +80,7 @@ struct TopicSummary {
 };
 std::vector<TopicSummary> summarize_topics(std::span<const PartitionInfo> partitions);
 void write(const TopicSummary& topic, JsonWriter& json);
+void write_members(const TopicSummary& topic, JsonWriter& json);
 
 // The topic that was created or deleted.
 struct ChangedTopic {
@@ -104,6 +106,8 @@ struct OffsetQuery {
 };
 // Sends one request to each leader for each timestamp. An offset is -1 if all records are older than its timestamp.
 Future<Metadata> fetch_offsets(Admin admin, OffsetQuery query);
+// The same for the partitions that `metadata` has, with one attempt. None is required, and the query's topics are ignored.
+Future<Metadata> add_offsets(Admin admin, Metadata metadata, OffsetQuery query);
 
 // Adds the log end offsets of the replicas on those `nodes` that respond. The partitions are in the order of Metadata.
 Future<std::vector<PartitionInfo>> fetch_log_ends(Admin admin, std::map<int32_t, ClientEndpoint> nodes,

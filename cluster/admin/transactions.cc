@@ -133,6 +133,26 @@ Future<OpenProducers> keep_unknown(Admin admin, OpenProducers open, const Transa
   });
 }
 
+Future<Done> abort_hanging(Admin admin, OpenProducer hanging) {
+  using Request = wire::WriteTxnMarkersRequest;
+  return admin.send<Request, wire::WriteTxnMarkersResponse>(
+      {.to = hanging.partition, .is_change = true},
+      [hanging](Request& request, wire::Arena& arena) {
+        Request::Marker& marker = add_only(request.markers, arena);
+        marker.producer_id = hanging.producer;
+        marker.producer_epoch = hanging.epoch;
+        marker.coordinator_epoch = std::max(0, hanging.coordinator_epoch);
+        Request::Topic& topic = add_only(marker.topics, arena);
+        topic.name = std::string_view(hanging.partition.topic);
+        add_only(topic.partition_indexes, arena) = hanging.partition.partition.value();
+      },
+      [about = "partition " + hanging.partition.text()](const wire::WriteTxnMarkersResponse& response) {
+        const auto& topic = only_result(only_result(response.markers, about).topics, about);
+        check_code(only_result(topic.partitions, about).error_code, about);
+        return Done();
+      });
+}
+
 }  // namespace
 
 Future<TransactionList> fetch_transactions(Admin admin) {
@@ -198,24 +218,17 @@ Future<OpenProducers> find_hanging(Admin admin) {
   });
 }
 
-Future<Done> abort_hanging(Admin admin, OpenProducer hanging) {
-  using Request = wire::WriteTxnMarkersRequest;
-  return admin.send<Request, wire::WriteTxnMarkersResponse>(
-      {.to = hanging.partition, .is_change = true},
-      [hanging](Request& request, wire::Arena& arena) {
-        Request::Marker& marker = add_only(request.markers, arena);
-        marker.producer_id = hanging.producer;
-        marker.producer_epoch = hanging.epoch;
-        marker.coordinator_epoch = std::max(0, hanging.coordinator_epoch);
-        Request::Topic& topic = add_only(marker.topics, arena);
-        topic.name = std::string_view(hanging.partition.topic);
-        add_only(topic.partition_indexes, arena) = hanging.partition.partition.value();
-      },
-      [about = "partition " + hanging.partition.text()](const wire::WriteTxnMarkersResponse& response) {
-        const auto& topic = only_result(only_result(response.markers, about).topics, about);
-        check_code(only_result(topic.partitions, about).error_code, about);
-        return Done();
-      });
+Future<Done> abort_hanging_in(Admin admin, std::string partition) {
+  return find_hanging(admin).then([admin, partition](const OpenProducers& hanging) {
+    std::vector<Future<Done>> aborts;
+    for (const OpenProducer& one : hanging) {
+      if (one.partition.text() == partition) aborts.push_back(abort_hanging(admin, one));
+    }
+    if (!aborts.empty()) return when_all(aborts).then([](const std::vector<Done>&) { return Done(); });
+    throw Error(ErrorCode::invalid_txn_state,
+                "partition " + partition + " has no transaction that its coordinator does not know. " +
+                    "`ottla transaction list` shows the others, which are aborted by their ids");
+  });
 }
 
 void write(const TransactionDescription& transaction, JsonWriter& json) {

@@ -49,6 +49,7 @@ Future<std::vector<OpenProducer>> fetch_open_producers(Admin admin, std::vector<
 // Open transactions that no coordinator knows, so that nobody will end them. Consumers with read_committed wait there
 // for ever. Fails if a coordinator cannot be reached.
 Future<std::vector<OpenProducer>> find_hanging(Admin admin);
-Future<Done> abort_hanging(Admin admin, OpenProducer hanging);
+// Aborts those of a partition, which is named as "orders-0". Fails if it has none.
+Future<Done> abort_hanging_in(Admin admin, std::string partition);
 
 }  // namespace ottla::admin

@@ -12,10 +12,13 @@
 #include "cluster/node/config/data_directory.h"
 #include "cluster/node/config/divide_settings.h"
 #include "cluster/node/local/local_nodes.h"
+#include "cluster/node/local/node_faults.h"
 #include "cluster/node/local/under_replicated.h"
 #include "cluster/node/log_line.h"
+#include "cluster/node/node_console.h"
 #include "cluster/node/security/security_setup.h"
 #include "core/model/limits.h"
+#include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 #include "core/os/posix_disk.h"
@@ -85,11 +88,15 @@ struct EmbeddedCluster::Components {
   std::optional<JobThreads> jobs;
   std::unique_ptr<LoopThread> thread;
   std::unique_ptr<LocalNodes> nodes;
+  std::optional<NodeFaults> faults;
+  std::optional<console::Options> console_options;
+  std::unique_ptr<console::Console> console;
 
   Result<void, ClusterError> choose_directory();
   Result<void, ClusterError> make_secure();
   Result<void, ClusterError> start_nodes();
-  Result<void, ClusterError> start_node(size_t number);
+  Result<void, ClusterError> open_console(Loop& loop, const console::Simulate& simulate);
+  Result<void, ClusterError> await_restart();
   Result<void, ClusterError> stop_nodes();
   Result<void, ClusterError> close();
 };
@@ -144,6 +151,8 @@ Result<void, ClusterError> EmbeddedCluster::Components::start_nodes() {
         return true;
       }
       nodes = std::move(*started);
+      faults.emplace(*nodes, static_cast<int32_t>(settings.get(settings::kNodeId)));
+      console_options = console_options_for(nodes->nodes(), settings);
     }
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
     if (failure || !nodes->ready()) return failure.has_value();
@@ -155,15 +164,33 @@ Result<void, ClusterError> EmbeddedCluster::Components::start_nodes() {
   return {};
 }
 
-Result<void, ClusterError> EmbeddedCluster::Components::start_node(size_t number) {
+// It has no TLS, because a frame could not ask about the certificate. So it stays on loopback.
+Result<void, ClusterError> EmbeddedCluster::Components::open_console(Loop& loop, const console::Simulate& simulate) {
+  const auto configured = settings.find(settings::kConsoleListener);
+  if (configured == "off" || !console_options) {
+    return Failure(ClusterError{ErrorCode::invalid_state,
+                                configured == "off"
+                                    ? "the cluster has no console: ottla.console.listener is off"
+                                    : "the cluster has no console: its first listener needs client certificates"});
+  }
+  console::Options options = *console_options;
+  options.port = configured ? read_endpoint(*configured)->port : uint16_t{0};
+  if (configured) options.host = read_endpoint(*configured)->host;
+  if (!is_loopback(options.host))
+    return Failure(
+        ClusterError{ErrorCode::bad_setting, "ottla.console.listener: an embedded cluster expects a loopback address"});
+  options.link = console::Options::Link::framed;
+  options.simulate = simulate;
+  auto opened = console::Console::open(loop, *jobs, sink, std::move(options));
+  if (!opened.ok()) return Failure(ClusterError{opened.error().code, "the console: " + opened.error().text});
+  console = std::move(*opened);
+  console->offer(*faults);
+  return {};
+}
+
+Result<void, ClusterError> EmbeddedCluster::Components::await_restart() {
   std::optional<ClusterError> failure;
-  bool started = false;
   thread->run_until([&](Loop&) {
-    if (!started) {
-      const auto outcome = nodes->start(number);
-      if (!outcome.ok()) failure.emplace(ClusterError{outcome.error().code, outcome.error().text});
-    }
-    started = true;
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
     const bool may_wait = nodes->has_majority() && !nodes->network().has_cuts();
     return failure.has_value() || !may_wait || nodes->ready();
@@ -176,6 +203,7 @@ Result<void, ClusterError> EmbeddedCluster::Components::stop_nodes() {
   std::optional<ClusterError> failure;
   bool is_stopping = false;
   thread->run_until([&](Loop&) {
+    console.reset();
     if (nodes == nullptr) return true;
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
     // Nodes in a temporary directory need not stop cleanly, and one that has failed cannot.
@@ -246,120 +274,73 @@ EmbeddedCluster::~EmbeddedCluster() {
 
 // --- Nodes and links
 
-namespace {
-
-Failure<ClusterError> wrong_state(std::string text) {
-  return Failure(ClusterError{ErrorCode::invalid_state, std::move(text)});
-}
-
-std::string name_of(int32_t number) { return "node " + std::to_string(number); }
-
-Result<size_t, ClusterError> find_number(const LocalNodes& nodes, int32_t number) {
-  if (number >= 1 && static_cast<size_t>(number) <= nodes.count()) return static_cast<size_t>(number);
-  return Failure(
-      ClusterError{ErrorCode::invalid_argument,
-                   "there is no " + name_of(number) + "; the cluster has " +
-                       (nodes.count() == 1 ? "only node 1" : "nodes 1 to " + std::to_string(nodes.count()))});
-}
-
-Result<Node*, ClusterError> find_running(const LocalNodes& nodes, int32_t number) {
-  OTTLA_TRY(const size_t found, find_number(nodes, number));
-  if (nodes.node(found) != nullptr) return nodes.node(found);
-  return wrong_state(name_of(number) + " does not run");
-}
-
-Result<void, ClusterError> check_link(const LocalNodes& nodes, int32_t one, int32_t other, bool is_cut) {
-  OTTLA_TRY_DONE(find_number(nodes, one));
-  OTTLA_TRY_DONE(find_number(nodes, other));
-  if (one == other) {
-    return Failure(
-        ClusterError{ErrorCode::invalid_argument, name_of(one) + " has no link to itself; expects two nodes"});
-  }
-  if (nodes.network().is_cut(BrokerId(one), BrokerId(other)) == is_cut) return {};
-  return wrong_state("the link between nodes " + std::to_string(one) + " and " + std::to_string(other) +
-                     (is_cut ? " is not cut" : " is cut already"));
-}
-
-}  // namespace
-
-Result<void, ClusterError> EmbeddedCluster::change(
-    const std::function<Result<void, ClusterError>(LocalNodes&)>& change) {
+Result<void, ClusterError> EmbeddedCluster::change(const std::function<Result<void, StartError>(NodeFaults&)>& change) {
   Result<void, ClusterError> outcome;
   components_->thread->run_until([&](Loop&) {
-    outcome = change(*components_->nodes);
+    if (const auto done = change(*components_->faults); !done.ok())
+      outcome = Failure(ClusterError{done.error().code, done.error().text});
     return true;
   });
   return outcome;
 }
 
 Result<EmbeddedCluster::NodeState, ClusterError> EmbeddedCluster::node_state(int32_t number) {
-  NodeState state = NodeState::running;
-  OTTLA_TRY_DONE(change([&](const LocalNodes& nodes) -> Result<void, ClusterError> {
-    OTTLA_TRY(const size_t found, find_number(nodes, number));
-    const Node* node = nodes.node(found);
-    state = node == nullptr ? NodeState::killed : node->paused() ? NodeState::paused : NodeState::running;
+  using State = NodeFaults::State;
+  State state = State::running;
+  OTTLA_TRY_DONE(change([&](const NodeFaults& faults) -> NodeFaults::Outcome {
+    OTTLA_TRY(state, faults.state(number));
     return {};
   }));
-  return state;
+  return state == State::killed ? NodeState::killed : state == State::paused ? NodeState::paused : NodeState::running;
 }
 
 Result<void, ClusterError> EmbeddedCluster::kill_node(int32_t number) {
-  return change([&](LocalNodes& nodes) -> Result<void, ClusterError> {
-    OTTLA_TRY_DONE(find_running(nodes, number));
-    nodes.kill(static_cast<size_t>(number));
-    return {};
-  });
+  return change([&](NodeFaults& faults) { return faults.kill(number); });
 }
 
 Result<void, ClusterError> EmbeddedCluster::start_node(int32_t number) {
-  OTTLA_TRY_DONE(change([&](const LocalNodes& nodes) -> Result<void, ClusterError> {
-    OTTLA_TRY(const size_t found, find_number(nodes, number));
-    if (nodes.node(found) != nullptr) return wrong_state(name_of(number) + " runs already");
-    return {};
-  }));
-  return components_->start_node(static_cast<size_t>(number));
+  OTTLA_TRY_DONE(change([&](NodeFaults& faults) { return faults.start(number); }));
+  return components_->await_restart();
 }
 
 Result<void, ClusterError> EmbeddedCluster::pause_node(int32_t number) {
-  return change([&](const LocalNodes& nodes) -> Result<void, ClusterError> {
-    OTTLA_TRY(Node * node, find_running(nodes, number));
-    if (node->paused()) return wrong_state(name_of(number) + " is paused already");
-    node->pause();
-    return {};
-  });
+  return change([&](NodeFaults& faults) { return faults.pause(number); });
 }
 
 Result<void, ClusterError> EmbeddedCluster::resume_node(int32_t number) {
-  return change([&](const LocalNodes& nodes) -> Result<void, ClusterError> {
-    OTTLA_TRY(Node * node, find_running(nodes, number));
-    if (!node->paused()) return wrong_state(name_of(number) + " is not paused");
-    node->resume();
-    return {};
-  });
+  return change([&](NodeFaults& faults) { return faults.resume(number); });
 }
 
 Result<void, ClusterError> EmbeddedCluster::cut_link(int32_t one, int32_t other) {
-  return change([&](LocalNodes& nodes) -> Result<void, ClusterError> {
-    OTTLA_TRY_DONE(check_link(nodes, one, other, false));
-    nodes.network().cut(BrokerId(one), BrokerId(other));
-    return {};
-  });
+  return change([&](NodeFaults& faults) { return faults.cut(one, other); });
 }
 
 Result<void, ClusterError> EmbeddedCluster::heal_link(int32_t one, int32_t other) {
-  return change([&](LocalNodes& nodes) -> Result<void, ClusterError> {
-    OTTLA_TRY_DONE(check_link(nodes, one, other, true));
-    nodes.network().heal(BrokerId(one), BrokerId(other));
-    return {};
+  return change([&](NodeFaults& faults) { return faults.heal(one, other); });
+}
+
+// --- Ports that open at their first use
+
+Result<const char*, ClusterError> EmbeddedCluster::console_url(const console::Simulate& simulate) {
+  if (!console_url_.empty()) return console_url_.c_str();
+  Result<void, ClusterError> outcome;
+  components_->thread->run_until([&](Loop& loop) {
+    outcome = components_->open_console(loop, simulate);
+    if (outcome.ok()) console_url_ = components_->console->url();
+    return true;
   });
+  OTTLA_TRY_DONE(outcome);
+  return console_url_.c_str();
 }
 
 Result<const char*, ClusterError> EmbeddedCluster::schema_registry_url() {
   if (!schema_registry_url_.empty()) return schema_registry_url_.c_str();
-  OTTLA_TRY_DONE(change([&](LocalNodes& nodes) -> Result<void, ClusterError> {
-    auto url = nodes.open_registry();
-    if (!url.ok()) return Failure(ClusterError{url.error().code, url.error().text});
-    if (url->empty()) return wrong_state("the cluster has no schema registry: ottla.schema.registry.listener is off");
+  OTTLA_TRY_DONE(change([&](NodeFaults&) -> Result<void, StartError> {
+    auto url = components_->nodes->open_registry();
+    if (!url.ok()) return Failure(url.error());
+    if (url->empty())
+      return Failure(StartError{"the cluster has no schema registry: ottla.schema.registry.listener is off",
+                                ErrorCode::invalid_state});
     schema_registry_url_ = std::move(*url);
     return {};
   }));

@@ -15,7 +15,9 @@
 
 namespace ottla {
 
-class LocalNodes;
+class JsonValue;
+class NodeFaults;
+struct StartError;
 
 struct ClusterOptions {
   std::vector<std::pair<std::string, std::string>> settings;  // by Kafka's names; the last value for a name applies
@@ -44,6 +46,9 @@ class EmbeddedCluster {
   // Opens the port of the schema registry at the first call. The text is valid also after the cluster is closed. Only
   // one thread at a time may call this.
   Result<const char*, ClusterError> schema_registry_url();
+  // The same for the web console. The URL has a token. `simulate` is as in cluster/console/options.h, and may be null.
+  Result<const char*, ClusterError> console_url(
+      const std::function<std::string(const JsonValue&, const std::function<bool()>&)>& simulate);
 
   // Whether the caller is inside this cluster's log callback. The cluster cannot be closed from there, because close()
   // waits for the callback.
@@ -77,13 +82,14 @@ class EmbeddedCluster {
   EmbeddedCluster(SettingValues settings, const ClusterOptions& options);
   Result<void, ClusterError> start();
   // Runs `change` on the loop's thread.
-  Result<void, ClusterError> change(const std::function<Result<void, ClusterError>(LocalNodes&)>& change);
+  Result<void, ClusterError> change(const std::function<Result<void, StartError>(NodeFaults&)>& change);
 
   CallbackSink sink_;  // outlives the parts, because they log until they are destroyed
   std::unique_ptr<Components> components_;
   std::string bootstrap_servers_;
   std::string data_directory_;
   std::string schema_registry_url_;
+  std::string console_url_;
 };
 
 }  // namespace ottla

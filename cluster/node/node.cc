@@ -81,6 +81,7 @@ struct Node::Components {
   std::unique_ptr<MonitoringPort> monitoring;
   RegistryPort* registry = nullptr;  // null: this node does not serve it
   std::vector<std::string> listeners;
+  std::optional<ClientListener> first_client_listener;
   std::string bootstrap;
   std::string local_address;
   std::string peer_address;
@@ -277,6 +278,9 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     components->registry = options.registry;
     options.registry->add(*components->handler, *components->host);
   }
+  if (!clients.empty())
+    components->first_client_listener = {clients.front().endpoint, clients.front().keys.tls,
+                                         http_host_names(options, clients)};
   components->listen(settings, std::move(clients), std::move(controllers));
   return std::unique_ptr<Node>(new Node(std::move(components)));
 }
@@ -319,6 +323,7 @@ void Node::Components::write_metrics(std::string& text, const NodeOptions& optio
   write_certificate_metrics(page, certificates->listeners());
   write_node_metrics(page, BrokerId(static_cast<int32_t>(options.settings->get(settings::kNodeId))),
                      broker->cluster_id(), readiness(), started);
+  if (options.write_metrics) options.write_metrics(page);
   write_process_metrics(page);
 }
 
@@ -358,6 +363,9 @@ bool Node::paused() const { return components_->host->paused(); }
 const std::vector<std::string>& Node::listeners() const { return components_->listeners; }
 NodeOrigin Node::origin() const { return components_->origin; }
 const std::string& Node::bootstrap() const { return components_->bootstrap; }
+const std::optional<Node::ClientListener>& Node::first_client_listener() const {
+  return components_->first_client_listener;
+}
 const std::string& Node::local_address() const { return components_->local_address; }
 const std::string& Node::peer_address() const { return components_->peer_address; }
 std::string Node::address_of(BrokerId node) const { return components_->handler->registered_address(node); }

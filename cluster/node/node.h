@@ -12,6 +12,8 @@
 
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
+#include "cluster/net/tls.h"
+#include "cluster/node/config/endpoints.h"
 #include "cluster/rpc/links.h"
 #include "core/base/entropy.h"
 #include "core/base/log_sink.h"
@@ -46,6 +48,7 @@ struct RegistryAddress {
   // For the clients of a listener. Empty without a port.
   [[nodiscard]] std::string url(const std::string& advertised_host) const;
 };
+class PrometheusPage;
 class RegistryPort;
 
 struct NodeOptions {
@@ -73,6 +76,7 @@ struct NodeOptions {
   RegistryPort* registry = nullptr;              // LocalNodes makes it
   // In place of `registry`: a node on another thread has the port of the process.
   std::optional<RegistryAddress> registry_elsewhere{};
+  std::function<void(PrometheusPage&)> write_metrics = nullptr;  // of what the process has beside its nodes
 };
 
 class Node {
@@ -105,6 +109,13 @@ class Node {
   [[nodiscard]] const std::vector<std::string>& listeners() const;
   // The advertised address of the first listener, as "host:port".
   [[nodiscard]] const std::string& bootstrap() const;
+  struct ClientListener {
+    Endpoint endpoint;
+    std::shared_ptr<const TlsServer> tls;  // null: plain text
+    std::vector<std::string> host_names;   // by which HTTP clients may call the node
+  };
+  // Nothing if the node is only a controller.
+  [[nodiscard]] const std::optional<ClientListener>& first_client_listener() const;
   // Where programs of this machine reach that listener, also if its advertised name means nothing here.
   [[nodiscard]] const std::string& local_address() const;
   // The address at which other nodes connect to this one; empty if it has no links.

@@ -37,7 +37,7 @@ class StopSignals {
 class ReadyLine {
  public:
   // `secure` is null for a node that is not secure.
-  void add(const Node& node, const SecuritySetup* secure);
+  void add(const Node& node, const SecuritySetup* secure, const std::string& console_url);
   void add(const ReadyLine& other);
   // `who` is "node 1 listens" or "3 nodes listen".
   void print(const std::string& who, const SettingValues& settings, Instant begun) const;
@@ -47,6 +47,7 @@ class ReadyLine {
   std::vector<std::string> metrics_;
   std::string admin_config_;
   std::string registry_url_;
+  std::string console_url_;
 };
 
 // Stands for the process, towards a node that has a thread in it. The node calls it on that thread.
@@ -63,7 +64,7 @@ class NodeSupervisor {
   [[nodiscard]] virtual std::optional<RegistryAddress> registry_elsewhere() const = 0;
   // The node has its id and its ports. `secure` is null for a node that is not secure.
   virtual void on_started(const Node& node, BrokerId id, const SecuritySetup* secure) = 0;
-  virtual void on_ready(const Node& node, const SecuritySetup* secure) = 0;
+  virtual void on_ready(const Node& node, const SecuritySetup* secure, const std::string& console_url) = 0;
   virtual void on_caught_up() = 0;  // /health/ready responds with 200
   virtual void on_error(const std::string& text) = 0;
 

@@ -133,8 +133,8 @@ class NodeThread final : public NodeSupervisor {
     }
     reach(Stage::started);
   }
-  void on_ready(const Node& node, const SecuritySetup* secure) override {
-    ready_line_.add(node, secure);
+  void on_ready(const Node& node, const SecuritySetup* secure, const std::string& console_url) override {
+    ready_line_.add(node, secure, console_url);
     reach(Stage::ready);
   }
   void on_caught_up() override { reach(Stage::caught_up); }

@@ -57,6 +57,14 @@ void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts) 
            counts.evicted);
 }
 
+void write_console_metrics(PrometheusPage& page, const console::Console::Counts& counts) {
+  page.one("ottla_console_sessions", "gauge", "Logins to the web console that have not ended.", counts.sessions);
+  page.one("ottla_console_requests_total", "counter", "Requests to the console's API.", counts.requests);
+  page.one("ottla_console_changes_total", "counter", "Those of them that have changed something.", counts.changes);
+  page.one("ottla_console_failed_logins_total", "counter", "Logins to the console that were refused.",
+           counts.failed_logins);
+}
+
 void write_link_metrics(PrometheusPage& page, const LinkStats& counts) {
   page.one("ottla_links", "gauge", "Open links to other nodes.", counts.open);
   page.one("ottla_links_opened_total", "counter", "Links opened by either node.", counts.opened);

@@ -4,6 +4,7 @@
 
 #include <span>
 
+#include "cluster/console/console.h"
 #include "cluster/http/server.h"
 #include "cluster/net/host.h"
 #include "cluster/node/security/listener_keys.h"
@@ -13,6 +14,7 @@
 namespace ottla {
 
 void write_host_metrics(PrometheusPage& page, const HostStats& counts);
+void write_console_metrics(PrometheusPage& page, const console::Console::Counts& counts);
 void write_link_metrics(PrometheusPage& page, const LinkStats& counts);
 void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts);
 void write_certificate_metrics(PrometheusPage& page, std::span<const ListenerKeys> listeners);

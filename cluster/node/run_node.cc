@@ -13,9 +13,12 @@
 #include "cluster/net/loop.h"
 #include "cluster/net/service_notifier.h"
 #include "cluster/node/local/local_nodes.h"
+#include "cluster/node/local/node_faults.h"
 #include "cluster/node/log_line.h"
 #include "cluster/node/membership/startup_logger.h"
+#include "cluster/node/node_console.h"
 #include "cluster/node/node_program.h"
+#include "cluster/node/process_metrics.h"
 #include "cluster/node/security/node_authenticator.h"
 #include "cluster/node/security/startup_security.h"
 #include "cluster/node/spdlog_sink.h"
@@ -116,13 +119,16 @@ class NodeRunner {
       if (report.has_value()) report->end();
       const auto finished = SecuritySetup::finish(secure, first);
       if (!finished.ok()) return report_error(supervisor_, finished.error(), kNodeFailed);
-      supervisor_ != nullptr ? supervisor_->on_ready(first, secure) : print_ready(secure);
+      supervisor_ != nullptr ? supervisor_->on_ready(first, secure, console_url()) : print_ready(secure);
+      // From here on a node may be gone, and `first` with it.
+      if (console_ != nullptr && options_.node_count > 1) console_->offer(faults_.emplace(*nodes_));
       await_catch_up();
     }
     loop_.run_until([this] { return is_stopping() || failure(); });
     // A node that has failed has already synced what it could, so only the message is left.
     if (failure()) return report_error(supervisor_, failure()->text, kNodeFailed);
     sink_.info("stopping");
+    if (console_ != nullptr) console_->close();
     if (notifier_) notifier_->stopping();
     supervisor_ != nullptr ? stop_beside_others(first) : nodes_->stop(kDrainMax);
     loop_.run_until([this] { return nodes_->stopped(); });
@@ -132,8 +138,9 @@ class NodeRunner {
 
  private:
   void await_catch_up() {
-    const auto is_caught_up = [nodes = nodes_->nodes()] {
-      return std::ranges::all_of(nodes, [](const Node* node) { return node->readiness() == Readiness::ready; });
+    const auto is_caught_up = [this] {
+      return std::ranges::all_of(nodes_->nodes(),
+                                 [](const Node* node) { return node->readiness() == Readiness::ready; });
     };
     if (notifier_) notifier_->status(text(Readiness::catching_up));
     if (!is_caught_up()) loop_.run_until([&] { return is_stopping() || failure() || is_caught_up(); });
@@ -179,9 +186,17 @@ class NodeRunner {
     if (secure_.files) secure_.files->apply_to(options);
     if (secure_.files && links_ != nullptr) OTTLA_TRY_DONE(secure_links());
     if (authenticator_) options.awaits_ca_keys = [this] { return authenticator_->awaits_ca_keys(); };
+    options.write_metrics = [this](PrometheusPage& page) {
+      if (console_ != nullptr) write_console_metrics(page, console_->counts());
+    };
     auto nodes = LocalNodes::start(loop_, options, options_.node_count);
     if (!nodes.ok()) return Failure(nodes.error().text);
     nodes_ = std::move(*nodes);
+    if (!options.registry_elsewhere.has_value()) {  // the first node of a process has its HTTP ports
+      auto console = open_node_console(loop_, options, nodes_->nodes());
+      if (!console.ok()) return Failure(console.error().text);
+      console_ = std::move(*console);
+    }
     if (!authenticator_) return {};
     return authenticator_->attach(*nodes_->node(1), id());
   }
@@ -200,9 +215,11 @@ class NodeRunner {
     return {};
   }
 
+  [[nodiscard]] std::string console_url() const { return console_ == nullptr ? "" : console_->url(); }
+
   void print_ready(const SecuritySetup* secure) const {
     ReadyLine line;
-    for (const Node* node : nodes_->nodes()) line.add(*node, secure);
+    for (const Node* node : nodes_->nodes()) line.add(*node, secure, console_url());
     const std::string who = options_.node_count == 1 ? "node " + std::to_string(id().value()) + " listens"
                                                      : std::to_string(options_.node_count) + " nodes listen";
     line.print(who, loaded_.values, options_.begun);
@@ -221,6 +238,8 @@ class NodeRunner {
   std::unique_ptr<Links> links_;             // several nodes of one loop have none
   std::optional<NodeAuthenticator> authenticator_;
   std::unique_ptr<LocalNodes> nodes_;
+  std::optional<NodeFaults> faults_;
+  std::unique_ptr<console::Console> console_;  // null: it is off
 };
 
 }  // namespace
@@ -255,7 +274,8 @@ kj::Promise<void> StopSignals::watch(int number) {
       .eagerlyEvaluate(nullptr);
 }
 
-void ReadyLine::add(const Node& node, const SecuritySetup* secure) {
+void ReadyLine::add(const Node& node, const SecuritySetup* secure, const std::string& console_url) {
+  if (console_url_.empty()) console_url_ = console_url;
   listeners_.insert(listeners_.end(), node.listeners().begin(), node.listeners().end());
   if (!node.metrics_address().empty()) metrics_.push_back(node.metrics_address());
   if (registry_url_.empty()) registry_url_ = node.registry_url();
@@ -269,6 +289,7 @@ void ReadyLine::add(const ReadyLine& other) {
   metrics_.insert(metrics_.end(), other.metrics_.begin(), other.metrics_.end());
   if (admin_config_.empty()) admin_config_ = other.admin_config_;
   if (registry_url_.empty()) registry_url_ = other.registry_url_;
+  if (console_url_.empty()) console_url_ = other.console_url_;
 }
 
 void ReadyLine::print(const std::string& who, const SettingValues& settings, Instant begun) const {
@@ -278,6 +299,7 @@ void ReadyLine::print(const std::string& who, const SettingValues& settings, Ins
   text += ", data in " + directories_text(settings) + ", ready after " +
           std::to_string((monotonic_now() - begun).ms()) + " ms";
   if (!registry_url_.empty()) text += "\nschema registry at " + registry_url_;
+  if (!console_url_.empty()) text += "\nconsole at " + console_url_;
   (void)std::printf("%s\n", text.c_str());
   (void)std::fflush(stdout);
 }

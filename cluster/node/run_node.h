@@ -1,11 +1,12 @@
 // Runs a node as a program, or several in one process, from the settings to the end. It may change the whole process:
 // signals, the heap, and the limit on descriptors.
 //
-// When the node is ready, it prints these lines to standard output, and nothing else. The second is missing if the
-// schema registry is off.
+// When the node is ready, it prints these lines to standard output, and nothing else. The last two are missing if the
+// schema registry and the console are off.
 //
 //   ottla 0.1.0: node 1 listens at PLAINTEXT://127.0.0.1:9092, data in ottla-data, ready after 12 ms
 //   schema registry at http://127.0.0.1:8081
+//   console at http://127.0.0.1:9080
 //
 // Several nodes share one line: "3 nodes listen at PLAINTEXT://127.0.0.1:9092, PLAINTEXT://127.0.0.1:9093, ...".
 //

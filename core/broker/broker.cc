@@ -15,6 +15,7 @@
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
+#include "core/broker/monitoring/activity.h"
 #include "core/broker/monitoring/metrics_page.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/peers/transaction_router.h"
@@ -315,7 +316,10 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.groups->tick(now, wall);
   p.transactions->tick(now, wall);
   if (p.schema_registry != nullptr) p.schema_registry->tick();
-  if (p.stage == Parts::Stage::ready) p.group_lag->tick();
+  if (p.stage == Parts::Stage::ready) {
+    p.group_lag->tick();
+    p.activity->tick(wall, *p.metrics, p.quorum_leader);
+  }
   // Three kinds of requests get a budget each, so that none can starve another: those that earlier turns left undone,
   // those whose deadline has come, and those that begin or are woken in the rest of this turn.
   p.parking->wake_deferred();
@@ -589,6 +593,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   } else {
     if (is_awaited(delta)) registration->report(image->end());
     metrics->count_partition_changes(delta, self, quorum->leading().has_value());
+    if (stage == Stage::ready) activity->apply(delta, wall);  // what it reads while it starts has happened earlier
   }
   if (delta.credentials_changed()) {
     connections.revoke_sessions(

@@ -6,6 +6,15 @@
 #include "core/model/limits.h"
 
 namespace ottla {
+namespace {
+
+void add_throughput(const TopicMetrics& counts, TopicMetrics& total) {
+  total.bytes_in += counts.bytes_in;
+  total.records_in += counts.records_in;
+  total.bytes_out += counts.bytes_out;
+}
+
+}  // namespace
 
 void Histogram::add(Duration took) {
   const auto bound = std::lower_bound(kBoundsUs.begin(), kBoundsUs.end(), took,
@@ -72,7 +81,15 @@ TopicMetrics& Metrics::topic(std::string_view name) {
 
 void Metrics::forget(std::string_view name) {
   const auto at = topics_.find(name);
-  if (at != topics_.end()) topics_.erase(at);
+  if (at == topics_.end()) return;
+  add_throughput(at->second, of_deleted_topics_);
+  topics_.erase(at);
+}
+
+TopicMetrics Metrics::of_all_topics() const {
+  TopicMetrics total = of_deleted_topics_;
+  for (const auto& [name, counts] : topics_) add_throughput(counts, total);
+  return total;
 }
 
 }  // namespace ottla

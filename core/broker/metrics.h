@@ -104,6 +104,8 @@ class Metrics {
 
   [[nodiscard]] const ApiMetrics& api(int16_t key) const { return apis_.at(static_cast<size_t>(key)); }
   [[nodiscard]] const std::map<std::string, TopicMetrics, std::less<>>& topics() const { return topics_; }
+  // The bytes and records of all topics, those that were deleted included.
+  [[nodiscard]] TopicMetrics of_all_topics() const;
   // By API key and error code.
   [[nodiscard]] const std::map<std::pair<int16_t, int16_t>, uint64_t>& errors() const { return errors_; }
   [[nodiscard]] const PartitionChangeMetrics& partition_changes() const { return partition_changes_; }
@@ -128,6 +130,7 @@ class Metrics {
 
   std::array<ApiMetrics, kApiKeysMax> apis_{};
   std::map<std::string, TopicMetrics, std::less<>> topics_;
+  TopicMetrics of_deleted_topics_;
   std::vector<Completed> completed_;     // in this turn
   std::vector<Instant> served_fetches_;  // the same
   std::map<std::pair<int16_t, int16_t>, uint64_t> errors_;

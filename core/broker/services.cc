@@ -14,6 +14,7 @@
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
+#include "core/broker/monitoring/activity.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/peers/transaction_router.h"
 #include "core/broker/produce/append_queue.h"
@@ -36,6 +37,7 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       entropy(&random),
       marks(std::make_unique<Marks>()),
       metrics(std::make_unique<Metrics>()),
+      activity(std::make_unique<Activity>()),
       jobs(std::make_unique<JobQueue>()),
       node_liveness(std::make_unique<NodeLiveness>()),
       metadata_cache(std::make_unique<MetadataCache>()),

@@ -19,6 +19,7 @@
 
 namespace ottla {
 
+class Activity;
 class AppendQueue;
 class Authorizer;
 class BatchValidator;
@@ -85,6 +86,7 @@ struct Services {
   // --- Created by the constructor. Each component may use those above it, and is destroyed before them.
   const std::unique_ptr<Marks> marks;
   const std::unique_ptr<Metrics> metrics;
+  const std::unique_ptr<Activity> activity;
   const std::unique_ptr<JobQueue> jobs;
   const std::unique_ptr<NodeLiveness> node_liveness;
   const std::unique_ptr<MetadataCache> metadata_cache;

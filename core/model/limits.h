@@ -254,6 +254,21 @@ inline constexpr size_t kHttpUnsentSizeMax = 64 * kKiB;        // beyond this, t
 inline constexpr size_t kHttpBufferedSizeMax = 64 * kMiB;   // all bodies of requests at a port; as much for responses
 inline constexpr size_t kHttpResponseSizeMax = 256 * kMiB;  // that our client takes
 
+// --- The console (cluster/console)
+
+inline constexpr size_t kActivitySamplesMax = 361;  // of a broker's throughput: one hour
+inline constexpr size_t kActivityEventsMax = 512;   // elections and changes of ISRs that a broker remembers
+inline constexpr size_t kConsoleConnectionsMax = 128;
+inline constexpr size_t kConsoleThreadsMax = 8;  // requests that run at a time
+inline constexpr size_t kConsoleSessionsMax = 64;
+inline constexpr size_t kConsoleSessionRequestsMax = 4;     // of one session that run at a time
+inline constexpr size_t kConsoleRowsMax = 500;              // topics, partitions or records in a response
+inline constexpr size_t kConsolePartitionsMax = 2000;       // whose logs one request may ask about
+inline constexpr size_t kConsoleGroupsMax = 200;            // whose offsets one request fetches
+inline constexpr size_t kConsoleRecordsSizeMax = 4 * kMiB;  // of the records in a response, but it has at least one
+inline constexpr size_t kConsolePreviewSizeMax = 2 * kKiB;  // of a key, value or header in a list of records
+inline constexpr size_t kConsoleSimulationStepsMax = 500;
+
 // --- Schema registry
 
 inline constexpr size_t kSchemaSizeMax = 512 * kKiB;         // of its text

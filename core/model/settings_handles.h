@@ -195,6 +195,8 @@ inline constexpr TextSetting kLogLevel{SettingScope::node, "ottla.log.level"};
 inline constexpr TextSetting kMachine{SettingScope::node, "ottla.machine"};
 inline constexpr ListSetting kHttpHostNames{SettingScope::node, "ottla.http.host.names"};
 inline constexpr TextSetting kSchemaRegistryListener{SettingScope::node, "ottla.schema.registry.listener"};
+inline constexpr TextSetting kConsoleListener{SettingScope::node, "ottla.console.listener"};
+inline constexpr BooleanSetting kConsoleReadOnly{SettingScope::node, "ottla.console.read.only"};
 inline constexpr TextSetting kAdminPasswordFile{SettingScope::node, "ottla.admin.password.file"};
 inline constexpr TextSetting kBootstrapSecretFile{SettingScope::node, "ottla.bootstrap.secret.file"};
 inline constexpr TextSetting kClusterId{SettingScope::node, "ottla.cluster.id"};

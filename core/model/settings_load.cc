@@ -108,6 +108,23 @@ void check_listeners(const SettingValues& node, std::vector<SettingError>& error
   }
 }
 
+// The console has the TLS and the authentication of the first listener for clients.
+void check_console_listener(const SettingValues& node, std::vector<SettingError>& errors) {
+  const std::string_view address = node.find(settings::kConsoleListener).value_or("off");
+  if (address == "off" || is_loopback(read_endpoint(address)->host) || node.get(settings::kInsecureListeners)) return;
+  SettingList list = node.get(settings::kListeners);
+  while (const auto part = list.next()) {
+    const std::string_view name = read_listener(*part)->name;
+    if (contains(node.get(settings::kControllerListenerNames), name)) continue;
+    if (listener_protocol(node, name) == "SASL_SSL") return;
+    break;
+  }
+  errors.push_back({ErrorCode::unsupported_setting,
+                    "ottla.console.listener: " + std::string(address) +
+                        " is refused: it is not on loopback, and the first listener for clients lacks TLS or SASL; "
+                        "SASL_SSL is safe, and ottla.insecure.listeners=true allows the others"});
+}
+
 // Other nodes call a broker at one of its listeners for clients, if it is no controller.
 void check_inter_broker_listener(const SettingValues& node, std::vector<SettingError>& errors) {
   SettingList list = node.get(settings::kListeners);
@@ -263,6 +280,7 @@ std::vector<SettingError> check_node_settings(const SettingValues& node) {
   if (!errors.empty()) return errors;  // the other checks read these settings
   check_listeners(node, errors);
   check_listener_prefixes(node, errors);
+  check_console_listener(node, errors);
   check_quorum(node, errors);
   const int64_t broker_id = node.get(settings::kBrokerId);
   if (broker_id != -1 && broker_id != node.get(settings::kNodeId)) {

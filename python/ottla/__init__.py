@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING as _TYPE_CHECKING
 from typing import Any as _Any
 
 from ottla._arrow import RecordBatch, Records
+from ottla._console import Console
 from ottla._consumer import Consumer, Consumption
 from ottla._error_codes import ErrorCode
 from ottla._group import Group, GroupMember
@@ -56,6 +57,7 @@ __all__ = [
     "ClosedError",
     "Cluster",
     "Connection",
+    "Console",
     "Consumer",
     "Consumption",
     "DecodeError",

@@ -16,6 +16,7 @@ from typing import Any
 
 from ottla import _native
 from ottla._base_connection import close_connections
+from ottla._console import Console
 from ottla._display import Displayable, Page, count
 from ottla._error_codes import ErrorCode
 from ottla._settings import SettingValue, pairs_of
@@ -237,6 +238,13 @@ class Cluster(ClientApi, Displayable):
     def nodes(self) -> list[Node]:
         """The nodes, including those that were killed."""
         return [Node(self, number) for number in range(1, self._node_count + 1)]
+
+    def console(self, *, height: int = 720) -> Console:
+        """The web console, which a notebook shows in a frame of this height. The first call opens its port.
+
+        It has buttons that kill, pause and cut off nodes. In a secure cluster it asks for a user and a password.
+        """
+        return Console(self, self._native.console_url(), height)
 
     def leader(self, topic: str, partition: int = 0) -> Node:
         """The leader of a partition.

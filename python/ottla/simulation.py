@@ -7,6 +7,7 @@ from types import TracebackType
 from typing import Any, Literal
 
 from ottla import _native
+from ottla._console import Console
 from ottla._settings import SettingValue, pairs_of
 from ottla._table import Table
 
@@ -557,6 +558,13 @@ class Simulation:
     def steps(self) -> Table:
         """What you did: ms, step."""
         return self._table("steps")
+
+    def console(self, *, height: int = 720) -> Console:
+        """A page with the replicas of all topics and a slider for the time up to now. A notebook shows it in a frame.
+
+        The page replays the steps. So those that are taken there do not change this simulation.
+        """
+        return Console(self, self._native.console_url(), height)
 
     def __repr__(self) -> str:
         return f"<ottla.Simulation seed={self.seed}, {len(self.nodes)} nodes, at {self.ms:g} ms>"

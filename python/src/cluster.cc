@@ -72,6 +72,11 @@ class SharedCluster {
     wait_for([cluster = cluster_, url] { *url = cluster->schema_registry_url(); });
     return *url;
   }
+  [[nodiscard]] std::string console_url() const {
+    auto url = std::make_shared<std::string>();
+    wait_for([cluster = cluster_, url] { *url = cluster->console_url(); });
+    return *url;
+  }
   void kill_node(int32_t number) const {
     wait_for([cluster = cluster_, number] { cluster->kill_node(number); });
   }
@@ -115,6 +120,7 @@ void add_cluster(py::module_& module) {
       .def("bootstrap_servers", &SharedCluster::bootstrap_servers)
       .def("data_directory", &SharedCluster::data_directory)
       .def("schema_registry_url", &SharedCluster::schema_registry_url)
+      .def("console_url", &SharedCluster::console_url)
       .def("kill_node", &SharedCluster::kill_node, py::arg("number"))
       .def("start_node", &SharedCluster::start_node, py::arg("number"))
       .def("pause_node", &SharedCluster::pause_node, py::arg("number"))

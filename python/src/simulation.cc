@@ -32,6 +32,10 @@ class SharedSimulation {
     const GilRelease gil_release;
     return simulation_->execute(line);
   }
+  [[nodiscard]] std::string console_url() const {
+    const GilRelease gil_release;
+    return simulation_->console_url();
+  }
   void run(const std::string& line) const {
     wait_for([simulation = simulation_, line] { (void)simulation->execute(line); });
   }
@@ -59,6 +63,7 @@ void add_simulation(py::module_& module) {
       .def(py::init<const std::vector<std::pair<std::string, std::string>>&, int32_t, uint64_t>(), py::arg("settings"),
            py::arg("nodes"), py::arg("seed"))
       .def("call", &SharedSimulation::call, py::arg("line"))
+      .def("console_url", &SharedSimulation::console_url)
       .def("run", &SharedSimulation::run, py::arg("line"))
       .def("table", &SharedSimulation::table, py::arg("line"))
       .def("rewind", &SharedSimulation::rewind, py::arg("to_us"));

@@ -19,6 +19,7 @@ void add_log_command(CLI::App& program);
 void add_demo_command(CLI::App& program);
 // With --check or can-stop, its exit code is its answer.
 void add_cluster_command(CLI::App& program, int& exit_code);
+void add_console_command(CLI::App& program);
 void add_balance_command(CLI::App& program);
 // Its exit code says whether damage is left.
 void add_scrub_command(CLI::App& program, int& exit_code);

@@ -18,8 +18,8 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/admin/offset_spec.h"
 #include "cluster/cli/commands/commands.h"
-#include "cluster/cli/offset_spec.h"
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/cli/topic_schemas.h"
@@ -167,7 +167,7 @@ Offset find_offset(SharedClient& client, const TopicPartition& partition, Timest
 }
 
 // Resolves the spec to an offset within these bounds.
-Offset resolve_offset(SharedClient& client, const TopicPartition& partition, const OffsetSpec& spec,
+Offset resolve_offset(SharedClient& client, const TopicPartition& partition, const admin::OffsetSpec& spec,
                       const Bounds& bounds) {
   const auto* offset = std::get_if<Offset>(&spec);
   const Offset found = offset != nullptr ? *offset : find_offset(client, partition, std::get<Timestamp>(spec));
@@ -211,8 +211,8 @@ Partitions find_partitions(SharedClient& client, const ConsumeOptions& options) 
     throw CommandError("topic " + options.topic + " has no partition " + std::to_string(*options.partition) +
                        "; it has " + std::to_string(count) + ", counted from 0");
   }
-  const OffsetSpec start = parse_offset_spec("--start", options.start);
-  const OffsetSpec end = parse_offset_spec("--end", options.end);
+  const admin::OffsetSpec start = admin::parse_offset_spec("--start", options.start);
+  const admin::OffsetSpec end = admin::parse_offset_spec("--end", options.end);
   Partitions found;
   for (size_t i = 0; i < count; ++i) {
     const TopicPartition partition{options.topic, PartitionIndex(static_cast<int32_t>(i))};
@@ -319,7 +319,8 @@ void add_consume_command(CLI::App& program) {
   CLI::Option* last = command->add_option("-n,--last", options->last, "only this number of records, the newest ones");
   CLI::Option* partition = command->add_option("--partition", options->partition, "only this partition");
   CLI::Option* start =
-      command->add_option("--start", options->start, std::string("where to begin: ") + kOffsetSpecHelp)->excludes(last);
+      command->add_option("--start", options->start, std::string("where to begin: ") + admin::kOffsetSpecHelp)
+          ->excludes(last);
   CLI::Option* end = command->add_option("--end", options->end, "where to stop, in the same format")->excludes(follow);
   command->add_option("--group", options->group, "read as a member of this group, and commit its offsets")
       ->excludes(last)

@@ -13,9 +13,7 @@
 #include "cluster/admin/groups.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
-#include "cluster/cli/offset_spec.h"
 #include "cluster/cli/text_table.h"
-#include "core/base/json_writer.h"
 
 namespace ottla::cli {
 namespace {
@@ -98,95 +96,17 @@ void describe_group(const GroupOptions& options) {
 
 // ---- reset
 
-// The partitions that the options name, with what the group has committed there.
-std::map<TopicPartition, GroupPartitionInfo> choose_partitions(ClusterClient& client, const GroupOptions& options) {
-  const std::optional<GroupDescription> members = client.call(admin::fetch_members, options.group);
-  if (members.has_value() && !members->members.empty()) {
-    throw CommandError("group " + options.group +
-                       " has active members, which would ignore the reset. Stop them first; `ottla group "
-                       "describe " +
-                       options.group + "` shows them");
-  }
-  std::map<TopicPartition, GroupPartitionInfo> chosen;
-  if (members.has_value()) chosen = client.call(admin::fetch_group, options.group).partitions;
-  if (!options.topic.empty()) {
-    std::map<TopicPartition, GroupPartitionInfo> wanted;
-    const admin::Metadata metadata = client.call(admin::fetch_metadata, {options.topic});
-    for (const admin::PartitionInfo& partition : metadata.partitions) wanted[partition.id()] = chosen[partition.id()];
-    chosen = std::move(wanted);
-  }
-  if (chosen.empty()) {
-    throw CommandError("group " + options.group + " has committed nothing yet. Name the topic that it shall read, too");
-  }
-  if (!options.partition.has_value()) return chosen;
-  const TopicPartition one{options.topic, PartitionIndex(*options.partition)};
-  if (!chosen.contains(one)) {
-    throw CommandError("topic " + options.topic + " has no partition " + std::to_string(*options.partition) +
-                       "; it has " + std::to_string(chosen.size()) + ", counted from 0");
-  }
-  return {{one, chosen[one]}};
-}
-
-// The new offset of each partition. Throws a CommandError if one has no such offset.
-std::map<TopicPartition, Offset> resolve_offsets(ClusterClient& client, const std::string& to,
-                                                 const std::map<TopicPartition, GroupPartitionInfo>& partitions) {
-  const OffsetSpec spec = parse_offset_spec("--to", to);
-  admin::OffsetQuery query{
-      .topics = {}, .timestamps = {kOffsetEarliest, kOffsetLatest}, .required = admin::OffsetQuery::Required::none};
-  if (const auto* at = std::get_if<Timestamp>(&spec); at != nullptr && at->ms() >= 0) query.timestamps.push_back(*at);
-  for (const auto& [name, partition] : partitions) {
-    if (query.topics.empty() || query.topics.back() != name.topic) query.topics.push_back(name.topic);
-  }
-  admin::Metadata metadata = client.call(admin::fetch_offsets, query);
-  std::map<TopicPartition, std::vector<std::optional<Offset>>> listed;
-  for (admin::PartitionInfo& partition : metadata.partitions) listed[partition.id()] = std::move(partition.offsets);
-  std::map<TopicPartition, Offset> found;
-  for (const auto& [name, partition] : partitions) {
-    const std::vector<std::optional<Offset>>& offsets = listed[name];
-    if (offsets.empty() || !std::ranges::all_of(offsets, [](const auto& one) { return one.has_value(); })) {
-      throw CommandError("partition " + name.text() + " has no leader");
-    }
-    const Offset start = *offsets[0];
-    const Offset end = *offsets[1];
-    if (const auto* offset = std::get_if<Offset>(&spec)) {
-      if (*offset < start || *offset > end) {
-        throw CommandError("--to " + to + ": partition " + name.text() + " has the offsets " +
-                           std::to_string(start.value()) + " to " + std::to_string(end.value()));
-      }
-      found[name] = *offset;
-    } else if (std::get<Timestamp>(spec) == kOffsetEarliest) {
-      found[name] = start;
-    } else {
-      found[name] = *offsets.back() < Offset(0) ? end : *offsets.back();  // -1: no record has such a late timestamp
-    }
-  }
-  return found;
-}
-
 void reset(const GroupOptions& options) {
   if (options.partition.has_value() && options.topic.empty())
     throw CommandError("--partition needs the name of the topic, too");
-  ClusterClient client(options);
-  const auto partitions = choose_partitions(client, options);
-  const auto offsets = resolve_offsets(client, options.to, partitions);
-  if (!options.dry_run) client.call(admin::commit_offsets, options.group, offsets);
+  const auto resets = ClusterClient(options).call(
+      admin::reset_offsets,
+      {options.group, options.topic, options.partition, admin::parse_offset_spec("--to", options.to), options.dry_run});
+  if (options.json) return print_json(resets);
   TextTable table({"PARTITION", options.dry_run ? "CURRENT-OFFSET" : "PREVIOUS-OFFSET", "NEW-OFFSET"});
-  for (const auto& [name, offset] : offsets) {
-    const std::optional<Offset> before = partitions.at(name).committed;
-    table.add({name.text(), offset_text(before), std::to_string(offset.value())});
-    if (!options.json) continue;
-    std::string text;
-    JsonWriter json(text);
-    json.begin_object();
-    json.key("group"), json.string(options.group);
-    json.key("topic"), json.string(name.topic);
-    json.key("partition"), json.number(name.partition.value());
-    json.key("previousOffset"), admin::write_offset(before, json);
-    json.key("offset"), json.number(offset.value());
-    json.end_object();
-    std::puts(text.c_str());
-  }
-  if (!options.json) std::printf("%s", table.text().c_str());
+  for (const admin::PartitionReset& one : resets)
+    table.add({one.partition.text(), offset_text(one.previous), offset_text(one.offset)});
+  std::printf("%s", table.text().c_str());
 }
 
 // ---- delete
@@ -222,7 +142,7 @@ void add_group_command(CLI::App& program) {
   reset_command->add_option("GROUP", options->group, "The group. It need not exist yet.")->required();
   reset_command->add_option("TOPIC", options->topic, "The topic. Without it: all that the group has read.");
   reset_command->add_option("--partition", options->partition, "Only this partition of the topic.");
-  reset_command->add_option("--to", options->to, kOffsetSpecHelp)->required();
+  reset_command->add_option("--to", options->to, admin::kOffsetSpecHelp)->required();
   reset_command->add_flag("--dry-run", options->dry_run, "Only show what would change.");
   add("delete", "Deletes groups that have no members, with their committed offsets.", delete_groups)
       ->add_option("GROUP", options->groups, "The groups.")

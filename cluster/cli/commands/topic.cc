@@ -167,6 +167,14 @@ void reassign_partition(const TopicOptions& options) {
   move_replicas(options, {.topic = options.topic, .assignment = {{options.partition, options.replicas}}});
 }
 
+void elect_leaders(const TopicOptions& options) {
+  const auto partition = options.partition < 0 ? std::nullopt : std::optional(options.partition);
+  const auto elections = ClusterClient(options).call(admin::elect_leaders, options.topic, partition);
+  if (options.json) return print_json(elections);
+  const auto count = static_cast<size_t>(std::ranges::count(elections, true, &admin::Election::was_needed));
+  std::printf("The preferred replicas lead. That took %s.\n", count_text(count, "election").c_str());
+}
+
 void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& options) {
   const auto add = [&](const char* name, const char* help) {
     CLI::App* added = command.add_subcommand(name, help);
@@ -195,6 +203,11 @@ void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& 
   add_move_options(*reassign, *options, "Cancel the moves of all partitions of the topic.");
   reassign->get_option("--cancel")->excludes(partition, replicas);
   reassign->callback([options] { reassign_partition(*options); });
+  CLI::App* elect = command.add_subcommand("elect", "Makes the first replica of each partition its leader.");
+  elect->fallthrough();
+  elect->add_option("TOPIC", options->topic, "The topic.")->required();
+  elect->add_option("--partition", options->partition, "Only this partition.")->check(CLI::Range(0, INT32_MAX));
+  elect->callback([options] { elect_leaders(*options); });
 }
 
 }  // namespace

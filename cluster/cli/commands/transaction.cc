@@ -91,19 +91,6 @@ void describe_transaction(const TransactionOptions& options) {
 
 // ---- abort
 
-void abort_in_partition(ClusterClient& client, const std::string& partition) {
-  size_t aborted = 0;
-  for (const OpenProducer& one : client.call(admin::find_hanging)) {
-    if (one.partition.text() != partition) continue;
-    client.call(admin::abort_hanging, one);
-    ++aborted;
-  }
-  if (aborted > 0) return;
-  throw CommandError("partition " + partition +
-                     " has no transaction that its coordinator does not know. `ottla transaction list` "
-                     "shows the others, which are aborted by their ids");
-}
-
 void abort_transaction(const TransactionOptions& options) {
   if (options.id.empty() == options.partition.empty()) {
     throw CommandError(
@@ -111,8 +98,8 @@ void abort_transaction(const TransactionOptions& options) {
         "coordinator knows");
   }
   ClusterClient client(options);
-  options.id.empty() ? abort_in_partition(client, options.partition)
-                     : void(client.call(admin::abort_transaction, options.id));
+  options.id.empty() ? client.call(admin::abort_hanging_in, options.partition)
+                     : client.call(admin::abort_transaction, options.id);
   const std::string where = options.id.empty() ? "in partition " + options.partition : "of " + options.id;
   print_message(options, "The transaction " + where + " is aborted.");
 }

@@ -82,17 +82,9 @@ ClientConfigFile base_client_config(const UserOptions& options) {
 }
 
 // Each change has a connection of its own, because a change of one's own password closes it.
-bool change(const UserOptions& options, ScramMechanism mechanism, std::optional<admin::SaltedPassword> password) {
-  return ClusterClient(options).call(admin::change_credential, options.name, mechanism, std::move(password));
-}
-
 void set_password(const UserOptions& options, ScramMechanism mechanism, const std::string& password) {
-  uint8_t salt[kScramSaltSize];
-  PosixEntropy().fill(salt);
-  const BytesView salt_bytes(salt, sizeof salt);
-  const Digest salted = pbkdf2(hash_of(mechanism), BytesView::of(password), salt_bytes, kScramIterationsMin);
-  change(options, mechanism,
-         admin::SaltedPassword{std::string(salt_bytes.text()), kScramIterationsMin, std::string(salted.view().text())});
+  ClusterClient(options).call(admin::change_credential, options.name, mechanism,
+                              admin::salt_password(mechanism, password));
 }
 
 std::vector<StandardAcl> acls_of(const UserOptions& options) {
@@ -172,14 +164,7 @@ void add_user(const UserOptions& options) {
 }
 
 void remove_user(const UserOptions& options) {
-  if (options.name == kAdmin)
-    throw CommandError(
-        "without its admin, a secure cluster may lock everybody out. `ottla user add admin` replaces the password");
-  bool was_there = false;
-  for (const ScramMechanism mechanism : mechanisms_in_order(options))
-    was_there |= change(options, mechanism, std::nullopt);
-  if (!was_there)
-    throw CommandError("there is no user " + options.name + ". `ottla user list` shows all that there are");
+  ClusterClient(options).call(admin::delete_user, options.name);
   print_message(options,
                 "User " + options.name + " can no longer authenticate. Its ACLs stay; `ottla acl list` shows them.");
 }

@@ -3,6 +3,8 @@
 // At a client's listener it lists the brokers that can be reached by a listener of that name, and fenced ones if asked
 // for. At a controller's listener it lists the nodes that have one, too, and which of them is the controller. A request
 // at the wrong one is refused. Without an authorizer every operation is authorized.
+//
+// With tagged fields of Ottla's own, a client learns of the schema registry and of the recent activity.
 #include "core/wire/messages/60_describe_cluster.h"
 
 #include <algorithm>
@@ -13,6 +15,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/internal_topics.h"
+#include "core/broker/monitoring/activity.h"
 #include "core/broker/registry/registry_times.h"
 #include "core/model/topic_name.h"
 
@@ -42,6 +45,34 @@ void refuse_mismatch(const Services& services, RequestContext& context, int8_t w
   refuse(context, ErrorCode::mismatched_endpoint_type, why);
 }
 
+void add_activity(const Services& services, RequestContext& context, wire::DescribeClusterResponse& response) {
+  using Response = wire::DescribeClusterResponse;
+  const auto samples = context.arena().array<Response::Sample>(services.activity->samples().size() + 1);
+  size_t count = 0;
+  const auto add_sample = [&](const Activity::Sample& one) {
+    samples[count++] = {one.at.ms(), static_cast<int64_t>(one.bytes_in), static_cast<int64_t>(one.bytes_out),
+                        static_cast<int64_t>(one.records_in)};
+  };
+  std::ranges::for_each(services.activity->samples(), add_sample);
+  add_sample(Activity::sample_of(*services.metrics, services.wall));
+  response.ottla_samples = samples;
+
+  const RequestAuthorizer authorizer(services, context);
+  const auto events = context.arena().array<Response::Event>(services.activity->events().size());
+  count = 0;
+  for (const Activity::Event& one : services.activity->events()) {
+    Response::Event& event = events[count++];
+    event.timestamp = one.at.ms();
+    event.kind = Activity::name_of(one.kind);
+    event.node_id = one.node.value();
+    event.partition_count = one.partition_count;
+    if (one.partition_count == 0 || !authorizer.is_describe_authorized(ResourceType::topic, one.example.topic)) continue;
+    event.topic = context.arena().copy(one.example.topic);
+    event.partition = one.example.partition.value();
+  }
+  response.ottla_events = events;
+}
+
 void describe(Services& services, RequestContextPtr context, const wire::DescribeClusterRequest& request,
               bool last_attempt) {
   if (request.endpoint_type != kBrokers && request.endpoint_type != kControllers) {
@@ -51,6 +82,9 @@ void describe(Services& services, RequestContextPtr context, const wire::Describ
   const BrokerListener& listener = services.listener_of(*context);
   if (listener.is_controller_listener != (request.endpoint_type == kControllers)) {
     return refuse_mismatch(services, *context, request.endpoint_type);
+  }
+  if (request.ottla_include_activity && !RequestAuthorizer(services, *context).is_cluster_describe_authorized()) {
+    return refuse(*context, ErrorCode::cluster_authorization_failed, "The activity needs DESCRIBE on the cluster.");
   }
 
   const bool has_schemas = find_internal_topic(services, kSchemasTopic) != nullptr;
@@ -95,6 +129,8 @@ void describe(Services& services, RequestContextPtr context, const wire::Describ
     registry_url = services.registry_url(context->listener(), std::string(context->client_host()));
   response.ottla_schema_registry_url = std::string_view(registry_url);
   response.ottla_has_schemas = has_schemas;
+  if (request.ottla_include_activity) add_activity(services, *context, response);
+  if (request.ottla_include_metadata_end) response.ottla_metadata_end = view.image().end().value();
   context->respond(response);
 }
 

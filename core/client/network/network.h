@@ -129,6 +129,7 @@ class ClientNetwork {
   [[nodiscard]] int16_t finalized(std::string_view feature) const;
 
   [[nodiscard]] const std::optional<Encryption>& encryption() const { return options_.encryption; }
+  [[nodiscard]] const std::optional<ClientCredentials>& credentials() const { return options_.connection.credentials; }
   // Why authentication with a broker failed; empty if it has not.
   [[nodiscard]] const std::string& authentication_error() const { return authentication_error_; }
   // How many connections have failed. After a failure, cached leaders and coordinators may be stale.

@@ -21,6 +21,11 @@ node("ottla.bootstrap.secret.file", string, nullptr,
 node("ottla.cluster.id", string, nullptr,
      "The id of the cluster that this node bootstraps. A node does not start in a cluster with another id. Without a "
      "value the id is random."),
+node("ottla.console.listener", string, nullptr,
+     "Address of the web console, as host:port, or off. By default it is port 9080 on loopback, or a free one if that is "
+     "taken. It has the TLS and the authentication of the first client listener.")
+    .follows(setting_validators::kEndpointOrOff),
+node("ottla.console.read.only", boolean, "false", "Makes the web console refuse every change, whoever asks for it."),
 node("ottla.default.durability", string, "replicated",
      "The value of ottla.durability for topics that do not set it. The bootstrapping node's value holds for the whole cluster.")
     .one_of("replicated persisted")

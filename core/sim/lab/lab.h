@@ -43,6 +43,17 @@ class Lab {
   LabResult<std::unique_ptr<Lab>> rewind(Duration to) const;
   [[nodiscard]] Duration now() const { return world_.now(); }
 
+  struct RecordedStep {
+    Duration at;
+    bool before_start;
+    std::string line;
+  };
+  // With these and now(), another lab can repeat this one.
+  [[nodiscard]] const LabOptions& options() const { return options_; }
+  [[nodiscard]] const std::vector<RecordedStep>& recorded_steps() const { return recorded_steps_; }
+  // The step "run", up to a time that is not in the past.
+  void run_to(Duration time);
+
  private:
   explicit Lab(const LabOptions& options) : options_(options), world_(options) {}
 
@@ -81,7 +92,6 @@ class Lab {
   LabResult<std::string> heal(Step& step) { return cut(step, false); }
   LabResult<std::string> stop(Step& step);
   LabResult<std::string> drop(Step& step);
-  void run_to(Duration time);
   // Fails if the step is not in order. From here on it counts as taken, whatever comes of it.
   LabResult<> record_step(Step& step);
   void sample_histories();
@@ -119,12 +129,6 @@ class Lab {
   LabMember* member(std::string_view name);
   GroupHistory* group(Step& step, const std::string& name);
   TransactionHistory* transaction(Step& step, const std::string& id);
-
-  struct RecordedStep {
-    Duration at;
-    bool before_start;
-    std::string line;
-  };
 
   struct WorkloadRun {
     std::string name;

@@ -18,6 +18,8 @@ struct DescribeClusterRequest {
   bool include_fenced_brokers = false;
   bool ottla_include_schema_registry_url = false;
   bool ottla_confirm_no_schemas = false;  // the broker asks the controller before it says that there are none
+  bool ottla_include_activity = false;    // needs DESCRIBE on the cluster
+  bool ottla_include_metadata_end = false;
 
   static constexpr auto fields() {
     using M = DescribeClusterRequest;
@@ -25,7 +27,9 @@ struct DescribeClusterRequest {
                         field<&M::endpoint_type>(since(1)),
                         field<&M::include_fenced_brokers>(since(2)),
                         field<&M::ottla_include_schema_registry_url>().tagged(kFirstOttlaTag),
-                        field<&M::ottla_confirm_no_schemas>().tagged(kFirstOttlaTag + 1));
+                        field<&M::ottla_confirm_no_schemas>().tagged(kFirstOttlaTag + 1),
+                        field<&M::ottla_include_activity>().tagged(kFirstOttlaTag + 2),
+                        field<&M::ottla_include_metadata_end>().tagged(kFirstOttlaTag + 3));
   }
 };
 
@@ -51,6 +55,40 @@ struct DescribeClusterResponse {
     }
   };
 
+  // The responding broker's counters since its start, at one time.
+  struct Sample {
+    int64_t timestamp = 0;
+    int64_t bytes_in = 0;
+    int64_t bytes_out = 0;
+    int64_t records_in = 0;
+
+    static constexpr auto fields() {
+      using M = Sample;
+      return wire::fields(
+          field<&M::timestamp>(), field<&M::bytes_in>(), field<&M::bytes_out>(), field<&M::records_in>());
+    }
+  };
+
+  // As core/broker/monitoring/activity.h describes it.
+  struct Event {
+    int64_t timestamp = 0;
+    String kind;
+    int32_t node_id = -1;
+    int32_t partition_count = 0;
+    String topic;  // of the first partition; empty if the client may not describe it
+    int32_t partition = -1;
+
+    static constexpr auto fields() {
+      using M = Event;
+      return wire::fields(field<&M::timestamp>(),
+                          field<&M::kind>(),
+                          field<&M::node_id>(),
+                          field<&M::partition_count>(),
+                          field<&M::topic>(),
+                          field<&M::partition>());
+    }
+  };
+
   int32_t throttle_time_ms = 0;
   int16_t error_code = 0;
   Nullable<String> error_message;
@@ -61,6 +99,9 @@ struct DescribeClusterResponse {
   int32_t cluster_authorized_operations = INT32_MIN;  // one bit for each operation; INT32_MIN: not requested
   String ottla_schema_registry_url;                   // empty: not requested, or this client cannot reach one
   bool ottla_has_schemas = false;                     // something was written to the cluster's registry
+  Array<Sample> ottla_samples;                        // the last one is of this moment
+  Array<Event> ottla_events;
+  int64_t ottla_metadata_end = -1;  // of the metadata that this broker has applied; -1: not requested
 
   static constexpr auto fields() {
     using M = DescribeClusterResponse;
@@ -73,7 +114,10 @@ struct DescribeClusterResponse {
                         field<&M::brokers>(),
                         field<&M::cluster_authorized_operations>(),
                         field<&M::ottla_schema_registry_url>().tagged(kFirstOttlaTag),
-                        field<&M::ottla_has_schemas>().tagged(kFirstOttlaTag + 1));
+                        field<&M::ottla_has_schemas>().tagged(kFirstOttlaTag + 1),
+                        field<&M::ottla_samples>().tagged(kFirstOttlaTag + 2),
+                        field<&M::ottla_events>().tagged(kFirstOttlaTag + 3),
+                        field<&M::ottla_metadata_end>().tagged(kFirstOttlaTag + 4));
   }
 };
 

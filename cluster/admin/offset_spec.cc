@@ -1,16 +1,16 @@
-#include "cluster/cli/offset_spec.h"
+#include "cluster/admin/offset_spec.h"
 
 #include <algorithm>
 #include <cstring>
 #include <ctime>
 #include <optional>
 
-#include "cluster/cli/commands/commands.h"
+#include "cluster/admin/error.h"
 #include "core/client/admin.h"
 #include "core/model/settings.h"
 #include "core/os/posix_clock.h"
 
-namespace ottla::cli {
+namespace ottla::admin {
 namespace {
 
 // No record is older than 1970, and ListOffsets gives negative numbers other meanings.
@@ -54,7 +54,7 @@ OffsetSpec parse_offset_spec(const std::string& option, const std::string& text)
   } else if (const auto moment = parse_timestamp(text)) {
     return *moment;
   }
-  throw CommandError(option + " " + text + ": expects " + kOffsetSpecHelp);
+  throw Error(ErrorCode::invalid_argument, option + " " + text + ": expects " + kOffsetSpecHelp);
 }
 
-}  // namespace ottla::cli
+}  // namespace ottla::admin

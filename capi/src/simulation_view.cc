@@ -1,0 +1,253 @@
+#include "capi/src/simulation_view.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "core/http/message.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla::capi {
+namespace {
+
+using sim::Lab;
+
+constexpr Duration kReplayTimeMax = Duration::from_s(10);
+constexpr Duration kReplaySlice = Duration::from_ms(1);  // of simulated time, between two looks at the clock
+constexpr size_t kShownPartitionsMax = 50;
+
+template <class T>
+T lab_value(sim::LabResult<T> result) {
+  if (!result.ok()) throw admin::Error(result.error().code, result.error().text);
+  return std::move(result).value();
+}
+
+// In ms, with all digits of the ns.
+std::string exact_ms(Duration time) {
+  std::string text =
+      std::to_string(time.ns() / 1'000'000) + "." + std::to_string(1'000'000 + time.ns() % 1'000'000).substr(1);
+  text.erase(text.find_last_not_of('0') + 1);
+  return text.ends_with('.') ? text.substr(0, text.size() - 1) : text;
+}
+
+Duration read_ms(const char* name, std::string_view text) {
+  constexpr double kMsMax = 1e9;
+  const double ms = parse_double(text).value_or(-1);
+  if (!(ms >= 0 && ms <= kMsMax)) admin::Arguments::refuse(name, "milliseconds from 0 on, not " + std::string(text));
+  return Duration::from_ns(std::llround(ms * 1e6));
+}
+
+// "60@kill 1", or without a time for a step that comes before the start.
+Lab::RecordedStep read_step(const std::string& text) {
+  const size_t at = text.find('@');
+  const bool has_time = at != text.npos && text.find(' ') > at;
+  Lab::RecordedStep step{has_time ? read_ms("steps", text.substr(0, at)) : Duration(), !has_time,
+                         has_time ? text.substr(at + 1) : text};
+  const std::string command = sim::Step(step.line).command();
+  if (command == "run" || command == "workload")
+    admin::Arguments::refuse("steps", "steps with their times, and no " + command);
+  return step;
+}
+
+void write_cell(const sim::Table::Column& column, size_t row, JsonWriter& json) {
+  if (column.is_set[row] == 0) return json.null();
+  switch (column.kind) {
+    case sim::Table::Kind::integer: return json.number(column.integers[row]);
+    case sim::Table::Kind::decimal: return json.number(column.decimals[row]);
+    case sim::Table::Kind::boolean: return json.boolean(column.booleans[row] != 0);
+    case sim::Table::Kind::text: break;
+  }
+  json.string(std::string_view(column.text).substr(column.bounds[row], column.bounds[row + 1] - column.bounds[row]));
+}
+
+const sim::Table::Column& column_of(const sim::Table& table, std::string_view name) {
+  return *std::ranges::find_if(table.columns(), [&](const auto& column) { return column.name == name; });
+}
+
+std::string text_at(const sim::Table::Column& column, size_t row) {
+  return column.text.substr(column.bounds[row], column.bounds[row + 1] - column.bounds[row]);
+}
+
+void write_row(const sim::Table& table, size_t row, JsonWriter& json) {
+  json.begin_object();
+  for (const sim::Table::Column& column : table.columns()) json.key(column.name), write_cell(column, row, json);
+  json.end_object();
+}
+
+// A history ends with the present state of each thing, in ascending order. `key_of(row)` names the thing.
+template <class Key>
+void write_present(const sim::Table& history, Key key_of, JsonWriter& json) {
+  std::map<decltype(key_of(size_t{0})), size_t> last;
+  for (size_t row = 0; row < history.size(); ++row) last[key_of(row)] = row;
+  json.begin_array();
+  for (const auto& [key, row] : last) write_row(history, row, json);
+  json.end_array();
+}
+
+class Replay {
+ public:
+  Replay(const admin::Arguments& given, const std::function<bool()>& must_stop) : must_stop_(must_stop) {
+    const auto seed = JsonValue::of_digits(given.text("seed", "1")).unsigned_integer();
+    if (!seed) admin::Arguments::refuse("seed", "the digits of a number from 0 on");
+    sim::LabOptions options{.seed = *seed, .node_count = given.count("nodes", 3, 1, limits::kProcessNodesMax)};
+    for (const auto& [name, value] : given.settings("settings")) options.settings[name] = value.value_or("");
+    for (const std::string& text : given.texts("steps")) steps_.push_back(read_step(text));
+    if (steps_.size() > limits::kConsoleSimulationStepsMax)
+      admin::Arguments::refuse("steps", "at most " + std::to_string(limits::kConsoleSimulationStepsMax));
+    lab_ = lab_value(Lab::open(options));
+  }
+
+  // Takes the steps up to this time, those at this time included.
+  void go_to(Duration time) {
+    for (; next_ < steps_.size() && steps_[next_].at <= time; ++next_) {
+      const Lab::RecordedStep& step = steps_[next_];
+      check_time();
+      if (!step.before_start) run_to(step.at);
+      // A step that had an effect before it failed is part of the history, as it was when it was first taken.
+      const size_t recorded_count = lab_->recorded_steps().size();
+      const auto done = lab_->execute(step.line);
+      if (!done.ok() && lab_->recorded_steps().size() == recorded_count)
+        throw admin::Error(ErrorCode::invalid_argument, step.line + ": " + done.error().text);
+      if (!done.ok()) refused_.push_back(step.line + ": " + done.error().text);
+      note_names(step.line);
+    }
+    run_to(time);
+  }
+
+  void write_state(JsonWriter& json) {
+    json.key("nodes"), json.begin_array();
+    for (size_t id = 1; id <= lab_->options().node_count; ++id) {
+      json.begin_object();
+      json.key("id"), json.number(id);
+      json.key("state"), json.string(lab_value(lab_->execute("state " + std::to_string(id))));
+      json.end_object();
+    }
+    json.end_array();
+    json.key("partitions"), json.begin_array();
+    for_each_partition([&](const std::string& topic, int32_t index, const std::string& words,
+                           const sim::Table& history) {
+      json.begin_object();
+      json.key("topic"), json.string(topic);
+      json.key("partition"), json.number(index);
+      json.key("explanation"), json.string(lab_value(lab_->execute("explain " + words)));
+      json.key("replicas"), write_present(
+                                history, [&](size_t row) { return column_of(history, "node").integers[row]; }, json);
+      json.end_object();
+    });
+    json.end_array();
+    json.key("groups"), json.begin_array();
+    for (const std::string& group : groups_) {
+      const sim::Table history = lab_value(lab_->table("history group=" + group));
+      const auto key_of = [&](size_t row) {
+        return std::pair(text_at(column_of(history, "topic"), row), column_of(history, "partition").integers[row]);
+      };
+      json.begin_object();
+      json.key("group"), json.string(group);
+      json.key("positions"), write_present(history, key_of, json);
+      json.end_object();
+    }
+    json.end_array();
+    const sim::Table clients = lab_value(lab_->table("clients"));
+    json.key("clients"), json.begin_array();
+    for (size_t row = 0; row < clients.size(); ++row) {
+      const std::string name = text_at(column_of(clients, "name"), row);
+      json.begin_object();
+      json.key("name"), json.string(name);
+      json.key("explanation"), json.string(lab_value(lab_->execute("explain " + name)));
+      json.end_object();
+    }
+    json.end_array();
+    json.key("lost"), json.number(lab_value(lab_->table("lost")).size());
+    json.key("refused"), json.begin_array();
+    for (const std::string& text : refused_) json.string(text);
+    json.end_array();
+  }
+
+  void write_elections(JsonWriter& json) {
+    json.begin_array();
+    for_each_partition([&](const std::string& topic, int32_t index, const std::string&, const sim::Table& history) {
+      int64_t epoch = -1;
+      for (size_t row = 0; row < history.size(); ++row) {
+        if (text_at(column_of(history, "role"), row) != "leader" || column_of(history, "epoch").integers[row] <= epoch)
+          continue;
+        if (std::exchange(epoch, column_of(history, "epoch").integers[row]) < 0) continue;
+        json.begin_object();
+        json.key("ms"), json.number(column_of(history, "ms").decimals[row]);
+        json.key("topic"), json.string(topic);
+        json.key("partition"), json.number(index);
+        json.key("node"), json.number(column_of(history, "node").integers[row]);
+        json.end_object();
+      }
+    });
+    json.end_array();
+  }
+
+ private:
+  void check_time() const {
+    if (monotonic_now() < deadline_ && !must_stop_()) return;
+    throw admin::Error(
+        ErrorCode::invalid_state,
+        "this simulation takes too long to replay; the console has stopped at " + exact_ms(lab_->now()) + " ms");
+  }
+  void run_to(Duration time) {
+    do {
+      check_time();
+      lab_->run_to(std::clamp(time, lab_->now(), lab_->now() + kReplaySlice));
+    } while (lab_->now() < time);
+  }
+  void note_names(const std::string& line) {
+    sim::Step step(line);
+    if (step.command() == "topic") topics_.insert(step.word("a name"));
+    if (step.command() == "reader" || step.command() == "worker") groups_.insert(step.text("group", "readers"));
+  }
+  template <class Visit>
+  void for_each_partition(Visit visit) {
+    size_t count = 0;
+    for (const std::string& topic : topics_) {
+      for (int32_t index = 0; count < kShownPartitionsMax; ++index, ++count) {
+        const std::string words = topic + " partition=" + std::to_string(index);
+        const auto history = lab_->table("history " + words);
+        if (!history.ok()) break;
+        visit(topic, index, words, *history);
+      }
+    }
+  }
+
+  const std::function<bool()>& must_stop_;
+  const Instant deadline_ = monotonic_now() + kReplayTimeMax;
+  std::vector<Lab::RecordedStep> steps_;
+  size_t next_ = 0;
+  std::unique_ptr<Lab> lab_;
+  std::set<std::string> topics_;
+  std::set<std::string> groups_;
+  std::vector<std::string> refused_;
+};
+
+}  // namespace
+
+std::string simulate(const JsonValue& arguments, const std::function<bool()>& must_stop) {
+  const admin::Arguments given(arguments, "seed, nodes, settings, steps, at, end");
+  const Duration at = read_ms("at", given.text("at"));
+  Replay replay(given, must_stop);
+  replay.go_to(at);
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  replay.write_state(json);
+  if (given.find("end") != nullptr) {
+    replay.go_to(read_ms("end", given.text("end")));
+    json.key("elections"), replay.write_elections(json);
+  }
+  json.end_object();
+  return text;
+}
+
+std::string simulation_page(const Lab& lab) {
+  std::string page =
+      "/simulation?seed=" + std::to_string(lab.options().seed) + "&nodes=" + std::to_string(lab.options().node_count);
+  for (const auto& [name, value] : lab.options().settings) page += "&set=" + percent_encode(name + "=" + value);
+  for (const Lab::RecordedStep& step : lab.recorded_steps())
+    page += "&step=" + percent_encode(step.before_start ? step.line : exact_ms(step.at) + "@" + step.line);
+  return page + "&end=" + exact_ms(lab.now());
+}
+
+}  // namespace ottla::capi

@@ -1,0 +1,328 @@
+#include "cluster/console/console.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/console/api.h"
+#include "cluster/console/files.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla::console {
+namespace {
+
+constexpr std::string_view kApiPath = "/api/v1";
+constexpr std::string_view kBearer = "Bearer ";
+constexpr Duration kSweepInterval = Duration::from_s(10);
+
+// Nothing is loaded from elsewhere, and no text can become markup or code.
+std::string content_policy(bool may_be_framed) {
+  return std::string(
+             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+             "base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'; trusted-types 'none'; "
+             "frame-ancestors ") +
+         (may_be_framed ? "http://localhost:* http://127.0.0.1:* https://localhost:* https://127.0.0.1:*" : "'none'");
+}
+
+HttpResponse json_response(std::string body) { return {.content_type = "application/json", .body = std::move(body)}; }
+
+HttpResponse refusal(int32_t status, std::string_view why) {
+  return error_response(status, ErrorCode::invalid_request, why);
+}
+
+// What an operation is about, for the log. Other arguments may be secret, or large.
+std::string subject_of(const JsonValue& arguments) {
+  constexpr size_t kSizeMax = 1000;
+  JsonValue named = JsonValue::object();
+  for (const char* name : {"topic", "partition", "group", "to", "id", "subject", "user", "operation", "type", "kind",
+                           "name", "deny", "nodes", "node", "fault"}) {
+    if (const JsonValue* value = arguments.find(name)) named.add(name, *value);
+  }
+  return named.dump().substr(0, kSizeMax);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Console>, NetError> Console::open(Loop& loop, JobThreads& threads, LogSink& sink,
+                                                         Options options) {
+  const SocketOptions backlog{.backlog = static_cast<int>(limits::kConsoleConnectionsMax)};
+  auto socket = listen_at(options.host, options.port.value_or(kDefaultPort), backlog);
+  if (!socket.ok() && socket.error().code == ErrorCode::address_in_use && !options.port)
+    socket = listen_at(options.host, 0, backlog);
+  if (!socket.ok()) return Failure(std::move(socket).error());
+  const bool is_wildcard = options.host.empty() || options.host == "0.0.0.0" || options.host == "::";
+  const std::string host = is_wildcard ? options.advertised_host : options.host;
+  options.host_names.push_back(host);
+
+  std::unique_ptr<Console> made(new Console(loop, sink, std::move(options)));
+  const Options& given = made->options_;
+  made->origin_ = (given.tls != nullptr ? "https://" : "http://") + address_text(host, local_port(*socket));
+  HttpServer::Options server{
+      .routes = {{.path = std::string(kApiPath),
+                  .handle = std::bind_front(&Console::serve_api, made.get()),
+                  .error = refusal},
+                 {.path = "",
+                  .handle = [self = made.get()](HttpCallId id, const HttpRequest& request,
+                                                const ClientAddress&) { self->serve_file(id, request); },
+                  .error = plain_error,
+                  .shows_authentication = [](int32_t) { return false; }}},
+      .host_names = given.host_names,
+      .connections_max = given.connections_max};
+  made->port_ = std::make_unique<HttpPort>(loop, threads, sink, std::move(server), std::move(*socket),
+                                           ListenerSecurity{.tls = given.tls});
+  return made;
+}
+
+Console::Console(Loop& loop, LogSink& sink, Options options)
+    : loop_(loop),
+      sink_(sink),
+      options_(std::move(options)),
+      logins_(options_),
+      workers_(limits::kConsoleThreadsMax,
+               options_.mechanisms.empty() ? limits::kConsoleThreadsMax : limits::kConsoleSessionRequestsMax) {
+  loop_.add_handler(*this);
+}
+
+Console::~Console() {
+  close();
+  loop_.remove_handler(*this);
+}
+
+void Console::close() {
+  is_closed_ = true;
+  if (port_ != nullptr) port_->host.stop_listening();
+  logins_.interrupt();
+}
+
+// The token is in the fragment, which a browser sends to no server and no proxy.
+std::string Console::url(const std::string& page) const {
+  if (options_.link == Options::Link::open) return origin_ + (page == "/" ? "" : "/#" + page);
+  return origin_ + "/#" + page + (page.find('?') == page.npos ? "?" : "&") + "link=" + logins_.link_token();
+}
+
+Console::Counts Console::counts() const {
+  Counts counts = counts_;
+  counts.sessions = logins_.count();
+  return counts;
+}
+
+void Console::respond(HttpCallId id, HttpResponse response) {
+  response.headers.push_back({"Content-Security-Policy", content_policy(options_.link == Options::Link::framed)});
+  response.headers.push_back({"Referrer-Policy", "no-referrer"});
+  response.headers.push_back({"Cache-Control", "no-store"});
+  port_->server.respond(id, std::move(response));
+}
+
+void Console::serve_file(HttpCallId id, const HttpRequest& request) {
+  if (request.method != "GET") return respond(id, plain_error(405, "only GET and HEAD"));
+  respond(id, file_response(request.target, options_.files));
+}
+
+void Console::serve_api(HttpCallId id, const HttpRequest& http, const ClientAddress& address) {
+  ++counts_.requests;
+  const auto target = HttpTarget::parse(http.target);
+  const bool is_get = http.method == "GET";
+  if (is_closed_) return respond(id, error_response(503, ErrorCode::closed, "the console is closing"));
+  if (!is_get && http.method != "POST") return respond(id, refusal(405, "only GET and POST"));
+  if (!target || target->path.size() != 3 || !target->query.empty())
+    return respond(id, refusal(404, "expects /api/v1/OPERATION, with the arguments in the body"));
+  Request request{.id = id, .address = address.text, .operation = target->path[2]};
+  if (const auto header = http.header("authorization"); header && header->starts_with(kBearer))
+    request.token = header->substr(kBearer.size());
+  request.session = logins_.find(request.token, monotonic_now());
+  next_sweep_ = std::min(next_sweep_, monotonic_now() + kSweepInterval);
+  const bool is_login = request.operation == "login";
+  if (request.session == nullptr && !is_login) return respond(id, login_needed("this request needs a login"));
+  // Whoever has not logged in gets little of the loop's time.
+  if (is_login && http.body.size() > limits::kHttpHeadSizeMax)
+    return respond(id, refusal(413, "the login is too large"));
+  auto arguments =
+      parse_json(http.body.empty() || is_get ? "{}" : http.body, {.value_count_max = limits::kRegistryBodyValuesMax});
+  if (!arguments.ok()) return respond(id, refusal(400, "the body is not JSON: " + arguments.error()));
+  request.arguments = std::move(*arguments);
+  try {
+    dispatch(std::move(request), is_get);
+  } catch (const admin::Error& error) {
+    respond(id, error_response(error));
+  }
+}
+
+// Throws an admin::Error only before it has responded or started anything.
+void Console::dispatch(Request request, bool is_get) {
+  const std::string name = request.operation;
+  const ApiOperation operation = find_operation(name);
+  const JsonValue* dry_run = request.arguments.find("dryRun");
+  const bool changes = operation.changes && !(operation.has_dry_run() && dry_run != nullptr && dry_run->is_true());
+  if (is_get && (operation.changes || name == "login" || name == "logout"))
+    return respond(request.id, refusal(405, name + " needs POST"));
+  if (changes && options_.is_read_only)
+    return respond(request.id, error_response(403, ErrorCode::policy_violation, "this console is read-only"));
+
+  if (name == "login") return log_in(std::move(request));
+  if (name == "session" || name == "describe_faults") return respond(request.id, describe_session(request));
+  if (name == "logout") {
+    workers_.release(logins_.remove(request.token));
+    return respond(request.id, json_response("{}"));
+  }
+  if (name == "inject_fault") return finish(request, true, inject_fault(request));
+
+  const auto shared = std::make_shared<Request>(std::move(request));
+  const auto work = [this, operation, changes, request = shared.get()] {
+    if (operation.name != "simulate")
+      return run_operation(operation, *request->session, request->arguments, changes, is_closed_);
+    if (options_.simulate == nullptr)
+      throw admin::Error(ErrorCode::invalid_state,
+                         "this console cannot simulate; ottla.Simulation().console() in Python can");
+    return options_.simulate(request->arguments, [this] { return is_closed_.load(); });
+  };
+  run(shared->session.get(), work, [this, shared, changes](HttpResponse response) {
+    finish(*shared, changes, std::move(response));
+    workers_.release(std::move(shared->session));
+  });
+}
+
+void Console::run(const void* owner, std::function<std::string()> work, std::function<void(HttpResponse)> done) {
+  workers_.post(owner, [this, work = std::move(work), done = std::move(done)]() mutable {
+    HttpResponse response;
+    try {
+      if (is_closed_) throw admin::Error(ErrorCode::closed, "the console is closing");
+      response = json_response(work());
+    } catch (const admin::Error& error) {
+      response = error_response(error);
+    }
+    {
+      const std::lock_guard lock(mutex_);
+      results_.emplace_back(
+          [done = std::move(done), response = std::move(response)]() mutable { done(std::move(response)); });
+      has_results_ = true;
+    }
+    loop_.wake();
+  });
+}
+
+void Console::finish(const Request& request, bool changes, HttpResponse response) {
+  if (changes) {
+    counts_.changes += response.status == 200 ? 1 : 0;
+    sink_.info("a change was requested in the console", {{"user", request.session->user()},
+                                                         {"address", request.address},
+                                                         {"operation", request.operation},
+                                                         {"about", subject_of(request.arguments)},
+                                                         {"status", response.status}});
+  }
+  if (response.status == 401 && !options_.mechanisms.empty()) {
+    workers_.release(logins_.remove(request.token));
+    response = login_needed("the cluster no longer accepts the credentials of this session");
+  }
+  // The console's own credentials were refused, which no login can help.
+  if (response.status == 401 && options_.mechanisms.empty()) response.status = 503;
+  respond(request.id, std::move(response));
+}
+
+void Console::turn(Instant now) {
+  std::vector<std::function<void()>> results;
+  {
+    const std::lock_guard lock(mutex_);
+    results.swap(results_);
+    has_results_ = false;
+  }
+  for (const auto& result : results) result();
+  if (now < next_sweep_) return;
+  for (auto& unused : logins_.sweep(now)) workers_.release(std::move(unused));
+  next_sweep_ = logins_.is_idle() ? Instant::never() : now + kSweepInterval;
+}
+
+// --- Sessions
+
+HttpResponse Console::login_needed(std::string_view why) const {
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  json.key("error"), json.string(why);
+  json.key("code"), json.string(error_name(ErrorCode::sasl_authentication_failed));
+  json.key("needs"), json.begin_array();
+  if (options_.link != Options::Link::open) json.string("link");
+  if (!password_mechanism(options_).empty()) json.string("password");
+  if (takes_tokens(options_)) json.string("token");
+  json.end_array();
+  json.end_object();
+  HttpResponse response = json_response(std::move(text));
+  response.status = 401;
+  response.headers.push_back({"WWW-Authenticate", "Bearer"});
+  return response;
+}
+
+void Console::log_in(Request request) {
+  const admin::Arguments given(request.arguments, "link, user, password, token");
+  const Credentials credentials{given.text("user", ""), given.text("password", ""), given.text("token", "")};
+  const std::string link = given.text("link", "");
+  const auto fail = [this, id = request.id, address = request.address](const std::string& user, HttpResponse response) {
+    ++counts_.failed_logins;
+    sink_.info("a login to the console has failed", {{"user", user}, {"address", address}});
+    respond(id, std::move(response));
+  };
+  const auto admit = [this, id = request.id, address = request.address](SessionPtr session) {
+    logins_.forgive(address);
+    std::string token;
+    workers_.release(logins_.add(std::move(session), monotonic_now(), token));
+    if (options_.link == Options::Link::one_time) options_.on_new_link(url());
+    respond(id, json_response(R"({"session":")" + token + "\"}"));
+  };
+  if (!logins_.count_attempt(request.address, monotonic_now()))
+    return respond(request.id, refusal(429, "too many logins from this address have failed; try again in a minute"));
+  if (!logins_.accepts_link(link)) return fail("", login_needed("the token of the link is wrong, or was used already"));
+  if (options_.mechanisms.empty()) return admit(logins_.common_session());
+
+  const auto session = std::make_shared<Session>(client_settings_for(options_, credentials), credentials.name());
+  const auto work = [this, session, checks_faults = faults_ != nullptr] {
+    session->authenticate(is_closed_, checks_faults);
+    return std::string();
+  };
+  run(&logins_, work, [this, session, fail, admit](HttpResponse response) {
+    if (response.status == 200) return admit(session);
+    fail(session->user(),
+         response.status == 401 ? login_needed("the user or the password is wrong") : std::move(response));
+    workers_.release(session);
+  });
+}
+
+HttpResponse Console::describe_session(const Request& request) const {
+  std::string text;
+  JsonWriter json(text);
+  const bool may_inject = faults_ != nullptr && request.session->may_inject_faults();
+  if (request.operation == "describe_faults") {
+    json.begin_array();
+    for (const Faults::Node& node : may_inject ? faults_->nodes() : std::vector<Faults::Node>()) {
+      json.begin_object();
+      json.key("id"), json.number(node.id);
+      json.key("state"), json.string(node.state);
+      json.key("cutFrom"), admin::write_ids(node.cut_from, json);
+      json.end_object();
+    }
+    json.end_array();
+    return json_response(std::move(text));
+  }
+  json.begin_object();
+  json.key("version"), json.string(OTTLA_VERSION);
+  json.key("user"), options_.mechanisms.empty() ? json.null() : json.string(request.session->user());
+  json.key("readOnly"), json.boolean(options_.is_read_only);
+  json.key("cluster"), json.boolean(options_.cluster.has_value());
+  json.key("faults"), json.boolean(may_inject);
+  json.key("simulation"), json.boolean(options_.simulate != nullptr);
+  json.key("commandOptions"), json.string(options_.command_options);
+  json.end_object();
+  return json_response(std::move(text));
+}
+
+HttpResponse Console::inject_fault(const Request& request) {
+  if (faults_ == nullptr)
+    return error_response(403, ErrorCode::policy_violation,
+                          "faults are only for `ottla node --dev` and embedded clusters");
+  if (!request.session->may_inject_faults())
+    return error_response(403, ErrorCode::cluster_authorization_failed, "faults need the ACL alter for the cluster");
+  const admin::Arguments given(request.arguments, "fault, node");
+  const auto node = given.number<int32_t>("node");
+  if (!node) admin::Arguments::refuse("node", "the id of a node");
+  const auto done = faults_->inject(given.text("fault"), *node);
+  return done.ok() ? json_response("{}") : error_response(409, ErrorCode::invalid_state, done.error());
+}
+
+}  // namespace ottla::console

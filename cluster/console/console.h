@@ -1,0 +1,88 @@
+// The web console: an HTTP port with the pages of web/, and the JSON API that they use (docs/reference/console-api.md).
+//
+// The console is a Kafka client. Each user has a client of their own (session.h), so the brokers authorize every request.
+// The loop only reads requests and writes responses. Operations run on threads that exist while a page is open.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "cluster/console/logins.h"
+#include "cluster/console/options.h"
+#include "cluster/console/workers.h"
+#include "cluster/http/port.h"
+#include "cluster/net/socket.h"
+
+namespace ottla::console {
+
+struct ApiOperation;
+
+class Console final : private EventHandler {
+ public:
+  // The arguments outlive the console, which belongs to the loop's thread.
+  static Result<std::unique_ptr<Console>, NetError> open(Loop& loop, JobThreads& threads, LogSink& sink,
+                                                         Options options);
+  ~Console() override;  // it waits for the operations that run, which give up soon
+
+  // The address of a page, with the token if the link needs one. `page` is "/" or "/simulation?seed=7".
+  [[nodiscard]] std::string url(const std::string& page = "/") const;
+  // From now on the pages have buttons for faults. `faults` outlives the console.
+  void offer(Faults& faults) { faults_ = &faults; }
+  // Accepts no more connections, and makes its operations give up. It does not block.
+  void close();
+
+  struct Counts {
+    size_t sessions = 0;
+    uint64_t requests = 0;  // to the API
+    uint64_t changes = 0;   // that have succeeded
+    uint64_t failed_logins = 0;
+  };
+  [[nodiscard]] Counts counts() const;
+
+ private:
+  struct Request {
+    HttpCallId id;
+    std::string address;  // of the browser
+    std::string operation{};
+    JsonValue arguments{};
+    std::string token{};
+    SessionPtr session{};
+  };
+
+  Console(Loop& loop, LogSink& sink, Options options);
+  void serve_file(HttpCallId id, const HttpRequest& request);
+  void serve_api(HttpCallId id, const HttpRequest& http, const ClientAddress& address);
+  void dispatch(Request request, bool is_get);
+  void log_in(Request request);
+  [[nodiscard]] HttpResponse describe_session(const Request& request) const;
+  [[nodiscard]] HttpResponse inject_fault(const Request& request);
+  [[nodiscard]] HttpResponse login_needed(std::string_view why) const;
+  // Runs `work` on another thread, and then `done` with its response on the loop.
+  void run(const void* owner, std::function<std::string()> work, std::function<void(HttpResponse)> done);
+  void finish(const Request& request, bool changes, HttpResponse response);
+  void respond(HttpCallId id, HttpResponse response);
+
+  void turn(Instant now) override;
+  [[nodiscard]] bool wants_turn() const override { return has_results_; }
+  [[nodiscard]] Instant next_deadline() const override { return next_sweep_; }
+
+  Loop& loop_;
+  LogSink& sink_;
+  const Options options_;
+  std::string origin_;  // "http://127.0.0.1:9080"
+  Faults* faults_ = nullptr;
+  Counts counts_;
+  Instant next_sweep_ = Instant::never();
+  std::atomic<bool> is_closed_ = false;
+  std::unique_ptr<HttpPort> port_;
+  Logins logins_;
+  std::mutex mutex_;  // guards results_
+  std::vector<std::function<void()>> results_;
+  std::atomic<bool> has_results_ = false;
+  Workers workers_;  // its threads use all of the above
+};
+
+}  // namespace ottla::console

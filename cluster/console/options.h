@@ -1,0 +1,64 @@
+// What a host tells its console: where to listen, which cluster to show, and who may use it.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/admin/arguments.h"
+#include "cluster/net/tls.h"
+#include "core/client/client_settings.h"
+#include "core/model/limits.h"
+
+namespace ottla::console {
+
+inline constexpr uint16_t kDefaultPort = 9080;
+
+// The nodes of a cluster that exists to be tried out. The console calls this on its loop.
+class Faults {
+ public:
+  struct Node {
+    int32_t id = -1;
+    std::string state;                // "running", "paused" or "killed"
+    std::vector<int32_t> cut_from{};  // the nodes to which its links are cut
+  };
+  virtual ~Faults() = default;
+  [[nodiscard]] virtual std::vector<Node> nodes() const = 0;
+  // `fault` is "kill", "restart", "pause", "resume", "isolate" or "heal". The error says why that is not possible.
+  virtual Result<void, std::string> inject(std::string_view fault, int32_t node) = 0;
+};
+
+// Returns the result of the operation "simulate", or throws an admin::Error. It is called on any thread, and must give up
+// when `must_stop` returns true.
+using Simulate = std::function<std::string(const JsonValue& arguments, const std::function<bool()>& must_stop)>;
+
+struct Options {
+  std::string host = "127.0.0.1";         // empty: all addresses of the machine
+  std::optional<uint16_t> port{};         // without one it takes kDefaultPort, or a free one
+  std::string advertised_host{};          // for the URL, if it listens at all addresses
+  std::vector<std::string> host_names{};  // by which browsers may call it (request_checks.h)
+  std::shared_ptr<const TlsServer> tls{};
+  size_t connections_max = limits::kConsoleConnectionsMax;
+  size_t sessions_max = limits::kConsoleSessionsMax;
+
+  // How its clients reach the cluster. Without this it has no cluster, and only simulates.
+  std::optional<ClientSettings> cluster{};
+  std::string command_options{};  // with which the program `ottla` reaches it: "--bootstrap-server kafka:9092"
+  // If there are any, each user logs in with one of these SASL mechanisms, and gets a client with these credentials.
+  std::vector<std::string> mechanisms{};
+
+  enum class Link : uint8_t {
+    open,      // whoever reaches the port may use it
+    one_time,  // the URL has a token, which admits one browser
+    framed,    // the same for any number of browsers, and pages on loopback may show it in a frame
+  };
+  Link link = Link::open;
+  std::function<void(const std::string& url)> on_new_link = nullptr;  // when a one-time link has been used
+  bool is_read_only = false;
+  std::string files{};  // a folder in place of the built-in pages
+  Simulate simulate = nullptr;
+};
+
+}  // namespace ottla::console

@@ -1,0 +1,83 @@
+// The streams, tables and continuous queries of a cluster. Workers keep them in a compacted topic, as JSON
+// (python/ottla/sql/catalog.py).
+#include <map>
+
+#include "cluster/console/api.h"
+#include "cluster/console/records/scan.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla::console {
+namespace {
+
+constexpr const char* kCatalogTopic = "_ottla_sql";
+constexpr std::string_view kDefinitionKey = "definition/";
+
+// The last value of each key.
+std::map<std::string, std::string> read_catalog(Call& call) {
+  std::map<std::string, std::string> values;
+  Ranges ranges;
+  try {
+    ranges = fetch_bounds(call, {.topic = kCatalogTopic}).ranges;
+  } catch (const admin::Error& error) {
+    if (error.code != ErrorCode::unknown_topic_or_partition) throw;
+    return values;
+  }
+  size_t size = 0;
+  const auto keep = [&](const ScannedRecord& one) {
+    const std::string key(one.record.key().value_or(BytesView()).text());
+    if (const auto old = values.extract(key); !old.empty()) size -= key.size() + old.mapped().size();
+    if (one.record.has_value()) size += key.size() + (values[key] = one.record.value()->text()).size();
+    if (size > 4 * limits::kConsoleRecordsSizeMax)
+      throw admin::Error(ErrorCode::invalid_state, std::string("topic ") + kCatalogTopic + " is too large to be shown");
+  };
+  if (ranges.empty() || !scan(call, std::move(ranges), {.deadline = call.deadline(), .is_bulk = true}, keep).empty())
+    throw admin::Error(ErrorCode::timed_out, std::string("topic ") + kCatalogTopic + " cannot be read now");
+  return values;
+}
+
+void copy_members(const JsonValue& from, std::initializer_list<const char*> names, JsonValue& to) {
+  for (const char* name : names) {
+    if (const JsonValue* value = from.find(name)) to.add(name, *value);
+  }
+}
+
+}  // namespace
+
+std::string list_queries(Call& call, const admin::Arguments&) {
+  const std::map<std::string, std::string> values = read_catalog(call);
+  JsonValue definitions = JsonValue::array();
+  for (const auto& [key, text] : values) {
+    if (!key.starts_with(kDefinitionKey)) continue;
+    JsonValue& out = definitions.elements().emplace_back(JsonValue::object());
+    const auto stored = parse_json(text);
+    if (!stored.ok() || integer_member(*stored, "version") != 1 || stored->find("relation") == nullptr) {
+      out.add("name", JsonValue::of_string(key.substr(kDefinitionKey.size())));
+      out.add("error", JsonValue::of_string("its definition is damaged, or of a later version"));
+      continue;
+    }
+    copy_members(*stored, {"name", "text", "paused"}, out);
+    copy_members(*stored->find("relation"), {"kind", "topic"}, out);
+    const JsonValue* select = stored->find("select");
+    const JsonValue* options = stored->find("options");
+    out.add("query", JsonValue::of_boolean(select != nullptr && !select->is_null()));
+    out.add("taskCount", JsonValue::of_integer(options == nullptr ? 1 : integer_member(*options, "tasks").value_or(1)));
+    JsonValue& tasks = out.add("tasks", JsonValue::array());
+    const std::string prefix = "status/" + std::string(text_member(*stored, "id").value_or("")) + "/";
+    for (auto at = values.lower_bound(prefix); at != values.end() && at->first.starts_with(prefix); ++at) {
+      const auto status = parse_json(at->second);
+      if (!status.ok()) continue;
+      JsonValue& task = tasks.elements().emplace_back(JsonValue::object());
+      task.add("task", JsonValue::of_integer(read_integer(at->first.substr(prefix.size())).value_or(-1)));
+      copy_members(*status,
+                   {"state", "worker", "reason", "lag", "watermark", "records_in", "records_out", "late", "bad",
+                    "state_size", "waits_for", "updated"},
+                   task);
+    }
+  }
+  JsonValue result = JsonValue::object();
+  result.add("now", JsonValue::of_integer(wall_now().ms()));
+  result.add("definitions", std::move(definitions));
+  return result.dump();
+}
+
+}  // namespace ottla::console

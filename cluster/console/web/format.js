@@ -1,0 +1,96 @@
+// Numbers, times and commands as text. An offset may be a string of digits (api.js), so offsets are computed as BigInt.
+
+import { session, splitJson } from "./api.js";
+
+export const NONE = "–";
+
+/** @param {number | string | bigint | null | undefined} value */
+export const number = (value) => (value == null ? NONE : BigInt(value).toLocaleString("en"));
+
+/** "1 node", "3 nodes". @param {number | string | bigint} value @param {string} thing */
+export const count = (value, thing) => `${number(value)} ${thing}${BigInt(value) === 1n ? "" : "s"}`;
+
+/** @param {number} value @param {number} base @param {string[]} units */
+function scaled(value, base, units) {
+  let step = 0;
+  for (; value >= 1000 && step < units.length - 1; ++step) value /= base;
+  return `${value >= 100 || Number.isInteger(value) ? Math.round(value) : value.toFixed(1)}${units[step]}`;
+}
+
+/** @param {number | null | undefined} value */
+export const bytes = (value) =>
+  value == null ? NONE : scaled(Number(value), 1024, [" B", " KiB", " MiB", " GiB", " TiB", " PiB"]);
+
+/** @param {number | null | undefined} value */
+export const short = (value) => (value == null ? NONE : scaled(Number(value), 1000, ["", " k", " M", " G", " T"]));
+
+/** @param {number | null | undefined} ms */
+export function duration(ms) {
+  if (ms == null) return NONE;
+  const seconds = Number(ms) / 1000;
+  if (seconds < 10 && seconds > 0) return `${seconds.toFixed(1)} s`;
+  if (seconds < 120) return `${Math.round(seconds)} s`;
+  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`;
+}
+
+/** In local time; with the date unless it is today. @param {number | string} ms */
+export function time(ms, withMs = false) {
+  const date = new Date(Number(ms));
+  if (Number(ms) < 0) return NONE;
+  if (Number.isNaN(date.getTime())) return String(ms);
+  const two = (/** @type {number} */ part) => String(part).padStart(2, "0");
+  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} `;
+  const clock = [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(":");
+  const fraction = withMs ? `.${String(date.getMilliseconds()).padStart(3, "0")}` : "";
+  return (date.toDateString() === new Date().toDateString() ? "" : day) + clock + fraction;
+}
+
+/** @param {string} text */
+export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1) + (/[.?]$/.test(text) ? "" : ".");
+
+/** "node 3", "nodes 1 and 2". @param {number[]} ids */
+export const nodes = (ids) =>
+  ids.length === 1 ? `node ${ids[0]}` : `nodes ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}`;
+
+/** A word for a shell. @param {any} word */
+export function quote(word) {
+  const text = String(word);
+  if (/^[\w@%+=:,./-]+$/.test(text)) return text;
+  return `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+/** The `ottla` command with these words. One that is null, false or empty is left out. @param {...any} words */
+export function command(...words) {
+  const shown = words.flat().filter((word) => word != null && word !== false && word !== "");
+  return ["ottla", ...shown.map(quote), session.info.commandOptions].join(" ").trim();
+}
+
+/**
+ * Indents JSON from its text, so numbers keep their digits, and members their order. Returns pairs of a kind and a text.
+ * @param {string} text
+ */
+export function jsonTokens(text, isIndented = true) {
+  /** @type {[string, string][]} */
+  const tokens = [];
+  let depth = 0;
+  const gap = () => (isIndented ? `\n${"  ".repeat(Math.max(0, Math.min(depth, 40)))}` : "");
+  splitJson(text, (part, isString) => {
+    if (isString) return void tokens.push(["string", part]);
+    for (const [token] of part.matchAll(/\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g)) {
+      const last = tokens.at(-1);
+      if (token === ":" && last) last[0] = "name";
+      if (token === "{" || token === "[") tokens.push(["", (++depth, token + gap())]);
+      else if (token === "}" || token === "]") tokens.push(["", (--depth, gap() + token)]);
+      else if (token === ",") tokens.push(["", `,${gap() || " "}`]);
+      else tokens.push(token === ":" ? ["", ": "] : [/^[{[]/.test(token) ? "" : "literal", token]);
+    }
+  });
+  return tokens;
+}
+
+/** @param {string} text */
+export const indentJson = (text) =>
+  jsonTokens(text)
+    .map(([, part]) => part)
+    .join("");

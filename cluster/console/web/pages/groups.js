@@ -1,0 +1,298 @@
+// Consumer groups: their lag in records and in seconds, their members, and resets of their offsets.
+
+import { call } from "../api.js";
+import { chart, Trend } from "../chart.js";
+import { openDialog } from "../dialog.js";
+import { h } from "../dom.js";
+import * as format from "../format.js";
+import { link } from "../page.js";
+import {
+  badge,
+  button,
+  card,
+  commandLine,
+  denial,
+  empty,
+  figures,
+  filterBox,
+  heading,
+  loaded,
+  meter,
+  notice,
+  pager,
+  scrolling,
+  table,
+} from "../ui.js";
+
+/** @typedef {import("../page.js").Page} Page */
+
+/** @param {string} state */
+const stateBadge = (state) =>
+  badge(state === "stable" ? "good" : state === "empty" ? "idle" : "warn", state.replace("rebalance", " rebalance"));
+
+/** @param {any} group */
+const lagOf = (group) =>
+  group.lag === undefined ? format.NONE : `${group.lagIsComplete ? "" : "≥ "}${format.number(group.lag)}`;
+
+/** @param {Trend | undefined} trend */
+function trendOf(trend) {
+  const rate = trend?.rate;
+  return rate == null
+    ? format.NONE
+    : Math.abs(rate) < 0.5
+      ? "steady"
+      : `${rate > 0 ? "↑ grows" : "↓ shrinks"} ${format.short(Math.abs(rate))}/s`;
+}
+
+/** @param {string[]} topics */
+const topicLinks = (topics) => [
+  topics.slice(0, 3).map((topic, index) => [index > 0 && ", ", h("a", { href: link(["topics", topic]) }, topic)]),
+  topics.length > 3 && ` and ${topics.length - 3} more`,
+];
+
+/** @param {Page} page */
+export function groups(page) {
+  /** @type {Map<string, Trend>} */
+  let lags = new Map();
+  const noteLags = (/** @type {any} */ { groups }) => {
+    lags = new Map(groups.map((/** @type {any} */ one) => [one.group, lags.get(one.group) ?? new Trend()]));
+    for (const one of groups) if (one.lagIsComplete) lags.get(one.group)?.add(Number(one.lag));
+  };
+  const list = page.watch("view_groups", () => ({ filter: page.get("filter"), first: page.first }), 1000, {
+    vital: true,
+    then: noteLags,
+  });
+  return () => [
+    heading("Consumer groups"),
+    list.value?.complete === false && notice("warn", "The list may be incomplete: a coordinator does not respond."),
+    h(
+      "div.card",
+      h("div.toolbar", filterBox(page, "Filter by name")),
+      loaded(list, ({ total, groups }) =>
+        total > 0
+          ? [
+              table(
+                "Groups",
+                [
+                  ["Group", (one) => h("a.name", { href: link(["groups", one.group]) }, one.group)],
+                  ["State", (one) => stateBadge(one.state), "wide"],
+                  ["Members", (one) => format.number(one.memberCount), "number wide"],
+                  ["Topics", (one) => h("span.name", topicLinks(one.topics ?? [])), "wide"],
+                  ["Lag", lagOf, "number"],
+                  ["Behind by", (one) => format.duration(one.lagMs), "number"],
+                  ["Trend", (one) => trendOf(lags.get(one.group)), "wide trend"],
+                ],
+                groups,
+                (one) => one.group,
+              ),
+              pager(page, total),
+            ]
+          : page.get("filter")
+            ? empty("No group has this in its name.")
+            : empty(
+                "There are no consumer groups yet.",
+                "A group appears when its first member joins:",
+                commandLine(format.command("consume", "TOPIC", "--group", "readers")),
+              ),
+      ),
+    ),
+  ];
+}
+
+/** @param {Page} page @param {string} group @param {string[]} topics */
+function reset(page, group, topics) {
+  const given = (/** @type {any} */ { topic, partition, to }) => ({ group, topic, partition, to });
+  const change = (/** @type {any} */ one) => {
+    if (one.previousOffset === null) return format.NONE;
+    const step = BigInt(one.offset) - BigInt(one.previousOffset);
+    return step === 0n ? "none" : step > 0n ? `skips ${format.number(step)}` : `reads ${format.number(-step)} again`;
+  };
+  openDialog(page, {
+    title: `Reset the offsets of ${group}`,
+    fields: [
+      { name: "topic", label: "Topic", choices: [["", "All that it has read"], ...topics], half: true },
+      { name: "partition", label: "Partition", kind: "number", placeholder: "all", half: true },
+      {
+        name: "to",
+        label: "To",
+        value: "earliest",
+        required: true,
+        hint: "earliest, latest, an offset, a time ago as -1h, or a time as 2026-01-31T12:00Z.",
+      },
+    ],
+    command: ({ topic, partition, to }) =>
+      format.command("group", "reset", group, topic, partition !== null && ["--partition", partition], "--to", to),
+    preview: async (values) => {
+      const resets = await call("reset_offsets", { ...given(values), dryRun: true });
+      return [
+        table(
+          "Preview",
+          [
+            ["Partition", (one) => `${one.topic}-${one.partition}`],
+            ["Now", (one) => format.number(one.previousOffset), "number"],
+            ["New", (one) => h("b", format.number(one.offset)), "number"],
+            ["Effect", change],
+          ],
+          resets.slice(0, 500),
+          (one) => `${one.topic} ${one.partition}`,
+        ),
+        resets.length > 500 && h("p", `And ${format.count(resets.length - 500, "more partition")}.`),
+      ];
+    },
+    verb: "Reset",
+    run: async (values) =>
+      `The offsets of ${format.count((await call("reset_offsets", given(values))).length, "partition")} are reset.`,
+  });
+}
+
+/** @param {Page} page */
+export function group(page) {
+  const [, group] = page.path;
+  const lag = new Trend();
+  /** @type {{at: number, tone: string, text: string}[]} What the page has seen since it was opened. */
+  let changes = [];
+  const note = (/** @type {any} */ now) => {
+    if (now.lagIsComplete) lag.add(Number(now.lag));
+    const before = state.value;
+    if (!before) return;
+    const add = (/** @type {string} */ tone, /** @type {string} */ text) =>
+      (changes = [{ at: Date.now(), tone, text }, ...changes].slice(0, 100));
+    const absent = (/** @type {any} */ from, /** @type {any} */ to) => {
+      const ids = new Set(to.members.map((/** @type {any} */ one) => one.memberId));
+      return from.members.filter((/** @type {any} */ one) => !ids.has(one.memberId));
+    };
+    for (const one of absent(before, now)) add("warn", `${one.clientId} has left.`);
+    for (const one of absent(now, before)) add("good", `${one.clientId} has joined.`);
+    if (before.state !== now.state) add("info", `The group is ${now.state.replace("rebalance", " a rebalance")}.`);
+  };
+  const state = page.watch("view_group", () => ({ group, first: page.first }), 1000, { vital: true, then: note });
+  const permissions = page.watch("describe_permissions", () => ({ group }), 10_000);
+  const remove = () =>
+    openDialog(page, {
+      title: `Delete ${group}`,
+      text: "Its committed offsets are deleted. Members that join later begin where their auto.offset.reset says.",
+      confirm: group,
+      command: () => format.command("group", "delete", group),
+      verb: "Delete",
+      run: async () => {
+        await call("delete_group", { group });
+        location.hash = link(["groups"]);
+        return `Group ${group} is deleted.`;
+      },
+    });
+  const assigned = (/** @type {any[]} */ partitions) =>
+    partitions
+      .slice(0, 8)
+      .map((one) => `${one.topic}-${one.partition}`)
+      .join(", ") + (partitions.length > 8 ? ` and ${partitions.length - 8} more` : "");
+
+  return () => {
+    const busy = state.value?.memberCount > 0 ? "The group has members. Stop them first." : "";
+    return [
+      heading(group, {
+        above: h("a", { href: link(["groups"]) }, "Consumer groups"),
+        beside: state.value && stateBadge(state.value.state),
+        actions: state.value && [
+          button("Reset offsets", () => reset(page, group, state.value.topics), {
+            kind: "primary",
+            denied: denial(permissions, "group", "READ") || busy,
+          }),
+          button("Delete", remove, { kind: "danger", denied: denial(permissions, "group", "DELETE") || busy }),
+        ],
+      }),
+      h(
+        "div.stack",
+        loaded(state, (value) => {
+          const most = Math.max(1, ...value.partitions.map((/** @type {any} */ one) => Number(one.lag)));
+          return [
+            h(
+              "div.columns",
+              card(
+                "Lag",
+                null,
+                figures([
+                  ["Records", lagOf(value)],
+                  ["Behind by", format.duration(value.lagMs)],
+                  ["Trend", trendOf(lag)],
+                ]),
+                chart("Lag", [{ name: "Lag", points: lag.points }], { text: format.short }),
+              ),
+              card(
+                "Rebalances",
+                null,
+                changes.length === 0
+                  ? empty("None since this page was opened.")
+                  : h(
+                      "div.history",
+                      scrolling(
+                        "Rebalances",
+                        h(
+                          "ol.timeline",
+                          changes.map(({ at, tone, text }) =>
+                            h("li", { class: tone }, h("time", format.time(at)), h("span", text)),
+                          ),
+                        ),
+                      ),
+                    ),
+              ),
+            ),
+            card(
+              "Partitions",
+              null,
+              value.total === 0
+                ? empty("It has no assignment and no committed offset.")
+                : table(
+                    "Partitions",
+                    [
+                      [
+                        "Partition",
+                        (one) =>
+                          h(
+                            "a.name",
+                            {
+                              href: link(["topics", one.topic, "records"], {
+                                partition: one.partition,
+                                from: one.lag > 0 && (one.offset ?? "earliest"),
+                              }),
+                            },
+                            `${one.topic}-${one.partition}`,
+                          ),
+                      ],
+                      ["Member", (one) => h("span.name", one.clientId ?? format.NONE), "wide"],
+                      ["Committed", (one) => format.number(one.offset), "number wide"],
+                      ["End", (one) => format.number(one.logEndOffset), "number wide"],
+                      [
+                        "Lag",
+                        (one) => h("div.disk.lag", meter(Number(one.lag), most, "warn"), format.number(one.lag)),
+                        "number",
+                      ],
+                      ["Behind by", (one) => format.duration(one.lagMs), "number"],
+                    ],
+                    value.partitions,
+                    (one) => `${one.topic} ${one.partition}`,
+                  ),
+              pager(page, value.total),
+            ),
+            card(
+              "Members",
+              null,
+              value.members.length === 0
+                ? empty("No consumer is running.")
+                : table(
+                    "Members",
+                    [
+                      ["Client id", (one) => h("b.name", one.clientId)],
+                      ["Host", (one) => one.clientHost],
+                      ["Assignment", (one) => assigned(one.partitions) || h("i", "none")],
+                      ["Member id", (one) => h("code.plain.name", one.memberId), "wide"],
+                    ],
+                    value.members,
+                    (one) => one.memberId,
+                  ),
+            ),
+          ];
+        }),
+      ),
+    ];
+  };
+}

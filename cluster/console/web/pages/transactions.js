@@ -1,0 +1,160 @@
+// Transactions: the open ones first, because they hold back the last stable offsets of their partitions.
+
+import { ApiError, call } from "../api.js";
+import { openDialog } from "../dialog.js";
+import { h } from "../dom.js";
+import * as format from "../format.js";
+import { link } from "../page.js";
+import {
+  badge,
+  button,
+  card,
+  denial,
+  empty,
+  filterBox,
+  heading,
+  loaded,
+  notice,
+  PAGE_SIZE,
+  pager,
+  table,
+  toast,
+} from "../ui.js";
+
+/** @param {string[]} partitions as "orders-0" */
+const partitionLinks = (partitions) =>
+  h(
+    "span.name",
+    partitions
+      .slice(0, 5)
+      .map((name, index) => [
+        index > 0 && ", ",
+        h("a", { href: link(["topics", name.slice(0, name.lastIndexOf("-"))]) }, name),
+      ]),
+    partitions.length > 5 && ` and ${partitions.length - 5} more`,
+  );
+
+/** @param {import("../page.js").Page} page */
+export default function transactions(page) {
+  const list = page.watch("list_transactions", () => ({}), 1000, { vital: true });
+  const permissions = page.watch("describe_permissions", () => ({}), 10_000);
+  /** @type {any[] | null} The search asks every partition, so it runs only on request. */
+  let hanging = null;
+  const findHanging = async () => {
+    try {
+      hanging = await call("list_hanging_transactions", {}, page.signal);
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      toast(format.sentence(error.message));
+    }
+    page.draw();
+  };
+  const abort = (/** @type {any} */ { transactionalId: id, partitions: [partition] }) =>
+    openDialog(page, {
+      title: id === null ? `Abort the hanging transaction in ${partition}` : `Abort the transaction of ${id}`,
+      text: `Consumers with read_committed will never see its records.${id === null ? "" : " Its producer is fenced, and must be started again."}`,
+      confirm: id ?? partition,
+      command: () => format.command("transaction", "abort", id ?? ["--partition", partition]),
+      verb: "Abort",
+      run: async () => {
+        await call("abort_transaction", id === null ? { partition } : { id });
+        if (id === null) findHanging();
+        return "The transaction is aborted.";
+      },
+    });
+  const isOpen = (/** @type {any} */ one) => one.partitions.length > 0;
+  const state = (/** @type {any} */ one) =>
+    badge(
+      isOpen(one) ? "warn" : one.state === "completecommit" ? "good" : "idle",
+      { completecommit: "committed", completeabort: "aborted" }[String(one.state)] ?? one.state,
+    );
+
+  return () => [
+    heading("Transactions"),
+    list.value?.complete === false && notice("warn", "The list may be incomplete: a coordinator does not respond."),
+    h(
+      "div.card",
+      h("div.toolbar", filterBox(page, "Filter by transactional id")),
+      loaded(list, ({ transactions }) => {
+        const rows = transactions
+          .filter((/** @type {any} */ one) => one.transactionalId.includes(page.get("filter")))
+          .sort(
+            (/** @type {any} */ one, /** @type {any} */ other) =>
+              (one.startTime ?? Number.MAX_VALUE) - (other.startTime ?? Number.MAX_VALUE),
+          );
+        if (rows.length === 0)
+          return page.get("filter")
+            ? empty("No transactional id has this in it.")
+            : empty(
+                "There are no transactions.",
+                "A producer with a transactional.id appears here when it has initialized.",
+              );
+        return [
+          table(
+            "Transactions",
+            [
+              ["Transactional id", (one) => h("b.name", one.transactionalId)],
+              ["State", state],
+              [
+                "Open for",
+                (one) => format.duration(one.startTime && Math.max(0, Date.now() - one.startTime)),
+                "number wide",
+              ],
+              ["Timeout", (one) => format.duration(one.timeoutMs), "number wide"],
+              ["Producer", (one) => `${one.producerId}, epoch ${one.producerEpoch}`, "wide"],
+              ["Holds back", (one) => (isOpen(one) ? partitionLinks(one.partitions) : format.NONE), "wide"],
+              [
+                "",
+                (one) =>
+                  isOpen(one) &&
+                  h(
+                    "div.actions",
+                    button("Abort", () => abort(one), {
+                      kind: "small danger",
+                      denied: denial(null),
+                      label: one.transactionalId,
+                    }),
+                  ),
+              ],
+            ],
+            rows.slice(page.first, page.first + PAGE_SIZE),
+            (one) => one.transactionalId,
+          ),
+          pager(page, rows.length),
+        ];
+      }),
+    ),
+    card(
+      "Hanging transactions",
+      button("Look for them", findHanging),
+      hanging === null
+        ? h(
+            "p.legend",
+            "A transaction hangs if a partition has it open and no coordinator knows it. Consumers with read_committed then wait for ever. The search asks every partition.",
+          )
+        : hanging.length === 0
+          ? empty("No transaction hangs.")
+          : table(
+              "Hanging transactions",
+              [
+                ["Partition", (one) => partitionLinks(one.partitions)],
+                ["Producer", (one) => `${one.producerId}, epoch ${one.producerEpoch}`],
+                [
+                  "",
+                  (one) =>
+                    h(
+                      "div.actions",
+                      button("Abort", () => abort(one), {
+                        kind: "small danger",
+                        denied: denial(permissions),
+                        label: `in ${one.partitions[0]}`,
+                      }),
+                    ),
+                ],
+              ],
+              hanging,
+              (one) => `${one.partitions[0]} ${one.producerId}`,
+            ),
+    ),
+  ];
+}

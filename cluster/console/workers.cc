@@ -1,0 +1,79 @@
+#include "cluster/console/workers.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <chrono>
+#include <system_error>
+
+#include "cluster/admin/error.h"
+#include "cluster/net/thread_without_signals.h"
+
+namespace ottla::console {
+
+Workers::~Workers() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  posted_.notify_all();
+  for (Thread& one : threads_) one.thread.join();
+}
+
+void Workers::post(const void* owner, std::function<void()> job) {
+  const std::lock_guard lock(mutex_);
+  threads_.remove_if([](Thread& one) {
+    if (one.has_ended) one.thread.join();
+    return one.has_ended;
+  });
+  if (idle_count_ <= jobs_.size() && threads_.size() < threads_max_) {
+    Thread& added = threads_.emplace_back();
+    try {
+      added.thread = start_thread_without_signals([this, &added] { work(added); });
+    } catch (const std::system_error& error) {
+      threads_.pop_back();
+      if (threads_.empty())
+        throw admin::Error(ErrorCode::out_of_resources, std::string("cannot start a thread: ") + error.what());
+    }
+  }
+  jobs_.push_back({owner, std::move(job)});
+  posted_.notify_one();
+}
+
+void Workers::release(std::shared_ptr<void> object) {
+  if (object.use_count() != 1) return;
+  try {
+    post(this, [object = std::move(object)] {});
+  } catch (const admin::Error&) {  // without a thread, this one has destroyed it
+  }
+}
+
+void Workers::work(Thread& self) {
+  constexpr std::chrono::seconds kIdleMax{10};
+  (void)::pthread_setname_np(::pthread_self(), "ottla-console");
+  std::unique_lock lock(mutex_);
+  const auto next = [this] {
+    return std::ranges::find_if(jobs_, [this](const Job& job) {
+      const auto running = running_.find(job.owner);
+      return running == running_.end() || running->second < owner_max_;
+    });
+  };
+  while (true) {
+    ++idle_count_;
+    posted_.wait_for(lock, kIdleMax, [&] { return is_stopping_ || next() != jobs_.end(); });
+    --idle_count_;
+    const auto found = next();
+    if (found == jobs_.end()) break;  // the jobs that still wait are taken by the threads that run their owners' jobs
+    Job job = std::move(*found);
+    jobs_.erase(found);
+    ++running_[job.owner];
+    lock.unlock();
+    job.run();
+    job.run = nullptr;
+    lock.lock();
+    if (--running_[job.owner] == 0) running_.erase(job.owner);
+  }
+  self.has_ended = true;
+}
+
+}  // namespace ottla::console

@@ -1,0 +1,94 @@
+#include "cluster/node/node_console.h"
+
+#include <algorithm>
+
+#include "cluster/node/config/ports.h"
+#include "cluster/node/descriptor_budget.h"
+#include "cluster/node/security/security_setup.h"
+#include "core/model/settings/rules.h"
+#include "core/model/settings_handles.h"
+#include "core/model/settings_load.h"
+
+namespace ottla {
+namespace {
+
+using ConsoleClientSettings = std::vector<std::pair<std::string_view, std::string>>;
+
+// The console trusts the cluster's own CA, or what the listener trusts, or else what the system trusts.
+void add_trust(const SettingValues& node, const std::string& listener, ConsoleClientSettings& client) {
+  const SecretsDirectory secrets(first_directory(node));
+  if (node.find(settings::kSslKeystoreLocation, listener) == secrets.path(secure_file::kServerKeystore))
+    return void(client.emplace_back("ssl.truststore.location", secrets.path(secure_file::kClientTruststore)));
+  for (const auto& setting :
+       {settings::kSslTruststoreLocation, settings::kSslTruststorePassword, settings::kSslTruststoreCertificates}) {
+    if (const auto value = node.find(setting, listener)) client.emplace_back(setting.name, *value);
+  }
+}
+
+}  // namespace
+
+std::optional<console::Options> console_options_for(const std::vector<Node*>& nodes, const SettingValues& node) {
+  const std::optional<Node::ClientListener>& first = nodes.front()->first_client_listener();
+  if (!first) return std::nullopt;
+  const Endpoint& endpoint = first->endpoint;
+  const bool needs_certificate = first->tls != nullptr && !ignores_client_auth(node, endpoint.name) &&
+                                 node.get(settings::kSslClientAuth, endpoint.name) == "required";
+  if (needs_certificate) return std::nullopt;
+
+  std::string servers;
+  std::string advertised;
+  for (const Node* one : nodes) {
+    // A certificate is for the advertised name.
+    servers += (servers.empty() ? "" : ",") + (first->tls != nullptr ? one->bootstrap() : one->local_address());
+    if (one == nodes.front() || nodes.size() <= 3) advertised += (advertised.empty() ? "" : ",") + one->bootstrap();
+  }
+  ConsoleClientSettings client{{"bootstrap.servers", servers},
+                               {"client.id", "ottla-console"},
+                               {"security.protocol", std::string(listener_protocol(node, endpoint.name))}};
+  if (first->tls != nullptr) add_trust(node, endpoint.name, client);
+  console::Options options{.advertised_host = endpoint.advertised_host, .host_names = first->host_names};
+  options.cluster.emplace();
+  for (const auto& [name, value] : client) OTTLA_ASSERT(options.cluster->set(name, value).ok(), name);
+  options.mechanisms = endpoint.mechanisms;
+  options.is_read_only = node.get(settings::kConsoleReadOnly);
+  const bool is_default =
+      nodes.front()->bootstrap() == "127.0.0.1:9092" || nodes.front()->bootstrap() == "localhost:9092";
+  options.command_options = !endpoint.mechanisms.empty() ? "--command-config client.properties"
+                            : is_default                 ? ""
+                                                         : "--bootstrap-server " + advertised;
+  return options;
+}
+
+Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& loop, const NodeOptions& options,
+                                                                        const std::vector<Node*>& nodes) {
+  const SettingValues& node = *options.settings;
+  const std::string name(settings::kConsoleListener.name);
+  const auto configured = node.find(settings::kConsoleListener);
+  std::optional<console::Options> console = configured == "off" ? std::nullopt : console_options_for(nodes, node);
+  if (!console && configured && configured != "off") {
+    return Failure(StartError{name +
+                                  ": the console acts as its user at the first client listener, and this node has "
+                                  "none, or it needs client certificates; expects off. `ottla console` can present one",
+                              ErrorCode::bad_setting});
+  }
+  if (!console) return std::unique_ptr<console::Console>();
+  console->tls = nodes.front()->first_client_listener()->tls;
+  if (configured) {
+    const ParsedEndpoint at = *read_endpoint(*configured);
+    console->host = at.host;
+    console->port = at.port;
+  }
+  const size_t descriptors =
+      DescriptorBudget::of_this_process(options.links == nullptr ? 1 : options.nodes_in_process).http_max;
+  console->connections_max = std::clamp<size_t>(descriptors / 2, 16, limits::kConsoleConnectionsMax);
+  console->sessions_max = std::clamp<size_t>(descriptors / 8, 4, limits::kConsoleSessionsMax);
+  const bool is_exposed = !is_loopback(console->host) && (console->tls == nullptr || console->mechanisms.empty());
+  if (is_exposed)
+    options.sink->warn("the console is not on loopback, and its listener lacks TLS or SASL",
+                       {{"address", *configured}});
+  auto opened = console::Console::open(loop, *options.threads, *options.sink, std::move(*console));
+  if (!opened.ok()) return Failure(cannot_listen(name, opened.error()));
+  return std::move(*opened);
+}
+
+}  // namespace ottla

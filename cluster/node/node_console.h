@@ -1,0 +1,21 @@
+// The web console of the nodes of a process (cluster/console). It is a client at their first listener, and has the TLS and
+// the authentication of that listener.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "cluster/console/console.h"
+#include "cluster/node/node.h"
+
+namespace ottla {
+
+// The options for a console of these nodes, which must all run. Nothing if the first one has no listener at which the
+// console could act as its user: none for clients, or one that knows them only by their certificates.
+std::optional<console::Options> console_options_for(const std::vector<Node*>& nodes, const SettingValues& settings);
+
+// Opens the console at ottla.console.listener. The result is null if it is off.
+Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& loop, const NodeOptions& options,
+                                                                        const std::vector<Node*>& nodes);
+
+}  // namespace ottla
