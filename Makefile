@@ -1,7 +1,7 @@
 # Ottla. `make help` lists the targets. CMake presets build everything under build/, and make only starts them.
 .DEFAULT_GOAL := build
 .PHONY: build wheel wheels image deb demo notebooks docs docs-serve docs-update test test-all mutants check-layers asan tsan bench microbench fuzz sim histories sql-cases soak fault-test \
-        sql-fault-test flink-test deploy-test bench-failover format lint clean help
+        sql-fault-test flink-test deploy-test bench-failover bench-console screenshots format lint clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
 
@@ -53,6 +53,7 @@ demo: ## install what is missing, build the program, and show the main job
 	@.ci/setup build
 	@.ci/build release cluster_cli
 	@build/release/bin/ottla demo
+	@printf '\nTo see a cluster in the web console, run this, and open the address that it prints last:\n\n    build/release/bin/ottla node --dev 3\n'
 
 notebooks: ## install what is missing, and open the notebooks in a browser
 	@.ci/setup build python
@@ -84,7 +85,7 @@ test: ## install what is missing, build, and run the tests of every module, bind
 	@.ci/wheel --of build/release --into build/python-env $(PYTHONS) || [ $$? = 3 ]  # 3: the registry does not answer, and the tests report that
 	@.ci/test build/release
 
-test-all: test ## make test, and then all other clients, Kafka's tools, Apache Kafka itself, faults, the notebooks, the site and 800 more seeds
+test-all: test ## make test, and then all other clients, Kafka's tools, Apache Kafka itself, faults, the console in a browser, the notebooks, the site and 800 more seeds
 	@.ci/setup all-clients & .ci/build test microbench; built=$$?; wait $$! && exit $$built
 	@.ci/setup docs browser
 	@.ci/docs install-for-tests || [ $$? = 3 ]
@@ -103,7 +104,7 @@ check-layers: ## check that the modules keep to the layer table, and that the ch
 	@python3 -m pytest -q .ci/layers_test.py
 
 asan: ## the tests, the end-to-end ones included, under the address and undefined behaviour sanitizers, compiled by Clang
-	@.ci/setup build test python all-clients fuzz
+	@.ci/setup build test python all-clients fuzz browser
 	@.ci/build asan
 	@.ci/wheel --of build/asan --into build/asan/python-env $(PYTHONS)
 	@OTTLA_SEEDS=100 .ci/test build/asan --sanitized  # simulation runs take several times as long
@@ -180,10 +181,24 @@ bench-failover: ## measure the failover time when nodes are killed, paused, rest
 	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s \
 	  $(addprefix bindings-tests/kafka/,failover_bench.py rolling_test.py moving_test.py repairing_test.py throttle_bench.py)
 
-format: ## rewrite the sources with clang-format, and with the Ruff that `make test` has installed
+bench-console: ## measure the console: a search of ten million records, 30,000 partitions, and a failover
+	@.ci/setup build python browser all-clients
+	@.ci/build release
+	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
+	@build/python-env/bin/python -m pytest -q -s bindings-tests/console/speed_bench.py
+
+screenshots: ## take pictures of every page of the console, into build/screenshots
+	@.ci/setup build python browser all-clients
+	@.ci/build release
+	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
+	@build/python-env/bin/python bindings-tests/console/screenshots.py build/screenshots
+
+format: ## rewrite the sources with clang-format, with the Ruff of `make test`, and with the Prettier of `make test-all`
 	@.ci/setup lint
 	@git ls-files '*.cc' '*.h' '*.hpp' '*.c' | xargs clang-format-14 -i
 	@build/python-env/bin/python -m ruff format
+	@prettier=build/kafka-clients/console/node_modules/.bin/prettier; \
+	  [ ! -x $$prettier ] || $$prettier --log-level warn --print-width 120 --write 'cluster/console/web/**/*.{js,css}'
 
 lint: ## clang-format check and clang-tidy
 	@.ci/setup build test lint

@@ -45,7 +45,11 @@ ONLY_IN = [
         "KJ and Cap'n Proto only in the modules of cluster/ that have a loop",
     ),
     (r"^google/protobuf/", ["cluster/schema"], "libprotobuf only in cluster/schema"),
-    (r"^re2/", ["cluster/schema/json_schema/regex.cc"], "RE2 only behind cluster/schema/json_schema/regex.h"),
+    (
+        r"^re2/",
+        ["cluster/schema/json_schema/regex.cc", "cluster/console/records/filter.cc"],
+        "RE2 only behind cluster/schema/json_schema/regex.h and cluster/console/records/filter.h",
+    ),
     (r"^spdlog/", ["cluster/node"], "spdlog only in cluster/node; other modules log through LogSink"),
     (r"^(pybind11/|Python\.h$)", ["python"], "pybind11 only in python/"),
     (r"^nlohmann/", ["cluster", "core/json/json.cc"], "nlohmann/json only in cluster/; core reads JSON with core/json"),

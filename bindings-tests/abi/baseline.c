@@ -234,6 +234,9 @@ SIGNATURE(ottla_decoded_types, const int32_t*, const ottla_decoded*);
 SIGNATURE(ottla_decoded_description, const char*, const ottla_decoded*, int32_t);
 SIGNATURE(ottla_decoded_destroy, void, ottla_decoded*);
 
+SIGNATURE(ottla_cluster_console_url, ottla_error*, ottla_cluster*, const char**);
+SIGNATURE(ottla_simulation_console_url, ottla_error*, ottla_simulation*, const char**);
+
 CONSTANT(OTTLA_LOG_DEBUG, 0);
 CONSTANT(OTTLA_LOG_INFO, 1);
 CONSTANT(OTTLA_LOG_WARN, 2);

@@ -1,7 +1,6 @@
+import ottla
 import pytest
 from consoles import Api, Tab, chromium
-
-import ottla
 
 
 @pytest.fixture(scope="module")

@@ -6,10 +6,9 @@ build/python-env/bin/python bindings-tests/console/screenshots.py FOLDER [light-
 import pathlib
 import sys
 
+import ottla
 from consoles import NARROW, WIDE, Api, Tab, chromium
 from shop import PAGES, shop
-
-import ottla
 
 LOOKS = {
     f"{scheme}-{name}": (scheme, size)

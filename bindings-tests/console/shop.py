@@ -1,4 +1,4 @@
-"""A small shop on a cluster, so that each page has something to show: topics, groups, schemas, a query, a transaction."""
+"""A small shop, so that each page has something to show: topics, groups, schemas, a query, a transaction."""
 
 import contextlib
 import json

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 import pytest
-from writers import ROUNDS, Load, Topic, check_pauses
+from writers import ROUNDS, Load, SyncFloor, Topic, check_pauses
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from fleet import Fleet  # noqa: E402
@@ -71,7 +71,7 @@ def a_node_joins_and_another_stays_dead(nodes, _):
     ],
 )
 def test_nothing_is_lost_or_doubled_and_writes_go_on(confluent, tmp_path, case, pause_max_ms):
-    pauses = []
+    pauses, syncs = [], []
     for round in range(ROUNDS):
         (tmp_path / str(round)).mkdir()
         with contextlib.ExitStack() as cleanup:
@@ -81,8 +81,11 @@ def test_nothing_is_lost_or_doubled_and_writes_go_on(confluent, tmp_path, case, 
             for node in [nodes[id].start() for id in (1, 2, 3)]:
                 node.await_ready()
             Topic(confluent, nodes).await_isr()
+            floor = SyncFloor(tmp_path)
+            cleanup.callback(floor.stop)
             with Load(confluent, ",".join(node.address for node in nodes.running())) as load:
                 next(steps, None)
                 assert eventually(lambda nodes=nodes: is_in_sync(nodes, "t"))
-            pauses.append(load.pause_ms)
+            pauses.append(load.pause_ms), syncs.append(1000 * max(floor.latencies))
+    print("\nthe longest bare sync of the same disk meanwhile, in ms:", *(f"{one:.0f}" for one in syncs))
     check_pauses(case.__name__, pauses, pause_max_ms)

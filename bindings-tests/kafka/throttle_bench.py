@@ -8,7 +8,7 @@ import sys
 import time
 
 import pytest
-from writers import Ticker, Topic
+from writers import SyncFloor, Ticker, Topic
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from fleet import Fleet  # noqa: E402
@@ -38,17 +38,18 @@ def test_a_move_keeps_to_its_throttle_and_producers_keep_their_latency(confluent
         def p99_ms(latencies):
             return 1000 * statistics.quantiles(latencies, n=100)[98]
 
-        ticker = Ticker(confluent, nodes.address, 0)
+        ticker, floor = Ticker(confluent, nodes.address, 0), SyncFloor(tmp_path)
         try:
             ticker.await_more(200)
-            began = len(ticker.latencies)
+            began = len(ticker.latencies), len(floor.latencies)
             time.sleep(SECONDS)
-            usual = p99_ms(ticker.latencies[began:])
-            began, began_at = len(ticker.latencies), time.monotonic()
+            usual, usual_floor = p99_ms(ticker.latencies[began[0] :]), p99_ms(floor.latencies[began[1] :])
+            began, began_at = (len(ticker.latencies), len(floor.latencies)), time.monotonic()
             nodes.run("topic", "reassign", "large", "--partition", "0", "--replicas", "1,2")
             measured = size / (time.monotonic() - began_at)
-            meanwhile = p99_ms(ticker.latencies[began:])
+            meanwhile, later_floor = p99_ms(ticker.latencies[began[0] :]), p99_ms(floor.latencies[began[1] :])
         finally:
-            ticker.stop()
+            ticker.stop(), floor.stop()
     print(f"\n{setting}={rate}: {measured:.0f} bytes a second; p99 {usual:.1f} ms before, {meanwhile:.1f} ms meanwhile")
+    print(f"a bare sync of the same disk: p99 {usual_floor:.1f} ms before, {later_floor:.1f} ms meanwhile")
     assert measured == pytest.approx(rate, rel=0.1) and meanwhile <= 2 * usual

@@ -203,6 +203,26 @@ class Ticker(Writer):
         return 1000 * max(later - earlier for earlier, later in zip(self.times, self.times[1:]))
 
 
+class SyncFloor(threading.Thread):
+    """Appends to a file and syncs it, as often as a Ticker writes. No broker can acknowledge a record sooner."""
+
+    def __init__(self, folder):
+        super().__init__(daemon=True)
+        self.path, self.latencies, self.stopping = folder / "floor", [], threading.Event()
+        self.start()
+
+    def run(self):
+        with open(self.path, "wb", buffering=0) as file:
+            while (due := time.monotonic() + 0.005) and not self.stopping.wait(0.005):
+                file.write(bytes(100))
+                os.fdatasync(file.fileno())
+                self.latencies.append(time.monotonic() - due)  # a machine that stalls counts, too
+
+    def stop(self):
+        self.stopping.set()
+        self.join()
+
+
 class Load:
     """A Ticker and a Counter that write during a `with` block. Afterwards `pause_ms` is the longest pause.
 

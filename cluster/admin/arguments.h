@@ -85,6 +85,8 @@ class Arguments {
     return all;
   }
   [[nodiscard]] std::vector<Timestamp> timestamps(const char* name) const {
+    constexpr size_t kCountMax = 16;  // each takes a request to every leader
+    if (list(name).size() > kCountMax) refuse(name, "at most " + std::to_string(kCountMax));
     std::vector<Timestamp> all;
     for (const JsonValue& one : list(name)) {
       const bool is_end = one.text() == "earliest" || one.text() == "latest";

@@ -87,7 +87,9 @@ Future<std::string> start_create_acl(Admin admin, const Arguments& given) {
 }
 
 Future<std::string> start_delete_acl(Admin admin, const Arguments& given) {
-  const AclInfo acl{acl_of(given)};
+  AclInfo acl{acl_of(given)};
+  // Other tools can make an ACL for a resource whose name ends in an asterisk.
+  if (given.flag("literal")) acl.resource = {acl.resource.type, PatternType::literal, pattern_text(acl.resource)};
   return remove_acl(admin, {acl}).then([acl](Done) { return to_json(acl); });
 }
 
@@ -195,7 +197,7 @@ constexpr Operation kOperations[] = {
      }},
     {"list_acls", "", [](Admin admin, Given) { return as_json(fetch_acls(admin)); }},
     {"create_acl", "user, operation, type, name, host, deny", start_create_acl, kChanges},
-    {"delete_acl", "user, operation, type, name, host, deny", start_delete_acl, kChanges},
+    {"delete_acl", "user, operation, type, name, host, deny, literal", start_delete_acl, kChanges},
     {"explain_acl", "user, operation, type, name, host",
      [](Admin admin, Given given) { return as_json(explain_acl(admin, acl_words_of(given))); }},
     {"list_users", "", [](Admin admin, Given) { return as_json(fetch_users(admin)); }},

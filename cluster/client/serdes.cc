@@ -184,14 +184,14 @@ Result<const std::shared_ptr<const std::string>*, ClientError> Deserializer::to_
   }
   OTTLA_TRY(Plan* const plan, find_plan(payload));
   const size_t start = out.size();
-  json_.begin(*plan->type, out, limits::kValueJsonSizeBase + limits::kValueJsonSizePerByte * payload.size());
+  json_.begin(*plan->type, out, options_.json_size_base + limits::kValueJsonSizePerByte * payload.size());
   if (const auto decoded = plan->decoder->decode(payload, json_); !decoded.ok()) {
     out.resize(start);
     return bad_record(decoded.error());
   }
   if (json_.is_too_large()) {
     out.resize(start);
-    return bad_record("it takes more than " + std::to_string(limits::kValueJsonSizeBase >> 20) + " MiB as JSON");
+    return bad_record("it takes more than " + std::to_string(options_.json_size_base >> 20) + " MiB as JSON");
   }
   if (plan->description == nullptr) plan->description = std::make_shared<std::string>(describe_type(*plan->type));
   return &plan->description;

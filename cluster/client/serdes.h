@@ -34,6 +34,7 @@ class Deserializer {
     std::string subject{};     // chooses the context of ids
     ClientSchemaPtr reader{};  // all values are resolved to it; if it is null, each is as its writer's schema has it
     std::string message{};     // of a Protobuf reader
+    size_t json_size_base = limits::kValueJsonSizeBase;  // what to_json() may make of a value, and more for each byte
   };
 
   Deserializer(std::shared_ptr<RegistryClient> registry, Options options);

@@ -163,10 +163,12 @@ void Console::dispatch(Request request, bool is_get) {
     workers_.release(logins_.remove(request.token));
     return respond(request.id, json_response("{}"));
   }
-  if (name == "inject_fault") return finish(request, true, inject_fault(request));
+  const bool needs_permission = faults_ != nullptr && !options_.mechanisms.empty();
+  if (name == "inject_fault" && !needs_permission) return finish(request, true, inject_fault(request));
 
   const auto shared = std::make_shared<Request>(std::move(request));
   const auto work = [this, operation, changes, request = shared.get()] {
+    if (operation.name == "inject_fault") return request->session->check_fault_permission(is_closed_), std::string();
     if (operation.name != "simulate")
       return run_operation(operation, *request->session, request->arguments, changes, is_closed_);
     if (options_.simulate == nullptr)
@@ -175,6 +177,7 @@ void Console::dispatch(Request request, bool is_get) {
     return options_.simulate(request->arguments, [this] { return is_closed_.load(); });
   };
   run(shared->session.get(), work, [this, shared, changes](HttpResponse response) {
+    if (shared->operation == "inject_fault" && response.status == 200) response = inject_fault(*shared);
     finish(*shared, changes, std::move(response));
     workers_.release(std::move(shared->session));
   });
@@ -188,6 +191,8 @@ void Console::run(const void* owner, std::function<std::string()> work, std::fun
       response = json_response(work());
     } catch (const admin::Error& error) {
       response = error_response(error);
+    } catch (const std::exception& error) {  // a page must not end the node
+      response = error_response(500, ErrorCode::unknown_server_error, error.what());
     }
     {
       const std::lock_guard lock(mutex_);
@@ -208,6 +213,11 @@ void Console::finish(const Request& request, bool changes, HttpResponse response
                                                          {"about", subject_of(request.arguments)},
                                                          {"status", response.status}});
   }
+  // The server does this for GET, because it cannot know that a POST has changed nothing.
+  if (!changes && response.body.size() > limits::kHttpUnsentSizeMax &&
+      port_->server.counts().buffered_size > limits::kHttpBufferedSizeMax)
+    response =
+        error_response(503, ErrorCode::out_of_resources, "the console holds too many large responses; try again");
   if (response.status == 401 && !options_.mechanisms.empty()) {
     workers_.release(logins_.remove(request.token));
     response = login_needed("the cluster no longer accepts the credentials of this session");
@@ -273,14 +283,15 @@ void Console::log_in(Request request) {
 
   const auto session = std::make_shared<Session>(client_settings_for(options_, credentials), credentials.name());
   const auto work = [this, session, checks_faults = faults_ != nullptr] {
-    session->authenticate(is_closed_, checks_faults);
+    session->authenticate(is_closed_);
+    if (checks_faults) session->check_fault_permission(is_closed_);
     return std::string();
   };
   run(&logins_, work, [this, session, fail, admit](HttpResponse response) {
     if (response.status == 200) return admit(session);
     fail(session->user(),
          response.status == 401 ? login_needed("the user or the password is wrong") : std::move(response));
-    workers_.release(session);
+    workers_.release(session->disconnect());
   });
 }
 
@@ -318,11 +329,15 @@ HttpResponse Console::inject_fault(const Request& request) {
                           "faults are only for `ottla node --dev` and embedded clusters");
   if (!request.session->may_inject_faults())
     return error_response(403, ErrorCode::cluster_authorization_failed, "faults need the ACL alter for the cluster");
-  const admin::Arguments given(request.arguments, "fault, node");
-  const auto node = given.number<int32_t>("node");
-  if (!node) admin::Arguments::refuse("node", "the id of a node");
-  const auto done = faults_->inject(given.text("fault"), *node);
-  return done.ok() ? json_response("{}") : error_response(409, ErrorCode::invalid_state, done.error());
+  try {
+    const admin::Arguments given(request.arguments, "fault, node");
+    const auto node = given.number<int32_t>("node");
+    if (!node) admin::Arguments::refuse("node", "the id of a node");
+    const auto done = faults_->inject(given.text("fault"), *node);
+    return done.ok() ? json_response("{}") : error_response(409, ErrorCode::invalid_state, done.error());
+  } catch (const admin::Error& error) {
+    return error_response(error);
+  }
 }
 
 }  // namespace ottla::console

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/net/socket.h"
 #include "core/access/bearer.h"
 #include "core/base/base64.h"
 #include "core/base/hex.h"
 #include "core/base/sha2.h"
+#include "core/model/settings_load.h"
 #include "core/os/posix_entropy.h"
 
 namespace ottla::console {
@@ -22,6 +24,11 @@ std::string random_token() {
 
 std::string hash_of_token(std::string_view token) {
   return std::string(sha2(Sha2::sha256, BytesView::of(token)).view().text());
+}
+
+// One client may have all of loopback.
+std::string client_network(const std::string& address) {
+  return is_loopback(address) ? "loopback" : subnet_of(address);
 }
 
 std::string jaas_quoted(std::string_view text) {
@@ -83,8 +90,10 @@ bool Logins::accepts_link(std::string_view token) const {
 }
 
 bool Logins::count_attempt(const std::string& address, Instant now) {
-  if (failures_.size() >= kThrottledAddressesMax && !failures_.contains(address)) return false;
-  Failures& failures = failures_[address];
+  const std::string network = client_network(address);
+  if (failures_.size() >= kThrottledAddressesMax && !failures_.contains(network))
+    failures_.erase(std::ranges::min_element(failures_, {}, [](const auto& each) { return each.second.since; }));
+  Failures& failures = failures_[network];
   if (failures.count == 0 || now >= failures.since + kFailureWindow) failures = {now, 0};
   if (failures.count == kFailuresMax) return false;
   ++failures.count;
@@ -92,7 +101,7 @@ bool Logins::count_attempt(const std::string& address, Instant now) {
 }
 
 void Logins::forgive(const std::string& address) {
-  const auto found = failures_.find(address);
+  const auto found = failures_.find(client_network(address));
   if (found != failures_.end() && --found->second.count == 0) failures_.erase(found);
 }
 

@@ -29,13 +29,20 @@ std::shared_ptr<Session::Clients> Session::clients() {
   return clients_;
 }
 
-void Session::authenticate(const std::atomic<bool>& is_closed, bool checks_faults) {
-  Call call(*this, kLoginTimeout, is_closed);
+void Session::authenticate(const std::atomic<bool>& is_closed) {
   may_inject_faults_ = false;
-  if (!checks_faults) return;
-  const admin::Permissions permissions =
-      call.read([](admin::Admin admin) { return admin::fetch_permissions(admin, "", ""); });
-  may_inject_faults_ = (permissions.cluster.value_or(0) >> static_cast<int>(AclOperation::alter) & 1) != 0;
+  const Call connected(*this, kLoginTimeout, is_closed);
+}
+
+void Session::check_fault_permission(const std::atomic<bool>& is_closed) {
+  try {
+    const admin::Permissions permissions = Call(*this, kResponseWaitMax, is_closed).read([](admin::Admin admin) {
+      return admin::fetch_permissions(admin, "", "");
+    });
+    may_inject_faults_ = (permissions.cluster.value_or(0) >> static_cast<int>(AclOperation::alter) & 1) != 0;
+  } catch (const admin::Error& error) {
+    if (!admin::should_retry(error)) throw;
+  }
 }
 
 std::shared_ptr<Session::Clients> Session::disconnect() {

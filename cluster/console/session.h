@@ -28,10 +28,11 @@ class Session {
 
   [[nodiscard]] const std::string& user() const { return user_; }
   [[nodiscard]] const ClientSettings& settings() const { return *settings_; }
-  // Both throw an admin::Error. The second waits until a broker has accepted the credentials. It can also ask for the
-  // permission to inject faults, which must be known when no node runs any more.
+  // These three throw an admin::Error. The second waits until a broker has accepted the credentials.
   std::shared_ptr<Clients> clients();
-  void authenticate(const std::atomic<bool>& is_closed, bool checks_faults);
+  void authenticate(const std::atomic<bool>& is_closed);
+  // Asks whether the user may alter the cluster. While no node responds, the last answer holds: somebody has to restart one.
+  void check_fault_permission(const std::atomic<bool>& is_closed);
   [[nodiscard]] bool may_inject_faults() const { return may_inject_faults_; }
 
   // Returns the clients, whose destruction blocks for a moment. Operations that run keep using them.

@@ -149,6 +149,14 @@ bool is_ip_address(const std::string& host) {
   return ::inet_pton(AF_INET, host.c_str(), &address) == 1 || ::inet_pton(AF_INET6, host.c_str(), &address) == 1;
 }
 
+std::string subnet_of(const std::string& address) {
+  in6_addr parsed{};
+  if (::inet_pton(AF_INET6, address.c_str(), &parsed) != 1 || IN6_IS_ADDR_V4MAPPED(&parsed)) return address;
+  std::memset(parsed.s6_addr + 8, 0, 8);
+  char text[INET6_ADDRSTRLEN];
+  return ::inet_ntop(AF_INET6, &parsed, text, sizeof text);
+}
+
 Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;

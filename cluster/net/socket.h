@@ -54,6 +54,8 @@ struct SocketAddress {
 };
 // Whether a host is an IP address and not a name.
 bool is_ip_address(const std::string& host);
+// What all addresses of one subscriber have in common: the /64 of an IPv6 address, or else the address itself.
+std::string subnet_of(const std::string& address);
 // Looks up a name, which may take seconds. An address or a name of this machine takes no time.
 Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port);
 // Begins to connect. The socket has nothing to read and takes nothing until it is connected, and is broken if that

@@ -124,6 +124,7 @@ nav:
       - operating/configuration.md
       - operating/security.md
       - operating/durability.md
+      - operating/console.md
       - operating/monitoring.md
       - operating/runbook.md
       - operating/upgrades.md
@@ -153,6 +154,7 @@ nav:
       - reference/sql.md
       - reference/settings.md
       - reference/admin.md
+      - reference/console-api.md
       - reference/errors.md
       - reference/metrics.md
       - reference/jmx.md

@@ -12,8 +12,8 @@ from node_program import OTTLA, ottla
     [
         (
             [],
-            "ottla needs a command: node, produce, consume, cluster, balance, scrub, quorum, upgrade, topic, schema, "
-            "group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion; "
+            "ottla needs a command: node, produce, consume, cluster, console, balance, scrub, quorum, upgrade, topic, "
+            "schema, group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion; "
             "--help says more",
         ),
         (
@@ -24,8 +24,9 @@ from node_program import OTTLA, ottla
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
         (
             ["nodes", "--config", "x"],
-            'ottla has no command "nodes", only node, produce, consume, cluster, balance, scrub, quorum, upgrade, '
-            "topic, schema, group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion",
+            'ottla has no command "nodes", only node, produce, consume, cluster, console, balance, scrub, quorum, '
+            "upgrade, topic, schema, group, config, transaction, health, invite, user, acl, report, demo, log, wire, "
+            "completion",
         ),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
@@ -50,6 +51,7 @@ CLIENT_COMMANDS = [
     "produce t",
     "consume t",
     "cluster",
+    "console",
     "quorum",
     "scrub",
     "upgrade",

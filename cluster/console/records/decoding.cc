@@ -66,14 +66,20 @@ void write_without_schema(BytesView bytes, bool is_full, JsonWriter& json) {
 
 RecordDecoder::RecordDecoder(Call& call, const std::string& topic)
     : call_(call),
-      key_{Deserializer(call.registry(), {.subject = topic + "-key"})},
-      value_{Deserializer(call.registry(), {.subject = topic + "-value"})} {}
+      key_{
+          Deserializer(call.registry(), {.subject = topic + "-key", .json_size_base = limits::kConsoleRecordsSizeMax})},
+      value_{Deserializer(call.registry(),
+                          {.subject = topic + "-value", .json_size_base = limits::kConsoleRecordsSizeMax})} {}
 
 bool RecordDecoder::decode(const RecordView& record, Part part, std::string& why) {
   const BytesView bytes = *bytes_of(record, part);
   const std::optional<BytesView> header = schema_header_of(record, part);
   const auto frame = read_schema_frame(bytes, header);
   if (!frame || (!frame->guid && frame->id <= 0)) return false;
+  if (bytes.size() > limits::kConsoleRecordsSizeMax) {
+    why = "it is too large for the console; `ottla consume` decodes it";
+    return false;
+  }
   if (!has_registry_) {
     const auto known = call_.registry()->may_have_schemas(monotonic_now() + kSchemaLookupTimeout);
     has_registry_ = known.ok() && *known;
@@ -116,7 +122,7 @@ void RecordDecoder::write(const RecordView& record, Part part, bool is_full, Jso
   } else {
     // A long integer begins with a zero, too. It may also be a short value whose schema is gone, so it keeps the reason.
     why.empty() || integer_of(*bytes) ? write_without_schema(*bytes, is_full, json) : write_hex(*bytes, is_full, json);
-    if (!why.empty() && (*has_registry_ || !integer_of(*bytes))) json.key("reason"), json.string(why);
+    if (!why.empty() && (has_registry_.value_or(false) || !integer_of(*bytes))) json.key("reason"), json.string(why);
   }
   json.end_object();
 }

@@ -52,8 +52,12 @@ std::string produce(Call& call, const admin::Arguments& given) {
   const std::optional<Bytes> value = encode(call, given, "value", "valueFormat", topic + "-value");
   std::deque<std::pair<std::string, std::optional<Bytes>>> owned;
   std::vector<HeaderView> headers;
-  for (const admin::Arguments& header : given.objects("headers", "name, value, format")) {
-    const auto& [name, bytes] = owned.emplace_back(header.text("name"), encode(call, header, "value", "format", ""));
+  for (const admin::Arguments& header : given.objects("headers", "name, nameBase64, value, format")) {
+    const auto raw_name = base64_decode(header.text("nameBase64", ""));
+    if (!raw_name) admin::Arguments::refuse("nameBase64", "base64 with padding");
+    const auto& [name, bytes] =
+        owned.emplace_back(raw_name->empty() ? header.text("name") : std::string(raw_name->view().text()),
+                           encode(call, header, "value", "format", ""));
     headers.push_back({BytesView::of(name), view_of(bytes)});
   }
 

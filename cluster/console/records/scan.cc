@@ -49,6 +49,9 @@ class OwnFetcher {
   Fetcher* fetcher_;
 };
 
+// Thrown inside a fetch, whose records may take long to decompress and to decode.
+struct PastDeadline {};
+
 // As for_each_record() of a consumer, but it can also show what a consumer must not see.
 Result<void, BatchError> show_records(const CompletedFetch& fetched, Offset end, bool shows_aborted,
                                       DecompressionScratch& scratch,
@@ -103,13 +106,27 @@ std::vector<TopicPartition> scan(Call& call, Ranges ranges, const ScanOptions& o
   if (ranges.empty()) return unfinished;
   OwnFetcher fetcher(call, ranges, options.is_bulk);
   DecompressionScratch scratch;
+  size_t size = 0;  // of the records since the last look at the clock
+  const std::function<void(const ScannedRecord&)> visit_in_time = [&](const ScannedRecord& one) {
+    constexpr size_t kSizeBetweenChecks = 4096;
+    if ((size += one.record.size()) > kSizeBetweenChecks) {
+      size = 0;
+      call.check_open();
+      if (monotonic_now() >= options.deadline) throw PastDeadline();
+    }
+    visit(one);
+  };
   for (CompletedFetch fetched; !ranges.empty() && fetcher.take(fetched, options.deadline);) {
     const auto range = ranges.find(fetched.partition);
     if (range == ranges.end()) continue;
     ErrorCode error = fetched.error;
     const Offset end = options.passes_ends ? Offset(INT64_MAX) : range->second.end;
-    if (error == ErrorCode::none && !show_records(fetched, end, options.shows_aborted, scratch, visit).ok())
-      error = ErrorCode::corrupt_message;
+    try {
+      if (error == ErrorCode::none && !show_records(fetched, end, options.shows_aborted, scratch, visit_in_time).ok())
+        error = ErrorCode::corrupt_message;
+    } catch (const PastDeadline&) {
+      break;
+    }
     if (error == ErrorCode::none) {
       if (fetched.is_drained || fetched.next() >= range->second.end) ranges.erase(range);
       continue;

@@ -13,6 +13,7 @@
 #include "cluster/console/api.h"
 #include "cluster/console/records/filter.h"
 #include "cluster/console/records/scan.h"
+#include "core/base/utf8.h"
 #include "core/os/posix_clock.h"
 #include "core/record/control_records.h"
 
@@ -23,6 +24,11 @@ constexpr Duration kSliceTime = Duration::from_ms(200);  // then a request begin
 constexpr Duration kQuickRound = Duration::from_ms(50);
 constexpr Duration kRoundTimeMax = Duration::from_ms(1500);
 constexpr int64_t kSearchSpanMin = 1024;
+// Decoding and escapes make a record larger. These hold for one that is read in full, and for all of a response.
+constexpr size_t kFullRecordSizeMax = 2 * limits::kConsoleRecordsSizeMax;
+constexpr size_t kFullHeadersMax = 10'000;
+constexpr size_t kTextSizeMax = limits::kHttpBufferedSizeMax;
+constexpr Offset kUnknownEnd{INT64_MAX};  // of a partition that has been unavailable since the search began
 constexpr int64_t kSpanMax = int64_t{1} << 24;
 
 // Its text is "span partition start end partition start end ...".
@@ -97,7 +103,8 @@ class Search {
   Cursor head_;     // where a tail goes on
   int64_t span_ = 0;
   int64_t read_count_ = 0;  // offsets
-  size_t size_ = 0;
+  size_t size_ = 0;         // of the records that are chosen
+  size_t text_size_ = 0;    // of their JSON
   std::vector<std::string> records_;
 };
 
@@ -124,10 +131,27 @@ void Search::choose_ranges(const admin::Arguments& given) {
                         : tails   ? Cursor::parse("after", given.text("after"))
                                   : Cursor{span_};
   const size_t count = given.find("partition") == nullptr ? limits::kConsolePartitionsMax : 1;
-  bounds_ =
-      fetch_bounds(call_, {topic_, given.count("partition", 0, 0, INT32_MAX),
-                           given.count("partitions", count, 1, limits::kConsolePartitionsMax),
-                           time != nullptr && time->ms() >= 0 && !continues ? std::optional(*time) : std::nullopt});
+  BoundsQuery query{topic_, given.count("partition", 0, 0, INT32_MAX),
+                    given.count("partitions", count, 1, limits::kConsolePartitionsMax)};
+  // A time such as "-1h" moves on. So it counts once for each partition: when that is first available.
+  const auto is_new = [&](int32_t index) {
+    return !continues || (cursor.ranges.contains(index) && cursor.ranges.at(index).end == kUnknownEnd);
+  };
+  bounds_ = fetch_bounds(call_, query);
+  const bool has_new =
+      std::ranges::any_of(bounds_.ranges, [&](const auto& one) { return is_new(one.first.partition.value()); });
+  if (time != nullptr && time->ms() >= 0 && has_new) {
+    query.since = *time;
+    const Ranges since = fetch_bounds(call_, query).ranges;
+    std::erase_if(bounds_.ranges, [&](const auto& one) {
+      const bool is_gone = is_new(one.first.partition.value()) && !since.contains(one.first);
+      if (is_gone) bounds_.unavailable.push_back(one.first.partition.value());
+      return is_gone;
+    });
+    for (auto& [partition, range] : bounds_.ranges) {
+      if (is_new(partition.partition.value())) range.start = since.at(partition).start;
+    }
+  }
   if (continues) span_ = cursor.span;
   head_.span = 1;
   for (auto [partition, range] : bounds_.ranges) {
@@ -141,6 +165,7 @@ void Search::choose_ranges(const admin::Arguments& given) {
   }
   for (const int32_t index : bounds_.unavailable) {
     if (cursor.ranges.contains(index)) (tails ? head_ : waiting_).ranges[index] = cursor.ranges.at(index);
+    if (!continues && !tails) waiting_.ranges[index] = {Offset(0), kUnknownEnd};
   }
 }
 
@@ -203,7 +228,7 @@ Search::Chosen Search::choose(Windows& windows) {
     is_backward_ ? best->second.matches.pop_back() : best->second.matches.pop_front();
     pass(best->first, is_backward_ ? taken.offset : taken.offset + 1);
     chosen.emplace_back(best->first, taken.offset);
-    size_ += is_whole_ ? taken.size : std::min(taken.size, 4 * limits::kConsolePreviewSizeMax);
+    size_ += is_whole_ ? taken.size : std::min(taken.size, 32 * limits::kConsolePreviewSizeMax);
   }
   std::erase_if(left_, [](const auto& one) { return one.second.size() == 0; });
   return chosen;
@@ -231,6 +256,13 @@ void Search::decode(const Chosen& chosen) {
 std::string Search::write_record(const ScannedRecord& one) {
   constexpr size_t kPreviewHeadersMax = 20;
   const RecordView& record = one.record;
+  const auto too_large = [&] {
+    return admin::Error(ErrorCode::record_list_too_large,
+                        "partition " + one.partition.text() + ": the records at offset " +
+                            std::to_string(record.offset().value()) +
+                            " are too large for the console; `ottla consume` prints them");
+  };
+  if (is_whole_ && record.size() > kFullRecordSizeMax) throw too_large();
   std::string text;
   JsonWriter json(text);
   json.begin_object();
@@ -252,7 +284,9 @@ std::string Search::write_record(const ScannedRecord& one) {
   json.key("headers"), json.begin_array();
   for (const HeaderView header : record.headers()) {
     if (++header_count > kPreviewHeadersMax && !is_whole_) continue;
+    if (header_count > kFullHeadersMax) throw too_large();
     json.begin_object();
+    if (is_whole_ && !is_utf8(header.key.text())) json.key("nameBase64"), json.base64(header.key);
     json.key("name"), json.string(header.key.text().substr(0, is_whole_ ? SIZE_MAX : limits::kConsolePreviewSizeMax));
     json.key("value"), RecordDecoder::write_plain(header.value, is_whole_, json);
     json.end_object();
@@ -260,6 +294,7 @@ std::string Search::write_record(const ScannedRecord& one) {
   json.end_array();
   json.key("headerCount"), json.number(header_count);
   json.end_object();
+  if ((text_size_ += text.size()) > kTextSizeMax) throw too_large();
   return text;
 }
 
@@ -287,7 +322,7 @@ std::string Search::run() {
   Cursor cursor{span_, waiting_.ranges};
   for (const auto& [partition, range] : left_) cursor.ranges[partition.partition.value()] = range;
   int64_t left_count = 0;
-  for (const auto& [index, range] : cursor.ranges) left_count += range.size();
+  for (const auto& [index, range] : cursor.ranges) left_count += range.end == kUnknownEnd ? 0 : range.size();
 
   std::string text;
   JsonWriter json(text);

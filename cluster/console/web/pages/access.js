@@ -61,6 +61,7 @@ const wordsOf = (acl) => ({
   name: acl.resourceType === "CLUSTER" ? "" : acl.resourceName + (acl.patternType === "PREFIXED" ? "*" : ""),
   host: acl.host,
   deny: acl.permission === "DENY",
+  literal: acl.patternType === "LITERAL",
 });
 
 const randomPassword = () =>
@@ -119,7 +120,7 @@ export default function access(page) {
       title: "Delete an ACL",
       text: `${acl.user} may ${acl.deny ? "not " : ""}${acl.operation} ${acl.type} ${acl.name}`,
       confirm: acl.user,
-      command: () => aclCommand("remove", acl),
+      command: () => (acl.literal && /.\*$/.test(acl.name) ? "" : aclCommand("remove", acl)),
       verb: "Delete",
       run: () => call("delete_acl", acl).then(() => "The ACL is deleted."),
     });
@@ -152,7 +153,14 @@ export default function access(page) {
                   "Permission",
                   (acl) => [badge(acl.deny ? "bad" : "good", acl.deny ? "deny" : "allow"), ` ${acl.operation}`],
                 ],
-                ["Resource", (acl) => [`${acl.type} `, acl.name && h("code.name", acl.name)]],
+                [
+                  "Resource",
+                  (acl) => [
+                    `${acl.type} `,
+                    acl.name && h("code.name", acl.name),
+                    acl.literal && /.\*$/.test(acl.name) && badge("warn", "this name, not a prefix"),
+                  ],
+                ],
                 ["From", (acl) => (acl.host === "*" ? "anywhere" : acl.host), "wide"],
                 [
                   "",

@@ -33,7 +33,10 @@ export function planView(plan) {
 /** @param {import("../page.js").Page} page */
 export default function moves(page) {
   let most = 0; // moves that were left at one time, since none was
-  const cluster = page.watch("view_cluster", () => ({}), 1000, { vital: true, then: () => setTimeout(() => setting.refresh()) });
+  const cluster = page.watch("view_cluster", () => ({}), 1000, {
+    vital: true,
+    then: () => setTimeout(() => setting.refresh()),
+  });
   const running = page.watch("list_moves", () => ({}), 500, {
     then: (moves) => (most = moves.length && Math.max(most, moves.length)),
   });

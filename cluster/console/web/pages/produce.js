@@ -29,6 +29,7 @@ export function produce(page, topic, original) {
   const value = original ? editable(original.value, /[\0-\x08\x0b-\x1f]/) : { text: "", format: "text" };
   const kept = (original?.headers ?? []).map((/** @type {any} */ one) => ({
     name: one.name,
+    nameBase64: one.nameBase64,
     value: one.value?.base64,
     format: "base64",
   }));

@@ -62,7 +62,8 @@ function jsonLine(record) {
     return `"${name}":${cell.text.replace(/[\r\n]/g, " ")},"${name}_schema_id":${cell.schemaId ?? null}`;
   };
   const headers = record.headers.map(
-    (/** @type {any} */ one) => `{"name":${JSON.stringify(one.name)},${member("value", one.value)}}`,
+    (/** @type {any} */ one) =>
+      `{${one.nameBase64 ? `"name_bytes":"${one.nameBase64}"` : `"name":${JSON.stringify(one.name)}`},${member("value", one.value)}}`,
   );
   const flags = record.aborted ? '"aborted":true,' : record.marker ? `"marker":"${record.marker}",` : "";
   return `{"partition":${record.partition},"offset":${record.offset},"timestamp":${record.timestamp},${flags}${member("key", record.key)},${member("value", record.value)},"headers":[${headers}]}\n`;

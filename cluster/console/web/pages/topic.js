@@ -238,7 +238,7 @@ function settings(page, topic, permissions) {
           : table(
               "Settings",
               [
-                ["Setting", (one) => h(one.source === "topic" ? "b.name" : "span.name", one.name)],
+                ["Setting", (one) => h(one.source === "topic" ? "b.name.setting" : "span.name.setting", one.name)],
                 [
                   "Value",
                   (one) =>

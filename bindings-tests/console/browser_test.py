@@ -1,0 +1,506 @@
+"""Every page and every action in Chromium, against nodes in processes of their own, and some against Apache Kafka.
+
+The fixture `open_tab` fails a test for a script error, a violation of the policy, and a request to another host.
+"""
+
+import csv
+import functools
+import http.server
+import json
+import re
+import signal
+import subprocess
+import threading
+
+import confluent_kafka
+import ottla
+import pytest
+from consoles import NARROW, OTTLA, ROOT, WIDE, Api, eventually, fetched, real_nodes, running, tools
+from shop import LATER_ORDER, ORDER, PAGES, shop
+
+MARKUP = "<img src=x onerror=alert(1)><script>alert(2)</script>"
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    with real_nodes(tmp_path_factory.mktemp("nodes")) as nodes, ottla.connect(nodes.address) as nodes.kafka:
+        nodes.api = Api(nodes[1].console)
+        yield nodes
+
+
+@pytest.fixture
+def tab(nodes, open_tab):
+    return open_tab(nodes[2].console)
+
+
+def rows(tab):
+    return tab.page.locator("tr.entry td:last-child").all_inner_texts()
+
+
+def await_rows(tab, expected):
+    assert eventually(lambda: rows(tab) == expected), rows(tab)
+
+
+def download(tab, kind):
+    with tab.page.expect_download() as started:
+        tab.click("Export").fill(kind=kind).submit("ottla consume", "exported")
+    return started.value.path().read_bytes().decode()
+
+
+def test_the_pages_have_their_types_and_their_format():
+    environment = fetched.languages.environment("node")
+    web = ["cluster/console/web/**/*.{js,css}"]
+    for tool, *words in (["tsc", "-p", "cluster/console"], ["prettier", "--print-width", "120", "--check", *web]):
+        command = [tools() / "node_modules/.bin" / tool, *words]
+        done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
+        assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_every_page_is_accessible_when_it_is_empty_and_when_it_is_busy(tmp_path, open_tab):
+    with real_nodes(tmp_path) as nodes, ottla.connect(nodes.address) as kafka:
+        tab = open_tab(nodes[1].console)
+        for path in [path for path, _ in PAGES.values() if path.count("/") == 1] + [
+            "/topics/none",
+            "/groups/none",
+            "/none",
+        ]:
+            tab.go(path).lacks("Loading…")
+            tab.audit()
+        assert tab.page.get_by_role("link", name="Simulation").count() == tab.page.locator(".faults").count() == 0
+        with shop(kafka, Api(nodes[1].console), nodes.address):
+            for path, text in PAGES.values():
+                tab.go(path).sees(text).lacks("Loading…")
+                for scheme, size in (("light", WIDE), ("dark", NARROW)):
+                    tab.page.emulate_media(color_scheme=scheme), tab.page.set_viewport_size(size)
+                    tab.audit()
+            tab.page.reload()  # every view has a URL
+            tab.sees(text)
+
+
+def test_a_topic_is_created_changed_and_deleted(nodes, tab):
+    tab.go("/topics").click("Create topic").fill(topic="life", partitions=2, replicationFactor=7)
+    tab.submit("ottla topic create life --partitions 2 --replication-factor 7", "7").sees(
+        "eplication", within="dialog .notice"
+    )
+    tab.fill(replicationFactor=3, settings="retention.ms=999000").submit("--set retention.ms=999000", "life is created")
+    tab.sees("Partition 1", "2 partitions, replication factor 3")
+    tab.click("Add partitions").submit("ottla topic alter life --partitions 3", "has 3 partitions").sees("Partition 2")
+
+    tab.page.get_by_role("link", name="Settings").click()
+    tab.sees("retention.ms999000", within="tbody tr:first-child")
+    tab.click("Change retention.ms").fill(value=888000).submit("config set topic life retention.ms=888000", "changed")
+    tab.sees("888000").click("Reset retention.ms").submit("config unset topic life retention.ms", "is reset").lacks(
+        "888000", "table"
+    )
+
+    tab.go("/topics").page.get_by_label("Filter by name").fill("LIF")
+    tab.sees("life", within="tbody").page.wait_for_url("**/topics?filter=LIF")
+    tab.go("/topics/life").click("Delete").fill(confirm="lif")
+    assert tab.page.locator("dialog footer button:last-child").is_disabled()
+    tab.fill(confirm="life").submit("ottla topic delete life", "life is deleted")
+    assert eventually(lambda: "life" not in nodes.kafka.topics())
+
+
+def test_the_command_that_a_dialog_shows_does_the_same(nodes, tab):
+    nodes.kafka.create_topic("twice", 1)
+    tab.go("/topics/twice/records").click("Produce").fill(key="it's $HOME", value='a "b"\\n\nc', headers="x=`id`")
+    command = tab.sees("`id`", within="dialog .command").page.locator("dialog .command code").inner_text()
+    subprocess.run(command.replace("| ottla", f"| {OTTLA}"), shell=True, check=True)
+    tab.submit("ottla produce twice", "offset 1")
+    first, second = [(one.key, one.value, list(one.headers)) for one in nodes.kafka.topic("twice", key="bytes").read()]
+    assert first == second == (b"it's $HOME", b'a "b"\\n\nc', [("x", b"`id`")])
+
+
+def test_records_are_searched_followed_copied_and_exported(nodes, tab):
+    nodes.kafka.create_topic("notes", 1)
+    topic, exact = nodes.kafka.topic("notes", key="bytes"), '{"b": 9007199254740993, "a": 1.10, "b": 2}'
+    special = [exact.encode(), b"", None, b"\0\0\0\0\x63broken", b"=SUM(A1)", b"one\r\ntwo"]
+    for value in [b"note %d" % number for number in range(120)] + special:
+        topic.send(value, key=b"k", headers=[("h", b"\xff")])
+    nodes.kafka.flush()
+    tab.go("/topics/notes/records").sees("50 records, newest first")
+    assert rows(tab)[1:6] == ["=SUM(A1)", "undecodable00 00 00 00 63 62 72 6f 6b 65 6e", "tombstone", "empty", exact]
+    tab.click("Load more").sees("100 records")
+
+    tab.go("/topics/notes/records?open=0:123").sees("It cannot be decoded", "62 72 6f 6b 65 6e").audit()
+    tab.go("/topics/notes/records?open=0:120").sees('"b": 9007199254740993,\n  "a": 1.10,\n  "b": 2', within="pre")
+    tab.click("Show bytes").sees("00000000  7b 22 62 22")
+    for offset in (125, 122, 121):
+        tab.go(f"/topics/notes/records?open=0:{offset}").sees(f"offset {offset},")
+        tab.click("Produce again").submit("ottla produce", "The record is at offset")
+        tab.lacks("Produce to", "dialog")
+    assert [(one.key, one.value, list(one.headers)) for one in topic.read()][-3:] == [
+        (b"k", value, [("h", b"\xff")]) for value in (b"one\r\ntwo", None, b"")
+    ]
+
+    tab.go("/topics/notes/records").fill("form", text="note 11", **{"from": "earliest"}).click("Search")
+    await_rows(tab, ["note 11", *(f"note 11{digit}" for digit in range(10))])
+    tab.sees("11 found in 129 of 129 records")
+    assert len(download(tab, "jsonl").splitlines()) == 11
+    tab.click("Filters").fill("form", pattern="(").click("Search").sees("expects a regular expression").audit()
+
+    tab.go("/topics/notes/records")
+    assert ["'=SUM(A1)"] == [
+        row["value"] for row in csv.DictReader(download(tab, "csv").splitlines()) if "SUM" in row["value"]
+    ]
+    nodes.run("produce", "copy", "--json", input=download(tab, "jsonl"))
+    copied, original = [
+        [(one.key, one.value, list(one.headers), one.timestamp) for one in nodes.kafka.topic(name).read()]
+        for name in ("copy", "notes")
+    ]
+    assert copied == original
+
+    tab.click("Live tail").sees("live", within=".badge").sees("note 119")
+    topic.send(b"just now").result()
+    tab.sees("just now").click("Pause").sees("paused")
+    for number in range(70):
+        topic.send(b"meanwhile %d" % number)
+    nodes.kafka.flush()
+    tab.click("Resume").sees("meanwhile 69", "20 records skipped")
+
+
+def test_a_search_shows_its_progress_and_can_be_cancelled_and_continued(nodes, tab):
+    nodes.kafka.create_topic("haystack", 1)
+    nodes.run("produce", "haystack", input="needle\n" + "hay\n" * 5000)
+    held = []
+
+    def in_small_steps(route):
+        """The first request gets only the newest matches, as if its time had run out. The next ones wait."""
+        given = route.request.post_data_json
+        if given.get("cursor"):
+            return held.append(route)
+        route.continue_(post_data=json.dumps(given | {"limit": 1}))
+
+    tab.page.route("**/read_records", in_small_steps)
+    tab.go("/topics/haystack/records?pattern=hay|needle").sees("1 found in 1 of 5,001 records").click("Cancel").sees(
+        "Continue"
+    )
+    assert len(held) == 1
+    tab.page.unroute("**/read_records")
+    tab.click("Continue").sees("51 found in 51 of 5,001 records")
+
+
+def test_a_group_is_reset_after_a_preview_and_deleted(nodes, tab):
+    nodes.kafka.create_topic("jobs", 1)
+    nodes.run("produce", "jobs", input="job\n" * 30)
+    reader = confluent_kafka.Consumer(
+        {"bootstrap.servers": nodes.address, "group.id": "a/b c", "client.id": "w-1", "auto.offset.reset": "earliest"}
+    )
+    reader.subscribe(["jobs"])
+    assert len(reader.consume(30, 60)) == 30
+    tab.go("/groups").page.get_by_role("link", name="a/b c").click()
+    tab.sees("w-1").page.get_by_role("button", name="Reset offsets").click(force=True)
+    tab.sees("Stop them first", within="#toasts")
+    reader.close()
+    tab.sees("w-1 has left").click("Reset offsets").fill(to="10").sees("reads 20 again")
+    assert nodes.api.view_group(group="a/b c")["lag"] == 0
+    tab.submit("ottla group reset 'a/b c' --to 10", "are reset").sees("Records20")
+    tab.click("Delete").fill(confirm="a/b c").submit("ottla group delete 'a/b c'", "is deleted").lacks("a/b c", "main")
+
+
+def test_a_schema_is_registered_evolved_compared_and_deleted(nodes, tab):
+    tab.go("/schemas").click("Register schema").fill(subject="bills-value", schema=json.dumps(ORDER))
+    tab.submit("ottla schema add bills-value", "has id").sees("Version 1")
+    tab.click("New version").fill(schema=json.dumps({**ORDER, "fields": [{"name": "x", "type": "int"}]})).sees(
+        "not compatible"
+    )
+    tab.fill(schema=json.dumps(LATER_ORDER)).sees("It is compatible").submit("ottla schema add", "has id")
+    tab.sees("currency", within="ins").sees("0 removed")
+    tab.page.get_by_label("Version").select_option("1")
+    tab.sees("Version 1,").lacks("currency")
+
+    nodes.kafka.create_topic("bills", 1)
+    tab.go("/topics/bills/records").click("Produce").fill(value='{"id": "x"}', valueFormat="schema").submit(
+        "ottla produce", "id"
+    )
+    tab.sees("id", within="dialog .notice").fill(
+        value='{"id": 9223372036854775807, "item": "tea", "amount": 1}'
+    ).submit("ottla produce", "offset 0")
+    tab.sees('{"id": 9223372036854775807, "item": "tea", "amount": 1, "currency": "EUR"}')
+    tab.go("/schemas/bills-value").click("Delete").fill(confirm="bills-value").submit(
+        "ottla schema delete bills-value", "is deleted"
+    )
+
+
+def test_an_open_transaction_is_explained_and_aborted(nodes, tab):
+    nodes.kafka.create_topic("ledger", 1)
+    producer = confluent_kafka.Producer(
+        {"bootstrap.servers": nodes.address, "transactional.id": "stuck", "log_level": 0}
+    )
+    (
+        producer.init_transactions(60),
+        producer.begin_transaction(),
+        producer.produce("ledger", "unsure"),
+        producer.flush(60),
+    )
+    tab.go("/topics/ledger").sees("An open transaction holds the last stable offset at 0")
+    tab.go("/transactions").sees("ledger-0").click("Look for them").sees("No transaction hangs")
+    tab.click("Abort stuck").fill(confirm="stuck").submit("ottla transaction abort stuck", "is aborted").lacks(
+        "ledger-0"
+    )
+    tab.go("/topics/ledger/records?aborted=1").sees("abort marker", "abortedunsure")
+
+
+def test_replicas_are_moved_drained_and_balanced_after_a_plan(tmp_path, open_tab):
+    with real_nodes(tmp_path, {"ottla.replication.catch.up.bytes.per.second": 1024}) as nodes:
+        api, tab = Api(nodes[1].console), open_tab(nodes[1].console)
+        for name in ("small", "large"):
+            api.create_topic(topic=name, partitions=3, replicationFactor=2)
+        [first, second] = [one["node"] for one in api.view_topic(topic="small")["shown"][0]["replicas"]]
+        tab.go("/topics/small").click("Move in partition 0").fill(replicas=f"{second},{first}")
+        tab.submit(f"topic reassign small --partition 0 --replicas {second},{first}", "has started")
+        tab.click("Elect in partition 0").submit("ottla topic elect small --partition 0", f"Node {second} leads")
+        tab.sees(f"Partition 0led by node {second}")
+
+        for partition in list(range(3)) * 2:
+            api.produce(topic="large", partition=partition, value="x" * 500_000)
+        tab.go("/moves").click("Pause automatic moves").submit("ottla balance --pause", "are paused")
+        tab.click("Drain node 3").sees("4 partitions to move").submit("ottla cluster drain 3", "4 moves started")
+        tab.sees("large-", "cordoned").audit().click("Cancel all").submit("ottla balance --cancel", "cancelled")
+        tab.sees("No replica is moving").click("End drain node 3").submit(
+            "ottla cluster drain 3 --cancel", "cancelled"
+        ).lacks("cordoned")
+        nodes.run("config", "set", "node", "all", "ottla.replication.catch.up.bytes.per.second=100000000")
+        tab.click("Balance").sees("to move").submit("ottla balance", "started")
+        assert eventually(lambda: [one["replicaCount"] for one in api.view_cluster()["nodes"]] == [4, 4, 4])
+        tab.click("Resume automatic moves").submit("ottla balance --resume", "are on")
+
+
+def test_a_killed_leader_shows_and_a_lost_console_greys_the_page_and_recovers(tmp_path, open_tab):
+    with real_nodes(tmp_path, {"min.insync.replicas": 2}) as nodes:
+        nodes.run("topic", "create", "orders", "--replication-factor", "3")
+        nodes.run("topic", "reassign", "orders", "--partition", "0", "--replicas", "2,3,1")
+        tab = open_tab(nodes[1].console + "/#/topics/orders").sees("led by node 2")
+        nodes[2].stop(signal.SIGKILL)
+        tab.sees("Node 2 is down. Writes go on").lacks("led by node 2")
+        tab.audit().go("/").sees("degraded", "Start node 2 again", "Node 2 left the ISR of orders-0").audit()
+        nodes[1].stop(signal.SIGKILL)
+        tab.sees("This page shows the state of", "The console does not respond").sees(
+            "Nodes up", within=".stale"
+        ).audit()
+        nodes[1].start(), nodes[2].start()
+        tab.sees("healthy", within="h1 + .badge").lacks("Nodes up", ".stale")
+
+
+def test_dev_has_buttons_for_faults(tmp_path, open_tab):
+    words = ["node", "--dev", 3, "--data", tmp_path / "data", "--set", "listeners=PLAINTEXT://127.0.0.1:0"]
+    with running(*words, folder=tmp_path) as process:
+        Api(process.url).create_topic(topic="orders", replicationFactor=3, settings={"min.insync.replicas": "3"})
+        tab = open_tab(process.url + "/#/topics/orders")
+        for fault, cure, node in (("Kill", "Restart", 1), ("Pause", "Resume", 2), ("Cut off", "Heal", 3)):
+            tab.click(f"{fault} node {node}").sees("the high watermark stands still").sees(
+                f"Node {node}", within=".row.down, .row.lagging"
+            )
+            tab.audit().click(f"{cure} node {node}").sees("healthy").lacks("stands still")
+
+
+def test_users_log_in_and_see_what_their_acls_allow(tmp_path, open_tab):
+    (tmp_path / "password").write_text("admin-password")
+    words = ["node", "--secure", "--data", tmp_path / "data", "--set", "listeners=SASL_SSL://127.0.0.1:0"]
+    with running(*words, "--set", f"ottla.admin.password.file={tmp_path}/password", folder=tmp_path) as process:
+        admin = open_tab(process.url + "/#/access").sees("Log in").audit()
+        admin.log_in("admin", "wrong").sees("password is wrong").audit().log_in("admin", "admin-password")
+        admin.click("Add user").fill(user="ann").submit("ottla user add ann", "This is the password of ann")
+        password = admin.page.locator("dialog code").inner_text()
+        admin.click("Close").click("Add ACL").fill(user="ann", name="orders*").submit(
+            "acl allow ann read topic 'orders*'", "is added"
+        )
+        admin.click("Which ACL decides?").fill(user="ann", operation="write", name="orders").submit(
+            "ottla acl why", "No: no ACL allows it"
+        )
+        admin.click("Close").sees("topic orders*").audit()
+        admin.go("/topics").click("Create topic").fill(topic="orders").submit("ottla topic create", "is created")
+        with admin.context.expect_page() as opened:  # another tab of the same browser needs no login
+            admin.page.evaluate("open(location.href, '_blank', 'noopener')")
+        opened.value.get_by_role("button", name="Log out").wait_for()
+        opened.value.close()
+
+        ann = open_tab(process.url + "/#/topics/orders").log_in("ann", password).sees("Partition 0")
+        for name, acl in {"Produce": "write for the topic", "Delete": "delete for the topic"}.items():
+            ann.page.locator(f"button[aria-disabled][title='This needs the ACL {acl}.']", has_text=name).wait_for()
+        ann.audit().go("/access").sees("Not authorized").audit().go("/").sees("may not describe the cluster")
+        assert ann.context.cookies() == admin.context.cookies() == []
+
+        admin.go("/access").click("New password for ann").fill(password="chosen").submit(
+            "ottla user add ann", "has the password"
+        )
+        ann.sees("Your session has ended").log_in("ann", "chosen").sees("Cluster").click("Log out").sees("Log in")
+        admin.click("Delete ACL ann read orders*").fill(confirm="ann").submit("ottla acl remove ann read", "is deleted")
+        admin.click("Delete user ann").fill(confirm="ann").submit("ottla user remove ann", "ann is deleted").sees(
+            "no ACLs yet"
+        )
+
+
+def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
+    sim = ottla.Simulation(seed=7)
+    sim.create_topic("orders", replication_factor=3)
+    sim.writer("orders")
+    sim.run(ms=60)
+    first = sim.leader("orders")
+    first.kill()
+    sim.run(ms=140)
+    tab = open_tab(sim.console().url).sees(sim.explain("orders"), f"led by node {sim.leader('orders').number}").audit()
+    assert "link=" not in tab.page.url
+    tab.page.get_by_label("Time in ms").fill("30")
+    tab.sees(sim.at(30).explain("orders"), f"led by node {first.number}").sees("leads orders-0", within=".future")
+    follower = first.number % 3 + 1
+    tab.click(f"Cut off node {follower}").sees(f"cut {follower} {first.number}").lacks(f"kill {first.number}")
+    tab.click("Play").sees("230 ms of 230", within="output").sees("cannot reach")
+    tab.click(f"Heal node {follower}").sees(f"heal {follower}")
+    tab.fill("form", step="melt").click("Take").sees('there is no "melt"', within="#toasts")
+    tab.click("Run 200 ms more").sees("630 ms of 630").lacks("cannot reach")
+    tab.page.reload()
+    tab.sees(f"heal {follower}", "no acknowledged record lost").audit()
+    words = tab.page.locator(".command code").inner_text().removeprefix("ottla ")
+    printed = subprocess.run(
+        f"{ROOT}/build/python-env/bin/ottla {words}", shell=True, capture_output=True, text=True, check=True
+    )
+    tab.sees(printed.stdout.strip().splitlines()[-1])
+
+
+# --- Hostile cases
+
+
+def test_markup_in_all_that_a_client_controls_stays_text(nodes, tab):
+    nodes.kafka.create_topic("hostile", 1)
+    settings = {"bootstrap.servers": nodes.address, "client.id": MARKUP, "log_level": 0}
+    nodes.api.produce(
+        topic="hostile",
+        key=MARKUP,
+        value=json.dumps({MARKUP: "javascript:alert(3)"}),
+        headers=[{"name": MARKUP, "value": MARKUP}],
+    )
+    nodes.api.produce(topic="hostile", value="safe\u202egpj.exe\x1b[2J")
+    nodes.api.register_schema(subject=MARKUP, schema=json.dumps({**ORDER, "doc": MARKUP}))
+    nodes.api.create_topic(topic="_ottla_sql", partitions=1, existOk=True)
+    definition = {
+        "version": 1,
+        "id": "1",
+        "name": MARKUP,
+        "text": MARKUP,
+        "select": {},
+        "relation": {"kind": {"tag": "script"}, "topic": MARKUP},
+    }
+    nodes.api.produce(topic="_ottla_sql", key="definition/x", value=json.dumps(definition))
+    nodes.api.produce(
+        topic="_ottla_sql", key="status/1/0", value=json.dumps({"state": "paused", "reason": MARKUP, "lag": MARKUP})
+    )
+    nodes.api.produce(topic="_ottla_sql", key="definition/y", value="[")
+    producer = confluent_kafka.Producer({**settings, "transactional.id": MARKUP})
+    producer.init_transactions(60)
+    reader = confluent_kafka.Consumer({**settings, "group.id": MARKUP, "auto.offset.reset": "earliest"})
+    reader.subscribe(["hostile"])
+    assert len(reader.consume(2, 60)) == 2
+    reader.commit(asynchronous=False)
+    name = tab.page.evaluate("encodeURIComponent", MARKUP)
+    paths = [
+        "/topics/hostile",
+        "/topics/hostile/records?open=0:0",
+        "/groups",
+        f"/groups/{name}",
+        "/schemas",
+        f"/schemas/{name}",
+    ]
+    for path in [*paths, "/queries", "/transactions", f"/topics/{name}", f"/topics/hostile/records?from={name}"]:
+        tab.go(path).sees(MARKUP, within="main")
+        assert tab.page.locator("main img, main script, a:not([href^='#/'])").count() == 0
+    tab.go("/topics/hostile/records").sees("safe\\u202egpj.exe\\u001b[2J")
+    reader.close()
+    # The policy would stop a script that got in all the same.
+    assert "TrustedHTML" in tab.page.evaluate(
+        "() => { try { document.body.innerHTML = 'x' } catch (error) { return error.message } }"
+    )
+    assert len(tab.problems) == 1 and "TrustedHTML" in tab.problems.pop()
+
+
+@pytest.fixture
+def other_site(tmp_path):
+    """The port of a web server that belongs to somebody else."""
+    (tmp_path / "index.html").write_text("<!doctype html><title>Other</title>")
+    with http.server.ThreadingHTTPServer(
+        ("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=tmp_path)
+    ) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server.server_port
+        server.shutdown()
+
+
+def test_forged_posts_and_rebound_names_do_nothing(nodes, browser, other_site):
+    with browser.new_context() as context:
+        page, statuses = context.new_page(), []
+        page.on("response", lambda response: "/api/" in response.url and statuses.append(response.status))
+        page.goto(f"http://127.0.0.1:{other_site}")
+        outcomes = page.evaluate(
+            """async (url) => {
+              const body = '{"topic": "forged"}';
+              const attempt = (options) =>
+                fetch(url, {method: "POST", body, ...options}).then(one => one.type, () => "failed");
+              return [await attempt({mode: "no-cors"}), await attempt({headers: {"Content-Type": "application/json"}})];
+            }""",
+            f"{nodes[1].console}/api/v1/create_topic",
+        )
+        assert outcomes[1] == "failed" and set(outcomes) <= {"opaque", "failed"} and set(statuses) <= {403}
+        rebound = nodes[1].console.replace("127.0.0.1", "rebound.example")
+        assert page.goto(rebound).status == 403
+        options = {"method": "POST", "headers": {"Content-Type": "application/json"}, "body": '{"topic": "forged"}'}
+        assert (
+            page.evaluate("options => fetch('/api/v1/create_topic', options).then(one => one.status)", options) == 403
+        )
+    assert "forged" not in nodes.kafka.topics()
+
+
+def test_only_a_notebook_s_console_may_be_framed_and_only_from_loopback(nodes, cluster, browser, other_site):
+    def frame_text(host, html):
+        with browser.new_context() as context:
+            page = context.new_page()
+            page.goto(f"http://{host}:{other_site}")
+            page.set_content(html)
+            [frame] = page.main_frame.child_frames
+            return "refused" if frame.url.startswith("chrome-error") else frame.locator("h1").inner_text()
+
+    inline = cluster.console()._repr_html_()
+    assert frame_text("127.0.0.1", inline) == "Cluster"
+    assert frame_text("127.0.0.1", re.sub(r"link=\w+", "link=wrong", inline)) == "Open the console by its link"
+    assert frame_text("notebook.example", inline) == "refused"
+    assert frame_text("127.0.0.1", f'<iframe src="{nodes[1].console}"></iframe>') == "refused"
+
+
+# --- Apache Kafka
+
+
+def test_the_console_works_with_apache_kafka(tmp_path, open_tab):
+    from apache import ApacheKafka
+
+    try:
+        jars = fetched.get("tools", again=False)
+    except fetched.Missing as missing:
+        pytest.skip(str(missing))
+    with (
+        ApacheKafka(jars, tmp_path / "kafka") as address,
+        running("console", "--bootstrap-server", address, "--port", 0, folder=tmp_path) as process,
+    ):
+        tab = open_tab(process.url).sees("healthy", "do not report their recent past").audit()
+        tab.go("/topics").click("Create topic").fill(topic="orders", partitions=2).submit(
+            f"--bootstrap-server {address}", "is created"
+        )
+        for number, value in enumerate(("tea", "cocoa")):
+            tab.click("Produce").fill(value=value, partition=0).submit("ottla produce", f"offset {number}")
+        tab.sees("high watermark 2").audit().go("/topics/orders/records?text=coc").sees("1 found in 2 of 2 records")
+        tab.go("/topics/orders/settings").click("Change retention.ms").fill(value=777000).submit(
+            "config set", "changed"
+        ).sees("777000")
+        Api(process.url).reset_offsets(group="billing", topic="orders", to="earliest")
+        tab.go("/groups/billing").sees("Records2").lacks("Behind by–")
+        tab.click("Reset offsets").fill(to="latest").sees("skips 2").submit("ottla group reset", "are reset").sees(
+            "Records0"
+        )
+        for path, text in {
+            "/topics": "orders",
+            "/schemas": "no schemas",
+            "/queries": "no continuous",
+            "/transactions": "no transactions",
+            "/moves": "No replica is moving",
+            "/access": "no authorizer",
+        }.items():
+            tab.go(path).sees(text).audit()
+        tab.go("/topics/orders").click("Delete").fill(confirm="orders").submit("ottla topic delete", "is deleted")
