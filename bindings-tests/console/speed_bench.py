@@ -50,8 +50,12 @@ def test_one_record_is_found_among_ten_million(tmp_path, open_tab):
         lines = f'echo \'{{"id":-1,"customer":"needle"}}\'; seq -f \'{line}\' 10000001 {10_000_000 + RECORDS - 1}'
         subprocess.run(f"({lines}) | {OTTLA} produce orders --bootstrap-server {nodes.address}", shell=True, check=True)
         subprocess.run("sync")
+        began, _ = time.monotonic(), longest_turn_ms(nodes)
+        subprocess.run(f"{OTTLA} consume orders --bootstrap-server {nodes.address} > /dev/null", shell=True, check=True)
+        floor = 1000 * (time.monotonic() - began), longest_turn_ms(nodes)
+        print(f"\nthe floor, `ottla consume`: {floor[0]:.0f} ms; the longest turn took {floor[1]:.1f} ms")
         tab, found = open_tab(nodes[1].console).sees("healthy"), {}
-        for search in ("text=needle", "field=customer = needle", "pattern=ne+dle"):
+        for search in ("text=needle", "field=customer = needle", "pattern=ne{2}dle"):
             tab.go("/topics").sees("orders"), longest_turn_ms(nodes)
             tab.go(f"/topics/orders/records?{search}")
             found[search] = ms_until(tab, f"1 found in {RECORDS:,} of {RECORDS:,}"), longest_turn_ms(nodes)

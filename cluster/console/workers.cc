@@ -51,6 +51,9 @@ void Workers::release(std::shared_ptr<void> object) {
 void Workers::work(Thread& self) {
   constexpr std::chrono::seconds kIdleMax{10};
   (void)::pthread_setname_np(::pthread_self(), "ottla-console");
+  // When such a thread wakes, it does not preempt a broker in its turn. The threads of its clients inherit that.
+  const sched_param priority{};
+  (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &priority);
   std::unique_lock lock(mutex_);
   const auto next = [this] {
     return std::ranges::find_if(jobs_, [this](const Job& job) {

@@ -10,7 +10,9 @@ namespace ottla::console {
 namespace {
 
 bool contains(std::string_view text, std::string_view part) {
-  return part.empty() || (!text.empty() && ::memmem(text.data(), text.size(), part.data(), part.size()) != nullptr);
+  // memmem() takes linear time, but builds a table for each call, which costs more than a search of a small record.
+  if (text.size() <= 256) return text.find(part) != text.npos;
+  return part.empty() || ::memmem(text.data(), text.size(), part.data(), part.size()) != nullptr;
 }
 
 std::string_view without_quotes(std::string_view text) {

@@ -117,7 +117,8 @@ export class Page {
     this.#watches.push(watch);
     if (vital) this.vital.push(watch);
     const repeat = async () => {
-      for (let quickest = Infinity; !this.signal.aborted; await this.untilVisible()) {
+      // The first response is slow, because the page and the console have to connect. So one alone delays little.
+      for (let quickest = intervalMs / 10; !this.signal.aborted; await this.untilVisible()) {
         const refreshed = new Promise((resolve) => (watch.refresh = () => resolve(null)));
         const began = performance.now();
         try {
