@@ -108,9 +108,8 @@ def test_a_group_from_its_first_commit_to_its_end(ottla):
     assert "lag is 13." in ottla("group", "describe", "billing")
     assert len(ottla("consume", "work", "--group", "billing").splitlines()) == 13
     moved = objects(ottla("group", "reset", "billing", "work", "--partition", "1", "--to", "0", "--json"))
-    assert moved == [
-        {"group": "billing", "topic": "work", "partition": 1, "previousOffset": moved[0]["previousOffset"], "offset": 0}
-    ]
+    offsets = {name: moved[0][name] for name in ("previousOffset", "logEndOffset")}
+    assert moved == [{"group": "billing", "topic": "work", "partition": 1, "offset": 0, **offsets}]
     ottla("group", "reset", "billing", "--to", "-1h")
     assert "lag is 13." in ottla("group", "describe", "billing")
     ottla("group", "reset", "billing", "--to", "2200-01-01")  # no record has such a late timestamp

@@ -19,7 +19,7 @@ def words(*line):
 @pytest.mark.parametrize(
     "line, candidates",
     [
-        (["con"], ["consume", "config"]),
+        (["con"], ["consume", "console", "config"]),
         (["config", ""], ["show", "set", "unset"]),
         (["config", "set", "t"], ["topic"]),
         (["group", "describe", "billing", "--js"], ["--json"]),
@@ -105,7 +105,12 @@ try ottla log dump o
 
 
 def test_bash(shell):
-    assert shell("bash", BASH) == ["complete -F _ottla ottla", "consume config", "topic node group logger", "one.log"]
+    assert shell("bash", BASH) == [
+        "complete -F _ottla ottla",
+        "consume console config",
+        "topic node group logger",
+        "one.log",
+    ]
 
 
 def test_fish(shell):
@@ -114,7 +119,7 @@ def test_fish(shell):
         "complete -C 'ottla log dump o'"
     )
     found = [line.partition("\t")[0] for line in shell("fish", script)]
-    assert found == ["config", "consume", "group", "logger", "node", "topic", "one.log"]
+    assert found == ["config", "console", "consume", "group", "logger", "node", "topic", "one.log"]
 
 
 def test_zsh(shell, tmp_path):

@@ -127,9 +127,16 @@ def test_json_is_one_object_on_each_line_for_users_and_acls(tmp_path):
             "acl list",
         ):
             assert run(command), command
-        assert run("acl why ann read topic t") == [{"allowed": True, "acl": "ann may read topic t"}]
+        assert run("acl why ann read topic t") == [
+            {
+                "allowed": True,
+                "acl": "ann may read topic t",
+                "explanation": 'Yes, because of the ACL "ann may read topic t".',
+            }
+        ]
         assert run("acl remove ann read topic t") == [{"message": "The ACL is removed."}]
-        assert run("acl why ann read topic t") == [{"allowed": False, "acl": None}]
+        [denied] = run("acl why ann read topic t")
+        assert denied.pop("explanation").startswith("No") and denied == {"allowed": False, "acl": None}
         assert run("user remove ann")
     finally:
         node.stop()
