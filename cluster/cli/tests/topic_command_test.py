@@ -92,8 +92,5 @@ def test_fails_for_an_unknown_topic(node, name):
 
 def test_needs_a_command():
     done = ottla("topic")
-    assert (
-        done.returncode == 2
-        and done.stderr
-        == "ottla: ottla topic needs a command: list, describe, create, alter, reassign, delete; --help says more\n"
-    )
+    commands = "list, describe, create, alter, reassign, elect, delete"
+    assert (done.returncode, done.stderr) == (2, f"ottla: ottla topic needs a command: {commands}; --help says more\n")
