@@ -255,6 +255,24 @@ def test_a_tail_gets_what_is_new_and_says_how_much_it_has_skipped(cluster, api, 
     assert api.read_records(topic=topic, after=new["head"])["records"] == []
 
 
+def test_new_partitions_and_a_new_topic_of_the_same_name_are_used_at_once(cluster, api, topic):
+    """The session's client has the topic in its cache."""
+    ids = set()
+    for partitions in (1, 8, 2):
+        if partitions == 8:
+            api.alter_topic(topic=topic, partitions=partitions)
+        else:
+            api.delete_topic(topic=topic), api.create_topic(topic=topic, partitions=partitions)
+        keys = [f"{partitions} {number}" for number in range(8)]
+        write(cluster, topic, [{"key": key, "partition": -1} for key in keys], partitioner="murmur2_random")
+        result = api.read_records(topic=topic)
+        chosen = {key: api.produce(topic=topic, key=key)["partition"] for key in keys}
+        found = {(one["key"]["text"], one["partition"]) for one in result["records"] if one["key"]["text"] in keys}
+        assert (found, result["cursor"]) == (set(chosen.items()), None)
+        ids.add(result["topicId"])
+    assert len(ids) == 2
+
+
 def test_a_record_is_produced_as_it_was_given(cluster, api, topic):
     headers = [{"name": "a", "value": "1"}, {"name": "a"}, {"name": "b", "value": "AP8=", "format": "base64"}]
     assert api.produce(topic=topic, partition=2, key="", headers=headers) == {

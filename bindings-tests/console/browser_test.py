@@ -3,6 +3,7 @@
 The fixture `open_tab` fails a test for a script error, a violation of the policy, and a request to another host.
 """
 
+import base64
 import csv
 import functools
 import http.server
@@ -111,6 +112,24 @@ def test_the_command_that_a_dialog_shows_does_the_same(nodes, tab):
     assert first == second == (b"it's $HOME", b'a "b"\\n\nc', [("x", b"`id`")])
 
 
+def test_a_name_that_begins_with_a_dash_is_no_option_in_a_command(nodes, tab):
+    tab.go("/topics").click("Create topic").fill(topic="-h", partitions=2)
+    command = tab.sees("-- -h", within="dialog .command").page.locator("dialog .command code").inner_text()
+    subprocess.run(command.replace("ottla", str(OTTLA), 1), shell=True, check=True)
+    assert eventually(lambda: nodes.api.status("view_topic", {"topic": "-h"}) == 200)
+    assert nodes.api.view_topic(topic="-h")["partitions"] == 2
+
+
+def test_a_tail_begins_anew_when_its_topic_is_created_again(nodes, tab):
+    nodes.api.create_topic(topic="again"), nodes.api.produce(topic="again", value="old")
+    tab.go("/topics/again/records?live=1").sees("old", within="tbody").click("Pause").sees("paused")
+    nodes.api.delete_topic(topic="again"), nodes.api.create_topic(topic="again")
+    for value in ("first", "second"):
+        nodes.api.produce(topic="again", value=value)
+    tab.click("Resume").sees("deleted and created again", within="#toasts")
+    await_rows(tab, ["second", "first"])
+
+
 def test_records_are_searched_followed_copied_and_exported(nodes, tab):
     nodes.kafka.create_topic("notes", 1)
     topic, exact = nodes.kafka.topic("notes", key="bytes"), '{"b": 9007199254740993, "a": 1.10, "b": 2}'
@@ -143,7 +162,7 @@ def test_records_are_searched_followed_copied_and_exported(nodes, tab):
     assert ["'=SUM(A1)"] == [
         row["value"] for row in csv.DictReader(download(tab, "csv").splitlines()) if "SUM" in row["value"]
     ]
-    nodes.run("produce", "copy", "--json", input=download(tab, "jsonl"))
+    nodes.run("produce", "copy", "--json", "--raw", input=download(tab, "jsonl"))
     copied, original = [
         [(one.key, one.value, list(one.headers), one.timestamp) for one in nodes.kafka.topic(name).read()]
         for name in ("copy", "notes")
@@ -217,6 +236,9 @@ def test_a_schema_is_registered_evolved_compared_and_deleted(nodes, tab):
         value='{"id": 9223372036854775807, "item": "tea", "amount": 1}'
     ).submit("ottla produce", "offset 0")
     tab.sees('{"id": 9223372036854775807, "item": "tea", "amount": 1, "currency": "EUR"}')
+    assert json.loads(download(tab, "decoded"))["value"]["id"] == 2**63 - 1
+    [stored] = nodes.kafka.topic("bills").read()
+    assert base64.b64decode(json.loads(download(tab, "jsonl"))["value_bytes"]) == stored.value
     tab.go("/schemas/bills-value").click("Delete").fill(confirm="bills-value").submit(
         "ottla schema delete bills-value", "is deleted"
     )

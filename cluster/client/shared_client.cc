@@ -155,7 +155,8 @@ std::string SharedClient::connect_error_text() {
     return "cannot authenticate with the broker: " + authentication_error;
   std::string text;
   const auto& brokers = client_->metadata().brokers();
-  if (brokers.empty()) {
+  const auto has_failed = [this](const ClientEndpoint& one) { return host_->connect_errors().contains(one); };
+  if (brokers.empty() || std::ranges::all_of(bootstrap_, has_failed)) {
     text = "cannot reach the cluster";
     int32_t place = -1;  // as ClientNetwork numbers the addresses
     for (const ClientEndpoint& endpoint : bootstrap_) {

@@ -5,6 +5,7 @@
 #include "cluster/client/record_writer.h"
 #include "cluster/client/serdes.h"
 #include "cluster/console/api.h"
+#include "cluster/console/records/scan.h"
 #include "core/base/base64.h"
 #include "core/os/posix_clock.h"
 
@@ -46,7 +47,7 @@ std::string produce(Call& call, const admin::Arguments& given) {
   const std::string topic = given.text("topic");
   const auto index = given.number<int32_t>("partition");
   // The writer would create a topic that is missing.
-  const admin::Metadata metadata = call.read([&](admin::Admin admin) { return admin::fetch_metadata(admin, {topic}); });
+  const admin::Metadata metadata = fetch_topic(call, topic);
   if (index) admin::check_partition(metadata, topic, *index);
   const std::optional<Bytes> key = encode(call, given, "key", "keyFormat", topic + "-key");
   const std::optional<Bytes> value = encode(call, given, "value", "valueFormat", topic + "-value");

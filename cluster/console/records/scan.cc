@@ -1,6 +1,5 @@
 #include "cluster/console/records/scan.h"
 
-#include "cluster/admin/topics.h"
 #include "core/os/posix_clock.h"
 
 namespace ottla::console {
@@ -22,7 +21,10 @@ class OwnFetcher {
                                      .sessions = false,
                                      .buffer_size_max = 4 * kFetchSizeMax,
                                      .reset = std::nullopt});
-    for (const auto& [partition, range] : ranges) fetcher_->assign(partition, range.start, range.end);
+    for (const auto& [partition, range] : ranges) {
+      if (client->metadata().find(partition) == nullptr) client->admin().refresh_metadata();
+      fetcher_->assign(partition, range.start, range.end);
+    }
     client.wake();
   }
   ~OwnFetcher() {
@@ -79,10 +81,25 @@ Result<void, BatchError> show_records(const CompletedFetch& fetched, Offset end,
 
 }  // namespace
 
+admin::Metadata fetch_topic(Call& call, const std::string& topic) {
+  admin::Metadata metadata = call.read([&](admin::Admin admin) { return admin::fetch_metadata(admin, {topic}); });
+  const Instant deadline = std::min(call.deadline(), monotonic_now() + Duration::from_s(3));
+  SharedClient::Locked client = call.cluster()->lock();
+  while (const ClientTopic* cached = client->metadata().find(topic)) {
+    if (cached->id == metadata.topics.front().id && cached->partitions.size() >= metadata.partitions.size()) break;
+    if (monotonic_now() >= deadline)
+      throw admin::Error(ErrorCode::timed_out, "the brokers do not agree on topic " + topic + " yet; try again");
+    client->admin().refresh_metadata();
+    client.wake();
+    call.wait(client);
+  }
+  return metadata;
+}
+
 Bounds fetch_bounds(Call& call, const BoundsQuery& query) {
-  admin::Metadata metadata = call.read([&](admin::Admin admin) { return admin::fetch_metadata(admin, {query.topic}); });
+  admin::Metadata metadata = fetch_topic(call, query.topic);
   admin::check_partition(metadata, query.topic, static_cast<int32_t>(query.first));
-  Bounds bounds{metadata.partitions.size()};
+  Bounds bounds{.partition_count = metadata.partitions.size(), .topic_id = metadata.topics.front().id};
   std::erase_if(metadata.partitions, [&](const admin::PartitionInfo& one) {
     return static_cast<size_t>(one.index) < query.first || static_cast<size_t>(one.index) >= query.first + query.count;
   });

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/admin/topics.h"
 #include "cluster/console/session.h"
 #include "core/record/record_iterator.h"
 
@@ -30,7 +31,10 @@ struct Bounds {
   size_t partition_count = 0;          // of the topic
   Ranges ranges{};                     // from the log start to the last stable offset
   std::vector<int32_t> unavailable{};  // partitions whose leaders have not responded
+  Uuid topic_id{};
 };
+// Also waits until the session's client knows this topic and these partitions. Its cache may be minutes old.
+admin::Metadata fetch_topic(Call& call, const std::string& topic);
 Bounds fetch_bounds(Call& call, const BoundsQuery& query);
 
 struct ScannedRecord {

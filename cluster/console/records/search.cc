@@ -327,6 +327,7 @@ std::string Search::run() {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
+  json.key("topicId"), json.string(bounds_.topic_id.text());
   json.key("read"), json.number(read_count_);
   json.key("left"), json.number(left_count);
   json.key("cursor"), cursor.ranges.empty() ? json.null() : json.string(cursor.text());

@@ -60,10 +60,21 @@ export function quote(word) {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
+const FLAGS = /^--(json|raw|cancel|pause|resume)$/;
+const OPTIONS = /^--(partitions?|replicas|replication-factor|set|to|start|group|host|reference)$/;
+const COMMAND_GROUPS = /^(acl|cluster|config|group|schema|topic|transaction|user)$/;
+
 /** The `ottla` command with these words. One that is null, false or empty is left out. @param {...any} words */
 export function command(...words) {
   const shown = words.flat().filter((word) => word != null && word !== false && word !== "");
-  return ["ottla", ...shown.map(quote), session.info.commandOptions].join(" ").trim();
+  const [head, names] = [shown.slice(0, COMMAND_GROUPS.test(shown[0]) ? 2 : 1), /** @type {any[]} */ ([])];
+  for (let at = head.length; at < shown.length; at++) {
+    if (OPTIONS.test(shown[at])) head.push(shown[at], shown[++at]);
+    else (FLAGS.test(shown[at]) ? head : names).push(shown[at]);
+  }
+  // A name that begins with a dash would be taken for an option, unless it follows "--".
+  const [before, after] = names.some((name) => /^-/.test(name)) ? [head, ["--", ...names]] : [shown, []];
+  return ["ottla", ...before.map(quote), session.info.commandOptions, ...after.map(quote)].filter(Boolean).join(" ");
 }
 
 /**

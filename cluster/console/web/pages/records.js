@@ -5,7 +5,7 @@ import { ApiError, call, sleep } from "../api.js";
 import { control, openDialog, valuesOf } from "../dialog.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
-import { badge, button, commandLine, denial, empty, json, meter, notice, prose, scrolling } from "../ui.js";
+import { badge, button, commandLine, denial, empty, json, meter, notice, prose, scrolling, toast } from "../ui.js";
 import { produce } from "./produce.js";
 
 const FILTERS = ["text", "key", "header", "pattern", "field"];
@@ -53,12 +53,13 @@ const formatOf = (cell) =>
  * A line as `ottla consume --json` prints it, and `ottla produce --json` reads it. What a schema has decoded is put in as its
  * text, so no number is rounded.
  * @param {any} record
+ * @param {boolean} isDecoded
  */
-function jsonLine(record) {
+function jsonLine(record, isDecoded) {
   const member = (/** @type {string} */ name, /** @type {any} */ cell) => {
     if (cell === null || cell.format === "text" || cell.format === "json")
       return `"${name}":${JSON.stringify(cell?.text ?? null)}`;
-    if (cell.format !== "schema") return `"${name}_bytes":"${cell.base64}"`;
+    if (cell.format !== "schema" || !isDecoded) return `"${name}_bytes":"${cell.base64}"`;
     return `"${name}":${cell.text.replace(/[\r\n]/g, " ")},"${name}_schema_id":${cell.schemaId ?? null}`;
   };
   const headers = record.headers.map(
@@ -71,10 +72,13 @@ function jsonLine(record) {
 
 /** A spreadsheet would run a cell that begins like a formula, so such a cell gets an apostrophe. @param {any} record */
 function csvLine(record) {
-  const headers = record.headers.map((/** @type {any} */ one) => `${one.name}=${one.value?.text ?? ""}`).join("\n");
+  const textOf = (/** @type {any} */ part) => (part?.format === "hex" ? `0x${part.text}` : part?.text);
+  const headers = record.headers
+    .map((/** @type {any} */ one) => (one.value ? `${one.name}=${textOf(one.value)}` : one.name))
+    .join("\n");
   const cell = (/** @type {string | undefined} */ text) =>
-    text === undefined ? "" : `"${text.replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;
-  return `${record.partition},${record.offset},${record.timestamp},${record.aborted ? "aborted" : (record.marker ?? "")},${[record.key?.text, record.value?.text, headers].map(cell)}\r\n`;
+    text === undefined ? "" : `"${text.replace(/^(?!-[\d.]+$)[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;
+  return `${record.partition},${record.offset},${record.timestamp},${record.aborted ? "aborted" : (record.marker ?? "")},${[textOf(record.key), textOf(record.value), headers].map(cell)}\r\n`;
 }
 
 /** @param {import("../page.js").Page} page @param {string} topic @param {import("../page.js").Watch} permissions */
@@ -120,6 +124,14 @@ export default function records(page, topic, permissions) {
     page.draw();
   };
 
+  /** Begins anew if the offsets of this search are those of a topic that is gone. @param {any} own @param {any} result */
+  const isReplaced = (own, result) => {
+    if (!own.last || own.last.topicId === result.topicId) return false;
+    toast(`Topic ${topic} was deleted and created again. These are the records of the new one.`);
+    restart(true);
+    return true;
+  };
+
   /** @param {any} own */
   const readMore = (own) => {
     const wanted = own.rows.length + BATCH;
@@ -130,6 +142,7 @@ export default function records(page, topic, permissions) {
         { ...own.given, from: own.from, cursor: own.last?.cursor, limit: wanted - own.rows.length },
         signal,
       );
+      if (isReplaced(own, result)) return false;
       Object.assign(own, {
         last: result,
         head: own.head ?? result.head,
@@ -147,6 +160,7 @@ export default function records(page, topic, permissions) {
     repeat(own, async (signal) => {
       await page.untilVisible();
       const result = await call("read_records", { ...own.given, after: own.head, limit: BATCH }, signal);
+      if (isReplaced(own, result)) return false;
       if (own.head) own.skipped += Number(result.left);
       Object.assign(own, {
         last: { ...result, cursor: null },
@@ -204,22 +218,23 @@ export default function records(page, topic, permissions) {
   const exportAll = () =>
     openDialog(page, {
       title: isFiltered() ? "Export all matches" : "Export all records",
-      text: `The file is made in this tab, up to ${format.bytes(EXPORT_SIZE_MAX)}. The command has no such limit${isFiltered() ? ", and no filter" : ""}.`,
+      text: `The file is made in this tab, up to ${format.bytes(EXPORT_SIZE_MAX)}. The command has no such limit${isFiltered() ? " and no filter" : ""}, and always prints JSON${page.get("aborted") ? " without aborted records and markers" : ""}.`,
       fields: [
         {
           name: "kind",
           label: "Format",
           choices: [
-            ["jsonl", "JSON, a record on each line"],
-            ["csv", "CSV"],
+            ["jsonl", "Lines of JSON with the exact bytes, to copy the records"],
+            ["decoded", "Lines of JSON, decoded by schema"],
+            ["csv", "CSV, for a spreadsheet"],
           ],
         },
       ],
-      command: () => consumeCommand(from() !== "latest" && ["--start", from()]),
+      command: ({ kind }) => consumeCommand(kind === "jsonl" && "--raw", from() !== "latest" && ["--start", from()]),
       verb: "Export",
       run: async ({ kind }, { signal, report }) => {
         const lines = kind === "csv" ? ["partition,offset,timestamp,transaction,key,value,headers\r\n"] : [];
-        let [count, size, cursor] = [0, 0, undefined];
+        let [count, size, cursor, topicId] = [0, 0, undefined, undefined];
         do {
           const result = await call(
             "read_records",
@@ -229,14 +244,17 @@ export default function records(page, topic, permissions) {
           // A file that lacks something must not look complete.
           const lack = result.unavailable.length
             ? `partition ${result.unavailable[0]} is not available`
-            : result.registryError;
+            : (topicId ??= result.topicId) !== result.topicId
+              ? "the topic was deleted meanwhile"
+              : result.registryError;
           if (lack) throw new ApiError(503, { error: `nothing was exported: ${lack}` });
           if (!page.get("partition") && result.covered < result.partitions)
             throw new ApiError(400, {
               error: "the topic has too many partitions for one export; name a range of them",
             });
           for (const record of result.records)
-            size += lines[lines.push((kind === "csv" ? csvLine : jsonLine)(record)) - 1].length;
+            size +=
+              lines[lines.push(kind === "csv" ? csvLine(record) : jsonLine(record, kind === "decoded")) - 1].length;
           if (size > EXPORT_SIZE_MAX)
             throw new ApiError(400, {
               error: "nothing was exported: the file would be too large. Narrow the search, or use the command",
@@ -245,7 +263,10 @@ export default function records(page, topic, permissions) {
           report(h("p", `${format.count(count, "record")} so far, ${format.count(result.left, "offset")} to go.`));
         } while (cursor !== null);
         const href = URL.createObjectURL(new Blob(lines, { type: "application/octet-stream" }));
-        Object.assign(document.createElement("a"), { href, download: `${topic}.${kind}` }).click();
+        Object.assign(document.createElement("a"), {
+          href,
+          download: `${topic}.${kind === "csv" ? "csv" : "jsonl"}`,
+        }).click();
         setTimeout(() => URL.revokeObjectURL(href), 60_000);
         return `${format.count(count, "record")} exported.`;
       },
