@@ -66,7 +66,8 @@ void add_activity(const Services& services, RequestContext& context, wire::Descr
     event.kind = Activity::name_of(one.kind);
     event.node_id = one.node.value();
     event.partition_count = one.partition_count;
-    if (one.partition_count == 0 || !authorizer.is_describe_authorized(ResourceType::topic, one.example.topic)) continue;
+    if (one.partition_count == 0 || !authorizer.is_describe_authorized(ResourceType::topic, one.example.topic))
+      continue;
     event.topic = context.arena().copy(one.example.topic);
     event.partition = one.example.partition.value();
   }
