@@ -45,7 +45,7 @@ class Logins {
 
   // Where users do not log in by name, they all share it.
   [[nodiscard]] const SessionPtr& common_session() const { return common_; }
-  // Sets `token`, and replaces a one-time link. Returns the session that had to make room, if one had.
+  // Sets `token`, and replaces a one-time link. Returns the session that was evicted, or null.
   SessionPtr add(SessionPtr session, Instant now, std::string& token);
   // Null if this token, which may be empty, gives no access.
   SessionPtr find(std::string_view token, Instant now);
