@@ -49,6 +49,9 @@ struct DescribeShareGroupOffsetsResponse {
     int64_t lag = -1;  // records that are not finished; -1: unknown
     int16_t error_code = 0;
     Nullable<String> error_message;
+    int64_t ottla_unfinished = -1;     // the part of the lag that was delivered at least once; -1: unknown
+    int64_t ottla_dead = -1;           // records that were rejected or ran out of attempts, since the last reset
+    String ottla_dead_letter_problem;  // why dead letters of this partition cannot be written; empty: none is stuck
 
     static constexpr auto fields() {
       using M = Partition;
@@ -57,7 +60,10 @@ struct DescribeShareGroupOffsetsResponse {
                           field<&M::leader_epoch>(),
                           field<&M::lag>(since(1)),
                           field<&M::error_code>(),
-                          field<&M::error_message>().nullable());
+                          field<&M::error_message>().nullable(),
+                          field<&M::ottla_unfinished>().tagged(kFirstOttlaTag),
+                          field<&M::ottla_dead>().tagged(kFirstOttlaTag + 1),
+                          field<&M::ottla_dead_letter_problem>().tagged(kFirstOttlaTag + 2));
     }
   };
 
