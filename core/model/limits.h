@@ -224,6 +224,17 @@ inline constexpr size_t kCreatedTopicsListedMax = 10'000;
 inline constexpr size_t kTransactionRecordSizeMax = 512 * kKiB;
 inline constexpr size_t kTransactionalIdsMax = 1'000'000;  // per coordinator
 
+// --- Delivery to share groups (core/broker/share)
+
+inline constexpr size_t kShareMemberIdSizeMax = 36;             // Kafka's number: a UUID as text
+inline constexpr size_t kShareSessionPartitionsMax = 10'000;    // in one session
+inline constexpr size_t kShareSessionsPartitionsMax = 500'000;  // in all sessions of a node
+inline constexpr size_t kShareBatchesPerReadMax = 1024;         // whose headers one read of a partition looks at
+// Batches whose records are delivered a few at a time are kept uncompressed. A larger batch is sent whole.
+inline constexpr size_t kUnpackedBatchSizeMax = 2 * kMiB;
+inline constexpr size_t kUnpackedBatchesSizeMax = 32 * kMiB;
+inline constexpr size_t kDeadLetterWritesMax = 16;  // that a node has in flight, each with one batch
+
 // --- Assignors
 
 // Steps that the sticky assignor takes to balance unequal subscriptions. They are counted and not timed, so that

@@ -23,32 +23,31 @@ group("share.heartbeat.interval.ms", int32, "5000", "Time between heartbeats of 
     .falls_back_to("group.share.heartbeat.interval.ms").no_effect(kNoShareGroups)
     .limited_by("group.share.min.heartbeat.interval.ms", "group.share.max.heartbeat.interval.ms"),
 group("share.record.lock.duration.ms", int32, "30000", "How long a delivered record is held for its consumer.")
-    .at_least(1000).falls_back_to("group.share.record.lock.duration.ms").no_effect(kNoShareGroups)
+    .at_least(1000).falls_back_to("group.share.record.lock.duration.ms")
     .limited_by("group.share.min.record.lock.duration.ms", "group.share.max.record.lock.duration.ms"),
 group("share.delivery.count.limit", int32, "5", "Number of deliveries after which the group gives a record up.")
     .at_least(2)
-    .falls_back_to("group.share.delivery.count.limit").no_effect(kNoShareGroups)
+    .falls_back_to("group.share.delivery.count.limit")
     .limited_by("group.share.min.delivery.count.limit", "group.share.max.delivery.count.limit"),
 group("share.partition.max.record.locks", int32, "2000",
-      "Maximum number of records that are held at once in a partition.").at_least(100)
-    .falls_back_to("group.share.partition.max.record.locks").no_effect(kNoShareGroups)
+      "Maximum number of delivered records of a partition that are not finished.").at_least(100)
+    .falls_back_to("group.share.partition.max.record.locks")
     .limited_by("group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks"),
-group("share.auto.offset.reset", string, "latest", "Where a share group starts to read.").no_effect(kNoShareGroups)
+group("share.auto.offset.reset", string, "latest", "Where a share group starts to read.")
     .follows(setting_validators::kShareOffsetReset),
 group("share.isolation.level", string, "read_uncommitted", "Whether a share group sees records of open transactions.")
-    .one_of("read_committed read_uncommitted").no_effect(kNoShareGroups),
+    .one_of("read_committed read_uncommitted"),
 group("share.renew.acknowledge.enable", boolean, "true",
-      "Lets members of a share group extend the time for which they hold a record.")
-    .no_effect(kNoShareGroups),
+      "Lets members of a share group extend the time for which they hold a record."),
 group("share.assignment.interval.ms", int32, "1000", "Minimum time between two assignments.").at_least(0)
     .falls_back_to("group.share.assignment.interval.ms").no_effect(kNoShareGroups)
     .limited_by("group.share.min.assignment.interval.ms", "group.share.max.assignment.interval.ms"),
 group("share.assignor.offload.enable", boolean, "true", "Computes assignments on other threads.")
     .falls_back_to("group.share.assignor.offload.enable").no_effect(kNoShareGroups),
-group("errors.deadletterqueue.topic.name", string, "", "Topic for records that a share group could not deliver.")
-    .refused(kNoShareGroups),
+group("errors.deadletterqueue.topic.name", string, "", "Topic for records that a share group gives up.")
+    .follows(setting_validators::kDeadLetterTopic),
 group("errors.deadletterqueue.copy.record.enable", boolean, "false",
-      "Copies undelivered records to their topic, instead of only their positions.").no_effect(kNoShareGroups),
+      "Copies undelivered records to their topic, instead of only their positions."),
 
 group("streams.session.timeout.ms", int32, "45000",
       "Time without a heartbeat after which a member is removed from a streams group.").at_least(1)

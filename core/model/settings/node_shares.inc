@@ -29,44 +29,42 @@ node("group.share.assignor.offload.enable", boolean, "true", "Computes share ass
 node("group.share.initialize.retry.interval.ms", int32, "30000", "Pause before share state is initialised again.")
     .at_least(1).no_effect(kNoShareGroups),
 node("group.share.delivery.count.limit", int32, "5", "Number of deliveries after which the group gives a record up.")
-    .between(2, 25)
-    .no_effect(kNoShareGroups),
+    .between(2, 25),
 node("group.share.max.delivery.count.limit", int32, "10",
      "Highest value that a group can set share.delivery.count.limit to.")
-    .between(2, 25).no_effect(kNoShareGroups),
+    .between(2, 25),
 node("group.share.min.delivery.count.limit", int32, "2",
      "Lowest value that a group can set share.delivery.count.limit to.")
-    .between(2, 25).no_effect(kNoShareGroups),
+    .between(2, 25),
 node("group.share.record.lock.duration.ms", int32, "30000", "How long a delivered record is held for its consumer.")
-    .between(1000, 3600000).no_effect(kNoShareGroups),
+    .between(1000, 3600000),
 node("group.share.min.record.lock.duration.ms", int32, "15000",
      "Lowest value that a group can set share.record.lock.duration.ms to.")
-    .between(1000, 3600000).no_effect(kNoShareGroups),
+    .between(1000, 3600000),
 node("group.share.max.record.lock.duration.ms", int32, "60000",
      "Highest value that a group can set share.record.lock.duration.ms to.")
-    .between(1000, 3600000).no_effect(kNoShareGroups),
+    .between(1000, 3600000),
 node("group.share.partition.max.record.locks", int32, "2000",
-     "Maximum number of records that are held at once in a partition.")
-    .between(100, 10000).no_effect(kNoShareGroups),
+     "Maximum number of delivered records of a partition that are not finished.")
+    .between(100, 10000),
 node("group.share.max.partition.max.record.locks", int32, "4000",
      "Highest value that a group can set share.partition.max.record.locks to.")
-    .between(100, 10000).no_effect(kNoShareGroups),
+    .between(100, 10000),
 node("group.share.min.partition.max.record.locks", int32, "100",
      "Lowest value that a group can set share.partition.max.record.locks to.")
-    .between(100, 10000).no_effect(kNoShareGroups),
+    .between(100, 10000),
 node("share.fetch.purgatory.purge.interval.requests", int32, "1000",
      "Number of waiting share fetches after which Kafka removes finished ones from its list.").no_effect(kNoPurgatory),
-node("group.share.max.share.sessions", int32, "2000", "Maximum number of share sessions of a broker.").at_least(1)
-    .no_effect(kNoShareGroups),
+node("group.share.max.share.sessions", int32, "2000", "Maximum number of share sessions of a broker.").at_least(1),
 node("group.share.persister.class.name", string, "org.apache.kafka.server.share.persister.DefaultStatePersister",
      "A class that keeps share state.").refused(kNoJava),
 node("group.share.dlq.manager.class.name", string, "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager",
      "A class that keeps records that could not be delivered.").refused(kNoJava),
 node("errors.deadletterqueue.auto.create.topics.enable", boolean, "false",
-     "Creates topics for records that could not be delivered.").refused(kNoShareGroups),
+     "Creates topics for records that could not be delivered.")
+    .refused("a dead-letter topic is created like any other, and its records wait until it exists"),
 node("errors.deadletterqueue.topic.name.prefix", string, "dlq.", "Prefix of the topics for undelivered records.")
-    .follows(setting_validators::kTopicNamePrefix)
-    .no_effect(kNoShareGroups),
+    .follows(setting_validators::kTopicNamePrefix),
 
 node("share.coordinator.state.topic.num.partitions", int32, "50", "Partitions of __share_group_state.").at_least(1)
     .no_effect(kNoShareGroups),

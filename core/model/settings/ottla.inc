@@ -117,3 +117,9 @@ topic("confluent.value.subject.name.strategy", string, "io.confluent.kafka.seria
 topic("ottla.schema.validation.payload", boolean, "false",
       "Validates the value's schema, and refuses a value that its schema cannot decode. With "
       "confluent.key.schema.validation it decodes the key, too."),
+
+group("ottla.share.retry.backoff.ms", int32, "0",
+      "How long a record of a share group waits after its first failed delivery. The wait doubles with each attempt.")
+    .at_least(0),
+group("ottla.share.retry.backoff.max.ms", int32, "300000", "Longest wait between two deliveries of a record.")
+    .at_least(0),

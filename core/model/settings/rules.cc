@@ -174,6 +174,8 @@ bool is_topic_name_prefix(std::string_view value) {
   return value.size() <= limits::kTopicNameSizeMax && std::all_of(value.begin(), value.end(), is_topic_name_character);
 }
 
+bool is_dead_letter_topic(std::string_view value) { return is_topic_name_prefix(value) && !value.starts_with("__"); }
+
 bool is_gzip_level(std::string_view value) {
   const auto level = read_integer(value);
   return level && (*level == -1 || (*level >= 1 && *level <= 9));

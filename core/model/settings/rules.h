@@ -54,6 +54,7 @@ bool are_throttled_replicas(std::string_view value);
 bool are_counts_of_addresses(std::string_view value);
 bool is_not_empty(std::string_view value);
 bool is_topic_name_prefix(std::string_view value);
+bool is_dead_letter_topic(std::string_view value);
 bool is_gzip_level(std::string_view value);
 bool are_distinct(std::string_view value);
 bool are_consumer_assignors(std::string_view value);
@@ -76,6 +77,8 @@ inline constexpr SettingValidator kCountPerAddress{are_counts_of_addresses,
 inline constexpr SettingValidator kNotEmpty{is_not_empty, "a value that is not empty"};
 inline constexpr SettingValidator kTopicNamePrefix{is_topic_name_prefix,
                                                    "the beginning of a topic name: letters, digits, '.', '_' and '-'"};
+inline constexpr SettingValidator kDeadLetterTopic{
+    is_dead_letter_topic, "nothing, or the name of a topic that does not begin with two underscores"};
 inline constexpr SettingValidator kGzipLevel{is_gzip_level, "-1, or a level from 1 to 9"};
 inline constexpr SettingValidator kDistinct{are_distinct, "a list without duplicates"};
 inline constexpr SettingValidator kConsumerAssignors{are_consumer_assignors, "uniform, range, or both"};

@@ -81,6 +81,6 @@ topic("remote.log.delete.on.disable", boolean, "false",
       "Deletes remote data when tiered storage is turned off for the topic.")
     .no_effect(kNoTiers),
 topic("errors.deadletterqueue.group.enable", boolean, "false",
-      "Lets the topic receive records that a share group could not deliver.").refused(kNoShareGroups),
+      "Lets the topic receive records that a share group could not deliver."),
 topic("internal.segment.bytes", int32, nullptr, "Kafka's tests use it for smaller segments.")
     .internal().no_effect("it is for Kafka's own tests; use segment.bytes"),
