@@ -20,14 +20,26 @@ void GroupContext::apply(const MetadataDelta& delta) {
   }
 }
 
-ConsumerTimeouts GroupContext::consumer_timeouts(std::string_view group) const {
-  const ConfigMap* configs = node == nullptr ? nullptr : image->configs(ConfigResource::Type::group, group);
-  if (configs == nullptr) return {settings.consumer_session_timeout, settings.consumer_heartbeat_interval};
-  SettingValues values(SettingScope::group, node->profile(), node);
+SettingValues group_setting_values(const MetadataImage& image, const SettingValues& node, std::string_view group) {
+  SettingValues values(SettingScope::group, node.profile(), &node);
+  const ConfigMap* configs = image.configs(ConfigResource::Type::group, group);
+  if (configs == nullptr) return values;
   for (const auto& [name, value] : *configs) {
     // A value that was allowed once can be beyond the node's limits today. The node's value applies then.
     [[maybe_unused]] const bool is_allowed = values.set(name, value, ConfigSource::dynamic_group).ok();
   }
+  return values;
+}
+
+SettingValues GroupContext::settings_of(std::string_view group) const {
+  if (node == nullptr) return {SettingScope::group, SettingProfile::node};
+  return group_setting_values(*image, *node, group);
+}
+
+ConsumerTimeouts GroupContext::consumer_timeouts(std::string_view group) const {
+  const ConfigMap* configs = node == nullptr ? nullptr : image->configs(ConfigResource::Type::group, group);
+  if (configs == nullptr) return {settings.consumer_session_timeout, settings.consumer_heartbeat_interval};
+  const SettingValues values = settings_of(group);
   return {Duration::from_ms(values.get(settings::kConsumerSessionTimeoutMs)),
           Duration::from_ms(values.get(settings::kConsumerHeartbeatIntervalMs))};
 }

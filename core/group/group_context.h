@@ -19,6 +19,9 @@ struct ConsumerTimeouts {
   Duration heartbeat_interval;
 };
 
+// The values that the image has for a group, on top of the node's. `node` must outlive the result.
+SettingValues group_setting_values(const MetadataImage& image, const SettingValues& node, std::string_view group);
+
 // It outlives the coordinators. `settings` and `image` are replaced when settings or metadata change.
 struct GroupContext {
   GroupSettings settings;
@@ -35,6 +38,8 @@ struct GroupContext {
   // Replaces `image` by the one after the delta.
   void apply(const MetadataDelta& delta);
 
+  // The settings of the scope `group`: the group's own values, and the node's where it has none.
+  [[nodiscard]] SettingValues settings_of(std::string_view group) const;
   // From the group's own settings; the node's where it has none.
   [[nodiscard]] ConsumerTimeouts consumer_timeouts(std::string_view group) const;
 };

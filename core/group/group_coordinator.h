@@ -1,13 +1,13 @@
 // The coordinator of the groups that hash to one partition of __consumer_offsets. It is a coordinator shard: see
 // core/state_machine/coordinator_shard.h.
 //
-// It dispatches each request to one of three parts, which do not know each other:
+// It dispatches each request to one of its parts, which do not know each other:
 //
 //   offsets/committed_offsets.h   committed offsets
 //   classic/classic_groups.h      groups of the classic protocol
 //   consumer/consumer_groups.h    groups of the consumer protocol (KIP-848)
 //
-// A group has one protocol at a time. The coordinator itself does the work that concerns several parts: a group is
+// A group is of one kind at a time (group_kind.h). The coordinator itself does the work that concerns several parts: a group is
 // upgraded or downgraded (migration.cc), is deleted, or expires. All parts read the same hard state
 // (state/group_state.h).
 //
@@ -23,20 +23,12 @@
 #include "core/group/classic/classic_groups.h"
 #include "core/group/consumer/consumer_groups.h"
 #include "core/group/group_context.h"
-#include "core/group/group_reply.h"
+#include "core/group/group_kind.h"
 #include "core/group/offsets/committed_offsets.h"
 #include "core/group/state/group_state.h"
 #include "core/wire/messages/16_list_groups.h"
 
 namespace ottla {
-
-// An entry of ListGroups.
-struct ListedGroup {
-  std::string id;
-  std::string protocol_type;
-  std::string_view state;
-  std::string_view type;  // "Classic", "Consumer"
-};
 
 class GroupCoordinator final : public CoordinatorShard {
  public:
@@ -92,23 +84,24 @@ class GroupCoordinator final : public CoordinatorShard {
   }
   void on_loaded(Instant now, Timestamp wall) override;
   void on_rolled_back(ErrorCode reason) override;
-  void on_unloaded(ErrorCode reason) override { classic_.fail_pending_requests(reason); }
+  void on_unloaded(ErrorCode reason) override;
   void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
 
  private:
-  [[nodiscard]] bool exists(std::string_view group) const {
-    return classic_.find(group) != nullptr || consumers_.has(group) || offsets_.has(group);
-  }
+  // Null: there is no such group, or it has only offsets.
+  [[nodiscard]] GroupKind* kind_of(std::string_view group) const;
+  // group_id_not_found if the group is of another kind.
+  [[nodiscard]] GroupError check_kind(std::string_view group, const GroupKind& expected) const;
+  [[nodiscard]] bool exists(std::string_view group) const { return kind_of(group) != nullptr || offsets_.has(group); }
   [[nodiscard]] ErrorCode check_commit(const Committer& committer) const;
   template <class Request>
   void commit(const Request& request, const Committer& committer, GroupReplyPtr reply);
   [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const;
-  ErrorCode remove_consumer_group(std::string_view group);
   bool expire_some();
 
   // migration.cc
-  [[nodiscard]] bool convert_to_consumer_group(const std::string& group);
+  bool convert_to_consumer_group(const std::string& group);
   bool upgrade(const ClassicGroup& group);
   bool downgrade_without(std::string_view group, std::string_view leaving);
 
@@ -118,6 +111,7 @@ class GroupCoordinator final : public CoordinatorShard {
   CommittedOffsets offsets_;
   ClassicGroups classic_;
   ConsumerGroups consumers_;
+  std::vector<GroupKind*> kinds_{&classic_, &consumers_};
   Instant expire_at_;                         // the next check for expired offsets and groups
   OffsetKey expire_from_ = first_key_of({});  // where that check continues
   wire::Arena arena_;                         // for replay

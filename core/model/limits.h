@@ -215,6 +215,10 @@ inline constexpr size_t kGroupStringSizeMax = 15 * kKiB;
 inline constexpr size_t kPatternSizeMax = 8 * kKiB;
 inline constexpr size_t kPatternProgramMax = 4'000;
 inline constexpr int kPatternDepthMax = 200;
+// The topology of a streams group. A topic counts each time that a subtopology names it.
+inline constexpr size_t kSubtopologiesMax = 1000;
+inline constexpr size_t kTopologyTopicsMax = 10'000;
+inline constexpr size_t kStreamsTasksMax = 50'000;  // active tasks of a group; an assignment must fit into one batch
 // The latest new topics that a broker lists for its groups. A group that has missed more matches all topics again.
 inline constexpr size_t kCreatedTopicsListedMax = 10'000;
 

@@ -158,6 +158,12 @@ inline constexpr IntegerSetting kGroupInitialRebalanceDelayMs{SettingScope::node
 inline constexpr IntegerSetting kGroupMaxSessionTimeoutMs{SettingScope::node, "group.max.session.timeout.ms"};
 inline constexpr IntegerSetting kGroupMaxSize{SettingScope::node, "group.max.size"};
 inline constexpr IntegerSetting kGroupMinSessionTimeoutMs{SettingScope::node, "group.min.session.timeout.ms"};
+inline constexpr IntegerSetting kGroupStreamsMaxSize{SettingScope::node, "group.streams.max.size"};
+inline constexpr IntegerSetting kStreamsHeartbeatIntervalMs{SettingScope::group, "streams.heartbeat.interval.ms"};
+inline constexpr IntegerSetting kStreamsInitialRebalanceDelayMs{SettingScope::group,
+                                                                "streams.initial.rebalance.delay.ms"};
+inline constexpr IntegerSetting kStreamsNumStandbyReplicas{SettingScope::group, "streams.num.standby.replicas"};
+inline constexpr IntegerSetting kStreamsSessionTimeoutMs{SettingScope::group, "streams.session.timeout.ms"};
 inline constexpr IntegerSetting kOffsetMetadataMaxBytes{SettingScope::node, "offset.metadata.max.bytes"};
 inline constexpr IntegerSetting kOffsetsCommitTimeoutMs{SettingScope::node, "offsets.commit.timeout.ms"};
 inline constexpr IntegerSetting kOffsetsRetentionCheckIntervalMs{SettingScope::node,

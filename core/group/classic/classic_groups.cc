@@ -17,9 +17,13 @@ ClassicGroup* ClassicGroups::find_mutable(std::string_view group) {
   return found == soft_state_.groups.end() ? nullptr : &found->second;
 }
 
-bool ClassicGroups::is_empty(std::string_view group) const {
-  const ClassicGroup* found = find(group);
-  return found == nullptr || found->state == ClassicGroupState::empty;
+bool ClassicGroups::is_empty(std::string_view group) const { return find(group)->state == ClassicGroupState::empty; }
+
+bool ClassicGroups::may_expire(std::string_view group) const { return is_empty(group) && find(group)->pending.empty(); }
+
+void ClassicGroups::list(std::vector<ListedGroup>& groups) const {
+  for (const auto& [id, group] : soft_state_.groups)
+    groups.push_back({id, group.protocol_type.value_or(""), text(group.state), type()});
 }
 
 void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out) {
@@ -509,6 +513,7 @@ void ClassicGroups::heartbeat(const wire::HeartbeatRequest& request, GroupReplyP
 // --- Offset commits
 
 ErrorCode ClassicGroups::check_commit(const Committer& committer) const {
+  if (is_empty(committer.group)) return committer.generation < 0 ? ErrorCode::none : ErrorCode::unknown_member_id;
   const ClassicGroup& group = *find(committer.group);
   if (committer.is_standalone()) {
     if (!committer.in_transaction) return ErrorCode::unknown_member_id;
@@ -523,12 +528,22 @@ ErrorCode ClassicGroups::check_commit(const Committer& committer) const {
   return ErrorCode::none;
 }
 
-void ClassicGroups::on_offset_commit(std::string_view of, std::string_view id) {
-  ClassicGroup* group = find_mutable(of);
-  if (group == nullptr ||
-      (group->state != ClassicGroupState::stable && group->state != ClassicGroupState::preparing_rebalance))
-    return;
-  if (ClassicMember* member = group->find(id)) renew_session(*group, *member);
+void ClassicGroups::on_offset_commit(const Committer& committer) {
+  ClassicGroup& group = *find_mutable(committer.group);
+  if (group.state != ClassicGroupState::stable && group.state != ClassicGroupState::preparing_rebalance) return;
+  if (ClassicMember* member = group.find(committer.member)) renew_session(group, *member);
+}
+
+// Only consumers have subscriptions that we can read. Any offset of another group may be in use.
+ErrorCode ClassicGroups::check_offset_delete(std::string_view group) const {
+  return is_empty(group) || find(group)->uses_consumer_protocol() ? ErrorCode::none : ErrorCode::non_empty_group;
+}
+
+OffsetUsage ClassicGroups::offset_usage(std::string_view id) const {
+  const ClassicGroup* group = find(id);
+  return {.is_subscribed_to = [group](std::string_view topic) { return group->is_subscribed_to(topic); },
+          .may_expire = group->offsets_may_expire(),
+          .empty_since = group->empty_since()};
 }
 
 // --- LeaveGroup

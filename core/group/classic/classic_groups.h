@@ -19,13 +19,13 @@
 #include "core/group/classic/classic_group.h"
 #include "core/group/classic/classic_protocol.h"
 #include "core/group/group_context.h"
-#include "core/group/group_reply.h"
+#include "core/group/group_kind.h"
 #include "core/group/state/group_state.h"
 #include "core/wire/messages/15_describe_groups.h"
 
 namespace ottla {
 
-class ClassicGroups {
+class ClassicGroups final : public GroupKind {
  public:
   ClassicGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state)
       : context_(context), writer_(writer), hard_state_(hard_state) {}
@@ -38,18 +38,8 @@ class ClassicGroups {
 
   // --- For the rest of the coordinator
   [[nodiscard]] const ClassicGroup* find(std::string_view group) const;
-  // True when the group has no members, and when there is no such group.
-  [[nodiscard]] bool is_empty(std::string_view group) const;
-  // In the order of their ids.
-  [[nodiscard]] const std::map<std::string, ClassicGroup, std::less<>>& all() const { return soft_state_.groups; }
-  // Whether the client may commit offsets in a group that has members.
-  [[nodiscard]] ErrorCode check_commit(const Committer& committer) const;
-  // An offset commit renews the member's session.
-  void on_offset_commit(std::string_view group, std::string_view member);
   // `out` keeps views of the group: they are valid until the next turn.
   static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out);
-  // Removes a group without members, and its record. The error is the writer's; then nothing has happened.
-  ErrorCode remove(std::string_view group);
 
   // --- Upgrade and downgrade. The caller writes the records.
   // The group has become a consumer group. Requests that wait here get REBALANCE_IN_PROGRESS.
@@ -57,12 +47,24 @@ class ClassicGroups {
   // The group was a consumer group. It begins with a rebalance: some members may not have reconciled their assignment.
   void on_downgrade(ClassicGroup group);
 
-  // --- Soft state
+  // --- GroupKind
+  [[nodiscard]] std::string_view type() const override { return "Classic"; }
+  [[nodiscard]] bool has(std::string_view group) const override { return find(group) != nullptr; }
+  void list(std::vector<ListedGroup>& groups) const override;
+  [[nodiscard]] bool is_empty(std::string_view group) const override;
+  // Not while a client that was given a member id has yet to join with it.
+  [[nodiscard]] bool may_expire(std::string_view group) const override;
+  ErrorCode remove(std::string_view group) override;
+  [[nodiscard]] ErrorCode check_commit(const Committer& committer) const override;
+  // An offset commit renews the member's session.
+  void on_offset_commit(const Committer& committer) override;
+  [[nodiscard]] ErrorCode check_offset_delete(std::string_view group) const override;
+  [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const override;
   // Starts a new session for every member in the records.
-  void on_loaded(Instant now, Timestamp wall);
-  void fail_pending_requests(ErrorCode reason);
-  void tick(Instant now, Timestamp wall);
-  [[nodiscard]] Instant next_deadline() const {
+  void on_loaded(Instant now, Timestamp wall) override;
+  void fail_pending_requests(ErrorCode reason) override;
+  void tick(Instant now, Timestamp wall) override;
+  [[nodiscard]] Instant next_deadline() const override {
     return soft_state_.timer_queue.empty() ? Instant::never() : soft_state_.timer_queue.begin()->first;
   }
 

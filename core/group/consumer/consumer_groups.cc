@@ -32,9 +32,8 @@ Partitions partitions_of(const wire::Array<wire::ConsumerGroupHeartbeatRequest::
 }
 
 void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
-                               bool is_classic, GroupReplyPtr reply) {
-  if (const HeartbeatError failure = check(request, is_classic, reply->version()))
-    return refuse(std::move(reply), failure);
+                               const GroupError& conflict, GroupReplyPtr reply) {
+  if (const GroupError failure = check(request, conflict, reply->version())) return refuse(std::move(reply), failure);
   if (request.member_epoch < 0) return leave(request, std::move(reply));
   for (const wire::String& topic : request.subscribed_topic_names.or_empty()) {
     if (!reply->is_topic_authorized(GroupReply::TopicUse::subscription, topic.view()))
@@ -44,7 +43,7 @@ void ConsumerGroups::heartbeat(const wire::ConsumerGroupHeartbeatRequest& reques
   update.client = reply.get();
   update.group = request.group_id.view();
   load_group_epoch(update);
-  if (const HeartbeatError failure = find_member(request, update)) return refuse(std::move(reply), failure);
+  if (const GroupError failure = find_member(request, update)) return refuse(std::move(reply), failure);
   update.old_assignment = update.current;
   apply_request(request, client, update);
   std::optional<Partitions> owned;
@@ -83,20 +82,20 @@ ErrorCode ConsumerGroups::update_assignment(MemberUpdate& update, const std::opt
   return error;
 }
 
-ConsumerGroups::HeartbeatError ConsumerGroups::check(const wire::ConsumerGroupHeartbeatRequest& request,
-                                                     bool is_classic, wire::Version version) const {
-  if (HeartbeatError failure = validate_request(request, version)) return failure;
-  if (is_classic) return {ErrorCode::group_id_not_found, "The group uses the classic protocol."};
+GroupError ConsumerGroups::check(const wire::ConsumerGroupHeartbeatRequest& request, const GroupError& conflict,
+                                 wire::Version version) const {
+  if (GroupError failure = validate_request(request, version)) return failure;
+  if (conflict) return conflict;
   if (request.member_epoch != 0 && !has(request.group_id.view())) {
     return {ErrorCode::group_id_not_found, "There is no such group."};
   }
   return {};
 }
 
-ConsumerGroups::HeartbeatError ConsumerGroups::validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
-                                                                wire::Version version) const {
+GroupError ConsumerGroups::validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
+                                            wire::Version version) const {
   constexpr size_t kMax = limits::kGroupStringSizeMax;
-  const auto invalid = [](std::string reason) { return HeartbeatError{ErrorCode::invalid_request, std::move(reason)}; };
+  const auto invalid = [](std::string reason) { return GroupError{ErrorCode::invalid_request, std::move(reason)}; };
   if (request.group_id.empty()) return invalid("GroupId can't be empty.");
   if (request.group_id.size() > kMax || request.member_id.size() > kMax ||
       request.instance_id.or_empty().size() > kMax) {
@@ -153,8 +152,7 @@ void ConsumerGroups::replace_static_member(MemberUpdate& update, const std::stri
   update.current.revoking.clear();
 }
 
-ConsumerGroups::HeartbeatError ConsumerGroups::find_member(const wire::ConsumerGroupHeartbeatRequest& request,
-                                                           MemberUpdate& update) const {
+GroupError ConsumerGroups::find_member(const wire::ConsumerGroupHeartbeatRequest& request, MemberUpdate& update) const {
   const bool joins = request.member_epoch == 0;
   update.id = request.member_id.view();
   if (update.id.empty()) update.id = Uuid::random(*context_.entropy).text();
@@ -293,7 +291,7 @@ void ConsumerGroups::send_response(const wire::ConsumerGroupHeartbeatRequest& re
   writer_.respond(std::move(reply));
 }
 
-void ConsumerGroups::refuse(GroupReplyPtr reply, const HeartbeatError& failure) {
+void ConsumerGroups::refuse(GroupReplyPtr reply, const GroupError& failure) {
   wire::ConsumerGroupHeartbeatResponse response;
   response.error_code = static_cast<int16_t>(failure.error);
   if (!failure.message.empty()) response.error_message = wire::String(std::string_view(failure.message));
@@ -526,6 +524,21 @@ bool ConsumerGroups::remove(std::string_view group, std::string_view member) {
   changes.changed = now_;
   changes.epoch_bumped = true;
   return true;
+}
+
+ErrorCode ConsumerGroups::remove(std::string_view group) {
+  CoordinatorRecords records;
+  add_tombstones(records, group);
+  const ErrorCode error = writer_.write(records);
+  if (error == ErrorCode::none) drop_soft_state(group);
+  return error;
+}
+
+void ConsumerGroups::list(std::vector<ListedGroup>& groups) const {
+  hard_state_.consumer_groups.for_each([&](const std::string& id, const ConsumerGroup&) {
+    groups.push_back({id, "consumer", state(id), type()});
+    return true;
+  });
 }
 
 void ConsumerGroups::add_tombstones(CoordinatorRecords& records, std::string_view group) const {

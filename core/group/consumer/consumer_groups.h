@@ -27,7 +27,7 @@
 #include "core/base/pattern.h"
 #include "core/group/classic/classic_protocol.h"
 #include "core/group/group_context.h"
-#include "core/group/group_reply.h"
+#include "core/group/group_kind.h"
 #include "core/group/state/group_state.h"
 #include "core/model/limits.h"
 #include "core/wire/messages/68_consumer_group_heartbeat.h"
@@ -40,7 +40,7 @@ inline constexpr Pattern::Bounds kPatternBounds{.text_size_max = limits::kPatter
                                                 .program_size_max = limits::kPatternProgramMax,
                                                 .depth_max = limits::kPatternDepthMax};
 
-class ConsumerGroups {
+class ConsumerGroups final : public GroupKind {
  public:
   // Called before a member is removed. True: the group was downgraded to the classic protocol, without that member.
   using Downgrade = std::function<bool(std::string_view group, std::string_view leaving)>;
@@ -48,9 +48,9 @@ class ConsumerGroups {
   ConsumerGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state, Downgrade downgrade)
       : context_(context), writer_(writer), hard_state_(hard_state), downgrade_(std::move(downgrade)) {}
 
-  // `is_classic`: there is a group with this id, and all its members are of the classic protocol.
-  void heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client, bool is_classic,
-                 GroupReplyPtr reply);
+  // `conflict`: the error for a group id that belongs to another kind.
+  void heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
+                 const GroupError& conflict, GroupReplyPtr reply);
   // False: the request is invalid whatever the state of the group.
   [[nodiscard]] bool is_valid(const wire::ConsumerGroupHeartbeatRequest& request, wire::Version version) const {
     return !validate_request(request, version);
@@ -73,8 +73,20 @@ class ConsumerGroups {
   void start_sessions(std::string_view group);
 
   // --- For the rest of the coordinator
-  [[nodiscard]] bool has(std::string_view group) const { return hard_state_.consumer_groups.find(group) != nullptr; }
-  [[nodiscard]] bool is_empty(std::string_view group) const;
+  [[nodiscard]] bool has(std::string_view group) const override {
+    return hard_state_.consumer_groups.find(group) != nullptr;
+  }
+  [[nodiscard]] bool is_empty(std::string_view group) const override;
+  [[nodiscard]] std::string_view type() const override { return "Consumer"; }
+  void list(std::vector<ListedGroup>& groups) const override;
+  ErrorCode remove(std::string_view group) override;
+  [[nodiscard]] ErrorCode check_offset_fetch(std::string_view group, std::string_view member,
+                                             int32_t epoch) const override {
+    return member.empty() && epoch < 0 ? ErrorCode::none : check_member(group, member, epoch);
+  }
+  [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const override {
+    return {.is_subscribed_to = [this, group](std::string_view topic) { return is_subscribed_to(group, topic); }};
+  }
   [[nodiscard]] size_t member_count(std::string_view group) const;
   [[nodiscard]] bool is_subscribed_to(std::string_view group, std::string_view topic) const;
   [[nodiscard]] std::string_view state(std::string_view group) const;
@@ -82,14 +94,14 @@ class ConsumerGroups {
   // Validates a member's id and epoch: none, unknown_member_id, stale_member_epoch, illegal_generation.
   [[nodiscard]] ErrorCode check_member(std::string_view group, std::string_view member, int32_t epoch) const;
   // Whether the client may commit offsets.
-  [[nodiscard]] ErrorCode check_commit(const Committer& committer) const;
+  [[nodiscard]] ErrorCode check_commit(const Committer& committer) const override;
   // Removes an empty group.
   void add_tombstones(CoordinatorRecords& records, std::string_view group) const;
 
   // --- Soft state: sessions
-  void on_loaded(Instant now, Timestamp wall);
-  void tick(Instant now, Timestamp wall);
-  [[nodiscard]] Instant next_deadline() const { return next_deadline_; }
+  void on_loaded(Instant now, Timestamp wall) override;
+  void tick(Instant now, Timestamp wall) override;
+  [[nodiscard]] Instant next_deadline() const override { return next_deadline_; }
 
  private:
   struct Session {
@@ -112,11 +124,6 @@ class ConsumerGroups {
     };
     std::map<std::string, GroupChanges, std::less<>> groups;
   };
-  struct HeartbeatError {
-    ErrorCode error = ErrorCode::none;
-    std::string message = {};
-    explicit operator bool() const { return error != ErrorCode::none; }
-  };
   using TopicsByPattern = std::map<std::string, std::vector<std::string>, std::less<>>;
   // One request of a member: its state before and after, and the records to write.
   struct MemberUpdate {
@@ -137,11 +144,11 @@ class ConsumerGroups {
   };
 
   // ConsumerGroupHeartbeat
-  [[nodiscard]] HeartbeatError validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
-                                                wire::Version version) const;
-  [[nodiscard]] HeartbeatError check(const wire::ConsumerGroupHeartbeatRequest& request, bool is_classic,
-                                     wire::Version version) const;
-  HeartbeatError find_member(const wire::ConsumerGroupHeartbeatRequest& request, MemberUpdate& update) const;
+  [[nodiscard]] GroupError validate_request(const wire::ConsumerGroupHeartbeatRequest& request,
+                                            wire::Version version) const;
+  [[nodiscard]] GroupError check(const wire::ConsumerGroupHeartbeatRequest& request, const GroupError& conflict,
+                                 wire::Version version) const;
+  GroupError find_member(const wire::ConsumerGroupHeartbeatRequest& request, MemberUpdate& update) const;
   void load_group_epoch(MemberUpdate& update) const;
   void replace_static_member(MemberUpdate& update, const std::string& static_member_id) const;
   void apply_request(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
@@ -150,7 +157,7 @@ class ConsumerGroups {
   void maybe_bump_group_epoch(MemberUpdate& update);
   void send_response(const wire::ConsumerGroupHeartbeatRequest& request, const MemberUpdate& update,
                      GroupReplyPtr reply);
-  void refuse(GroupReplyPtr reply, const HeartbeatError& failure);
+  void refuse(GroupReplyPtr reply, const GroupError& failure);
   [[nodiscard]] Duration heartbeat_interval_for(const MemberUpdate& update) const;
 
   // Subscriptions

@@ -4,7 +4,6 @@
 // topics are subscribed, and passes the results in. It has no soft state either: all that it returns is in the log.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,7 +11,7 @@
 #include <vector>
 
 #include "core/group/group_context.h"
-#include "core/group/group_reply.h"
+#include "core/group/group_kind.h"
 #include "core/group/state/group_state.h"
 #include "core/wire/messages/08_offset_commit.h"
 #include "core/wire/messages/09_offset_fetch.h"
@@ -20,13 +19,6 @@
 #include "core/wire/messages/47_offset_delete.h"
 
 namespace ottla {
-
-// Which of a group's offsets are in use.
-struct OffsetUsage {
-  std::function<bool(std::string_view topic)> is_subscribed_to;  // the topic is subscribed: its offsets stay
-  bool may_expire = true;
-  Timestamp empty_since = Timestamp::none();  // when the last member left, if the group had members
-};
 
 class CommittedOffsets {
  public:

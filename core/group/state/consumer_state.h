@@ -36,6 +36,35 @@ struct MemberKeyLess {
   }
 };
 
+// Calls `visit(member id, value)` for the entries of one group in a TimelineMap by MemberKey, in the order of the ids.
+template <class Map, class Visit>
+void for_each_member(const Map& map, std::string_view group, Visit&& visit) {
+  map.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& value) {
+    if (key.group == group) visit(key.member, value);
+    return key.group == group;
+  });
+}
+// The id of the first such entry for which `matches(member id, value)` holds, or null.
+template <class Map, class Matches>
+const std::string* find_member_if(const Map& map, std::string_view group, Matches&& matches) {
+  const std::string* found = nullptr;
+  map.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& value) {
+    if (key.group == group && matches(key.member, value)) found = &key.member;
+    return key.group == group && found == nullptr;
+  });
+  return found;
+}
+template <class Map>
+bool has_members(const Map& map, std::string_view group) {
+  return find_member_if(map, group, [](const auto&, const auto&) { return true; }) != nullptr;
+}
+template <class Map>
+size_t count_members(const Map& map, std::string_view group) {
+  size_t count = 0;
+  for_each_member(map, group, [&](const auto&, const auto&) { ++count; });
+  return count;
+}
+
 struct AssignedPartition {
   TopicId topic;
   PartitionIndex partition;

@@ -51,36 +51,38 @@ group("errors.deadletterqueue.copy.record.enable", boolean, "false",
 
 group("streams.session.timeout.ms", int32, "45000",
       "Time without a heartbeat after which a member is removed from a streams group.").at_least(1)
-    .falls_back_to("group.streams.session.timeout.ms").no_effect(kNoStreamsGroups)
+    .falls_back_to("group.streams.session.timeout.ms")
     .limited_by("group.streams.min.session.timeout.ms", "group.streams.max.session.timeout.ms"),
 group("streams.heartbeat.interval.ms", int32, "5000", "Time between heartbeats of a streams group's members.")
-    .at_least(1).falls_back_to("group.streams.heartbeat.interval.ms").no_effect(kNoStreamsGroups)
+    .at_least(1).falls_back_to("group.streams.heartbeat.interval.ms")
+    .embedded("500", "as group.consumer.heartbeat.interval.ms")
     .limited_by("group.streams.min.heartbeat.interval.ms", "group.streams.max.heartbeat.interval.ms"),
 group("streams.num.standby.replicas", int32, "0", "Number of standby replicas of a task.").at_least(0)
-    .falls_back_to("group.streams.num.standby.replicas").no_effect(kNoStreamsGroups)
+    .falls_back_to("group.streams.num.standby.replicas")
     .limited_by("", "group.streams.max.standby.replicas"),
 group("streams.initial.rebalance.delay.ms", int32, "3000",
       "How long the first member of a streams group waits for others.")
-    .at_least(0).falls_back_to("group.streams.initial.rebalance.delay.ms").no_effect(kNoStreamsGroups),
+    .at_least(0).falls_back_to("group.streams.initial.rebalance.delay.ms")
+    .embedded("0", "as group.initial.rebalance.delay.ms"),
 group("streams.assignment.interval.ms", int32, "1000", "Minimum time between two assignments.").at_least(0)
-    .falls_back_to("group.streams.assignment.interval.ms").no_effect(kNoStreamsGroups)
+    .falls_back_to("group.streams.assignment.interval.ms").no_effect(kAssignsAtOnce)
     .limited_by("group.streams.min.assignment.interval.ms", "group.streams.max.assignment.interval.ms"),
 group("streams.assignor.offload.enable", boolean, "true", "Computes assignments on other threads.")
-    .falls_back_to("group.streams.assignor.offload.enable").no_effect(kNoStreamsGroups),
+    .falls_back_to("group.streams.assignor.offload.enable").no_effect(kOneLoop),
 group("streams.task.offset.interval.ms", int32, "60000",
       "Time between reports of members about the offsets of their tasks.")
-    .at_least(1).falls_back_to("group.streams.task.offset.interval.ms").no_effect(kNoStreamsGroups)
+    .at_least(1).falls_back_to("group.streams.task.offset.interval.ms").no_effect(kNoWarmupTasks)
     .limited_by("group.streams.min.task.offset.interval.ms", ""),
 group("streams.num.warmup.replicas", int32, "2", "Number of warm-up replicas that catch up before tasks move to them.")
     .at_least(0)
-    .falls_back_to("group.streams.num.warmup.replicas").no_effect(kNoStreamsGroups)
+    .falls_back_to("group.streams.num.warmup.replicas").no_effect(kNoWarmupTasks)
     .limited_by("", "group.streams.max.warmup.replicas"),
 group("streams.rack.aware.assignment.tags", list, "", "Tags of members; standby tasks are spread over their values.")
     .follows(setting_validators::kDistinct).falls_back_to("group.streams.rack.aware.assignment.tags")
-    .no_effect(kNoStreamsGroups),
+    .no_effect(kOneTaskAssignor),
 group("streams.acceptable.recovery.lag", int64, "10000", "Lag below which a replica of a task counts as caught up.")
     .at_least(0)
-    .falls_back_to("group.streams.acceptable.recovery.lag").no_effect(kNoStreamsGroups),
+    .falls_back_to("group.streams.acceptable.recovery.lag").no_effect(kNoWarmupTasks),
 group("streams.assignor.name", string, nullptr, "The task assignor of a streams group.")
     .one_of("sticky")
-    .no_effect(kNoStreamsGroups),
+    .no_effect(kOneTaskAssignor),

@@ -2,9 +2,7 @@
 
 node("group.coordinator.rebalance.protocols", list, "classic,consumer,streams", "Group protocols that clients can use.")
     .one_of("classic consumer share streams")
-    .only("classic consumer", "share and streams groups are not built; classic and consumer groups are")
-    .ours("classic,consumer", "the streams group protocol is not built")
-    .no_effect("classic and consumer groups are always served"),
+    .no_effect("all protocols are served; the features share.version and streams.version switch theirs off"),
 node("group.coordinator.threads", int32, "4", "Threads of the coordinator.").at_least(1).no_effect(kOneLoop),
 node("group.coordinator.background.threads", int32, "2", "Threads that compute assignments.").at_least(1)
     .no_effect(kOneLoop),
@@ -75,53 +73,53 @@ node("group.consumer.regex.refresh.interval.ms", int32, "600000",
     .no_effect("expressions are matched when topics change"),
 
 node("group.streams.session.timeout.ms", int32, "45000",
-     "Time without a heartbeat after which a member is removed from a streams group.").at_least(1)
-    .no_effect(kNoStreamsGroups),
+     "Time without a heartbeat after which a member is removed from a streams group.").at_least(1),
 node("group.streams.min.session.timeout.ms", int32, "45000",
-     "Lowest value that a group can set streams.session.timeout.ms to.").at_least(1).no_effect(kNoStreamsGroups),
+     "Lowest value that a group can set streams.session.timeout.ms to.").at_least(1),
 node("group.streams.max.session.timeout.ms", int32, "60000",
      "Highest value that a group can set streams.session.timeout.ms to.")
-    .at_least(1).no_effect(kNoStreamsGroups),
+    .at_least(1),
 node("group.streams.heartbeat.interval.ms", int32, "5000", "Time between heartbeats of streams groups' members.")
-    .at_least(1).no_effect(kNoStreamsGroups),
+    .at_least(1)
+    .embedded("500", "as group.consumer.heartbeat.interval.ms"),
 node("group.streams.min.heartbeat.interval.ms", int32, "5000",
-     "Lowest value that a group can set streams.heartbeat.interval.ms to.").at_least(1).no_effect(kNoStreamsGroups),
+     "Lowest value that a group can set streams.heartbeat.interval.ms to.").at_least(1)
+    .embedded("500", "as group.consumer.heartbeat.interval.ms"),
 node("group.streams.max.heartbeat.interval.ms", int32, "15000",
-     "Highest value that a group can set streams.heartbeat.interval.ms to.").at_least(1).no_effect(kNoStreamsGroups),
-node("group.streams.max.size", int32, kUnlimited, "Maximum number of members of a streams group.").at_least(1)
-    .no_effect(kNoStreamsGroups),
-node("group.streams.num.standby.replicas", int32, "0", "Number of standby replicas of a task.").at_least(0)
-    .no_effect(kNoStreamsGroups),
+     "Highest value that a group can set streams.heartbeat.interval.ms to.").at_least(1),
+node("group.streams.max.size", int32, kUnlimited, "Maximum number of members of a streams group.").at_least(1),
+node("group.streams.num.standby.replicas", int32, "0", "Number of standby replicas of a task.").at_least(0),
 node("group.streams.max.standby.replicas", int32, "2",
      "Highest value that a group can set streams.num.standby.replicas to.")
-    .at_least(0).no_effect(kNoStreamsGroups),
+    .at_least(0),
 node("group.streams.initial.rebalance.delay.ms", int32, "3000",
-     "How long the first member of a streams group waits for others.").at_least(0).no_effect(kNoStreamsGroups),
+     "How long the first member of a streams group waits for others.").at_least(0)
+    .embedded("0", "as group.initial.rebalance.delay.ms"),
 node("group.streams.assignment.interval.ms", int32, "1000", "Minimum time between two assignments of a streams group.")
-    .at_least(0).no_effect(kNoStreamsGroups),
+    .at_least(0).no_effect(kAssignsAtOnce),
 node("group.streams.min.assignment.interval.ms", int32, "0",
-     "Lowest value that a group can set streams.assignment.interval.ms to.").at_least(0).no_effect(kNoStreamsGroups),
+     "Lowest value that a group can set streams.assignment.interval.ms to.").at_least(0).no_effect(kAssignsAtOnce),
 node("group.streams.max.assignment.interval.ms", int32, "15000",
-     "Highest value that a group can set streams.assignment.interval.ms to.").at_least(0).no_effect(kNoStreamsGroups),
-node("group.streams.assignors", list, "sticky", "Task assignors that groups can choose.").no_effect(kNoStreamsGroups),
+     "Highest value that a group can set streams.assignment.interval.ms to.").at_least(0).no_effect(kAssignsAtOnce),
+node("group.streams.assignors", list, "sticky", "Task assignors that groups can choose.").no_effect(kOneTaskAssignor),
 node("group.streams.assignor.offload.enable", boolean, "true", "Computes task assignments on other threads.")
-    .no_effect(kNoStreamsGroups),
+    .no_effect(kOneLoop),
 node("group.streams.task.offset.interval.ms", int32, "60000",
      "Time between reports of members about the offsets of their tasks.")
-    .at_least(1).no_effect(kNoStreamsGroups),
+    .at_least(1).no_effect(kNoWarmupTasks),
 node("group.streams.min.task.offset.interval.ms", int32, "15000",
-     "Lowest value that a group can set streams.task.offset.interval.ms to.").at_least(1).no_effect(kNoStreamsGroups),
+     "Lowest value that a group can set streams.task.offset.interval.ms to.").at_least(1).no_effect(kNoWarmupTasks),
 node("group.streams.num.warmup.replicas", int32, "2", "Number of warm-up replicas that catch up before tasks move to them.")
     .at_least(0)
-    .no_effect(kNoStreamsGroups),
+    .no_effect(kNoWarmupTasks),
 node("group.streams.max.warmup.replicas", int32, "20",
      "Highest value that a group can set streams.num.warmup.replicas to.")
-    .at_least(0).no_effect(kNoStreamsGroups),
+    .at_least(0).no_effect(kNoWarmupTasks),
 node("group.streams.rack.aware.assignment.tags", list, "",
      "Tags of members; standby tasks are spread over their values.")
-    .no_effect(kNoStreamsGroups),
+    .no_effect(kOneTaskAssignor),
 node("group.streams.topology.description.plugin.class", class_name, nullptr,
      "A class that keeps descriptions of topologies.").refused(kNoJava),
 node("group.streams.acceptable.recovery.lag", int64, "10000", "Lag below which a replica of a task counts as caught up.")
     .at_least(0)
-    .no_effect(kNoStreamsGroups),
+    .no_effect(kNoWarmupTasks),

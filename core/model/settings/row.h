@@ -24,10 +24,10 @@ inline constexpr std::string_view kNoReporters =
 inline constexpr std::string_view kNoTelemetry = "the node does not ask clients for their metrics";
 inline constexpr std::string_view kNoTiers = "tiered storage is not built; data is on local disks only";
 inline constexpr std::string_view kNoShareGroups = "share groups are not built; ordinary groups are";
-inline constexpr std::string_view kNoStreamsGroups =
-    "the streams group protocol is not built; Streams programs use the classic one";
 inline constexpr std::string_view kAssignsAtOnce =
     "a new assignment is computed during the heartbeat that makes it necessary";
+inline constexpr std::string_view kNoWarmupTasks = "tasks move at once; there are no warm-up tasks";
+inline constexpr std::string_view kOneTaskAssignor = "the sticky task assignor is the only one, and it reads no tags";
 
 // Parts that will be built.
 inline constexpr std::string_view kOneNode = "the nodes of a cluster do not use it yet";
