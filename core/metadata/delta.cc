@@ -595,6 +595,11 @@ void MetadataDelta::finish_configs() {
         std::ranges::any_of(opaque_, [](const auto& entry) { return entry.first.starts_with(kCredentialKeyPrefix); });
     decltype(MetadataImage::opaque_)::Editor opaque(before_->opaque_);
     for (const auto& [key, record] : opaque_) {
+      if (key.starts_with(kClientQuotaKeyPrefix)) {
+        client_quotas_changed_ = true;
+        if (record != nullptr) ++next_->client_quota_count_;
+        if (!before_->opaque_record(key).empty()) --next_->client_quota_count_;
+      }
       if (record == nullptr) {
         opaque.erase(key);
       } else {
@@ -726,7 +731,7 @@ void MetadataDelta::find_changes() {
     const ConfigMap* now = after_->configs(resource);
     if (old == nullptr || now == nullptr || *old != *now) changed_configs_.push_back(resource);
   }
-  acls_changed_ = credentials_changed_ = true;  // not compared: a snapshot is rarely read
+  acls_changed_ = credentials_changed_ = client_quotas_changed_ = true;  // not compared: a snapshot is rarely read
   features_changed_ = before_->features() != after_->features();
   producer_ids_changed_ = before_->next_producer_id() != after_->next_producer_id();
 }

@@ -83,6 +83,7 @@ class MetadataDelta {
   [[nodiscard]] bool producer_ids_changed() const { return producer_ids_changed_; }
   [[nodiscard]] bool acls_changed() const { return acls_changed_; }
   [[nodiscard]] bool credentials_changed() const { return credentials_changed_; }
+  [[nodiscard]] bool client_quotas_changed() const { return client_quotas_changed_; }
 
   // What the records have cost so far, in the units of core/base/turn_budget.h.
   static constexpr int64_t kRecordWork = 2;
@@ -154,6 +155,7 @@ class MetadataDelta {
   bool producer_ids_changed_ = false;
   bool acls_changed_ = false;
   bool credentials_changed_ = false;
+  bool client_quotas_changed_ = false;
 
   std::vector<TopicChange> topic_changes_;
   std::vector<BrokerId> changed_brokers_;

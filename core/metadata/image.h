@@ -94,6 +94,7 @@ inline constexpr std::string_view kMetadataVersion = "metadata.version";
 // The key prefixes of the opaque records (see MetadataImage::OpaqueRecord) that other modules read.
 inline constexpr std::string_view kCredentialKeyPrefix = "scram ";
 inline constexpr std::string_view kAclKeyPrefix = "acl ";
+inline constexpr std::string_view kClientQuotaKeyPrefix = "quota ";
 std::string credential_key(int8_t mechanism, std::string_view user);
 
 class MetadataImage;
@@ -164,6 +165,7 @@ class MetadataImage {
   }
   // One of them; empty if there is none.
   [[nodiscard]] BytesView opaque_record(std::string_view key) const;
+  [[nodiscard]] size_t client_quota_count() const { return client_quota_count_; }  // see client_quotas.h
 
   [[nodiscard]] std::string dump() const;  // for tests and people; equal images give equal texts
 
@@ -213,6 +215,7 @@ class MetadataImage {
   SharedMap<ResourceConfigsPtr, ByResource> configs_;
   ProducerId next_producer_id_{0};
   SharedMap<OpaqueRecordPtr, ByOpaqueKey> opaque_;
+  size_t client_quota_count_ = 0;
   std::shared_ptr<const std::vector<Bytes>>
       transaction_;                              // the records of the running transaction; null when there is none
   std::shared_ptr<const SetsList> recent_sets_;  // sets that new partitions may share; not part of the state

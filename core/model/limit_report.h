@@ -25,6 +25,7 @@ enum class Limit : uint8_t {
   share_sessions,
   transactional_ids,
   transaction_size,
+  quota_buckets,
   request_size,
   request_elements,
   pending_authentications,
@@ -33,10 +34,9 @@ enum class Limit : uint8_t {
 };
 
 inline constexpr std::string_view kLimitNames[] = {
-    "producers",        "open_transactions", "leader_epochs",           "rejected_batches",
-    "fetch_sessions",   "share_sessions",    "transactional_ids",       "transaction_size",
-    "request_size",     "request_elements",  "pending_authentications", "controller_requests",
-    "described_configs"};
+    "producers",        "open_transactions",       "leader_epochs",       "rejected_batches", "fetch_sessions",
+    "share_sessions",   "transactional_ids",       "transaction_size",    "quota_buckets",    "request_size",
+    "request_elements", "pending_authentications", "controller_requests", "described_configs"};
 inline constexpr size_t kLimitCount = std::size(kLimitNames);
 static_assert(kLimitCount == static_cast<size_t>(Limit::described_configs) + 1);
 

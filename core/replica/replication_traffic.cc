@@ -20,7 +20,7 @@ constexpr int64_t kCatchUpRateMin = 1024;              // Kafka's setting may be
 constexpr size_t kCatchUpDebtMax = 16 * limits::kMiB;  // a pause is for so many bytes at most
 
 Duration time_at(int64_t rate, size_t size) {
-  return Duration::from_ns(static_cast<int64_t>(size) * Duration::from_s(1).ns() / std::max(rate, kCatchUpRateMin));
+  return TokenBucket::cost(static_cast<double>(size), static_cast<double>(std::max(rate, kCatchUpRateMin)));
 }
 
 // Kafka's throttle counts all bytes, and Ottla's only those that producers have not added meanwhile.
@@ -72,7 +72,7 @@ void ReplicationTraffic::tick(Timestamp wall) {
   while (!inbox_.empty() && handle(inbox_.front().from, inbox_.front().message, inbox_.front().next))
     inbox_.pop_front();
   for (; next_report() <= context_.now; withheld_.pop_front()) {
-    last_report_ = next_report();
+    follower_throttle_.set_debt(Duration(), next_report());
     notify(withheld_.front().leader).progress.received[static_cast<size_t>(ReplicationWindow::catching_up)] +=
         withheld_.front().size;
   }
@@ -80,7 +80,8 @@ void ReplicationTraffic::tick(Timestamp wall) {
 
 Instant ReplicationTraffic::next_report() const {
   if (withheld_.empty()) return Instant::never();
-  return last_report_ + time_at(node_.get(settings::kFollowerReplicationThrottledRate), withheld_.front().size);
+  return follower_throttle_.paid_until() +
+         time_at(node_.get(settings::kFollowerReplicationThrottledRate), withheld_.front().size);
 }
 
 Instant ReplicationTraffic::next_deadline() const {
@@ -152,7 +153,7 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationBatches& data,
   receive_budget_.spend(work_for(one.batches));
   if (data.window == ReplicationWindow::catching_up && !one.batches.empty() &&
       node_.get(settings::kFollowerReplicationThrottledRate) < INT64_MAX) {
-    if (withheld_.empty()) last_report_ = std::max(last_report_, context_.now - kCatchUpBurst);
+    if (withheld_.empty()) follower_throttle_.take(Duration(), kCatchUpBurst, context_.now);
     withheld_.push_back({.leader = from, .size = one.batches.size()});
   } else {
     notify(from).progress.received[static_cast<size_t>(data.window)] += one.batches.size();
@@ -248,11 +249,11 @@ void ReplicationTraffic::drain_messages(int64_t broker_epoch, std::vector<Replic
 Instant ReplicationTraffic::serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out) {
   Sender& sender = senders_[static_cast<size_t>(which)];
   // A rate that was raised ends the long pause of a lower one.
-  if (sender.paused_until > context_.now)
-    sender.paused_until = std::min(sender.paused_until, context_.now + catch_up_time(node_, kCatchUpDebtMax));
+  if (sender.throttle.paid_until() > context_.now)
+    sender.throttle.limit_debt(catch_up_time(node_, kCatchUpDebtMax), context_.now);
   Instant next = Instant::never();
   for (size_t left = sender.followers.size(); left > 0; --left) {
-    if (!may_send(sender)) return std::max(context_.now, sender.paused_until);
+    if (!may_send(sender)) return std::max(context_.now, sender.throttle.paid_until());
     const BrokerId id = sender.followers.front();
     sender.followers.pop_front();
     Window& window = peers_.at(id).windows[static_cast<size_t>(which)];
@@ -261,7 +262,7 @@ Instant ReplicationTraffic::serve_followers(ReplicationWindow which, std::vector
     schedule(id, which, window);
     if (window.is_listed) next = std::min(next, std::max(window.due, context_.now));
   }
-  return std::max(next, sender.paused_until);
+  return std::max(next, sender.throttle.paid_until());
 }
 
 // Round robin: each queued partition sends a chunk, until the window is full or the queue is empty.
@@ -292,11 +293,10 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
     window.sent += chunk.next.batches.size();
     size += chunk.next.batches.size();
     if (which == ReplicationWindow::catching_up) {
-      if (context_.now - sender.paused_until > kCatchUpBurst) sender.paused_until = context_.now - kCatchUpBurst;
       const size_t credit = std::min(context_.catch_up_credit, chunk.next.batches.size());
       context_.catch_up_credit -= credit;
-      sender.paused_until = sender.paused_until + catch_up_time(node_, chunk.next.batches.size(), credit);
-      if (sender.paused_until > context_.now) throttled_time_ = throttled_time_ + (sender.paused_until - context_.now);
+      sender.throttle.take(catch_up_time(node_, chunk.next.batches.size(), credit), kCatchUpBurst, context_.now);
+      throttled_time_ = throttled_time_ + sender.throttle.debt(context_.now);
     }
     message.partitions.push_back(std::move(chunk.next));
     if (size >= chunk_size || message.partitions.size() == limits::kReplicationPartitionsMax) send();

@@ -12,6 +12,7 @@
 #include <map>
 #include <vector>
 
+#include "core/base/token_bucket.h"
 #include "core/base/turn_budget.h"
 #include "core/model/settings_values.h"
 #include "core/replica/replica.h"
@@ -70,7 +71,7 @@ class ReplicationTraffic {
   struct Sender {
     TurnBudget budget;
     std::deque<BrokerId> followers{};  // for which partitions wait, in the order of their turns
-    Instant paused_until{};            // by the rate for catching up
+    TokenBucket throttle{};            // of the rates for catching up
   };
   struct Received {
     BrokerId from;
@@ -101,7 +102,7 @@ class ReplicationTraffic {
   Instant serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
   void send_batches(BrokerId to, ReplicationWindow which, Window& window, std::vector<ReplicationEnvelope>& out);
   [[nodiscard]] bool may_send(const Sender& sender) const {
-    return sender.budget.has_left() && sender.paused_until <= context_.now;
+    return sender.budget.has_left() && sender.throttle.paid_until() <= context_.now;
   }
   [[nodiscard]] bool can_send(const Window& window) const {
     return !window.waiting.empty() && window.sent - window.received < context_.replication_window_size;
@@ -118,7 +119,7 @@ class ReplicationTraffic {
   std::vector<BrokerId> to_notify_;
   std::array<Sender, kReplicationWindowCount> senders_;
   std::deque<Withheld> withheld_;
-  Instant last_report_;
+  TokenBucket follower_throttle_;  // has paid for the bytes that were reported
   Instant send_at_ = Instant::never();
   Duration throttled_time_{};
   StreamNumber last_stream_;

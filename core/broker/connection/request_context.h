@@ -24,6 +24,7 @@
 
 namespace ottla {
 
+class ClientThrottle;
 class SaslAuthenticator;
 class RequestContext;
 class RequestPool;
@@ -54,6 +55,8 @@ class RequestOwner {
   virtual SaslAuthenticator* authenticator() { return nullptr; }
   // The client has authenticated, or has failed to. A failure closes the connection.
   virtual void end_authentication(const SaslStep&) {}
+  // The quotas of the request's client. Null if none applies to it.
+  virtual ClientThrottle* throttle(const RequestContext&) { return nullptr; }
 };
 
 class RequestContext {
@@ -71,6 +74,7 @@ class RequestContext {
   [[nodiscard]] const Principal& principal() const { return start_.owner->principal(); }
   [[nodiscard]] SaslAuthenticator* authenticator() { return start_.owner->authenticator(); }
   void end_authentication(const SaslStep& step) { start_.owner->end_authentication(step); }  // after the response
+  [[nodiscard]] ClientThrottle* throttle() const { return start_.owner->throttle(*this); }   // null: no quota applies
   [[nodiscard]] ListenerId listener() const { return start_.owner->listener(); }
   [[nodiscard]] ConnectionId connection() const { return start_.owner->id(); }
   [[nodiscard]] bool open() const { return start_.owner->open(); }  // the connection is still there

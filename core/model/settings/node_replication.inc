@@ -64,10 +64,11 @@ node("inter.broker.listener.name", string, nullptr,
 node("follower.fetch.last.tiered.offset.enable", boolean, "false",
      "Lets a new follower start after the records in remote storage.").refused(kNoTiers),
 
-node("quota.window.num", int32, "11", "Number of samples for the rate of a client.").at_least(1)
-    .not_yet(kNoQuotas),
-node("quota.window.size.seconds", int32, "1", "Length of the samples for the rate of a client.").at_least(1)
-    .not_yet(kNoQuotas),
+node("quota.window.num", int32, "11",
+     "A client that was idle may use its quota for this many windows, less one, at once.").at_least(1),
+node("quota.window.size.seconds", int32, "1",
+     "Length of a window of the client quotas. It is the longest delay by request_percentage and "
+     "connection_creation_rate.").at_least(1),
 node("replication.quota.window.num", int32, "11", "Number of samples for the rate of throttled replication.")
     .at_least(1)
     .not_yet(kOneNode),
@@ -81,12 +82,10 @@ node("alter.log.dirs.replication.quota.window.num", int32, "11",
 node("alter.log.dirs.replication.quota.window.size.seconds", int32, "1",
      "Length of the samples for the rate of moves between directories.").at_least(1)
     .not_yet("replicas cannot move between directories yet"),
-node("controller.quota.window.num", int32, "11", "Number of samples for the rate of metadata changes.")
-    .at_least(1)
-    .not_yet(kNoQuotas),
-node("controller.quota.window.size.seconds", int32, "1", "Length of the samples for the rate of metadata changes.")
-    .at_least(1)
-    .not_yet(kNoQuotas),
+node("controller.quota.window.num", int32, "11",
+     "A client that was idle may use its controller_mutation_rate for this many windows, less one, at once.")
+    .at_least(1),
+node("controller.quota.window.size.seconds", int32, "1", "Length of a window of controller_mutation_rate.").at_least(1),
 node("client.quota.callback.class", class_name, nullptr, "A class that decides quotas.")
     .refused("it names a Java class; its quotas would not be enforced"),
 node("leader.replication.throttled.rate", int64, kNever,

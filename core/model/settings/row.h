@@ -32,7 +32,6 @@ inline constexpr std::string_view kOneTaskAssignor = "the sticky task assignor i
 // Parts that will be built.
 inline constexpr std::string_view kOneNode = "the nodes of a cluster do not use it yet";
 inline constexpr std::string_view kNoClient = "our client does not use it yet";
-inline constexpr std::string_view kNoQuotas = "quotas are not enforced yet";
 
 // Only a part of security is built. A node refuses the settings of the other parts.
 inline constexpr std::string_view kNoTls =
@@ -165,9 +164,7 @@ constexpr Row client_metrics(std::string_view name, SettingType type, SettingDef
       .no_effect(kNoTelemetry);
 }
 constexpr Row quota(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
-  return row(bit(SettingScope::quota), name, type, value, description)
-      .changed_by(SettingMutability::per_resource)
-      .not_yet(kNoQuotas);
+  return row(bit(SettingScope::quota), name, type, value, description).changed_by(SettingMutability::per_resource);
 }
 // Clients. Those settings that our client reads are marked as built().
 constexpr Row client_row(uint8_t scopes, std::string_view name, SettingType type, SettingDefault value,
