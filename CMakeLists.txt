@@ -105,16 +105,17 @@ ottla_module(core/cleanup  USES core/base core/model core/io core/record core/lo
 ottla_module(core/state_machine USES core/base core/model core/record core/io core/log TEST_USES core/sim core/controller)
 ottla_module(core/metadata USES core/base core/model core/record core/wire)
 ottla_module(core/access   USES core/base core/model core/wire core/metadata)
-ottla_module(core/group    USES core/base core/model core/record core/wire core/assignor core/io core/log core/state_machine core/metadata TEST_USES core/sim core/controller)
+ottla_module(core/share    USES core/base core/model core/record)
+ottla_module(core/group    USES core/base core/model core/record core/wire core/assignor core/io core/log core/state_machine core/metadata core/share TEST_USES core/sim core/controller)
 ottla_module(core/transaction USES core/base core/model core/record core/wire core/io core/log core/state_machine core/metadata TEST_USES core/sim core/controller)
 ottla_module(core/registry USES core/base core/model core/json core/http core/state_machine)
 ottla_module(core/replica  USES core/base core/model core/record core/io core/log core/cleanup core/metadata TEST_USES core/sim core/os core/controller)
 ottla_module(core/controller USES core/base core/balance core/model core/record core/wire core/log core/io core/state_machine core/metadata core/access core/replica TEST_USES core/sim)
 ottla_module(core/raft     USES core/base core/model core/record core/wire core/io core/log TEST_USES core/sim)
 ottla_module(core/client   USES core/base core/model core/wire core/record core/assignor core/access core/metadata)
-ottla_module(core/broker   USES core/base core/model core/json core/http core/registry core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/access core/group core/transaction core/raft core/controller core/replica TEST_USES core/sim core/os)
+ottla_module(core/broker   USES core/base core/model core/json core/http core/registry core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/access core/share core/group core/transaction core/raft core/controller core/replica TEST_USES core/sim core/os)
 ottla_module(core/sim      USES core/base core/model core/io core/record core/wire core/assignor)
-ottla_module(core/sim/world USES core/base core/balance core/model core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/group core/transaction core/raft core/controller
+ottla_module(core/sim/world USES core/base core/balance core/model core/io core/record core/wire core/assignor core/log core/state_machine core/metadata core/share core/group core/transaction core/raft core/controller
                                core/replica core/client core/json core/http core/registry core/broker core/sim)
 ottla_module(core/sim/lab USES core/base core/model core/io core/record core/wire core/log core/metadata core/group core/transaction core/replica
                              core/client core/broker core/sim core/sim/world)

@@ -24,6 +24,9 @@ void write(const TransactionCheckResult& value, peer::TransactionCheckResult::Bu
 void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to);
 void write(const RegistryRequest& value, peer::RegistryRequest::Builder request);
 void write(const RegistryResponse& value, peer::RegistryResponse::Builder response);
+void write(const ShareStateRequest& value, peer::Message::Builder to);
+void write(const DeadLettersRequest& value, peer::Message::Builder to);
+void write(const ShareResponse& value, peer::Message::Builder to);
 
 // Nothing if the kind of message is unknown. They throw what Cap'n Proto throws.
 std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message);
@@ -35,6 +38,9 @@ std::optional<TransactionCheckResult> read_check_result(peer::TransactionCheckRe
 std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Reader message);
 std::optional<RegistryRequest> read_registry_request(peer::RegistryRequest::Reader request);
 std::optional<RegistryResponse> read_registry_response(peer::RegistryResponse::Reader response);
+std::optional<ShareStateRequest> read_share_request(capnp::List<peer::ShareOperation>::Reader from);
+std::optional<DeadLettersRequest> read_dead_letters(peer::DeadLettersRequest::Reader from);
+std::optional<ShareResponse> read_share_response(capnp::List<peer::ShareOutcome>::Reader from);
 
 // --- Values
 

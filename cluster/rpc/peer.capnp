@@ -208,12 +208,40 @@ struct Message {
     registryResponse @11 :RegistryResponse;             # its response
     endOffsetsRequest @12 :List(PartitionId);           # a request, from ottla.version 1 on
     endOffsetsResponse @13 :List(Int64);                # its response: the high watermarks; -1: unknown
+    shareStateRequest @15 :List(ShareOperation);        # a request, from share.version 1 on
+    deadLettersRequest @16 :DeadLettersRequest;         # a request, from share.version 2 on
+    shareResponse @17 :List(ShareOutcome);              # the response to either of the two
   }
+  logStartOffsets @14 :List(Int64);  # of an endOffsetsResponse
 }
 
 struct PartitionId {
   topic @0 :Uuid;
   partition @1 :Int32;
+}
+
+# --- Share groups. core/broker/peers/share_messages.h explains the fields.
+
+struct ShareOperation {
+  group @0 :Text;
+  topic @1 :Uuid;
+  partition @2 :Int32;
+  leaderEpoch @3 :Int32;
+  token @4 :UInt64;  # 0: a load
+  sequence @5 :Int64;
+  snapshot @6 :Data;
+}
+
+struct DeadLettersRequest {
+  topic @0 :Uuid;
+  partition @1 :Int32;
+  batch @2 :Data;
+}
+
+struct ShareOutcome {
+  error @0 :Int16;
+  token @1 :UInt64;
+  snapshot @2 :Data;
 }
 
 # --- The metadata quorum. core/raft/messages.h says who sends what when.

@@ -52,6 +52,13 @@ bool is_large(const PeerMessage& message) {
     const auto* records = std::get_if<RegistryRecords>(&response->what);
     size = records != nullptr ? records->batches.size() : std::get<RegistryWriteResult>(response->what).body.size();
   }
+  if (const auto* request = std::get_if<ShareStateRequest>(&message.what)) {
+    for (const auto& operation : request->operations) size += operation.key.group.size() + operation.snapshot.size();
+  }
+  if (const auto* response = std::get_if<ShareResponse>(&message.what)) {
+    for (const auto& outcome : response->outcomes) size += outcome.snapshot.size();
+  }
+  if (std::holds_alternative<DeadLettersRequest>(message.what)) return true;
   return size > limits::kPeerControlSizeMax;
 }
 

@@ -16,6 +16,7 @@
 #include "core/broker/metrics.h"
 #include "core/broker/monitoring/activity.h"
 #include "core/broker/peers/node_liveness.h"
+#include "core/broker/peers/share_router.h"
 #include "core/broker/peers/transaction_router.h"
 #include "core/broker/produce/append_queue.h"
 #include "core/broker/produce/batch_validator.h"

@@ -42,6 +42,7 @@ class RejectedBatches;
 class ReplicaManager;
 class SchemaRegistry;
 class SchemaLookup;
+class ShareRouter;
 struct TopicLogConfig;
 class TopicConfigCache;
 class TransactionCoordinators;
@@ -106,7 +107,8 @@ struct Services {
   std::unique_ptr<OpenDirectories> directories;
   std::unique_ptr<ReplicaManager> replicas;               // runs the directories, the metadata log's included
   std::unique_ptr<TransactionRouter> transaction_router;  // to other nodes; null in a single-node cluster
-  std::unique_ptr<FetchSessions> fetch_sessions;          // a parked fetch leaves its session when it is destroyed
+  std::unique_ptr<ShareRouter> share_router;
+  std::unique_ptr<FetchSessions> fetch_sessions;  // a parked fetch leaves its session when it is destroyed
   std::unique_ptr<Purgatory> parking;
   std::unique_ptr<AppendQueue> append_queue;
   std::unique_ptr<GroupCoordinators> groups;

@@ -19,6 +19,16 @@ inline constexpr std::string_view kGroupVersion = "group.version";
 // 1: records of transactions have tagged fields. 2: a producer gets a new epoch after every transaction (KIP-890).
 inline constexpr std::string_view kTransactionVersion = "transaction.version";
 
+// 1: share groups (KIP-932). 2: their dead-letter topics (KIP-1191).
+inline constexpr std::string_view kShareVersion = "share.version";
+namespace share_version {
+inline constexpr int16_t kShareGroups = 1;
+inline constexpr int16_t kDeadLetters = 2;
+}  // namespace share_version
+
+// 1: streams groups (KIP-1071).
+inline constexpr std::string_view kStreamsVersion = "streams.version";
+
 // 1: the cluster is secure, for good. ACLs are enforced whatever a node's settings say, and the admin is the only
 // super user. `ottla node --secure` sets it. Requests cannot, so it is not among the supported features.
 inline constexpr std::string_view kSecure = "ottla.secure";
@@ -42,11 +52,13 @@ struct SupportedFeature {
   int16_t last;
 };
 
-inline std::array<SupportedFeature, 4> supported_features() {
+inline std::array<SupportedFeature, 6> supported_features() {
   return {{{kMetadataVersion, kMetadataVersionMin, kMetadataVersionLevel},
            {kGroupVersion, 0, 1},
            {kTransactionVersion, 0, 2},
-           {kOttlaVersion, 0, highest_ottla_version()}}};
+           {kOttlaVersion, 0, highest_ottla_version()},
+           {kShareVersion, 0, share_version::kDeadLetters},
+           {kStreamsVersion, 0, 1}}};
 }
 
 // What a node names in its registration: these, and kSecure.

@@ -224,6 +224,9 @@ inline constexpr size_t kTopologyTopicsMax = 10'000;
 inline constexpr size_t kStreamsTasksMax = 50'000;  // active tasks of a group; an assignment must fit into one batch
 // The latest new topics that a broker lists for its groups. A group that has missed more matches all topics again.
 inline constexpr size_t kCreatedTopicsListedMax = 10'000;
+// The snapshot of a share-partition. No value of share.partition.max.record.locks allows more ranges.
+inline constexpr size_t kShareRangesMax = 10'000;
+inline constexpr size_t kDeadLetterProblemSizeMax = 512;
 
 // --- Transactions
 

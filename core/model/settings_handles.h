@@ -177,6 +177,9 @@ inline constexpr IntegerSetting kStreamsInitialRebalanceDelayMs{SettingScope::gr
                                                                 "streams.initial.rebalance.delay.ms"};
 inline constexpr IntegerSetting kStreamsNumStandbyReplicas{SettingScope::group, "streams.num.standby.replicas"};
 inline constexpr IntegerSetting kStreamsSessionTimeoutMs{SettingScope::group, "streams.session.timeout.ms"};
+inline constexpr IntegerSetting kGroupShareMaxSize{SettingScope::node, "group.share.max.size"};
+inline constexpr IntegerSetting kShareHeartbeatIntervalMs{SettingScope::group, "share.heartbeat.interval.ms"};
+inline constexpr IntegerSetting kShareSessionTimeoutMs{SettingScope::group, "share.session.timeout.ms"};
 inline constexpr IntegerSetting kOffsetMetadataMaxBytes{SettingScope::node, "offset.metadata.max.bytes"};
 inline constexpr IntegerSetting kOffsetsCommitTimeoutMs{SettingScope::node, "offsets.commit.timeout.ms"};
 inline constexpr IntegerSetting kOffsetsRetentionCheckIntervalMs{SettingScope::node,

@@ -20,6 +20,7 @@ struct EndOffsetsRequest {
 struct EndOffsetsResponse {
   // The high watermarks, in the order of the request. -1: the node does not lead the partition, or does not know yet.
   std::vector<Offset> ends;
+  std::vector<Offset> starts{};  // the log start offsets, in the same way
 };
 
 }  // namespace ottla

@@ -17,6 +17,7 @@
 #include "core/base/time.h"
 #include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/monitoring/end_offsets.h"
+#include "core/broker/peers/share_messages.h"
 #include "core/broker/registry/registry_messages.h"
 #include "core/controller/channel.h"
 #include "core/raft/messages.h"
@@ -40,7 +41,7 @@ struct PeerMessage {
   // A TransactionCheckResult is the response to both a TransactionCheck and WriteMarkersRequest.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, WriteMarkersRequest,
                TransactionCheckResult, ReplicationMessage, RegistryRequest, RegistryResponse, EndOffsetsRequest,
-               EndOffsetsResponse>
+               EndOffsetsResponse, ShareStateRequest, DeadLettersRequest, ShareResponse>
       what;
 };
 

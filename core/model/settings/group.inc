@@ -17,10 +17,10 @@ group("consumer.assignor.offload.enable", boolean, "true", "Computes assignments
 
 group("share.session.timeout.ms", int32, "45000",
       "Time without a heartbeat after which a member is removed from a share group.").at_least(1)
-    .falls_back_to("group.share.session.timeout.ms").no_effect(kNoShareGroups)
+    .falls_back_to("group.share.session.timeout.ms")
     .limited_by("group.share.min.session.timeout.ms", "group.share.max.session.timeout.ms"),
 group("share.heartbeat.interval.ms", int32, "5000", "Time between heartbeats of a share group's members.").at_least(1)
-    .falls_back_to("group.share.heartbeat.interval.ms").no_effect(kNoShareGroups)
+    .falls_back_to("group.share.heartbeat.interval.ms")
     .limited_by("group.share.min.heartbeat.interval.ms", "group.share.max.heartbeat.interval.ms"),
 group("share.record.lock.duration.ms", int32, "30000", "How long a delivered record is held for its consumer.")
     .at_least(1000).falls_back_to("group.share.record.lock.duration.ms")
@@ -40,10 +40,10 @@ group("share.isolation.level", string, "read_uncommitted", "Whether a share grou
 group("share.renew.acknowledge.enable", boolean, "true",
       "Lets members of a share group extend the time for which they hold a record."),
 group("share.assignment.interval.ms", int32, "1000", "Minimum time between two assignments.").at_least(0)
-    .falls_back_to("group.share.assignment.interval.ms").no_effect(kNoShareGroups)
+    .falls_back_to("group.share.assignment.interval.ms").no_effect(kShareAssignment)
     .limited_by("group.share.min.assignment.interval.ms", "group.share.max.assignment.interval.ms"),
 group("share.assignor.offload.enable", boolean, "true", "Computes assignments on other threads.")
-    .falls_back_to("group.share.assignor.offload.enable").no_effect(kNoShareGroups),
+    .falls_back_to("group.share.assignor.offload.enable").no_effect(kShareAssignment),
 group("errors.deadletterqueue.topic.name", string, "", "Topic for records that a share group gives up.")
     .follows(setting_validators::kDeadLetterTopic),
 group("errors.deadletterqueue.copy.record.enable", boolean, "false",

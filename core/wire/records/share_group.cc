@@ -16,5 +16,7 @@ OTTLA_WIRE_MESSAGE(ShareGroupCurrentMemberAssignmentKey);
 OTTLA_WIRE_MESSAGE(ShareGroupCurrentMemberAssignmentValue);
 OTTLA_WIRE_MESSAGE(ShareGroupStatePartitionMetadataKey);
 OTTLA_WIRE_MESSAGE(ShareGroupStatePartitionMetadataValue);
+OTTLA_WIRE_MESSAGE(OttlaSharePartitionKey);
+OTTLA_WIRE_MESSAGE(OttlaSharePartitionValue);
 
 }  // namespace ottla::wire

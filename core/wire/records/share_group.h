@@ -1,5 +1,6 @@
 // A share group in __consumer_offsets. It has several records, like a consumer group (consumer_group.h). They only say
-// which partitions have a state; the share coordinator keeps the state itself (share_state.h).
+// which partitions have a state; Kafka's share coordinator keeps the state itself (share_state.h). Ottla writes only the
+// types 10 and 11, and keeps the state in a record of its own.
 #pragma once
 
 #include "core/wire/fields.h"
@@ -196,6 +197,34 @@ struct ShareGroupStatePartitionMetadataValue {
     using M = ShareGroupStatePartitionMetadataValue;
     return wire::fields(
         field<&M::initializing_topics>(), field<&M::initialized_topics>(), field<&M::deleting_topics>());
+  }
+};
+
+// The state of a share-partition (core/share/fencing.h). Kafka has no such type, and its tools skip it.
+struct OttlaSharePartitionKey {
+  static constexpr Record kRecord{RecordFamily::group_key, 20000, only(0)};
+
+  String group_id;
+  Uuid topic_id;
+  int32_t partition = 0;
+
+  static constexpr auto fields() {
+    using M = OttlaSharePartitionKey;
+    return wire::fields(field<&M::group_id>(), field<&M::topic_id>(), field<&M::partition>());
+  }
+};
+
+struct OttlaSharePartitionValue {
+  static constexpr Record kRecord{RecordFamily::group_value, 20000, only(0), always};
+
+  int64_t token = 0;
+  int64_t sequence = 0;
+  int32_t load_epoch = 0;
+  Bytes snapshot;  // core/share/snapshot.h
+
+  static constexpr auto fields() {
+    using M = OttlaSharePartitionValue;
+    return wire::fields(field<&M::token>(), field<&M::sequence>(), field<&M::load_epoch>(), field<&M::snapshot>());
   }
 };
 

@@ -130,6 +130,9 @@ std::string text_of(const PeerMessage& message) {
   if (const auto* response = std::get_if<RegistryResponse>(&message.what)) return number + text(*response);
   if (std::holds_alternative<EndOffsetsRequest>(message.what)) return number + "list end offsets";
   if (std::holds_alternative<EndOffsetsResponse>(message.what)) return number + "end offsets";
+  if (std::holds_alternative<ShareStateRequest>(message.what)) return number + "load or save share-partitions";
+  if (std::holds_alternative<DeadLettersRequest>(message.what)) return number + "write dead letters";
+  if (std::holds_alternative<ShareResponse>(message.what)) return number + "share response";
   return number + text(std::get<TransactionCheckResult>(message.what));
 }
 
