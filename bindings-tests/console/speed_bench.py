@@ -77,7 +77,7 @@ def test_a_page_shows_within_half_a_second_with_30_000_partitions(tmp_path, open
             "/topics?sort=size&first=150": "151 to 200 of 201",
             "/topics/topic-000": "Partition 19",
             "/topics/topic-001/records": "no records here",
-            "/groups": "no consumer groups",
+            "/groups": "no groups",
             "/moves": "Drain",
         }.items():
             tab.go("/access").sees("no authorizer").go(path)

@@ -14,6 +14,8 @@
 #include "core/wire/messages/51_alter_user_scram_credentials.h"
 #include "core/wire/messages/60_describe_cluster.h"
 #include "core/wire/messages/69_consumer_group_describe.h"
+#include "core/wire/messages/77_share_group_describe.h"
+#include "core/wire/messages/89_streams_group_describe.h"
 
 namespace ottla::admin {
 namespace {
@@ -119,7 +121,7 @@ Future<Operations> fetch_topic_operations(Admin admin, const std::string& topic)
       });
 }
 
-// A group is described by the request of its protocol, and both have the same members here.
+// A group is described by the request of its protocol, and all have the same members here.
 template <class Request, class Response>
 Future<Operations> fetch_group_operations(Admin admin, const std::string& group,
                                           wire::Array<wire::String> Request::*names) {
@@ -261,6 +263,8 @@ Future<AclDecision> explain_acl(Admin admin, AclWords words) {
 Future<Permissions> fetch_permissions(Admin admin, std::string topic, std::string group) {
   using Consumer = wire::ConsumerGroupDescribeRequest;
   using Classic = wire::DescribeGroupsRequest;
+  using Share = wire::ShareGroupDescribeRequest;
+  using Streams = wire::StreamsGroupDescribeRequest;
   const auto of_cluster = admin.send<wire::DescribeClusterRequest, wire::DescribeClusterResponse>(
       {},
       [](wire::DescribeClusterRequest& request, wire::Arena&) { request.include_cluster_authorized_operations = true; },
@@ -272,6 +276,15 @@ Future<Permissions> fetch_permissions(Admin admin, std::string topic, std::strin
           .then([admin, group](Operations found) -> Future<Operations> {
             if (found) return found;
             return fetch_group_operations<Classic, wire::DescribeGroupsResponse>(admin, group, &Classic::groups);
+          })
+          .then([admin, group](Operations found) -> Future<Operations> {
+            if (found) return found;
+            return fetch_group_operations<Share, wire::ShareGroupDescribeResponse>(admin, group, &Share::group_ids);
+          })
+          .then([admin, group](Operations found) -> Future<Operations> {
+            if (found) return found;
+            return fetch_group_operations<Streams, wire::StreamsGroupDescribeResponse>(admin, group,
+                                                                                       &Streams::group_ids);
           });
   return when_all<Operations>({of_cluster, fetch_topic_operations(admin, topic), of_group})
       .then([](const std::vector<Operations>& each) {

@@ -1,5 +1,7 @@
 #include "cluster/admin/groups.h"
 
+#include <algorithm>
+
 #include "core/model/topic_name.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/messages/08_offset_commit.h"
@@ -8,6 +10,8 @@
 #include "core/wire/messages/16_list_groups.h"
 #include "core/wire/messages/42_delete_groups.h"
 #include "core/wire/messages/69_consumer_group_describe.h"
+#include "core/wire/messages/77_share_group_describe.h"
+#include "core/wire/messages/89_streams_group_describe.h"
 #include "core/wire/records/consumer_protocol.h"
 
 namespace ottla::admin {
@@ -34,23 +38,56 @@ void assign(MemberDescription& member, std::string_view topic, const wire::Array
   for (const int32_t index : partitions) member.partitions.insert({std::string(topic), PartitionIndex(index)});
 }
 
-Future<FoundGroup> fetch_consumer_group(Admin admin, const std::string& name) {
-  using Request = wire::ConsumerGroupDescribeRequest;
-  using Response = wire::ConsumerGroupDescribeResponse;
-  return admin.send<Request, Response>(
-      {.to = CoordinatorKey::of_group(name)},
-      [name](Request& request, wire::Arena& arena) { add_only(request.group_ids, arena) = std::string_view(name); },
-      [name](const Response& response) -> FoundGroup {
-        const Response::Group& group = only_result(response.groups, "group " + name);
-        check_code(group.error_code, "group " + name, group.error_message);
-        GroupDescription info{name, lower_case(group.group_state.view())};
-        for (const Response::Member& member : group.members) {
-          add_member(info, member);
-          for (const auto& topic : member.assignment.topic_partitions) {
-            assign(info.members.back(), topic.topic_name.view(), topic.partitions);
-          }
-        }
-        return info;
+template <class Group, class Member>
+void read_assignment(const Group&, const Member& member, MemberDescription& info) {
+  for (const auto& topic : member.assignment.topic_partitions) assign(info, topic.topic_name.view(), topic.partitions);
+}
+
+using StreamsDescription = wire::StreamsGroupDescribeResponse;
+
+std::vector<std::string> task_names(const wire::Array<StreamsDescription::TaskIds>& tasks) {
+  std::vector<std::string> names;
+  for (const StreamsDescription::TaskIds& some : tasks) {
+    for (const int32_t index : some.partitions)
+      names.push_back(std::string(some.subtopology_id.view()) + "_" + std::to_string(index));
+  }
+  return names;
+}
+
+void read_assignment(const StreamsDescription::Group& group, const StreamsDescription::Member& member,
+                     MemberDescription& info) {
+  info.active_tasks = task_names(member.assignment.active_tasks);
+  info.standby_tasks = task_names(member.assignment.standby_tasks);
+  if (!group.topology || !group.topology->subtopologies) return;
+  for (const StreamsDescription::Subtopology& subtopology : *group.topology->subtopologies) {
+    for (const StreamsDescription::TaskIds& tasks : member.assignment.active_tasks) {
+      if (tasks.subtopology_id.view() != subtopology.subtopology_id.view()) continue;
+      for (const wire::String& topic : subtopology.source_topics) assign(info, topic.view(), tasks.partitions);
+      for (const auto& topic : subtopology.repartition_source_topics) assign(info, topic.name.view(), tasks.partitions);
+    }
+  }
+}
+
+// Each type but the classic one has a request of this form. Nothing if the group has another type.
+template <class Request, class Response>
+Future<FoundGroup> fetch_group_of_type(Admin admin, const std::string& name, const char* type) {
+  const auto build = [name](Request& request, wire::Arena& arena) {
+    add_only(request.group_ids, arena) = std::string_view(name);
+  };
+  const auto read = [name, type](const Response& response) -> FoundGroup {
+    const auto& group = only_result(response.groups, "group " + name);
+    check_code(group.error_code, "group " + name, group.error_message);
+    GroupDescription info{name, type, lower_case(group.group_state.view())};
+    for (const auto& member : group.members) {
+      add_member(info, member);
+      read_assignment(group, member, info.members.back());
+    }
+    return info;
+  };
+  return admin.send<Request, Response>({.to = CoordinatorKey::of_group(name)}, build, read)
+      .recover([](const Error& error) {
+        if (!is_missing_group(error)) throw Error(error);
+        return FoundGroup();
       });
 }
 
@@ -64,7 +101,7 @@ Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
         const Response::Group& group = only_result(response.groups, "group " + name);
         if (error_from_wire(group.error_code) == ErrorCode::group_id_not_found) return std::nullopt;
         check_code(group.error_code, "group " + name, group.error_message);
-        GroupDescription info{name, lower_case(group.group_state.view())};
+        GroupDescription info{name, "classic", lower_case(group.group_state.view())};
         if (info.state == "dead") return std::nullopt;  // as older versions report it
         for (const Response::Member& member : group.members) {
           add_member(info, member);
@@ -83,6 +120,62 @@ Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
       });
 }
 
+Future<CommittedOffsets> fetch_consumer_offsets(Admin admin, const std::string& group, bool requires_stable) {
+  return admin.send<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+      {.to = CoordinatorKey::of_group(group), .highest = kOffsetsByName},
+      [group, requires_stable](wire::OffsetFetchRequest& request, wire::Arena& arena) {
+        auto& entry = add_only(request.groups, arena);
+        entry.group_id = std::string_view(group);
+        entry.topics = wire::null;
+        request.require_stable = requires_stable;
+      },
+      [about = "group " + group](const wire::OffsetFetchResponse& response) {
+        const auto& result = only_result(response.groups, about);
+        if (error_from_wire(result.error_code) != ErrorCode::group_id_not_found) check_code(result.error_code, about);
+        CommittedOffsets committed;
+        for (const auto& topic : result.topics) {
+          for (const auto& partition : topic.partitions) {
+            check_code(partition.error_code, about);
+            if (partition.committed_offset < 0) continue;
+            committed.offsets[{std::string(topic.name.view()), PartitionIndex(partition.partition_index)}] =
+                Offset(partition.committed_offset);
+          }
+        }
+        return committed;
+      });
+}
+
+Future<GroupDescription> add_committed_offsets(Admin admin, GroupDescription group) {
+  const auto fetched = fetch_consumer_offsets(admin, group.name, false);
+  return fetched.then([group = std::move(group)](const CommittedOffsets& committed) mutable {
+    for (size_t i = 0; i < group.members.size(); ++i) {
+      for (const TopicPartition& name : group.members[i].partitions) group.partitions[name].member = i + 1;
+    }
+    for (const auto& [name, offset] : committed.offsets) group.partitions[name].committed = offset;
+    return std::move(group);
+  });
+}
+
+Future<GroupDescription> add_share_offsets(Admin admin, GroupDescription group) {
+  const auto fetched = fetch_share_offsets(admin, group.name);
+  return fetched.then([group = std::move(group)](const ShareOffsets& offsets) mutable {
+    for (const auto& [name, progress] : offsets) {
+      group.partitions[name].committed = progress.start;
+      group.partitions[name].share = progress;
+    }
+    return std::move(group);
+  });
+}
+
+// A task of a streams group has no input from a topic with fewer partitions than its subtopology has tasks.
+void remove_missing_inputs(GroupDescription& group, const Metadata& metadata) {
+  std::set<TopicPartition> existing;
+  for (const PartitionInfo& partition : metadata.partitions) existing.insert(partition.id());
+  const auto is_missing = [&](const TopicPartition& name) { return !existing.contains(name); };
+  std::erase_if(group.partitions, [&](const auto& one) { return !one.second.committed && is_missing(one.first); });
+  for (MemberDescription& member : group.members) std::erase_if(member.partitions, is_missing);
+}
+
 // For the first offsets and the ends of all partitions of these topics.
 OffsetQuery bounds_query(const std::map<TopicPartition, GroupPartitionInfo>& partitions) {
   OffsetQuery query{
@@ -96,6 +189,7 @@ OffsetQuery bounds_query(const std::map<TopicPartition, GroupPartitionInfo>& par
 Future<GroupDescription> add_log_offsets(Admin admin, GroupDescription group) {
   OffsetQuery query = bounds_query(group.partitions);
   if (query.topics.empty()) return group;
+  query.reads_committed = !group.is_share();
   return fetch_offsets(admin, std::move(query)).then([group = std::move(group)](const Metadata& metadata) mutable {
     // A partition that was empty so far has no committed offset, but belongs to what the group reads.
     for (const PartitionInfo& partition : metadata.partitions) {
@@ -103,7 +197,15 @@ Future<GroupDescription> add_log_offsets(Admin admin, GroupDescription group) {
       info.first = partition.offsets[0];
       info.end = partition.offsets[1];
     }
+    if (group.is_streams()) remove_missing_inputs(group, metadata);
     return std::move(group);
+  });
+}
+
+Future<GroupDescription> add_progress(Admin admin, GroupDescription group) {
+  const auto add = group.is_share() ? add_share_offsets : add_committed_offsets;
+  return add(admin, std::move(group)).then([admin](GroupDescription info) {
+    return add_log_offsets(admin, std::move(info));
   });
 }
 
@@ -130,31 +232,36 @@ Future<GroupList> list_groups_once(Admin admin) {
 
 using GroupPartitions = std::map<TopicPartition, GroupPartitionInfo>;
 
+// The group as it is before the reset. One that does not exist yet has no partitions.
+Future<GroupDescription> fetch_group_to_reset(Admin admin, const ResetGoal& goal) {
+  return fetch_members(admin, goal.group).then([admin, goal](const FoundGroup& found) -> Future<GroupDescription> {
+    if (!found) return GroupDescription{goal.group, goal.is_share ? "share" : "classic", "empty"};
+    if (goal.is_share && !found->is_share()) {
+      throw Error(ErrorCode::invalid_argument, "group " + goal.group + " is a " + found->type +
+                                                   " group, not a share group. Delete it first, or take another name");
+    }
+    if (found->members.empty()) return add_progress(admin, *found);
+    throw Error(ErrorCode::non_empty_group, "group " + goal.group +
+                                                " has active members, which would ignore the reset. Stop them first; " +
+                                                "`ottla group describe " + goal.group + "` shows them");
+  });
+}
+
 // The partitions that the goal names, with what the group has committed there.
-Future<GroupPartitions> choose_partitions(Admin admin, const ResetGoal& goal) {
-  return fetch_members(admin, goal.group)
-      .then([admin, goal](const FoundGroup& found) -> Future<GroupDescription> {
-        if (!found) return GroupDescription();
-        if (found->members.empty()) return fetch_group(admin, goal.group);
-        throw Error(ErrorCode::non_empty_group,
-                    "group " + goal.group + " has active members, which would ignore the reset. Stop them first; " +
-                        "`ottla group describe " + goal.group + "` shows them");
-      })
-      .then([admin, goal](GroupDescription group) -> Future<GroupPartitions> {
-        if (goal.topic.empty() && group.partitions.empty()) {
-          throw Error(ErrorCode::invalid_argument,
-                      "group " + goal.group + " has committed nothing yet. Name the topic that it shall read, too");
-        }
-        if (goal.topic.empty()) return std::move(group.partitions);
-        return fetch_metadata(admin, {goal.topic}).then([goal, group](const Metadata& metadata) mutable {
-          if (goal.partition) check_partition(metadata, goal.topic, *goal.partition);
-          GroupPartitions chosen;
-          for (const PartitionInfo& one : metadata.partitions) {
-            if (goal.partition.value_or(one.index) == one.index) chosen[one.id()] = group.partitions[one.id()];
-          }
-          return chosen;
-        });
-      });
+Future<GroupPartitions> choose_partitions(Admin admin, const ResetGoal& goal, GroupPartitions known) {
+  if (goal.topic.empty() && known.empty()) {
+    throw Error(ErrorCode::invalid_argument,
+                "group " + goal.group + " has committed nothing yet. Name the topic that it shall read, too");
+  }
+  if (goal.topic.empty()) return known;
+  return fetch_metadata(admin, {goal.topic}).then([goal, known = std::move(known)](const Metadata& metadata) mutable {
+    if (goal.partition) check_partition(metadata, goal.topic, *goal.partition);
+    GroupPartitions chosen;
+    for (const PartitionInfo& one : metadata.partitions) {
+      if (goal.partition.value_or(one.index) == one.index) chosen[one.id()] = known[one.id()];
+    }
+    return chosen;
+  });
 }
 
 // `offsets` are the partition's first one, its end, and for a time the offset of that.
@@ -196,56 +303,83 @@ void write_partition_members(const TopicPartition& name, JsonWriter& json) {
   json.key("partition"), json.number(name.partition.value());
 }
 
+void write_tasks(std::string_view key, const std::vector<std::string>& tasks, JsonWriter& json) {
+  if (tasks.empty()) return;
+  json.key(key), json.begin_array();
+  for (const std::string& task : tasks) json.string(task);
+  json.end_array();
+}
+
 }  // namespace
+
+int64_t GroupPartitionInfo::lag() const {
+  if (share.lag) return *share.lag;
+  if (!first || !end || (share.start && share.unfinished)) return -1;
+  return std::max<int64_t>(0, end->value() - committed.value_or(*first).value());
+}
+
+std::optional<int64_t> GroupPartitionInfo::waiting() const {
+  if (lag() < 0 || !share.unfinished) return std::nullopt;
+  return std::max<int64_t>(0, lag() - *share.unfinished);
+}
+
+std::optional<ShareTotals> share_totals(const GroupDescription& group) {
+  ShareTotals totals;
+  bool is_reported = false;
+  for (const auto& [name, partition] : group.partitions) {
+    const ShareProgress& share = partition.share;
+    is_reported |= share.unfinished.has_value();
+    totals.waiting += partition.waiting().value_or(std::max<int64_t>(0, partition.lag()));
+    totals.unfinished += share.unfinished.value_or(0);
+    totals.dead += share.dead.value_or(0);
+    if (!share.dead_letter_problem.empty()) totals.dead_letter_problems.insert(share.dead_letter_problem);
+  }
+  if (!is_reported) return std::nullopt;
+  return totals;
+}
 
 Future<GroupList> fetch_groups(Admin admin) {
   return admin.retry<GroupList>(list_groups_once, [](const GroupList& list) { return list.missing.is_complete; });
 }
 
 Future<FoundGroup> fetch_members(Admin admin, std::string group) {
-  return fetch_consumer_group(admin, group).recover([admin, group](const Error& error) {
-    // Brokers before 4.0 have no groups of the consumer protocol.
-    if (error.code != ErrorCode::group_id_not_found && error.code != ErrorCode::unsupported_version) throw Error(error);
-    return fetch_classic_group(admin, group);
-  });
+  // No request tells the type of one group, so each type is tried.
+  return fetch_group_of_type<wire::ConsumerGroupDescribeRequest, wire::ConsumerGroupDescribeResponse>(admin, group,
+                                                                                                      "consumer")
+      .then([admin, group](FoundGroup found) -> Future<FoundGroup> {
+        if (found) return found;
+        return fetch_classic_group(admin, group);
+      })
+      .then([admin, group](FoundGroup found) -> Future<FoundGroup> {
+        if (found) return found;
+        return fetch_group_of_type<wire::ShareGroupDescribeRequest, wire::ShareGroupDescribeResponse>(admin, group,
+                                                                                                      "share");
+      })
+      .then([admin, group](FoundGroup found) -> Future<FoundGroup> {
+        if (found) return found;
+        return fetch_group_of_type<wire::StreamsGroupDescribeRequest, StreamsDescription>(admin, group, "streams");
+      });
 }
 
 Future<GroupDescription> fetch_group(Admin admin, std::string group) {
   return fetch_members(admin, group).then([admin, group](FoundGroup found) {
     if (!found) throw unknown_group(group);
-    return fetch_committed_offsets(admin, group, false)
-        .then([admin, info = std::move(*found)](const CommittedOffsets& committed) mutable {
-          for (size_t i = 0; i < info.members.size(); ++i) {
-            for (const TopicPartition& name : info.members[i].partitions) info.partitions[name].member = i + 1;
-          }
-          for (const auto& [name, offset] : committed.offsets) info.partitions[name].committed = offset;
-          return add_log_offsets(admin, std::move(info));
-        });
+    return add_progress(admin, std::move(*found));
   });
 }
 
 Future<CommittedOffsets> fetch_committed_offsets(Admin admin, std::string group, bool requires_stable) {
-  return admin.send<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
-      {.to = CoordinatorKey::of_group(group), .highest = kOffsetsByName},
-      [group, requires_stable](wire::OffsetFetchRequest& request, wire::Arena& arena) {
-        auto& entry = add_only(request.groups, arena);
-        entry.group_id = std::string_view(group);
-        entry.topics = wire::null;
-        request.require_stable = requires_stable;
-      },
-      [about = "group " + group](const wire::OffsetFetchResponse& response) {
-        const auto& result = only_result(response.groups, about);
-        check_code(result.error_code, about);
-        CommittedOffsets committed;
-        for (const auto& topic : result.topics) {
-          for (const auto& partition : topic.partitions) {
-            check_code(partition.error_code, about);
-            if (partition.committed_offset < 0) continue;
-            committed.offsets[{std::string(topic.name.view()), PartitionIndex(partition.partition_index)}] =
-                Offset(partition.committed_offset);
+  return fetch_consumer_offsets(admin, group, requires_stable)
+      .then([admin, group](CommittedOffsets committed) -> Future<CommittedOffsets> {
+        if (!committed.offsets.empty()) return committed;
+        return fetch_share_offsets(admin, group).then([](const ShareOffsets& shared) {
+          CommittedOffsets starts;
+          for (const auto& [name, progress] : shared) {
+            if (progress.start) starts.offsets[name] = *progress.start;
+            if (progress.lag) starts.lags[name] = *progress.lag;
           }
-        }
-        return committed;
+          return starts;
+        });
       });
 }
 
@@ -267,12 +401,7 @@ Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartit
       },
       [about = "group " + group](const wire::OffsetCommitResponse& response) {
         for (const auto& topic : response.topics) {
-          for (const auto& partition : topic.partitions) {
-            // The coordinator may not know of a new topic yet.
-            const bool is_unknown = error_from_wire(partition.error_code) == ErrorCode::unknown_topic_or_partition;
-            if (is_unknown) throw response_error(ErrorCode::unknown_topic_id, about, "its coordinator lacks the topic");
-            check_code(partition.error_code, about);
-          }
+          for (const auto& partition : topic.partitions) check_stored_offset(partition.error_code, about);
         }
         return Done();
       });
@@ -281,14 +410,17 @@ Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartit
 Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal) {
   if (goal.partition && goal.topic.empty())
     throw Error(ErrorCode::invalid_argument, "a partition needs the name of its topic, too");
-  return choose_partitions(admin, goal)
-      .then([admin, goal](const GroupPartitions& partitions) { return plan_reset(admin, goal, partitions); })
-      .then([admin, goal](std::vector<PartitionReset> resets) -> Future<std::vector<PartitionReset>> {
-        if (goal.is_dry_run) return resets;
-        std::map<TopicPartition, Offset> offsets;
-        for (const PartitionReset& one : resets) offsets[one.partition] = one.offset;
-        return commit_offsets(admin, goal.group, std::move(offsets)).then([resets](Done) { return resets; });
-      });
+  return fetch_group_to_reset(admin, goal).then([admin, goal](GroupDescription group) {
+    const auto store = group.is_share() ? alter_share_offsets : commit_offsets;
+    return choose_partitions(admin, goal, std::move(group.partitions))
+        .then([admin, goal](const GroupPartitions& partitions) { return plan_reset(admin, goal, partitions); })
+        .then([admin, goal, store](std::vector<PartitionReset> resets) -> Future<std::vector<PartitionReset>> {
+          if (goal.is_dry_run) return resets;
+          std::map<TopicPartition, Offset> offsets;
+          for (const PartitionReset& one : resets) offsets[one.partition] = one.offset;
+          return store(admin, goal.group, std::move(offsets)).then([resets](Done) { return resets; });
+        });
+  });
 }
 
 Future<DeletedGroup> delete_group(Admin admin, std::string group, bool may_be_missing) {
@@ -350,6 +482,8 @@ void write(const MemberDescription& member, JsonWriter& json) {
   for (const auto& name : member.partitions)
     json.begin_object(), write_partition_members(name, json), json.end_object();
   json.end_array();
+  write_tasks("activeTasks", member.active_tasks, json);
+  write_tasks("standbyTasks", member.standby_tasks, json);
   json.end_object();
 }
 
@@ -357,12 +491,21 @@ void write(const GroupRow& row, JsonWriter& json) { json.begin_object(), write_m
 
 void write_members(const GroupRow& row, JsonWriter& json) {
   json.key("group"), json.string(row.group->name);
+  json.key("type"), json.string(row.group->type);
   json.key("state"), json.string(row.group->state);
   json.key("topic"), row.name == nullptr ? json.null() : json.string(row.name->topic);
   json.key("partition"), row.name == nullptr ? json.null() : json.number(row.name->partition.value());
   json.key("offset"), write_offset(row.partition.committed, json);
   json.key("logEndOffset"), write_offset(row.partition.end, json);
   json.key("lag"), row.partition.lag() < 0 ? json.null() : json.number(row.partition.lag());
+  if (row.group->is_share()) {
+    const ShareProgress& share = row.partition.share;
+    json.key("waiting"), write_optional(row.partition.waiting(), json);
+    json.key("unfinished"), write_optional(share.unfinished, json);
+    json.key("dead"), write_optional(share.dead, json);
+    json.key("deadLetterProblem"),
+        share.dead_letter_problem.empty() ? json.null() : json.string(share.dead_letter_problem);
+  }
   json.key("memberId"), row.member == nullptr ? json.null() : json.string(row.member->id);
   json.key("clientId"), row.member == nullptr ? json.null() : json.string(row.member->client);
   json.key("clientHost"), row.member == nullptr ? json.null() : json.string(row.member->host);
@@ -376,6 +519,7 @@ void write(const CommittedOffsets& committed, JsonWriter& json) {
     json.begin_object();
     write_partition_members(name, json);
     json.key("offset"), json.number(offset.value());
+    if (committed.lags.contains(name)) json.key("lag"), json.number(committed.lags.at(name));
     json.end_object();
   }
   json.end_array();

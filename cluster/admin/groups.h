@@ -1,20 +1,20 @@
-// Consumer groups: their members, committed offsets and lag.
+// Consumer groups, share groups and streams groups: their members, offsets and lag.
 #pragma once
 
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "cluster/admin/offset_spec.h"
+#include "cluster/admin/share_offsets.h"
 #include "cluster/admin/topics.h"
 
 namespace ottla::admin {
 
 struct GroupListing {
   std::string name;
-  std::string type;   // "consumer" or "classic"
+  std::string type;   // "consumer", "classic", "share" or "streams"
   std::string state;  // in lower case, as "stable" or "empty"
   int32_t coordinator = -1;
 };
@@ -33,35 +33,52 @@ struct MemberDescription {
   std::string id;
   std::string client;
   std::string host;
-  std::set<TopicPartition> partitions{};  // its assignment
+  std::set<TopicPartition> partitions{};    // its assignment; in a streams group, the inputs of its active tasks
+  std::vector<std::string> active_tasks{};  // only in a streams group, as "0_1"
+  std::vector<std::string> standby_tasks{};
 };
 void write(const MemberDescription& member, JsonWriter& json);
 
 struct GroupPartitionInfo {
-  std::optional<Offset> committed;
-  std::optional<Offset> first;  // of the log; nothing if its leader has not responded
-  std::optional<Offset> end;    // the last stable offset
-  size_t member = 0;            // its number, counted from 1; 0: the partition is not assigned
+  std::optional<Offset> committed;  // for a share group, its start offset
+  std::optional<Offset> first;      // of the log; nothing if its leader has not responded
+  std::optional<Offset> end;        // the last stable offset; for a share group, the high watermark
+  size_t member = 0;                // its number, counted from 1; 0: the partition is not assigned, or it is shared
+  ShareProgress share{};            // only for a share group
 
-  // How many offsets the group has not read yet; -1: unknown.
-  [[nodiscard]] int64_t lag() const {
-    if (!first.has_value() || !end.has_value()) return -1;
-    return std::max<int64_t>(0, end->value() - committed.value_or(*first).value());
-  }
+  // How many offsets the group has not read yet, or a share group has not finished; -1: unknown.
+  [[nodiscard]] int64_t lag() const;
+  // The part of a share group's lag that was never delivered.
+  [[nodiscard]] std::optional<int64_t> waiting() const;
 };
 
 struct GroupDescription {
   std::string name;
-  std::string state;  // as in GroupListing
+  std::string type;   // as in GroupListing
+  std::string state;  // likewise
   std::vector<MemberDescription> members{};
   std::map<TopicPartition, GroupPartitionInfo> partitions{};  // of the topics that it reads or has read
+
+  [[nodiscard]] bool is_share() const { return type == "share"; }
+  [[nodiscard]] bool is_streams() const { return type == "streams"; }
 };
+
+// The sums over the partitions of a share group.
+struct ShareTotals {
+  int64_t waiting = 0;
+  int64_t unfinished = 0;
+  int64_t dead = 0;
+  std::set<std::string> dead_letter_problems{};
+};
+// Nothing for a group of another type, and where the cluster does not report these numbers.
+std::optional<ShareTotals> share_totals(const GroupDescription& group);
+
 // The state and the members, without `partitions`. Nothing if there is no such group.
 Future<std::optional<GroupDescription>> fetch_members(Admin admin, std::string group);
 // The same with committed offsets and lags. Fails if there is no such group.
 Future<GroupDescription> fetch_group(Admin admin, std::string group);
 
-// A partition of a group, or a member without an assignment. It points into its description.
+// A partition of a group, or a member that has no partition to itself. It points into its description.
 struct GroupRow {
   const GroupDescription* group;
   const TopicPartition* name;       // may be null
@@ -76,9 +93,10 @@ void write(const GroupDescription& group, JsonWriter& json);
 
 struct CommittedOffsets {
   std::map<TopicPartition, Offset> offsets;
+  std::map<TopicPartition, int64_t> lags{};  // only of a share group, whose lag does not follow from its offsets
 };
 void write(const CommittedOffsets& committed, JsonWriter& json);
-// With `requires_stable` it waits for offsets that a transaction may still change.
+// A share group's are its start offsets. With `requires_stable` it waits for offsets that a transaction may still change.
 Future<CommittedOffsets> fetch_committed_offsets(Admin admin, std::string group, bool requires_stable);
 // For a group without members, which need not exist yet.
 Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets);
@@ -89,6 +107,7 @@ struct ResetGoal {
   std::optional<int32_t> partition;
   OffsetSpec to;
   bool is_dry_run = false;
+  bool is_share = false;  // it must be a share group, or become one; otherwise a new group is a consumer group
 };
 struct PartitionReset {
   std::string group;

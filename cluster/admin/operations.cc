@@ -68,8 +68,9 @@ Future<std::string> start_moving(Admin admin, const Arguments& given, MoveGoal g
 }
 
 Future<std::string> start_reset_offsets(Admin admin, const Arguments& given) {
-  return as_json(reset_offsets(admin, {given.text("group"), given.text("topic", ""), given.number<int32_t>("partition"),
-                                       parse_offset_spec("to", given.text("to")), given.flag("dryRun")}));
+  return as_json(
+      reset_offsets(admin, {given.text("group"), given.text("topic", ""), given.number<int32_t>("partition"),
+                            parse_offset_spec("to", given.text("to")), given.flag("dryRun"), given.flag("share")}));
 }
 
 AclWords acl_words_of(const Arguments& given) {
@@ -173,7 +174,7 @@ constexpr Operation kOperations[] = {
     {"group_members", "group", start_group_members},
     {"group_offsets", "group",
      [](Admin admin, Given given) { return as_json(fetch_committed_offsets(admin, given.text("group"), true)); }},
-    {"reset_offsets", "group, topic, partition, to, dryRun", start_reset_offsets, kChanges},
+    {"reset_offsets", "group, topic, partition, to, dryRun, share", start_reset_offsets, kChanges},
     {"delete_group", "group, missingOk",
      [](Admin admin, Given given) {
        return as_json(delete_group(admin, given.text("group"), given.flag("missingOk")));

@@ -37,4 +37,6 @@ void write_offset(const std::optional<Offset>& offset, JsonWriter& json) {
   offset.has_value() ? json.number(offset->value()) : json.null();
 }
 
+void write_optional(std::optional<int64_t> number, JsonWriter& json) { number ? json.number(*number) : json.null(); }
+
 }  // namespace ottla::admin

@@ -26,6 +26,7 @@ std::string lower_case(std::string_view text);
 void write_ids(std::span<const int32_t> ids, JsonWriter& json);
 // A number, or null.
 void write_offset(const std::optional<Offset>& offset, JsonWriter& json);
+void write_optional(std::optional<int64_t> number, JsonWriter& json);
 
 inline void write(Done, JsonWriter& json) { json.begin_object(), json.end_object(); }
 

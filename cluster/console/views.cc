@@ -35,7 +35,7 @@ Future<std::set<int32_t>> find_responsive(Admin admin, const Metadata& metadata,
 // How long a page waits for a node. `fetched_in` is the time that the metadata took, and shows how far away the cluster is.
 Duration patience_after(Duration fetched_in) { return std::max(Duration::from_ms(150), fetched_in * 3); }
 
-void write_optional(std::optional<int64_t> number, JsonWriter& json) { number ? json.number(*number) : json.null(); }
+using admin::write_optional;
 
 // --- Topics
 
@@ -180,6 +180,14 @@ void write_group_summary(const admin::GroupDescription& group, const std::map<To
   json.key("topics"), json.begin_array();
   for (const std::string_view topic : topics) json.string(topic);
   json.end_array();
+  if (const auto totals = admin::share_totals(group)) {
+    json.key("waiting"), json.number(totals->waiting);
+    json.key("unfinished"), json.number(totals->unfinished);
+    json.key("dead"), json.number(totals->dead);
+    json.key("deadLetterProblems"), json.begin_array();
+    for (const std::string& problem : totals->dead_letter_problems) json.string(problem);
+    json.end_array();
+  }
 }
 
 }  // namespace
@@ -383,6 +391,7 @@ std::string view_group(Call& call, const admin::Arguments& given) {
   JsonWriter json(text);
   json.begin_object();
   json.key("group"), json.string(group.name);
+  json.key("type"), json.string(group.type);
   json.key("state"), json.string(group.state);
   write_group_summary(group, ages, json);
   json.key("members"), admin::write(group.members, json);

@@ -18,7 +18,7 @@ from ottla._arrow import RecordBatch, Records
 from ottla._console import Console
 from ottla._consumer import Consumer, Consumption
 from ottla._error_codes import ErrorCode
-from ottla._group import Group, GroupMember
+from ottla._group import Group, GroupMember, GroupProgress
 from ottla._native import version as _version
 from ottla._producer import Delivery, RecordMetadata
 from ottla._range import Range
@@ -68,6 +68,7 @@ __all__ = [
     "FencedError",
     "Group",
     "GroupMember",
+    "GroupProgress",
     "InUseError",
     "LogCallback",
     "Node",

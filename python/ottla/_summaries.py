@@ -78,22 +78,27 @@ async def topic_page(connection: BaseConnection, name: str) -> Page:
     return Page(title, [Grid(["partition", "leader", "isr", "start", "end", "size"], rows)])
 
 
-async def group_page(connection: BaseConnection, name: str, committed: Mapping[tuple[str, int], int]) -> Page:
+def lag_of(position: Mapping[str, int], start: int, end: int) -> int:
+    """`position` is a result of the operation group_offsets, or empty if the group has none in this partition."""
+    return position.get("lag", max(0, end - position.get("offset", start)))
+
+
+async def group_page(connection: BaseConnection, name: str, positions: Mapping[tuple[str, int], Any]) -> Page:
     rows: list[list[Cell]] = []
     lag = 0
-    for topic, bounds in (await _bounds(connection, sorted({topic for topic, _ in committed}))).items():
+    for topic, bounds in (await _bounds(connection, sorted({topic for topic, _ in positions}))).items():
         for index, (start, end) in bounds.items():
-            offset = committed.get((topic, index))
-            at = start if offset is None else offset
-            lag += max(0, end - at)
-            progress = bar(at - start, end - start)
+            position = positions.get((topic, index), {})
+            behind = lag_of(position, start, end)
+            lag += behind
+            progress = bar(end - behind - start, end - start)
             rows.append(
                 [
                     topic,
                     index,
-                    offset,
+                    position.get("offset"),
                     end,
-                    max(0, end - at),
+                    behind,
                     progress + "░" * (12 - len(progress)) if end > start else "",
                 ]
             )

@@ -493,7 +493,7 @@ _read = awaited(_topic.Topic.read)
 
 
 class Group:
-    """A consumer group of any client; `Connection.group` creates it.
+    """A consumer group, share group or streams group of any client; `Connection.group` creates it.
 
     name   the group id
 
@@ -510,6 +510,11 @@ class Group:
     offsets = awaited(_group.Group.offsets)
     lag = awaited(_group.Group.lag)
     wait_until_caught_up = awaited(_group.Group.wait_until_caught_up)
+    progress = awaited(_group.Group.progress)
+    reset = awaited(_group.Group.reset)
+    delete = awaited(_group.Group.delete)
+    settings = awaited(_group.Group.settings)
+    configure = awaited(_group.Group.configure)
 
     def __repr__(self) -> str:
         return f"<ottla.aio.Group {self.name}>"
@@ -718,7 +723,7 @@ class Connection(_Closeable[LoopConnection]):
         return Subject(self._inner.subject(name))
 
     def group(self, name: str) -> Group:
-        """Returns a consumer group, to query its members, committed offsets and lag."""
+        """Returns a group of any type, to see its members and its lag, and to change its offsets and settings."""
         return Group(self._inner.group(name))
 
     async def flush(self, timeout: float | None = None) -> None:

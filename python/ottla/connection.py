@@ -219,7 +219,7 @@ class ClientApi(AttributeHints):
         return [group["group"] for group in found["groups"]]
 
     def group(self, name: str) -> Group:
-        """Returns a consumer group, to query its members, committed offsets and lag.
+        """Returns a group of any type, to see its members and its lag, and to change its offsets and settings.
 
         >>> kafka.group("billing").offsets()
         {}

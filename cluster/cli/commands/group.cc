@@ -1,4 +1,4 @@
-// ottla group: lists, describes and deletes consumer groups, and resets their offsets.
+// ottla group: lists, describes and deletes consumer, share and streams groups, and resets their offsets.
 //
 //   ottla group list
 //   ottla group describe billing                  its members, offsets and lag
@@ -28,6 +28,7 @@ struct GroupOptions : ConnectionOptions {
   std::optional<int32_t> partition;
   std::string to;
   bool dry_run = false;
+  bool share = false;
 };
 
 std::string offset_text(const std::optional<Offset>& offset) {
@@ -56,37 +57,69 @@ void list_groups(const GroupOptions& options) {
 
 // ---- describe
 
-void print_text(const GroupDescription& info, bool all) {
-  int64_t lag = 0;
-  for (const auto& [name, partition] : info.partitions) lag += std::max<int64_t>(0, partition.lag());
-  std::printf("Group %s is %s, with %zu member%s. Its total lag is %lld.\n", info.name.c_str(), info.state.c_str(),
-              info.members.size(), info.members.size() == 1 ? "" : "s", static_cast<long long>(lag));
-  if (!info.partitions.empty()) {
-    TextTable table({"PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "MEMBER"});
-    const std::vector<std::pair<TopicPartition, GroupPartitionInfo>> list(info.partitions.begin(),
-                                                                          info.partitions.end());
-    const ShownRows rows(list.size(), all, [&](size_t row) {
-      const int64_t behind = list[row].second.lag();
-      return behind < 0 ? INT64_MAX : behind;
-    });
-    for (const size_t row : rows) {
-      const auto& [name, partition] = list[row];
-      table.add({name.text(), offset_text(partition.committed), offset_text(partition.end),
-                 partition.lag() < 0 ? "?" : std::to_string(partition.lag()),
-                 partition.member == 0 ? "-" : std::to_string(partition.member)});
+std::string records_text(std::optional<int64_t> count) { return count >= 0 ? std::to_string(*count) : "?"; }
+
+// `has_share_counts`: the cluster reports waiting, unfinished and dead records.
+void print_group_partitions(const GroupDescription& info, bool has_share_counts, bool all) {
+  std::vector<std::string> header{"PARTITION", info.is_share() ? "START-OFFSET" : "CURRENT-OFFSET", "LOG-END-OFFSET",
+                                  "LAG"};
+  if (has_share_counts) header.insert(header.end(), {"WAITING", "UNFINISHED", "DEAD"});
+  if (!info.is_share()) header.emplace_back("MEMBER");
+  TextTable table(std::move(header));
+  const std::vector<std::pair<TopicPartition, GroupPartitionInfo>> list(info.partitions.begin(), info.partitions.end());
+  const ShownRows rows(list.size(), all, [&](size_t row) {
+    const int64_t behind = list[row].second.lag();
+    return behind < 0 ? INT64_MAX : behind;
+  });
+  for (const size_t row : rows) {
+    const auto& [name, partition] = list[row];
+    std::vector<std::string> cells{name.text(), offset_text(partition.committed), offset_text(partition.end),
+                                   records_text(partition.lag())};
+    if (has_share_counts) {
+      cells.insert(cells.end(), {records_text(partition.waiting()), records_text(partition.share.unfinished),
+                                 records_text(partition.share.dead)});
     }
-    std::puts("");
-    rows.print(table, "partitions, those with most lag");
+    if (!info.is_share()) cells.push_back(partition.member == 0 ? "-" : std::to_string(partition.member));
+    table.add(std::move(cells));
   }
-  if (info.members.empty()) return;
-  TextTable table({"MEMBER", "CLIENT-ID", "HOST", "CONSUMER-ID"});
+  std::puts("");
+  rows.print(table, "partitions, those with most lag");
+}
+
+void print_group_members(const GroupDescription& info, bool all) {
+  std::vector<std::string> header{"MEMBER", "CLIENT-ID", "HOST", "CONSUMER-ID"};
+  if (info.is_streams()) header.insert(header.begin() + 1, {"ACTIVE", "STANDBY"});
+  TextTable table(std::move(header));
   const ShownRows rows(info.members.size(), all);
   for (const size_t i : rows) {
     const admin::MemberDescription& member = info.members[i];
-    table.add({std::to_string(i + 1), member.client, member.host, member.id});
+    std::vector<std::string> cells{std::to_string(i + 1), member.client, member.host, member.id};
+    if (info.is_streams()) {
+      cells.insert(cells.begin() + 1,
+                   {std::to_string(member.active_tasks.size()), std::to_string(member.standby_tasks.size())});
+    }
+    table.add(std::move(cells));
   }
   std::puts("");
   rows.print(table, "members");
+}
+
+void print_text(const GroupDescription& info, bool all) {
+  int64_t lag = 0;
+  for (const auto& [name, partition] : info.partitions) lag += std::max<int64_t>(0, partition.lag());
+  const char* kind = info.is_share() ? "Share group" : info.is_streams() ? "Streams group" : "Group";
+  std::printf("%s %s is %s, with %s. Its total lag is %lld.\n", kind, info.name.c_str(),
+              info.state == "notready" ? "not ready" : info.state.c_str(),
+              count_text(info.members.size(), "member").c_str(), static_cast<long long>(lag));
+  const auto totals = admin::share_totals(info);
+  if (!info.partitions.empty()) print_group_partitions(info, totals.has_value(), all);
+  if (!info.members.empty()) print_group_members(info, all);
+  if (!totals) return;
+  for (const std::string& problem : totals->dead_letter_problems) {
+    std::puts("");
+    print_wrapped("Dead letters cannot be written: " + problem +
+                  ". Their records stay unfinished until that is fixed.");
+  }
 }
 
 void describe_group(const GroupOptions& options) {
@@ -100,8 +133,8 @@ void reset(const GroupOptions& options) {
   if (options.partition.has_value() && options.topic.empty())
     throw CommandError("--partition needs the name of the topic, too");
   const auto resets = ClusterClient(options).call(
-      admin::reset_offsets,
-      {options.group, options.topic, options.partition, admin::parse_offset_spec("--to", options.to), options.dry_run});
+      admin::reset_offsets, {options.group, options.topic, options.partition,
+                             admin::parse_offset_spec("--to", options.to), options.dry_run, options.share});
   if (options.json) return print_json(resets);
   TextTable table({"PARTITION", options.dry_run ? "CURRENT-OFFSET" : "PREVIOUS-OFFSET", "NEW-OFFSET"});
   for (const admin::PartitionReset& one : resets)
@@ -122,8 +155,7 @@ void delete_groups(const GroupOptions& options) {
 }  // namespace
 
 void add_group_command(CLI::App& program) {
-  CLI::App* command =
-      program.add_subcommand("group", "Lists, describes and deletes consumer groups, and resets their offsets.");
+  CLI::App* command = program.add_subcommand("group", "Lists, describes and deletes groups, and resets their offsets.");
   auto options = std::make_shared<GroupOptions>();
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
@@ -135,16 +167,17 @@ void add_group_command(CLI::App& program) {
   };
   add_all_option(*add("list", "Lists all groups.", list_groups), *options);
   CLI::App* describe_command =
-      add("describe", "Shows the members of a group, its committed offsets and its lag.", describe_group);
+      add("describe", "Shows the members of a group, its offsets and its lag.", describe_group);
   describe_command->add_option("GROUP", options->group, "The group.")->required();
   add_all_option(*describe_command, *options);
-  CLI::App* reset_command = add("reset", "Resets the committed offsets of a group that has no members.", reset);
+  CLI::App* reset_command = add("reset", "Resets the offsets of a group that has no members.", reset);
   reset_command->add_option("GROUP", options->group, "The group. It need not exist yet.")->required();
   reset_command->add_option("TOPIC", options->topic, "The topic. Without it: all that the group has read.");
   reset_command->add_option("--partition", options->partition, "Only this partition of the topic.");
   reset_command->add_option("--to", options->to, admin::kOffsetSpecHelp)->required();
   reset_command->add_flag("--dry-run", options->dry_run, "Only show what would change.");
-  add("delete", "Deletes groups that have no members, with their committed offsets.", delete_groups)
+  reset_command->add_flag("--share", options->share, "If the group does not exist yet, create it as a share group.");
+  add("delete", "Deletes groups that have no members, with their offsets.", delete_groups)
       ->add_option("GROUP", options->groups, "The groups.")
       ->required();
 }

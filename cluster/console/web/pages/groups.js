@@ -1,4 +1,4 @@
-// Consumer groups: their lag in records and in seconds, their members, and resets of their offsets.
+// Groups of all types: their lag in records and in seconds, their members, and resets of their offsets.
 
 import { call } from "../api.js";
 import { chart, Trend } from "../chart.js";
@@ -26,9 +26,12 @@ import {
 
 /** @typedef {import("../page.js").Page} Page */
 
+/** Kafka writes a state as one word. @param {string} state */
+const stateText = (state) => state.replace(/rebalance|ready/, " $&");
+
 /** @param {string} state */
 const stateBadge = (state) =>
-  badge(state === "stable" ? "good" : state === "empty" ? "idle" : "warn", state.replace("rebalance", " rebalance"));
+  badge(state === "stable" ? "good" : state === "empty" ? "idle" : "warn", stateText(state));
 
 /** @param {any} group */
 const lagOf = (group) =>
@@ -50,6 +53,36 @@ const topicLinks = (topics) => [
   topics.length > 3 && ` and ${topics.length - 3} more`,
 ];
 
+/** @param {string[]} [names] */
+const firstOf = (names = []) =>
+  names.length === 0
+    ? h("i", "none")
+    : names.slice(0, 8).join(", ") + (names.length > 8 ? ` and ${names.length - 8} more` : "");
+
+/** @param {{topic: string, partition: number}} one */
+const partitionName = (one) => `${one.topic}-${one.partition}`;
+
+/** @param {any} group a share group of a cluster that counts these records */
+const queueCard = (group) =>
+  card(
+    "Queue",
+    null,
+    figures([
+      ["Waiting", format.number(group.waiting)],
+      ["Unfinished", format.number(group.unfinished)],
+      ["Dead", format.number(group.dead), group.dead > 0 ? "warn" : undefined],
+    ]),
+  );
+
+/** @param {string} problem */
+const deadLetterNotice = (problem) =>
+  notice(
+    "bad",
+    "Dead letters cannot be written.",
+    format.sentence(problem),
+    "Their records stay unfinished until that is fixed.",
+  );
+
 /** @param {Page} page */
 export function groups(page) {
   /** @type {Map<string, Trend>} */
@@ -63,7 +96,7 @@ export function groups(page) {
     then: noteLags,
   });
   return () => [
-    heading("Consumer groups"),
+    heading("Groups"),
     list.value?.complete === false && notice("warn", "The list may be incomplete: a coordinator does not respond."),
     h(
       "div.card",
@@ -75,7 +108,13 @@ export function groups(page) {
                 "Groups",
                 [
                   ["Group", (one) => h("a.name", { href: link(["groups", one.group]) }, one.group)],
-                  ["State", (one) => stateBadge(one.state), "wide"],
+                  ["Type", (one) => one.type, "wide"],
+                  [
+                    "State",
+                    (one) =>
+                      one.deadLetterProblems?.length ? badge("bad", "dead letters stuck") : stateBadge(one.state),
+                    "wide",
+                  ],
                   ["Members", (one) => format.number(one.memberCount), "number wide"],
                   ["Topics", (one) => h("span.name", topicLinks(one.topics ?? [])), "wide"],
                   ["Lag", lagOf, "number"],
@@ -90,7 +129,7 @@ export function groups(page) {
           : page.get("filter")
             ? empty("No group has this in its name.")
             : empty(
-                "There are no consumer groups yet.",
+                "There are no groups yet.",
                 "A group appears when its first member joins:",
                 commandLine(format.command("consume", "TOPIC", "--group", "readers")),
               ),
@@ -128,7 +167,7 @@ function reset(page, group, topics) {
         table(
           "Preview",
           [
-            ["Partition", (one) => `${one.topic}-${one.partition}`],
+            ["Partition", partitionName],
             ["Now", (one) => format.number(one.previousOffset), "number"],
             ["New", (one) => h("b", format.number(one.offset)), "number"],
             ["Effect", change],
@@ -163,14 +202,15 @@ export function group(page) {
     };
     for (const one of absent(before, now)) add("warn", `${one.clientId} has left.`);
     for (const one of absent(now, before)) add("good", `${one.clientId} has joined.`);
-    if (before.state !== now.state) add("info", `The group is ${now.state.replace("rebalance", " a rebalance")}.`);
+    if (before.state !== now.state)
+      add("info", `The group is ${stateText(now.state).replace("rebalance", "a rebalance")}.`);
   };
   const state = page.watch("view_group", () => ({ group, first: page.first }), 1000, { vital: true, then: note });
   const permissions = page.watch("describe_permissions", () => ({ group }), 10_000);
   const remove = () =>
     openDialog(page, {
       title: `Delete ${group}`,
-      text: "Its committed offsets are deleted. Members that join later begin where their auto.offset.reset says.",
+      text: `Its offsets are deleted. Members that join later begin where ${state.value.type === "share" ? "its share." : "their "}auto.offset.reset says.`,
       confirm: group,
       command: () => format.command("group", "delete", group),
       verb: "Delete",
@@ -180,18 +220,13 @@ export function group(page) {
         return `Group ${group} is deleted.`;
       },
     });
-  const assigned = (/** @type {any[]} */ partitions) =>
-    partitions
-      .slice(0, 8)
-      .map((one) => `${one.topic}-${one.partition}`)
-      .join(", ") + (partitions.length > 8 ? ` and ${partitions.length - 8} more` : "");
 
   return () => {
     const busy = state.value?.memberCount > 0 ? "The group has members. Stop them first." : "";
     return [
       heading(group, {
-        above: h("a", { href: link(["groups"]) }, "Consumer groups"),
-        beside: state.value && stateBadge(state.value.state),
+        above: h("a", { href: link(["groups"]) }, "Groups"),
+        beside: state.value && [stateBadge(state.value.state), badge("info", `${state.value.type} group`)],
         actions: state.value && [
           button("Reset offsets", () => reset(page, group, state.value.topics), {
             kind: "primary",
@@ -204,7 +239,9 @@ export function group(page) {
         "div.stack",
         loaded(state, (value) => {
           const most = Math.max(1, ...value.partitions.map((/** @type {any} */ one) => Number(one.lag)));
+          const [isShare, isStreams, hasCounts] = [value.type === "share", value.type === "streams", "dead" in value];
           return [
+            hasCounts && [value.deadLetterProblems.map(deadLetterNotice), queueCard(value)],
             h(
               "div.columns",
               card(
@@ -255,12 +292,14 @@ export function group(page) {
                                 from: one.lag > 0 && (one.offset ?? "earliest"),
                               }),
                             },
-                            `${one.topic}-${one.partition}`,
+                            partitionName(one),
                           ),
                       ],
-                      ["Member", (one) => h("span.name", one.clientId ?? format.NONE), "wide"],
-                      ["Committed", (one) => format.number(one.offset), "number wide"],
+                      !isShare && ["Member", (one) => h("span.name", one.clientId ?? format.NONE), "wide"],
+                      [isShare ? "Start" : "Committed", (one) => format.number(one.offset), "number wide"],
                       ["End", (one) => format.number(one.logEndOffset), "number wide"],
+                      hasCounts && ["Unfinished", (one) => format.number(one.unfinished), "number wide"],
+                      hasCounts && ["Dead", (one) => format.number(one.dead), "number wide"],
                       [
                         "Lag",
                         (one) => h("div.disk.lag", meter(Number(one.lag), most, "warn"), format.number(one.lag)),
@@ -283,7 +322,9 @@ export function group(page) {
                     [
                       ["Client id", (one) => h("b.name", one.clientId)],
                       ["Host", (one) => one.clientHost],
-                      ["Assignment", (one) => assigned(one.partitions) || h("i", "none")],
+                      !isStreams && ["Assignment", (one) => firstOf(one.partitions.map(partitionName))],
+                      isStreams && ["Active tasks", (one) => firstOf(one.activeTasks)],
+                      isStreams && ["Standby tasks", (one) => firstOf(one.standbyTasks)],
                       ["Member id", (one) => h("code.plain.name", one.memberId), "wide"],
                     ],
                     value.members,
