@@ -35,6 +35,7 @@ struct RecordColumns {
   int64_t member_incarnation = 0;  // see GroupConsumer::member_incarnation()
   std::vector<int64_t> offsets;
   std::vector<int64_t> timestamps;  // milliseconds since 1970
+  std::vector<int32_t> attempts;    // the delivery counts; only a share group has them
   BytesColumn keys;
   BytesColumn values;
   // The headers of record i are those from header_bounds[i] to header_bounds[i + 1].

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/client/share/share_consumer.h"
+
 namespace ottla {
 
 namespace {
@@ -16,19 +18,34 @@ void end(T& one, std::vector<std::unique_ptr<T>>& active, std::vector<std::uniqu
 
 }  // namespace
 
+Client::Client(Options options)
+    : network_(std::move(options.network)), metadata_(network_, options.metadata), admin_(network_, metadata_) {}
+Client::~Client() = default;
+
+ShareConsumer& Client::add_share_consumer(ShareConsumerOptions options) {
+  return *share_consumers_.emplace_back(
+      std::make_unique<ShareConsumer>(network_, metadata_, admin_, std::move(options)));
+}
+
 void Client::remove(Producer& producer) { end(producer, producers_, ended_producers_); }
 void Client::remove(Fetcher& fetcher) { end(fetcher, fetchers_, ended_fetchers_); }
 void Client::remove(GroupConsumer& consumer) { end(consumer, consumers_, ended_consumers_); }
+void Client::remove(ShareConsumer& consumer) {
+  consumer.abandon();
+  end(consumer, share_consumers_, ended_share_consumers_);
+}
 
 void Client::tick(Instant now) {
   network_.tick(now);
   for (const auto& fetcher : fetchers_) fetcher->tick();
   for (const auto& producer : producers_) producer->tick();
   for (const auto& consumer : consumers_) consumer->tick();
+  for (const auto& consumer : share_consumers_) consumer->tick();
   admin_.tick();
   std::erase_if(ended_producers_, [](const auto& one) { return !one->awaits_response(); });
   std::erase_if(ended_fetchers_, [](const auto& one) { return !one->awaits_response(); });
   std::erase_if(ended_consumers_, [](const auto& one) { return !one->awaits_response(); });
+  std::erase_if(ended_share_consumers_, [](const auto& one) { return !one->awaits_response(); });
   metadata_.tick();  // last, so that this turn's request includes the topics that the others need
 }
 
@@ -37,6 +54,7 @@ Instant Client::next_deadline() const {
   for (const auto& producer : producers_) next = std::min(next, producer->next_deadline());
   for (const auto& fetcher : fetchers_) next = std::min(next, fetcher->next_deadline());
   for (const auto& consumer : consumers_) next = std::min(next, consumer->next_deadline());
+  for (const auto& consumer : share_consumers_) next = std::min(next, consumer->next_deadline());
   return next;
 }
 

@@ -1,4 +1,4 @@
-// A complete client of one cluster: connections, metadata, admin calls, and any number of producers, fetchers and group
+// A complete client of one cluster: connections, metadata, admin calls, and any number of producers, fetchers and
 // consumers.
 //
 //   Client client({.network = {.bootstrap = {{"127.0.0.1", 9092}}}});
@@ -22,6 +22,9 @@
 
 namespace ottla {
 
+class ShareConsumer;
+struct ShareConsumerOptions;
+
 class Client {
  public:
   struct Options {
@@ -29,8 +32,8 @@ class Client {
     ClientMetadata::Options metadata{};
   };
 
-  explicit Client(Options options)
-      : network_(std::move(options.network)), metadata_(network_, options.metadata), admin_(network_, metadata_) {}
+  explicit Client(Options options);
+  ~Client();
 
   Producer& add_producer(const ProducerOptions& options) {
     return *producers_.emplace_back(std::make_unique<Producer>(network_, metadata_, admin_, options));
@@ -41,10 +44,12 @@ class Client {
   GroupConsumer& add_consumer(GroupConsumerOptions options) {
     return *consumers_.emplace_back(std::make_unique<GroupConsumer>(network_, metadata_, admin_, std::move(options)));
   }
+  ShareConsumer& add_share_consumer(ShareConsumerOptions options);
   // Closes one of them, which the caller must not use any more. It is destroyed when its last request has a response.
   void remove(Producer& producer);
   void remove(Fetcher& fetcher);
   void remove(GroupConsumer& consumer);
+  void remove(ShareConsumer& consumer);
   ClientNetwork& network() { return network_; }
   ClientMetadata& metadata() { return metadata_; }
   ClientAdmin& admin() { return admin_; }
@@ -63,9 +68,11 @@ class Client {
   std::vector<std::unique_ptr<Producer>> producers_;
   std::vector<std::unique_ptr<Fetcher>> fetchers_;
   std::vector<std::unique_ptr<GroupConsumer>> consumers_;
+  std::vector<std::unique_ptr<ShareConsumer>> share_consumers_;
   std::vector<std::unique_ptr<Producer>> ended_producers_;
   std::vector<std::unique_ptr<Fetcher>> ended_fetchers_;
   std::vector<std::unique_ptr<GroupConsumer>> ended_consumers_;
+  std::vector<std::unique_ptr<ShareConsumer>> ended_share_consumers_;
 };
 
 }  // namespace ottla

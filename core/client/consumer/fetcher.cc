@@ -17,7 +17,8 @@ bool is_session_error(ErrorCode error) {
          error == ErrorCode::fetch_session_topic_id_error || error == ErrorCode::inconsistent_topic_id;
 }
 
-// Leaves out a partial batch at the end: Kafka fills its response up to the size limit. The next fetch begins there.
+}  // namespace
+
 BytesView whole_batches(BytesView bytes) {
   BytesView rest = bytes;
   while (!rest.empty()) {
@@ -30,8 +31,6 @@ BytesView whole_batches(BytesView bytes) {
   }
   return bytes;
 }
-
-}  // namespace
 
 void Fetcher::assign(const TopicPartition& partition, std::optional<Offset> from, std::optional<Offset> end) {
   OTTLA_ASSERT(from || options_.reset);

@@ -65,6 +65,9 @@ struct CompletedFetch {
   [[nodiscard]] Offset next() const;
 };
 
+// Leaves out a partial batch at the end: Kafka fills its response up to the size limit. The next fetch begins there.
+BytesView whole_batches(BytesView bytes);
+
 // Finds batches of aborted transactions. contain() must be called for all batches, in order.
 class AbortedBatches {
  public:

@@ -8,8 +8,6 @@
 namespace ottla {
 namespace {
 
-constexpr int32_t kJoinGroupEpoch = 0;
-constexpr int32_t kLeaveGroupEpoch = -1;
 constexpr int32_t kStaticLeaveGroupEpoch = -2;  // a static member that will rejoin
 constexpr Duration kAssignmentPollInterval = Duration::from_ms(200);
 
@@ -79,11 +77,8 @@ void ConsumerGroupProtocol::send_heartbeat() {
 void ConsumerGroupProtocol::fill_request(wire::ConsumerGroupHeartbeatRequest& request, wire::Arena& arena,
                                          bool is_full) const {
   if (is_full) {
-    if (coordinator_.options.rack) request.rack_id = std::string_view(*coordinator_.options.rack);
     request.rebalance_timeout_ms = static_cast<int32_t>(coordinator_.options.rebalance_timeout.ms());
-    const auto names = arena.array<wire::String>(coordinator_.options.topics.size());
-    for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(coordinator_.options.topics[i]);
-    request.subscribed_topic_names = names;
+    coordinator_.fill_subscription(request, arena);
   }
   const auto topics = arena.array<wire::ConsumerGroupHeartbeatRequest::TopicPartitions>(membership_.owned.size());
   size_t count = 0;
@@ -124,24 +119,13 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
   membership_.is_joined = true;
   // A little early, so that the response arrives while the session is known to be valid.
   next_heartbeat_ = membership_.session_valid_until - Duration::from_ms(response.heartbeat_interval_ms) / 4;
-  if (response.assignment && !apply_assignment(response)) {
-    coordinator_.metadata.refresh();  // it does not know the topic's name yet
-    return again(CoordinatorClient::kRetryBackoff);
+  if (response.assignment) {
+    if (!coordinator_.read_assignment(*response.assignment, membership_.assigned))
+      return again(CoordinatorClient::kRetryBackoff);
+    membership_.has_assignment = !membership_.assigned.empty();
   }
   if (membership_.assigned.empty()) check_empty_assignment();
   if (owned_changed_ || needs_full_request_ || leaving_) next_heartbeat_ = coordinator_.now();
-}
-
-bool ConsumerGroupProtocol::apply_assignment(const wire::ConsumerGroupHeartbeatResponse& response) {
-  MemberPartitions assigned;
-  for (const auto& topic : response.assignment->topic_partitions) {
-    const std::string* name = coordinator_.metadata.name_of(topic.topic_id);
-    if (name == nullptr) return false;
-    for (const int32_t index : topic.partitions) assigned.insert({*name, PartitionIndex(index)});
-  }
-  membership_.assigned = std::move(assigned);
-  membership_.has_assignment = !membership_.assigned.empty();
-  return true;
 }
 
 // Whether this member's empty assignment is final.

@@ -28,7 +28,6 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   void send_heartbeat();
   void fill_request(wire::ConsumerGroupHeartbeatRequest& request, wire::Arena& arena, bool is_full) const;
   void on_response(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response);
-  bool apply_assignment(const wire::ConsumerGroupHeartbeatResponse& response);
   void check_empty_assignment();
   [[nodiscard]] bool is_assignment_final(const wire::ConsumerGroupDescribeResponse::Group& group) const;
 

@@ -17,6 +17,9 @@ namespace ottla {
 using MemberPartitions = std::set<TopicPartition>;
 using MemberOffsets = std::map<TopicPartition, Offset>;
 
+inline constexpr int32_t kJoinGroupEpoch = 0;
+inline constexpr int32_t kLeaveGroupEpoch = -1;
+
 // The client-side assignors. A classic group uses the first one in its members' lists that all support.
 enum class ClassicAssignor : uint8_t { range, round_robin, cooperative_sticky };
 
@@ -85,6 +88,26 @@ class CoordinatorClient {
   bool should_retry(ErrorCode error) const {
     if (is_local(error) ? error == ErrorCode::unsupported_version : !is_retriable(error)) return false;
     admin.refresh_metadata();
+    return true;
+  }
+  // For the heartbeats of consumer groups and share groups.
+  template <class Request>
+  void fill_subscription(Request& request, wire::Arena& arena) const {
+    if (options.rack) request.rack_id = std::string_view(*options.rack);
+    const auto names = arena.array<wire::String>(options.topics.size());
+    for (size_t i = 0; i < names.size(); ++i) names[i] = std::string_view(options.topics[i]);
+    request.subscribed_topic_names = names;
+  }
+  // False, and `assigned` is unchanged, if the name of a topic is not known yet.
+  template <class Assignment>
+  bool read_assignment(const Assignment& assignment, MemberPartitions& assigned) const {
+    MemberPartitions read;
+    for (const auto& topic : assignment.topic_partitions) {
+      const std::string* name = metadata.name_of(topic.topic_id);
+      if (name == nullptr) return metadata.refresh(), false;
+      for (const int32_t index : topic.partitions) read.insert({*name, PartitionIndex(index)});
+    }
+    assigned = std::move(read);
     return true;
   }
   [[nodiscard]] Instant now() const { return network.now(); }
