@@ -17,7 +17,9 @@
 #include "core/broker/metrics.h"
 #include "core/broker/monitoring/activity.h"
 #include "core/broker/monitoring/metrics_page.h"
+#include "core/broker/peers/log_bounds_router.h"
 #include "core/broker/peers/node_liveness.h"
+#include "core/broker/peers/share_router.h"
 #include "core/broker/peers/transaction_router.h"
 #include "core/broker/produce/append_queue.h"
 #include "core/broker/registry/registry_access.h"
@@ -104,6 +106,7 @@ Broker::Parts::~Parts() {
   append_queue.reset();
   parking.reset();
   if (transaction_router != nullptr) transaction_router->drop_pending();
+  log_bounds->drop_pending();
   schema_registry.reset();
   transactions.reset();
   groups.reset();
@@ -310,6 +313,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.quorum_requests->tick(now);
   p.route->tick(now);
   if (p.transaction_router != nullptr) p.transaction_router->tick();
+  p.log_bounds->tick();
   p.registration->tick(now);
   if (p.stage < Parts::Stage::closing) p.watch_disks();
   p.replicas->tick(now, wall);
@@ -442,7 +446,8 @@ void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
   p.replicas->peer_closed(peer);
   if (p.transaction_router != nullptr) p.transaction_router->peer_closed(peer);
   if (p.schema_registry != nullptr) p.schema_registry->peer_closed(peer);
-  p.group_lag->peer_closed(peer);
+  p.log_bounds->peer_closed(peer);
+  p.share_router->peer_closed(peer);
   p.node_liveness->link_closed(peer, p.now);
   if (loss != PeerCloseReason::process) return;
   p.on_peer_process_exited(peer, p.last_known(peer));
@@ -492,7 +497,12 @@ void Broker::peer_message(BrokerId from, PeerMessage message) {
   }
   if (std::holds_alternative<EndOffsetsRequest>(message.what) ||
       std::holds_alternative<EndOffsetsResponse>(message.what))
-    return p.group_lag->receive(from, message);
+    return p.log_bounds->receive(from, std::move(message));
+  if (std::holds_alternative<ShareStateRequest>(message.what) ||
+      std::holds_alternative<DeadLettersRequest>(message.what) || std::holds_alternative<ShareResponse>(message.what)) {
+    if (p.stage < Parts::Stage::closing) p.share_router->receive(from, std::move(message));
+    return;
+  }
   if (p.transaction_router != nullptr) p.transaction_router->receive(from, std::move(message));
 }
 
@@ -505,7 +515,8 @@ void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
     messages.push_back({.to = envelope.to, .message = {.what = std::move(envelope.message)}});
   replication_messages.clear();
   route->collect(messages);
-  group_lag->collect(messages);
+  log_bounds->collect(messages);
+  share_router->collect(messages);
   if (transaction_router != nullptr) transaction_router->collect(messages);
 }
 
@@ -544,6 +555,7 @@ void Broker::take_effects(Effects& effects) {
     moved |= p.connections.run();
     moved |= p.append_queue->flush();
     moved |= p.transactions->turn();
+    if (p.stage < Parts::Stage::closing) moved |= p.share_router->turn();
     moved |= p.groups->turn();
     if (p.schema_registry != nullptr) moved |= p.schema_registry->turn(p.has_served);
     moved |= p.route->turn();
@@ -602,6 +614,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   replicas->apply(image, delta);
   groups->apply(image, delta);
   transactions->apply(image, delta);
+  share_router->on_new_image();
   if (schema_registry != nullptr) schema_registry->apply(delta);
   topics->changed(delta);
   for (const TopicChange& change : delta.topics()) {
@@ -713,10 +726,12 @@ Instant Broker::next_deadline() const {
   const Parts& p = *parts_;
   if (p.stage == Parts::Stage::stopped) return Instant::never();
   if (p.woken) return p.now;
-  Instant next = std::min({p.connections.next_deadline(), p.parking->next_deadline(), p.groups->next_deadline(),
-                           p.transactions->next_deadline(), p.quorum->next_deadline(), p.controller->next_deadline(),
-                           p.quorum_requests->next_deadline(), p.route->next_deadline(),
-                           p.registration->next_deadline(), p.replicas->next_deadline()});
+  Instant next =
+      std::min({p.connections.next_deadline(), p.parking->next_deadline(), p.groups->next_deadline(),
+                p.transactions->next_deadline(), p.quorum->next_deadline(), p.controller->next_deadline(),
+                p.quorum_requests->next_deadline(), p.route->next_deadline(), p.registration->next_deadline(),
+                p.replicas->next_deadline(), p.log_bounds->next_deadline()});
+  if (p.stage < Parts::Stage::closing) next = std::min(next, p.share_router->next_deadline());
   if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());

@@ -15,6 +15,7 @@
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
 #include "core/broker/monitoring/activity.h"
+#include "core/broker/peers/log_bounds_router.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/peers/share_router.h"
 #include "core/broker/peers/transaction_router.h"
@@ -52,6 +53,8 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       http_authenticator(std::make_unique<HttpAuthenticator>(*this)),
       denials(std::make_unique<DenialLog>()),
       markers(std::make_unique<Markers>(*this)),
+      log_bounds(std::make_unique<LogBoundsRouter>(*this)),
+      share_router(std::make_unique<ShareRouter>(*this)),
       schema_lookup(std::make_unique<SchemaLookup>(*this)) {}
 
 Services::~Services() = default;

@@ -30,6 +30,7 @@ class FetchSessions;
 class GroupCoordinators;
 class HttpAuthenticator;
 class LimitMonitor;
+class LogBoundsRouter;
 class NodeLiveness;
 class Markers;
 class Marks;
@@ -101,14 +102,15 @@ struct Services {
   const std::unique_ptr<HttpAuthenticator> http_authenticator;
   const std::unique_ptr<DenialLog> denials;
   const std::unique_ptr<Markers> markers;
+  const std::unique_ptr<LogBoundsRouter> log_bounds;
+  const std::unique_ptr<ShareRouter> share_router;
   const std::unique_ptr<SchemaLookup> schema_lookup;
 
   // --- Created when the data directories are open. Tests of handlers create only those that they need.
   std::unique_ptr<OpenDirectories> directories;
   std::unique_ptr<ReplicaManager> replicas;               // runs the directories, the metadata log's included
   std::unique_ptr<TransactionRouter> transaction_router;  // to other nodes; null in a single-node cluster
-  std::unique_ptr<ShareRouter> share_router;
-  std::unique_ptr<FetchSessions> fetch_sessions;  // a parked fetch leaves its session when it is destroyed
+  std::unique_ptr<FetchSessions> fetch_sessions;          // a parked fetch leaves its session when it is destroyed
   std::unique_ptr<Purgatory> parking;
   std::unique_ptr<AppendQueue> append_queue;
   std::unique_ptr<GroupCoordinators> groups;

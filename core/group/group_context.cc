@@ -20,6 +20,18 @@ void GroupContext::apply(const MetadataDelta& delta) {
   }
 }
 
+int64_t GroupContext::metadata_hash(const std::set<std::string_view>& topics) const {
+  uint64_t hash = 0xcbf29ce484222325;
+  const auto mix = [&](uint8_t byte) { hash = (hash ^ byte) * 0x100000001b3; };
+  for (const std::string_view name : topics) {
+    const TopicImage* topic = image->find_topic(name);
+    if (topic == nullptr) continue;
+    for (const uint8_t byte : topic->id.bytes) mix(byte);
+    for (size_t count = topic->partitions.size(), i = 0; i < 4; ++i) mix(static_cast<uint8_t>(count >> (8 * i)));
+  }
+  return static_cast<int64_t>(hash);
+}
+
 SettingValues group_setting_values(const MetadataImage& image, const SettingValues& node, std::string_view group) {
   SettingValues values(SettingScope::group, node.profile(), &node);
   const ConfigMap* configs = image.configs(ConfigResource::Type::group, group);

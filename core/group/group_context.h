@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -37,6 +38,8 @@ struct GroupContext {
 
   // Replaces `image` by the one after the delta.
   void apply(const MetadataDelta& delta);
+  // Changes when one of these topics is created, deleted or expanded.
+  [[nodiscard]] int64_t metadata_hash(const std::set<std::string_view>& topics) const;
 
   // The settings of the scope `group`: the group's own values, and the node's where it has none.
   [[nodiscard]] SettingValues settings_of(std::string_view group) const;

@@ -33,6 +33,12 @@ GroupError GroupCoordinator::check_kind(std::string_view group, const GroupKind&
                                              std::string(expected.type()) + ". Use another group id."};
 }
 
+// A share group cannot use committed offsets, so it does not take over a group that has only those.
+GroupError GroupCoordinator::check_share_group(std::string_view group) const {
+  if (kind_of(group) != nullptr || !offsets_.has(group)) return check_kind(group, shares_);
+  return {ErrorCode::group_id_not_found, "The group has the committed offsets of consumers. Use another group id."};
+}
+
 // --- Offsets
 
 void GroupCoordinator::commit_offsets(const wire::OffsetCommitRequest& request, GroupReplyPtr reply) {
@@ -75,6 +81,7 @@ OffsetUsage GroupCoordinator::offset_usage(std::string_view id) const {
 
 void GroupCoordinator::on_topics_deleted(const std::set<std::string, std::less<>>& topics) {
   (void)offsets_.remove_topics(topics);  // offsets that could not be removed expire
+  shares_.offsets().schedule_cleanup(now_);
 }
 
 // --- Members. The classic protocol's requests may come from members of a consumer group, too: see migration.cc.

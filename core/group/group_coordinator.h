@@ -6,6 +6,7 @@
 //   offsets/committed_offsets.h   committed offsets
 //   classic/classic_groups.h      groups of the classic protocol
 //   consumer/consumer_groups.h    groups of the consumer protocol (KIP-848)
+//   share/share_groups.h          share groups (KIP-932)
 //
 // A group is of one kind at a time (group_kind.h). The coordinator itself does the work that concerns several parts: a group is
 // upgraded or downgraded (migration.cc), is deleted, or expires. All parts read the same hard state
@@ -25,6 +26,7 @@
 #include "core/group/group_context.h"
 #include "core/group/group_kind.h"
 #include "core/group/offsets/committed_offsets.h"
+#include "core/group/share/share_groups.h"
 #include "core/group/state/group_state.h"
 #include "core/wire/messages/16_list_groups.h"
 
@@ -38,6 +40,7 @@ class GroupCoordinator final : public CoordinatorShard {
         hard_state_(timeline),
         offsets_(context, writer, hard_state_),
         classic_(context, writer, hard_state_),
+        shares_(context, writer, hard_state_.shares),
         consumers_(context, writer, hard_state_, [this](std::string_view group, std::string_view leaving) {
           return downgrade_without(group, leaving);
         }) {}
@@ -57,12 +60,28 @@ class GroupCoordinator final : public CoordinatorShard {
   void consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                           GroupReplyPtr reply);
 
+  // --- Share groups
+  void share_heartbeat(const wire::ShareGroupHeartbeatRequest& request, const GroupClient& client,
+                       GroupReplyPtr reply) {
+    shares_.heartbeat(request, client, check_share_group(request.group_id.view()), std::move(reply));
+  }
+  void alter_share_offsets(const wire::AlterShareGroupOffsetsRequest& request, GroupReplyPtr reply) {
+    shares_.alter_offsets(request, check_share_group(request.group_id.view()), std::move(reply));
+  }
+  void delete_share_offsets(const wire::DeleteShareGroupOffsetsRequest& request, GroupReplyPtr reply) {
+    shares_.delete_offsets(request, std::move(reply));
+  }
+  [[nodiscard]] ShareOffsets& share_offsets() { return shares_.offsets(); }
+
   // --- Reads. They change nothing and return at once, with views that are valid until the next turn. A caller that
   // needs to know that this node still leads the partition confirms that first, and calls them then.
   void fetch_offsets(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
                      wire::OffsetFetchResponse::Group& out) const;
   void describe(std::string_view group, wire::Version version, wire::Arena& arena,
                 wire::DescribeGroupsResponse::Group& out) const;
+  void describe(std::string_view group, wire::Arena& arena, wire::ShareGroupDescribeResponse::Group& out) const {
+    shares_.describe(group, arena, out);
+  }
   void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const {
     consumers_.describe(group, arena, out);
   }
@@ -93,6 +112,7 @@ class GroupCoordinator final : public CoordinatorShard {
   [[nodiscard]] GroupKind* kind_of(std::string_view group) const;
   // group_id_not_found if the group is of another kind.
   [[nodiscard]] GroupError check_kind(std::string_view group, const GroupKind& expected) const;
+  [[nodiscard]] GroupError check_share_group(std::string_view group) const;
   [[nodiscard]] bool exists(std::string_view group) const { return kind_of(group) != nullptr || offsets_.has(group); }
   [[nodiscard]] ErrorCode check_commit(const Committer& committer) const;
   template <class Request>
@@ -110,8 +130,9 @@ class GroupCoordinator final : public CoordinatorShard {
   GroupState hard_state_;
   CommittedOffsets offsets_;
   ClassicGroups classic_;
+  ShareGroups shares_;
   ConsumerGroups consumers_;
-  std::vector<GroupKind*> kinds_{&classic_, &consumers_};
+  std::vector<GroupKind*> kinds_{&classic_, &consumers_, &shares_};
   Instant expire_at_;                         // the next check for expired offsets and groups
   OffsetKey expire_from_ = first_key_of({});  // where that check continues
   wire::Arena arena_;                         // for replay

@@ -25,6 +25,8 @@ struct GroupSettings {
   Duration initial_delay;
   size_t size_max;
 
+  size_t share_size_max;
+
   // The consumer protocol
   Duration consumer_session_timeout;
   Duration consumer_heartbeat_interval;

@@ -2,7 +2,8 @@
 // partition of __consumer_offsets, or of __transaction_state, that the name hashes to. The topic is created by the
 // first request.
 //
-// Share groups are not supported: COORDINATOR_NOT_AVAILABLE.
+// A share group is found like any group. Only Kafka's brokers ask for a share coordinator, and there is none:
+// COORDINATOR_NOT_AVAILABLE.
 #include "core/wire/messages/10_find_coordinator.h"
 
 #include <algorithm>

@@ -22,6 +22,14 @@ inline constexpr Duration kGroupLoadWait = Duration::from_s(5);
 template <class M>
 using GroupErrorResponder = void (*)(RequestContext& context, const M& request, ErrorCode error);
 
+// For a response that has one error code for the whole request.
+template <class M, class Response>
+void refuse_whole(RequestContext& context, const M&, ErrorCode error) {
+  Response response;
+  response.error_code = static_cast<int16_t>(error);
+  context.respond(response);
+}
+
 template <class M>
 class RequestReply final : public GroupReply {
  public:

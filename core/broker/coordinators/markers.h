@@ -29,7 +29,6 @@ class Markers final : public MarkerChannel {
     std::shared_ptr<const bool> link = {};  // whether it is open; null: the marker is not for another node
 
     static Marker of(const TransactionMarkers& markers);
-    [[nodiscard]] bool is_dropped() const { return link != nullptr && !*link; }
   };
   // Gets an error as MarkerReply::on_result() does.
   using Done = std::function<void(ErrorCode)>;
@@ -43,9 +42,7 @@ class Markers final : public MarkerChannel {
   void write(const Marker& marker, const TopicPartition& partition, Done done);
 
  private:
-  class DelayedWrite;
-
-  [[nodiscard]] LogResult<AppendedBatch> append(const Marker& marker, Replica& replica);
+  [[nodiscard]] Result<AppendedBatch, ErrorCode> append(const Marker& marker, Replica& replica);
 
   Services& services_;
   BatchBuilder builder_;

@@ -1,5 +1,5 @@
 // The messages by which the coordinator of groups learns the end offsets of partitions that other nodes lead
-// (group_lag.h). They are sent from ottla_version::kEndOffsets on.
+// (peers/log_bounds_router.h). They are sent from ottla_version::kEndOffsets on.
 #pragma once
 
 #include <vector>

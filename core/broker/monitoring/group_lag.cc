@@ -5,14 +5,13 @@
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/metrics.h"
 #include "core/broker/monitoring/prometheus_page.h"
-#include "core/metadata/features.h"
+#include "core/broker/peers/log_bounds_router.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
 namespace {
 
-constexpr Duration kEndOffsetsTimeout = Duration::from_s(1);
 constexpr int64_t kWorkPerCommit = 2;
 
 std::string group_labels(std::string_view group, std::string_view topic) {
@@ -63,23 +62,20 @@ GroupLagMonitor::GroupLagMonitor(Services& services, bool is_enabled, int64_t tu
           std::clamp<int64_t>(turn_work_max / kWorkPerCommit, 1, limits::kEndOffsetsPartitionsMax))),
       due_(is_enabled ? services.now : Instant::never()) {}
 
-Instant GroupLagMonitor::next_deadline() const { return outgoing_.empty() ? due_ : services_.now; }
-
 // A turn does one step: a batch, or a part of the pruning.
 void GroupLagMonitor::tick() {
   if (services_.now < due_) return;
   if (!round_.has_value()) {
     round_.emplace(Round());
-    round_->has_walked = !may_ask_others() && services_.image->brokers().size() > 1;  // a part of the lag would mislead
+    // A part of the lag would mislead.
+    round_->has_walked = !services_.log_bounds->may_ask_others() && services_.image->brokers().size() > 1;
     ++round_number_;
   }
   Round& round = *round_;
-  for (const auto& [leader, partitions] : std::exchange(round.awaited, {})) round.unresponsive.insert(leader);
   add_batch(round);
   if (!round.has_walked) {
     read_batch(round);
     request_ends(round);
-    due_ = round.awaited.empty() ? services_.now : services_.now + kEndOffsetsTimeout;
   } else if (prune(round)) {
     result_ = std::move(round.result);
     round_.reset();
@@ -87,62 +83,94 @@ void GroupLagMonitor::tick() {
   }
 }
 
-bool GroupLagMonitor::may_ask_others() const {
-  return services_.image->feature(kOttlaVersion) >= ottla_version::kEndOffsets;
-}
-
 void GroupLagMonitor::read_batch(Round& round) {
   size_t left = batch_count_max_;
   for (const GroupCoordinators::Access& access : services_.groups->all()) {
     if (access.coordinator == nullptr || access.partition < round.coordinator) continue;
-    if (access.partition != std::exchange(round.coordinator, access.partition)) round.from = first_key_of({});
-    std::optional<OffsetKey> next;
-    access.coordinator->hard_state().offsets.for_each_committed_from(
-        round.from, [&](const OffsetKey& key, const CommittedOffset& committed) {
-          if (left == 0) return next = key, false;
-          --left;
-          const TopicImage* topic = services_.image->find_topic(key.topic);
-          if (topic != nullptr && committed.offset >= Offset(0))
-            round.batch.push_back({key, {topic->id, key.partition}, committed.offset});
-          return true;
-        });
-    if (next.has_value()) return void(round.from = std::move(*next));
+    if (access.partition != std::exchange(round.coordinator, access.partition)) {
+      round.from = first_key_of({});
+      round.shares_from.emplace();
+    }
+    if (round.from) read_offsets(round, access.coordinator->hard_state(), left);
+    if (round.shares_from) read_shares(round, access.coordinator->hard_state().shares, left);
+    if (round.from || round.shares_from) return;
   }
   round.has_walked = true;
 }
 
+void GroupLagMonitor::read_offsets(Round& round, const GroupState& state, size_t& left) const {
+  state.offsets.for_each_committed_from(*std::exchange(round.from, std::nullopt),
+                                        [&](const OffsetKey& key, const CommittedOffset& committed) {
+                                          if (left == 0) return round.from = key, false;
+                                          --left;
+                                          const TopicImage* topic = services_.image->find_topic(key.topic);
+                                          if (topic != nullptr && committed.offset >= Offset(0))
+                                            round.batch.push_back({key, {topic->id, key.partition}, committed.offset});
+                                          return true;
+                                        });
+}
+
+void GroupLagMonitor::read_shares(Round& round, const ShareState& state, size_t& left) const {
+  constexpr size_t kSizePerCommit = 256;  // of a snapshot that takes as long as a committed offset
+  state.partitions.for_each_committed_from(
+      *std::exchange(round.shares_from, std::nullopt),
+      [&](const SharePartitionKey& key, const StoredShareState& stored) {
+        if (left == 0) return round.shares_from = key, false;
+        left -= std::min(left, 1 + stored.snapshot.size() / kSizePerCommit);
+        const TopicImage* topic = services_.image->find_topic(key.topic);
+        std::optional<ShareSnapshot> snapshot = decode_share_snapshot(stored.snapshot);
+        if (topic == nullptr || !snapshot || snapshot->next == ShareSnapshot::kUnsettled) return true;
+        round.batch.push_back({{key.group, topic->name, key.partition},
+                               {key.topic, key.partition},
+                               snapshot->start(),
+                               std::move(snapshot)});
+        return true;
+      });
+}
+
 void GroupLagMonitor::request_ends(Round& round) {
+  std::map<BrokerId, std::vector<Partition>> by_leader;
   for (const Commit& commit : round.batch) {
     const auto [at, is_new] = watched_.try_emplace(commit.partition);
     Watched& watched = at->second;
     const bool is_first = std::exchange(watched.round, round_number_) != round_number_;
     watched.least_committed = is_first ? commit.offset : std::min(watched.least_committed, commit.offset);
     const PartitionImage* image = services_.image->find_topic(commit.partition.topic)->find(commit.partition.index);
-    if (image == nullptr || image->leader == kNoBroker || round.unresponsive.contains(image->leader)) continue;
-    if (image->leader != services_.self) {
-      if (may_ask_others()) round.awaited[image->leader].push_back(commit.partition);
-    } else if (const Offset end = local_end(commit.partition); end >= Offset(0)) {
-      watched.history.add(end, services_.now);
-    }
+    if (image != nullptr && !round.unresponsive.contains(image->leader))
+      by_leader[image->leader].push_back(commit.partition);
   }
-  ++correlation_id_;
-  for (const auto& [leader, partitions] : round.awaited) {
-    outgoing_.push_back(
-        {.to = leader,
-         .message = {
-             .correlation_id = correlation_id_, .timeout = kEndOffsetsTimeout, .what = EndOffsetsRequest{partitions}}});
+  round.awaited_count = by_leader.size();
+  due_ = by_leader.empty() ? services_.now : Instant::never();
+  for (const auto& asked : by_leader) {
+    services_.log_bounds->request(asked.first, {asked.second}, [this, asked](const EndOffsetsResponse& bounds) {
+      on_bounds(asked.first, asked.second, bounds);
+    });
   }
+}
+
+void GroupLagMonitor::on_bounds(BrokerId leader, const std::vector<Partition>& partitions,
+                                const EndOffsetsResponse& bounds) {
+  if (bounds.ends.empty()) round_->unresponsive.insert(leader);
+  for (size_t at = 0; at < bounds.ends.size(); ++at) {
+    if (bounds.ends[at] < Offset(0)) continue;
+    Watched& watched = watched_.at(partitions[at]);
+    watched.history.add(bounds.ends[at], services_.now);
+    watched.log_start = bounds.starts[at];
+  }
+  if (--round_->awaited_count == 0) due_ = services_.now;
 }
 
 void GroupLagMonitor::add_batch(Round& round) {
   const auto partitions_max = static_cast<size_t>(services_.settings->get(settings::kMetricsPartitionsMax));
   std::vector<Lag>& topics = round.result.topics;
   for (const Commit& commit : round.batch) {
-    const EndOffsetHistory& history = watched_.at(commit.partition).history;
+    const Watched& watched = watched_.at(commit.partition);
+    const EndOffsetHistory& history = watched.history;
     if (!history.end().has_value()) continue;
     const OffsetKey& key = commit.key;
-    const int64_t records = std::max<int64_t>(*history.end() - commit.offset, 0);
-    const Duration time = history.age_of(commit.offset, services_.now);
+    const int64_t records = commit.share ? backlog_of(*commit.share, watched.log_start, *history.end()).lag()
+                                         : std::max<int64_t>(*history.end() - commit.offset, 0);
+    const Duration time = records == 0 ? Duration() : history.age_of(commit.offset, services_.now);
     const bool is_next =
         topics.empty() || round.last_summed.first != key.group || round.last_summed.second != key.topic;
     if (is_next && topics.size() <= limits::kGroupTopicsWithMetricsMax) {
@@ -170,57 +198,6 @@ bool GroupLagMonitor::prune(Round& round) {
   }
   if (at != watched_.end()) round.pruned_to = at->first;
   return at == watched_.end();
-}
-
-// --- Other nodes
-
-// A log without other replicas may be dormant. Then its end is its high watermark. After a crash that
-// end is unknown, so the log is loaded for the next round.
-Offset GroupLagMonitor::local_end(const Partition& partition) {
-  constexpr Offset kUnknown(-1);
-  const TopicImage* topic = services_.image->find_topic(partition.topic);
-  const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.index);
-  if (image == nullptr || image->leader != services_.self) return kUnknown;
-  if (const Replica* replica = services_.replicas->peek(partition.topic, partition.index)) {
-    const bool knows = replica->state() == ReplicaState::leading && replica->is_high_watermark_current();
-    return knows ? replica->high_watermark() : kUnknown;
-  }
-  const Log* log = services_.replicas->find_log(*topic, partition.index);
-  if (log == nullptr || image->replicas().size() > 1) return kUnknown;
-  if (log->ends_known()) return log->log_end();
-  (void)services_.replicas->find(*topic, partition.index);
-  return kUnknown;
-}
-
-void GroupLagMonitor::receive(BrokerId from, const PeerMessage& message) {
-  if (const auto* request = std::get_if<EndOffsetsRequest>(&message.what)) {
-    EndOffsetsResponse response;
-    for (const Partition& partition : request->partitions) response.ends.push_back(local_end(partition));
-    outgoing_.push_back(
-        {.to = from, .message = {.correlation_id = message.correlation_id, .what = std::move(response)}});
-    return;
-  }
-  if (!round_.has_value() || message.correlation_id != correlation_id_) return;
-  const auto requested = round_->awaited.extract(from);
-  if (requested.empty()) return;
-  const std::vector<Offset>& ends = std::get<EndOffsetsResponse>(message.what).ends;
-  for (size_t at = 0; at < std::min(ends.size(), requested.mapped().size()); ++at) {
-    if (ends[at] >= Offset(0)) watched_.at(requested.mapped()[at]).history.add(ends[at], services_.now);
-  }
-  if (round_->awaited.empty()) due_ = services_.now;
-}
-
-// A response must not reach the next process of that node, which numbers its requests anew.
-void GroupLagMonitor::peer_closed(BrokerId peer) {
-  std::erase_if(outgoing_, [&](const PeerEnvelope& envelope) { return envelope.to == peer; });
-  if (!round_.has_value() || round_->awaited.erase(peer) == 0) return;
-  round_->unresponsive.insert(peer);
-  if (round_->awaited.empty()) due_ = services_.now;
-}
-
-void GroupLagMonitor::collect(std::vector<PeerEnvelope>& messages) {
-  std::move(outgoing_.begin(), outgoing_.end(), std::back_inserter(messages));
-  outgoing_.clear();
 }
 
 }  // namespace ottla

@@ -2,7 +2,7 @@
 //
 // A round walks through all committed offsets in batches. For each batch it asks the leaders for their high watermarks,
 // and waits for their responses. No log is loaded or read for this. If a leader does not respond, the last known end of
-// its partitions counts.
+// its partitions counts. The lag of a share group is the number of records that it has not finished.
 //
 // The lag in seconds is the time since this broker first saw an end offset above the committed one. So it is a lower
 // bound for the age of the oldest unread record, and begins again at 0 when another broker becomes the coordinator.
@@ -17,7 +17,6 @@
 
 #include "core/base/turn_budget.h"
 #include "core/broker/monitoring/end_offsets.h"
-#include "core/broker/peers/peer_message.h"
 #include "core/broker/services.h"
 #include "core/group/state/group_state.h"
 
@@ -58,15 +57,11 @@ class GroupLagMonitor {
     std::vector<Lag> partitions;  // the first ottla.metrics.partitions.max
   };
 
-  // The services outlive this object. Unless `is_enabled`, it only responds to other nodes.
+  // The services outlive this object. Unless `is_enabled`, it does nothing.
   GroupLagMonitor(Services& services, bool is_enabled, int64_t turn_work_max);
 
   void tick();
-  [[nodiscard]] Instant next_deadline() const;
-  void receive(BrokerId from, const PeerMessage& message);
-  void peer_closed(BrokerId peer);
-  // Appends what has to be sent to other nodes.
-  void collect(std::vector<PeerEnvelope>& messages);
+  [[nodiscard]] Instant next_deadline() const { return due_; }
 
   // Of the last complete round.
   [[nodiscard]] const Result& result() const { return result_; }
@@ -77,40 +72,42 @@ class GroupLagMonitor {
     OffsetKey key;
     Partition partition;
     Offset offset;
+    std::optional<ShareSnapshot> share{};  // of a share group; `offset` is its start offset
   };
   struct Watched {
     EndOffsetHistory history;
+    Offset log_start{0};
     uint64_t round = 0;      // the last in which a group had an offset here
     Offset least_committed;  // in that round
   };
   struct Round {
-    PartitionIndex coordinator{0};  // where the walk continues
-    OffsetKey from = first_key_of({});
+    PartitionIndex coordinator{0};                     // where the walk continues
+    std::optional<OffsetKey> from = first_key_of({});  // nothing: it has read all of that coordinator
+    std::optional<SharePartitionKey> shares_from{std::in_place};
     bool has_walked = false;
     std::vector<Commit> batch;
-    std::map<BrokerId, std::vector<Partition>> awaited;  // the requests for the batch that have no response yet
+    size_t awaited_count = 0;  // the requests for the batch that have no response yet
     std::set<BrokerId> unresponsive;
     Result result;
     std::pair<std::string, std::string> last_summed;  // the group and the topic of result.topics.back()
     std::optional<Partition> pruned_to;
   };
 
-  [[nodiscard]] bool may_ask_others() const;
-  [[nodiscard]] Offset local_end(const Partition& partition);
   void read_batch(Round& round);
+  void read_offsets(Round& round, const GroupState& state, size_t& left) const;
+  void read_shares(Round& round, const ShareState& state, size_t& left) const;
   void request_ends(Round& round);
+  void on_bounds(BrokerId leader, const std::vector<Partition>& partitions, const EndOffsetsResponse& bounds);
   void add_batch(Round& round);
   bool prune(Round& round);
 
   Services& services_;
   const size_t batch_count_max_;
-  Instant due_;  // of the next step; while responses are awaited, their deadline
+  Instant due_;  // of the next step; never while responses are awaited
   std::optional<Round> round_;
   uint64_t round_number_ = 0;
-  uint64_t correlation_id_ = 0;  // of the requests for the current batch
   std::map<Partition, Watched> watched_;
   Result result_;
-  std::vector<PeerEnvelope> outgoing_;
 };
 
 }  // namespace ottla

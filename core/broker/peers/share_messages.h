@@ -12,7 +12,7 @@
 
 namespace ottla {
 
-// Loads and saves, for the node that coordinates their groups.
+// Loads and saves, for groups that have the same partition of __consumer_offsets.
 struct ShareStateRequest {
   struct Operation {
     SharePartitionKey key;

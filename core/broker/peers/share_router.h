@@ -5,10 +5,14 @@
 // A request is repeated, also at a new coordinator or leader, until it succeeds, is refused, or has taken
 // offsets.commit.timeout.ms. After REQUEST_TIMED_OUT it may or may not have taken effect.
 //
-// Each callback is called once, from tick(), and may call the router. None is called when the broker is destroyed.
+// Each callback is called once, from turn(), and may call the router. None is called when the broker is destroyed.
 #pragma once
 
 #include <functional>
+#include <map>
+#include <utility>
+#include <variant>
+#include <vector>
 
 #include "core/broker/peers/peer_message.h"
 #include "core/broker/services.h"
@@ -28,7 +32,7 @@ class ShareRouter {
   using WriteCallback = std::function<void(ErrorCode)>;
 
   // The services outlive the router and must be complete before the first call.
-  explicit ShareRouter(Services& services) : services_(services) {}
+  explicit ShareRouter(Services& services);
 
   // Fences every earlier load, and returns the state when that is committed.
   void load(const SharePartitionKey& key, LeaderEpoch leader_epoch, LoadCallback loaded);
@@ -40,8 +44,50 @@ class ShareRouter {
   // that the topic takes dead letters. The errors are those of Produce.
   void write_dead_letters(TopicId topic, PartitionIndex partition, Bytes batch, WriteCallback written);
 
+  // Sends what is due, and calls the callbacks of what has ended. True if anything happened.
+  bool turn();
+  [[nodiscard]] Instant next_deadline() const;
+  // Coordinators and leaders may have changed.
+  void on_new_image() { check_at_ = services_.now; }
+  // A request or a response of another node.
+  void receive(BrokerId from, PeerMessage message);
+  void peer_closed(BrokerId peer);
+  // Appends what has to be sent to other nodes.
+  void collect(std::vector<PeerEnvelope>& messages);
+
  private:
-  [[maybe_unused]] Services& services_;
+  using Callback = std::variant<LoadCallback, WriteCallback>;
+  struct Request {
+    TopicId topic{};  // the leader of this partition serves the request
+    PartitionIndex partition{0};
+    std::variant<ShareStateRequest, DeadLettersRequest> what{};
+    std::vector<Callback> callbacks{};  // one for each outcome
+    Instant deadline{};
+    // --- The last attempt
+    BrokerId sent_to = kNoBroker;  // kNoBroker: no response is expected
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;
+    Instant retry_at{};
+  };
+
+  void add_operation(ShareStateRequest::Operation operation, Callback callback);
+  [[nodiscard]] const PartitionImage* destination_of(const Request& request) const;
+  void send(Request attempt);
+  void check_pending();
+  void retry_later(Request& request);
+  void on_response(BrokerId from, uint64_t correlation_id, ShareResponse response);
+  void fail(Request& request, ErrorCode error);
+  static void call(const Callback& callback, const ShareResponse::Outcome& outcome);
+  std::function<void(ShareResponse)> responder(BrokerId to, uint64_t id);
+
+  Services& services_;
+  const Duration timeout_;
+  std::vector<Request> unsent_;
+  std::map<uint64_t, Request> pending_;  // by the correlation id of the last attempt
+  std::vector<std::pair<Callback, ShareResponse::Outcome>> finished_;
+  Instant check_at_ = Instant::never();  // no later than the first retry
+  uint64_t last_correlation_id_ = 0;
+  std::map<BrokerId, uint64_t> closed_link_counts_;
+  std::vector<PeerEnvelope> outgoing_;
 };
 
 }  // namespace ottla

@@ -241,7 +241,7 @@ void ConsumerGroups::maybe_bump_group_epoch(MemberUpdate& update) {
     add_consumer_member(update.records, key, update.member);
   }
   int64_t hash = group == nullptr ? 0 : group->metadata_hash;
-  if (changed || topics_changed) hash = metadata_hash(subscribed(update));
+  if (changed || topics_changed) hash = context_.metadata_hash(subscribed(update));
   changes.topics_changed = context_.topics_changed;
   if (group != nullptr && !changed && hash == group->metadata_hash) return;
   ++update.group_epoch;
@@ -404,18 +404,6 @@ bool ConsumerGroups::is_subscribed_to(std::string_view group, std::string_view t
         return !found;
       });
   return found;
-}
-
-int64_t ConsumerGroups::metadata_hash(const std::set<std::string_view>& topics) const {
-  uint64_t hash = 0xcbf29ce484222325;
-  const auto mix = [&](uint8_t byte) { hash = (hash ^ byte) * 0x100000001b3; };
-  for (const std::string_view name : topics) {
-    const TopicImage* topic = context_.image->find_topic(name);
-    if (topic == nullptr) continue;
-    for (const uint8_t byte : topic->id.bytes) mix(byte);
-    for (size_t count = topic->partitions.size(), i = 0; i < 4; ++i) mix(static_cast<uint8_t>(count >> (8 * i)));
-  }
-  return static_cast<int64_t>(hash);
 }
 
 // --- Members

@@ -167,7 +167,6 @@ class ConsumerGroups final : public GroupKind {
   void drop_unused_patterns(CoordinatorRecords& records, std::string_view group,
                             const std::set<std::string>& used) const;
   [[nodiscard]] std::set<std::string_view> subscribed(const MemberUpdate& update) const;
-  [[nodiscard]] int64_t metadata_hash(const std::set<std::string_view>& topics) const;
 
   // target_assignment.cc
   Partitions compute_target_assignment(MemberUpdate& update);

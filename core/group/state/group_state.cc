@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "core/group/state/record_replay.h"
 #include "core/wire/codec.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/records/classic_group.h"
@@ -17,21 +18,6 @@ namespace {
 std::optional<std::string> owned(const wire::Nullable<wire::String>& text) {
   if (text.is_null()) return std::nullopt;
   return std::string(text->view());
-}
-
-// Nothing: the record is of another kind, or cannot be read.
-template <wire::WireMessage M>
-std::optional<M> decode_as(const wire::RecordEnvelope& record, wire::Arena& arena) {
-  if (record.message != &wire::message_of<M>()) return std::nullopt;
-  M decoded;
-  if (!wire::decode(record.body, record.version, arena, decoded).ok()) return std::nullopt;
-  return decoded;
-}
-
-template <wire::WireMessage M>
-std::optional<M> decode_value(BytesView bytes, wire::Arena& arena) {
-  const auto record = wire::parse_record_envelope(wire::message_of<M>(), bytes);
-  return record.ok() ? decode_as<M>(*record, arena) : std::nullopt;
 }
 
 CommittedOffset offset_of(const wire::OffsetCommitValue& value, Offset written_at) {
@@ -83,7 +69,7 @@ bool GroupState::replay(const ReplayedRecord& record, wire::Arena& arena) {
     return value.has_value();
   }
   const auto commit = decode_as<wire::OffsetCommitKey>(*key, arena);
-  if (!commit) return replay_consumer(*key, record, arena);
+  if (!commit) return shares.replay(*key, record, arena) || replay_consumer(*key, record, arena);
   const OffsetKeyView at(commit->group, commit->topic, PartitionIndex(commit->partition));
   if (!record.value) {
     offsets.erase(at);
@@ -266,22 +252,6 @@ CurrentAssignment current_in(const wire::ConsumerGroupCurrentMemberAssignmentVal
           .revoking = partitions_in(value.partitions_pending_revocation)};
 }
 
-// Replays a record if it is of this kind: a value goes into the map under the key that `key_of` makes, a tombstone
-// removes it. Nothing: the record is of another kind. False: its value cannot be read.
-template <wire::WireMessage K, wire::WireMessage V, class Map, class KeyOf, class ValueOf>
-std::optional<bool> replay_kind(const wire::RecordEnvelope& opened, const ReplayedRecord& record, wire::Arena& arena,
-                                Map& map, KeyOf&& key_of, ValueOf&& value_of) {
-  const auto key = decode_as<K>(opened, arena);
-  if (!key) return std::nullopt;
-  if (!record.value) {
-    map.erase(key_of(*key));
-    return true;
-  }
-  const auto value = decode_value<V>(*record.value, arena);
-  if (value) map.set(key_of(*key), value_of(*value));
-  return value.has_value();
-}
-
 }  // namespace
 
 bool GroupState::replay_consumer(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena) {
@@ -393,7 +363,7 @@ void dump(Dump& out, const std::string& id, const ClassicGroupRecord& group) {
 std::string GroupState::dump() const {
   Dump out;
   const auto& [all_offsets, all_pending, all_unstable, all_classic, groups, targets, members, all_member_targets,
-               currents, patterns] = *this;
+               currents, patterns, all_shares] = *this;
   all_offsets.for_each([&](const OffsetKey& key, const CommittedOffset& committed) {
     ottla::dump(out, "offset ", key, committed);
     return true;
@@ -456,7 +426,7 @@ std::string GroupState::dump() const {
     out.line("pattern ", group, pattern, " topics ", topics, " of ", image_end, " at ", at);
     return true;
   });
-  return out.take();
+  return out.take() + all_shares.dump();
 }
 
 }  // namespace ottla

@@ -8,6 +8,7 @@
 //   ConsumerGroup...   a group of the consumer protocol, in six record types: the group, its assignment epoch, its
 //                      resolved regular expressions, and each member's metadata, target assignment and current
 //                      assignment (see consumer_state.h)
+//   ShareGroup...      a share group, its members and its share-partitions (see share_state.h)
 //
 // A group exists when it has a record of any kind. A client that commits without being a member makes a "simple" group,
 // which has only offsets.
@@ -25,6 +26,7 @@
 #include <vector>
 
 #include "core/group/state/consumer_state.h"
+#include "core/group/state/share_state.h"
 #include "core/state_machine/coordinator_shard.h"
 #include "core/wire/arena.h"
 #include "core/wire/internal_records.h"
@@ -117,7 +119,8 @@ struct GroupState {
         consumer_members(timeline),
         member_targets(timeline),
         current_assignments(timeline),
-        consumer_patterns(timeline) {}
+        consumer_patterns(timeline),
+        shares(timeline) {}
 
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
   void replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed);
@@ -145,6 +148,7 @@ struct GroupState {
   TimelineMap<MemberKey, Partitions, MemberKeyLess> member_targets;  // for each member
   TimelineMap<MemberKey, CurrentAssignment, MemberKeyLess> current_assignments;
   TimelineMap<PatternKey, ConsumerPattern, PatternKeyLess> consumer_patterns;
+  ShareState shares;
 
  private:
   bool replay_consumer(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena);

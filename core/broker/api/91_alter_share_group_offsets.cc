@@ -1,0 +1,23 @@
+// AlterShareGroupOffsets, version 0: resets a share group without members to new start offsets, or creates it there.
+#include "core/wire/messages/91_alter_share_group_offsets.h"
+#include "core/broker/api/group_requests.h"
+#include "core/broker/api/handlers.h"
+
+namespace ottla::api::alter_share_group_offsets {
+namespace {
+
+using Request = wire::AlterShareGroupOffsetsRequest;
+using Response = wire::AlterShareGroupOffsetsResponse;
+
+void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply) {
+  coordinator.alter_share_offsets(request, std::move(reply));
+}
+
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::AlterShareGroupOffsetsRequest& request) {
+  SingleGroupHandler<Request>::handle<act, refuse_whole<Request, Response>>(services, std::move(context), request,
+                                                                            false);
+}
+
+}  // namespace ottla::api::alter_share_group_offsets

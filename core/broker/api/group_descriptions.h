@@ -1,0 +1,46 @@
+// The handler of the APIs that each describe the groups of one kind. A group that is named twice is described once.
+#pragma once
+
+#include <algorithm>
+
+#include "core/broker/api/cluster_view.h"
+#include "core/broker/api/group_requests.h"
+
+namespace ottla {
+
+// `are_topics_authorized(auth, group)` says whether the client may know all topics that a description names.
+template <class Response, auto are_topics_authorized, class Request>
+void describe_groups_of_kind(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+  const RequestAuthorizer auth(services, *context);
+  if (!last_attempt && is_any_loading(auth, AclOperation::describe, request.group_ids))
+    return wait_for_groups<Request>(services, std::move(context), request,
+                                    &describe_groups_of_kind<Response, are_topics_authorized>);
+  wire::Arena& arena = context->arena();
+  std::span<wire::String> names = arena.array<wire::String>(request.group_ids.size());
+  std::copy(request.group_ids.begin(), request.group_ids.end(), names.begin());
+  names = distinct(names, arena);
+  const auto groups = arena.array<typename Response::Group>(names.size());
+  for (size_t i = 0; i < groups.size(); ++i) {
+    const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, names[i].view());
+    groups[i].group_id = names[i];
+    if (access.error == ErrorCode::none) {
+      access.coordinator->describe(names[i].view(), arena, groups[i]);
+      if (!are_topics_authorized(auth, groups[i])) {
+        groups[i] = {};
+        groups[i].group_id = names[i];
+        groups[i].error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);
+        groups[i].error_message = wire::String("The group has a topic that the client may not describe.");
+        continue;
+      }
+    } else {
+      groups[i].error_code = static_cast<int16_t>(access.error);
+    }
+    if (request.include_authorized_operations && groups[i].error_code == 0)
+      groups[i].authorized_operations = auth.authorized_operations(ResourceType::group, names[i].view());
+  }
+  Response response;
+  response.groups = groups;
+  context->respond(response);
+}
+
+}  // namespace ottla

@@ -1,0 +1,86 @@
+#include "core/broker/peers/share_requests.h"
+
+#include <memory>
+#include <utility>
+
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/metrics.h"
+#include "core/broker/produce/batch_validator.h"
+#include "core/broker/produce/internal_append.h"
+#include "core/broker/services.h"
+#include "core/model/settings_handles.h"
+#include "core/model/topic_name.h"
+
+namespace ottla {
+namespace {
+
+class ShareStateReply final : public Reply {
+ public:
+  ShareStateReply(size_t count, ShareResponder respond) : outcomes(count), respond_(std::move(respond)) {}
+  void send() override { respond_({std::move(outcomes)}); }
+  void refuse(ErrorCode error) override {
+    outcomes.assign(outcomes.size(), {error});
+    send();
+  }
+
+  std::vector<ShareResponse::Outcome> outcomes;
+
+ private:
+  ShareResponder respond_;
+};
+
+ShareResponse::Outcome apply_share_operation(ShareOffsets& offsets, const ShareStateRequest::Operation& operation) {
+  if (!operation.is_load())
+    return {offsets.save(operation.key, operation.token, operation.sequence, operation.snapshot)};
+  auto loaded = offsets.load(operation.key, operation.leader_epoch);
+  if (!loaded.ok()) return {loaded.error()};
+  return {ErrorCode::none, loaded->token, std::move(loaded->snapshot)};
+}
+
+Result<AppendedBatch, ErrorCode> append_dead_letters(Services& services, Replica& replica,
+                                                     const DeadLettersRequest& request) {
+  const TopicImage* topic = services.image->find_topic(request.topic);
+  if (topic == nullptr) return Failure(ErrorCode::unknown_topic_or_partition);
+  if (is_internal_topic(topic->name)) return Failure(ErrorCode::invalid_topic_exception);
+  if (!services.replicas->full_disk_of(replica).empty()) return Failure(ErrorCode::kafka_storage_error);
+  const BatchToValidate input{.batch = request.batch, .rules = services.topic_log_config(*topic), .now = services.wall};
+  // Readers rely on the schemas of such a topic, and a dead letter may hold anything.
+  if (input.rules.schemas.is_on()) return Failure(ErrorCode::invalid_record);
+  // The batch is not compressed, so max.message.bytes bounds the work, and the event loop's limit is not needed.
+  const auto validated = services.validator->validate(input, BatchValidator::Where::background_job);
+  if (!validated.ok()) return Failure(validated.error().code);
+  const auto appended = replica.append(*validated);
+  if (!appended.ok()) return Failure(error_code(appended.error()));
+  TopicMetrics& counts = services.metrics->topic(topic->name);
+  counts.bytes_in += validated->batch.size();
+  counts.records_in += static_cast<uint64_t>(appended->last_offset - appended->first_offset + 1);
+  return *appended;
+}
+
+}  // namespace
+
+void serve_share_request(Services& services, const ShareStateRequest& request, ShareResponder respond) {
+  auto reply = std::make_unique<ShareStateReply>(request.operations.size(), std::move(respond));
+  if (request.operations.empty()) return reply->send();
+  const GroupCoordinators::Access access = services.groups->find(request.operations.front().key.group);
+  if (access.error != ErrorCode::none) return reply->refuse(access.error);
+  ShareOffsets& offsets = access.coordinator->share_offsets();
+  for (size_t i = 0; i < request.operations.size(); ++i)
+    reply->outcomes[i] = apply_share_operation(offsets, request.operations[i]);
+  offsets.respond(std::move(reply));
+}
+
+void serve_share_request(Services& services, const DeadLettersRequest& request, ShareResponder respond) {
+  auto done = [respond = std::move(respond)](ErrorCode error) { respond({{ShareResponse::Outcome{error}}}); };
+  const TopicImage* topic = services.image->find_topic(request.topic);
+  // This node's image may be older than the sender's.
+  if (topic == nullptr || topic->find(request.partition) == nullptr) return done(ErrorCode::not_leader_or_follower);
+  append_and_commit(
+      services,
+      {.partition = {topic->name, request.partition},
+       .timeout = Duration::from_ms(services.settings->get(settings::kOffsetsCommitTimeoutMs)),
+       .append = [&services, request](Replica& replica) { return append_dead_letters(services, replica, request); },
+       .done = std::move(done)});
+}
+
+}  // namespace ottla

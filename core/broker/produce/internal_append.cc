@@ -1,0 +1,83 @@
+#include "core/broker/produce/internal_append.h"
+
+#include <utility>
+
+#include "core/broker/partition_access.h"
+#include "core/broker/services.h"
+
+namespace ottla {
+namespace {
+
+class DelayedInternalAppend final : public Parked {
+ public:
+  DelayedInternalAppend(Services& services, InternalAppend request)
+      : services_(services), request_(std::move(request)) {}
+
+  // True: `done` was called.
+  bool advance() { return (end_ != Offset(0) || append()) && check_committed(); }
+  [[nodiscard]] LogNumber log() const { return log_; }
+  [[nodiscard]] bool abandoned() const override { return end_ == Offset(0) && is_dropped(); }
+
+  bool wake(Wake why, LogNumber) override {
+    switch (why) {
+      case Wake::advanced:
+      case Wake::completed: return advance();
+      case Wake::deadline: return finish(ErrorCode::request_timed_out);
+      case Wake::stopping: return finish(ErrorCode::not_leader_or_follower);
+    }
+    OTTLA_UNREACHABLE("a reason to wake");
+  }
+
+ private:
+  [[nodiscard]] bool is_dropped() const { return request_.link != nullptr && !*request_.link; }
+  // False: not yet.
+  bool append() {
+    if (is_dropped()) return finish(ErrorCode::network_exception);
+    const TopicImage* topic = services_.image->find_topic(request_.partition.topic);
+    const PartitionAccess access = access_leader(services_, topic, request_.partition.partition, request_.leader_epoch);
+    log_ = access.number;
+    if (access.error != ErrorCode::none) return finish(access.error);
+    if (!access.replica->ready()) return false;  // the log's notice wakes it
+    if (!access.replica->has_min_isr()) return finish(ErrorCode::not_enough_replicas);
+    const auto appended = request_.append(*access.replica);
+    if (!appended.ok()) return finish(appended.error());
+    epoch_ = access.replica->leader_epoch();
+    end_ = appended->last_offset + 1;
+    return true;
+  }
+  bool check_committed() {
+    if (finished_) return true;
+    const Replica* replica = services_.replicas->find(log_);
+    if (replica == nullptr) return finish(ErrorCode::not_leader_or_follower);
+    // The epoch comes first: after a change of the leader the batch may be truncated, and the high watermark may rise
+    // past its offset nevertheless.
+    if (replica->leader_epoch() != epoch_) return finish(ErrorCode::not_leader_or_follower);
+    if (replica->high_watermark() >= end_) return finish(ErrorCode::none);
+    const ErrorCode error = replica->check_leader(kNoLeaderEpoch);
+    return error != ErrorCode::none && finish(error);
+  }
+  bool finish(ErrorCode error) {
+    finished_ = true;
+    std::exchange(request_.done, nullptr)(error);
+    return true;
+  }
+
+  Services& services_;
+  InternalAppend request_;
+  bool finished_ = false;
+  LogNumber log_{0};
+  LeaderEpoch epoch_ = kNoLeaderEpoch;
+  Offset end_{0};  // after the batch; 0: not appended yet
+};
+
+}  // namespace
+
+void append_and_commit(Services& services, InternalAppend request) {
+  const Instant deadline = services.now + request.timeout;
+  auto delayed = std::make_unique<DelayedInternalAppend>(services, std::move(request));
+  if (delayed->advance()) return;
+  const LogNumber log = delayed->log();
+  services.parking->park(std::move(delayed), deadline, {&log, 1});
+}
+
+}  // namespace ottla

@@ -1,0 +1,25 @@
+// Appends a batch that a broker has made, such as a transaction's marker, to a partition that this broker leads. It
+// waits for the log to be ready, and then for the commit, as acks=all does.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "core/replica/replica.h"
+
+namespace ottla {
+
+struct Services;
+
+struct InternalAppend {
+  TopicPartition partition;
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // a leader in another epoch refuses; kNoLeaderEpoch: any
+  std::shared_ptr<const bool> link = {};      // nothing is appended once this is false, and `done` may not be called
+  Duration timeout;
+  std::function<Result<AppendedBatch, ErrorCode>(Replica&)> append;
+  std::function<void(ErrorCode)> done;  // called once, perhaps before append_and_commit() returns
+};
+
+void append_and_commit(Services& services, InternalAppend request);
+
+}  // namespace ottla
