@@ -170,6 +170,22 @@ def test_a_command_leaves_its_query_to_workers_and_says_if_there_is_none(servers
         assert worker.wait(SECONDS) == 0 and "slots" in worker.stderr.read()
 
 
+def test_a_worker_ends_if_another_of_its_threads_receives_sigterm(servers):
+    program = """if True:
+        import runpy, signal, sys, threading
+        def receive():
+            sys.stdin.readline()
+            signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+        threading.Thread(target=receive).start()
+        runpy.run_module("ottla", run_name="__main__")
+    """
+    pipes = {"stdin": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with started("--bootstrap", servers, "--serve", command=[sys.executable, "-c", program, "sql"], **pipes) as worker:
+        assert any("slots" in line for line in worker.stderr)
+        worker.stdin.close()
+        assert worker.wait(SECONDS) == 0
+
+
 def test_a_query_is_printed_for_flink(servers, kafka, orders):
     kafka.sql(SPENT, run=False)
     code, out, _ = run("--bootstrap", servers, "--flink", "spent")

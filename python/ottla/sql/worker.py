@@ -292,7 +292,9 @@ class Worker(_Supervisor):
             stack.callback(self.close)
             with contextlib.suppress(KeyboardInterrupt):
                 self._thread.start()
-                self._stopping.wait()
+                # The kernel may deliver a signal to another thread. Its handler then runs only when this one wakes.
+                while not self._stopping.wait(POLL_SECONDS):
+                    pass
         if self.error is not None and is_denied(self.error):
             raise self.error
         _log.info("%s has ended", self.name)
