@@ -1,7 +1,7 @@
 # Ottla. `make help` lists the targets. CMake presets build everything under build/, and make only starts them.
 .DEFAULT_GOAL := build
 .PHONY: build wheel wheels image deb demo notebooks docs docs-serve docs-update test test-all mutants check-layers asan tsan bench microbench fuzz sim histories sql-cases soak fault-test \
-        sql-fault-test flink-test deploy-test bench-failover bench-console screenshots format lint clean help
+        sql-fault-test flink-test deploy-test bench-failover bench-quotas bench-console screenshots format lint clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
 
@@ -180,6 +180,12 @@ bench-failover: ## measure the failover time when nodes are killed, paused, rest
 	@.ci/build test cluster_cli ottla_next
 	@OTTLA_ROUNDS=$(ROUNDS) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s \
 	  $(addprefix bindings-tests/kafka/,failover_bench.py rolling_test.py moving_test.py repairing_test.py throttle_bench.py)
+
+bench-quotas: ## measure how closely clients keep to their quotas, and a request's instructions; AGAINST=path/to/ottla compares those
+	@.ci/setup build test all-clients
+	@.ci/build test cluster_cli
+	@OTTLA_QUOTA_SECONDS=60 OTTLA_AGAINST=$(AGAINST) OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s \
+	  $(addprefix bindings-tests/kafka/,quotas_test.py instructions_bench.py)
 
 bench-console: ## measure the console: a search of ten million records, 30,000 partitions, and a failover
 	@.ci/setup build python browser all-clients

@@ -25,7 +25,7 @@ ROUTES = {
     **dict.fromkeys(["describe_upgrade", "list_topics", "view_topics", "list_groups", "view_groups"], ({}, 200)),
     **dict.fromkeys(["list_moves", "list_transactions", "list_hanging_transactions", "list_acls"], ({}, 200)),
     **dict.fromkeys(["list_users", "view_subjects"], ({}, 200)),
-    "list_queries": ({}, 403),
+    **dict.fromkeys(["list_queries", "list_quotas"], ({}, 403)),
     "can_stop": ({"nodes": [1]}, 409),  # it cannot tell without the settings of `open`
     **dict.fromkeys(["describe_topics", "metadata"], ({"topics": ["secret"]}, 403)),
     **dict.fromkeys(["view_topic", "read_records", "find_or_create_topic"], ({"topic": "secret"}, 403)),
@@ -51,6 +51,7 @@ CHANGES = {
     "delete_group": {"group": "open"},
     "register_schema": {"subject": "open-value", "schema": SCHEMA},
     "delete_subject": {"subject": "secret-value"},
+    "change_quotas": {"entity": {"user": "other"}, "quotas": {"producer_byte_rate": 1000}},
     "create_acl": ACL,
     "delete_acl": ACL,
     "set_password": {"user": "other", "password": "x"},

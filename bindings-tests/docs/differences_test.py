@@ -11,7 +11,7 @@ CLIENT_SCOPES = ("producer", "consumer", "admin", "clients", "producer_and_consu
 # The constants of limits.h, in the order of the page's rows.
 LIMITS = """
     kFrameSizeMax kBatchUncompressedSizeMax kRequestElementsMax kTagsSkippedMax kPartitionsMax
-    kPartitionsPerTopicMax kReplicasPerBrokerMax kQuorumVotersMax kAclsMax
+    kPartitionsPerTopicMax kReplicasPerBrokerMax kQuorumVotersMax kAclsMax kClientQuotasMax kQuotaNameSizeMax
     kProducersMax kTransactionalIdsMax kTransactionRecordSizeMax kGroupStringSizeMax kPatternSizeMax
     kConfigResourcesDescribedMax kAutoCreatedTopicsMax kFetchSessionPartitionsMax kPendingAuthenticationsMax
     kUnauthenticatedRequestsMax

@@ -87,6 +87,7 @@ def test_a_new_controller_does_not_bring_the_first_password_back(tmp_path):
             node.restart()
         with ottla.connect(cluster.bootstrap_servers, config=admin) as kafka:
             assert "Remove the voter first" in kafka.request("UnregisterBroker", {"brokerId": 2})["errorMessage"]
+            assert "Remove the voter" in kafka.request("UnregisterController", {"controllerId": 2})["errorMessage"]
 
 
 def test_a_log_directory_stays_secure(tmp_path):

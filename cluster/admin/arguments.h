@@ -70,6 +70,16 @@ class Arguments {
     }
     return all;
   }
+  // An object of numbers and nulls.
+  [[nodiscard]] std::map<std::string, std::optional<double>> reals(const char* name) const {
+    std::map<std::string, std::optional<double>> all;
+    for (const auto& one : members(name)) {
+      if (!one.value.is_null() && !one.value.real())
+        refuse(name, "numbers or null as its values, not " + one.value.dump());
+      all[one.name] = one.value.real();
+    }
+    return all;
+  }
   [[nodiscard]] std::set<int32_t> ids(const char* name) const {
     std::set<int32_t> all;
     for (const JsonValue& one : list(name)) all.insert(number_of<int32_t>(name, one));

@@ -7,6 +7,7 @@
 #include "cluster/admin/diagnosis.h"
 #include "cluster/admin/groups.h"
 #include "cluster/admin/moves.h"
+#include "cluster/admin/quotas.h"
 #include "cluster/admin/scrub.h"
 #include "cluster/admin/settings.h"
 #include "cluster/admin/transactions.h"
@@ -113,6 +114,11 @@ Future<std::string> start_alter_topic(Admin admin, const Arguments& given) {
       .then([=](const MovePlan& plan) { return add(false).then([json = to_json(plan)](Done) { return json; }); });
 }
 
+QuotaOwner quota_owner_of(const Arguments& given) {
+  const auto parts = given.settings("entity");
+  return {parts.begin(), parts.end()};
+}
+
 constexpr std::string_view kCommonArguments = "node, requestTimeoutMs, confirmUnknownTopics";
 
 using Given = const Arguments&;
@@ -187,6 +193,13 @@ constexpr Operation kOperations[] = {
     {"change_settings", "kind, name, settings",
      [](Admin admin, Given given) {
        return as_json(change_settings(admin, {given.text("kind"), given.text("name")}, given.settings("settings")));
+     },
+     kChanges},
+    {"list_quotas", "entity",
+     [](Admin admin, Given given) { return as_json(fetch_quotas(admin, quota_owner_of(given))); }},
+    {"change_quotas", "entity, quotas",
+     [](Admin admin, Given given) {
+       return as_json(change_quotas(admin, {quota_owner_of(given), given.reals("quotas")}));
      },
      kChanges},
     {"list_transactions", "", [](Admin admin, Given) { return as_json(fetch_transactions(admin)); }},

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/access/credentials.h"
-#include "core/access/opaque_record.h"
 #include "core/metadata/features.h"
+#include "core/metadata/opaque_record.h"
 #include "core/model/settings_handles.h"
 #include "core/wire/records/metadata_security.h"
 

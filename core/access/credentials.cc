@@ -1,6 +1,6 @@
 #include "core/access/credentials.h"
 
-#include "core/access/opaque_record.h"
+#include "core/metadata/opaque_record.h"
 #include "core/wire/records/metadata_security.h"
 
 namespace ottla {

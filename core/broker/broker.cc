@@ -74,6 +74,7 @@ Connections::Options connection_options(const SettingValues& node) {
                                .idle_max = milliseconds(node, settings::kConnectionsMaxIdleMs)};
   options.unauthenticated_frame_size_max = static_cast<size_t>(node.get(settings::kSaslServerMaxReceiveSize));
   options.failed_authentication_delay = milliseconds(node, settings::kConnectionFailedAuthenticationDelayMs);
+  options.quotas = QuotaOptions::of(node);
   if (*options.idle_max < Duration()) options.idle_max.reset();  // as in Kafka
   // With 0 a connection whose request waits would be due at every tick, and the loop would never rest.
   if (options.idle_max == Duration()) options.idle_max = Duration::from_ms(1);
@@ -607,6 +608,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     metrics->count_partition_changes(delta, self, quorum->leading().has_value());
     if (stage == Stage::ready) activity->apply(delta, wall);  // what it reads while it starts has happened earlier
   }
+  connections.apply_quotas(delta);
   if (delta.credentials_changed()) {
     connections.revoke_sessions(
         [&](std::string_view user) { return !has_same_password(*delta.before(), *delta.after(), user); });
@@ -826,6 +828,7 @@ void Broker::write_metrics(std::string& page) const {
   write_repair_metrics(page, *parts_, parts_->controller->balancer(), recovery());
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
+  write_quota_metrics(page, parts_->connections);
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);
   if (parts_->schema_registry != nullptr) write_registry_metrics(page, *parts_->schema_registry);
 }

@@ -52,6 +52,16 @@ ApiError check_group(const SettingValues& values, const ConfigChanges& changes) 
   return {};
 }
 
+// Kafka's error code for a setting that it does not take. For client metrics, an unknown name and a number out of range
+// are invalid requests.
+ErrorCode refusal_code(const ConfigResource& resource, std::string_view name, std::string_view value) {
+  if (resource.type == ConfigResource::Type::broker) return ErrorCode::invalid_request;
+  if (resource.type != ConfigResource::Type::client_metrics) return ErrorCode::invalid_config;
+  const Setting* row = find_setting(SettingScope::client_metrics, name);
+  const bool is_out_of_range = row != nullptr && row->type == SettingType::int32 && read_integer(value);
+  return row == nullptr || is_out_of_range ? ErrorCode::invalid_request : ErrorCode::invalid_config;
+}
+
 // Finds settings that contradict each other.
 ApiError check_consistency(const ConfigResource& resource, const SettingValues& values, const ConfigChanges& changes) {
   if (resource.type == ConfigResource::Type::group) return check_group(values, changes);
@@ -201,13 +211,11 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
 }
 
 ApiError check_changes(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
-  // Kafka's error code for brokers' settings differs from that of all other resources.
-  const ErrorCode code =
-      resource.type == ConfigResource::Type::broker ? ErrorCode::invalid_request : ErrorCode::invalid_config;
   if (resource.type == ConfigResource::Type::topic && resource.name == kSchemasTopic) {
     const auto policy = changes.find("cleanup.policy");
     if (policy != changes.end() && policy->second != "compact")
-      return {code, "cleanup.policy must stay compact: retention would delete the schemas of the schema registry."};
+      return {ErrorCode::invalid_config,
+              "cleanup.policy must stay compact: retention would delete the schemas of the schema registry."};
   }
   const SettingScope scope = scope_of(resource.type);
   SettingValues values(scope, operation.node.profile(),
@@ -224,7 +232,7 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
   for (const auto& [name, value] : changes) {
     if (!value) continue;
     const auto set = values.set(name, *value, source);
-    if (!set.ok()) return {code, set.error().text};
+    if (!set.ok()) return {refusal_code(resource, name, *value), set.error().text};
   }
   return check_consistency(resource, values, changes);
 }

@@ -11,6 +11,7 @@ namespace ottla {
 
 namespace {
 
+using operations::alter_client_quotas;
 using operations::alter_configs;
 using operations::alter_partition_reassignments;
 using operations::alter_scram_credentials;
@@ -22,6 +23,7 @@ using operations::delete_topics;
 using operations::elect_leaders;
 using operations::incremental_alter_configs;
 using operations::unregister_broker;
+using operations::unregister_controller;
 using operations::update_features;
 
 void refuse(ControllerResponse& response, ErrorCode code, std::string message) {
@@ -60,8 +62,8 @@ void run_deletion(Operation& operation, const ForwardedRequest& forwarded, Contr
   if (response.error == ErrorCode::none) operations::remove_topics(operation);
 }
 
-// These need ALTER on the cluster. The others name topics and groups, and are authorized for each.
-constexpr int16_t kClusterAlterApiKeys[] = {30, 31, 43, 45, 51, 57, 64};
+// These need ALTER on the cluster. The others authorize their clients themselves.
+constexpr int16_t kClusterAlterApiKeys[] = {30, 31, 43, 45, 51, 57, 64, 94};
 
 void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, ControllerResponse& response) {
   const bool changes_cluster =
@@ -79,9 +81,11 @@ void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, Cont
     case 43: return run(operation, elect_leaders, forwarded, response);
     case 44: return run(operation, incremental_alter_configs, forwarded, response);
     case 45: return run(operation, alter_partition_reassignments, forwarded, response);
+    case 49: return run(operation, alter_client_quotas, forwarded, response);
     case 51: return run(operation, alter_scram_credentials, forwarded, response);
     case 57: return run(operation, update_features, forwarded, response);
     case 64: return run(operation, unregister_broker, forwarded, response);
+    case 94: return run(operation, unregister_controller, forwarded, response);
     default: return refuse(response, ErrorCode::unsupported_version, "The controller does not handle this request.");
   }
 }

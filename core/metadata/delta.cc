@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/metadata/client_quotas.h"
 #include "core/model/limits.h"
 #include "core/record/batch_view.h"
 #include "core/record/record_iterator.h"
@@ -670,14 +671,12 @@ MetadataResult<> MetadataDelta::store_opaque(const wire::RecordEnvelope& record,
     removes = true;
   });
   take(wire::ClientQuotaRecord(), [&](const auto& entry) {
-    std::vector<std::string> parts;
-    for (const auto& part : entry.entity) {
-      parts.push_back(std::string(part.entity_type.view()) +
-                      (part.entity_name ? "=" + std::string(part.entity_name->view()) : " default"));
+    const auto entity = read_quota_entity(entry.entity);
+    if (entity.ok() && (entry.remove || entry.value > 0)) {
+      key = entity->record_key(entry.key);
+    } else {
+      result = metadata_error("a client quota with an invalid entity or value");
     }
-    std::sort(parts.begin(), parts.end());
-    key = "quota " + std::string(entry.key.view());
-    for (const std::string& part : parts) key += '\0' + part;
     removes = entry.remove;
   });
   if (!found) return metadata_error("a record that belongs into no metadata log of ours");

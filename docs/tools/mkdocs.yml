@@ -123,6 +123,7 @@ nav:
       - operating/sizing.md
       - operating/configuration.md
       - operating/security.md
+      - operating/quotas.md
       - operating/durability.md
       - operating/console.md
       - operating/monitoring.md

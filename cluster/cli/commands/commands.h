@@ -37,6 +37,7 @@ void add_health_command(CLI::App& program);
 void add_invite_command(CLI::App& program);
 void add_user_command(CLI::App& program);
 void add_acl_command(CLI::App& program);
+void add_quota_command(CLI::App& program);
 void add_completion_command(CLI::App& program);
 // A node prints its errors itself, and sets the exit code (node/run_node.h).
 void add_node_command(CLI::App& program, int& exit_code);

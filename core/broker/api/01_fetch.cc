@@ -15,7 +15,7 @@
 //
 // A consumer that names its rack gets a preferred read replica there, if replica.selector.class is set (KIP-392).
 //
-// Not supported: fetching as a follower (replica_id >= 0 gets NOT_LEADER_OR_FOLLOWER), and quotas.
+// Not supported: fetching as a follower (replica_id >= 0 gets NOT_LEADER_OR_FOLLOWER).
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -32,6 +32,7 @@
 #include "core/broker/metrics.h"
 #include "core/broker/parking.h"
 #include "core/broker/partition_access.h"
+#include "core/broker/quotas/client_throttle.h"
 #include "core/broker/services.h"
 #include "core/model/limits.h"
 #include "core/wire/messages/01_fetch.h"
@@ -242,13 +243,14 @@ FetchLimits FetchOperation::request_limits() const {
   constexpr wire::Version kReplicaStateMinVersion = 15;
   const int32_t replica_id =
       context_->version() >= kReplicaStateMinVersion ? request_->replica_state.replica_id : request_->replica_id;
-  return {.auth = RequestAuthorizer(*services_, *context_),
-          .isolation = request_->isolation_level == 1 ? Isolation::committed : Isolation::uncommitted,
-          .version = context_->version(),
-          .from_follower = replica_id >= 0,
-          .rack = services_->fetch_from_follower ? request_->rack_id.view() : std::string_view(),
-          .size_left = std::min({int64_t{std::max(request_->max_bytes, 0)}, services_->fetch_size_max,
-                                 static_cast<int64_t>(limits::kFetchSizeMax)})};
+  return {
+      .auth = RequestAuthorizer(*services_, *context_),
+      .isolation = request_->isolation_level == 1 ? Isolation::committed : Isolation::uncommitted,
+      .version = context_->version(),
+      .from_follower = replica_id >= 0,
+      .rack = services_->fetch_from_follower ? request_->rack_id.view() : std::string_view(),
+      .size_left = std::min({int64_t{std::max(request_->max_bytes, 0)}, services_->fetch_size_max,
+                             ClientThrottle::fetch_size_max(*context_), static_cast<int64_t>(limits::kFetchSizeMax)})};
 }
 
 // Uses the accumulated totals, so nothing has to be read again.

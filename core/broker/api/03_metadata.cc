@@ -16,7 +16,7 @@
 // Large topics come from the MetadataCache. A response that needs more work than a turn has is built over several
 // turns, and has each topic as it was in its turn.
 //
-// Topics that the client may not describe are left out of a list of all, and refused by name. Not supported: quotas.
+// Topics that the client may not describe are left out of a list of all, and refused by name.
 #include <optional>
 
 #include "core/base/endian.h"
@@ -26,6 +26,7 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
+#include "core/broker/quotas/mutation_charge.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
@@ -370,7 +371,7 @@ class UnfinishedMetadata final : public Parked {
 class DelayedMetadata final : public Parked {
  public:
   DelayedMetadata(Services& services, RequestContextPtr context, const Request& request)
-      : services_(services), context_(std::move(context)), request_(request) {}
+      : services_(services), context_(std::move(context)), request_(request), mutations_(*context_, services.image) {}
 
   bool wake(Wake why, LogNumber) override {
     if (why == Wake::advanced && services_.node_liveness->awaits_new_leaders(*services_.image, services_.now))
@@ -383,6 +384,7 @@ class DelayedMetadata final : public Parked {
     Created created;
     const bool readable =
         reply.error == ErrorCode::none && wire::decode(reply.body, kCreateVersion, context_->arena(), created).ok();
+    if (readable) mutations_.settle(*context_, Created::kApi.key, kCreateVersion, reply.body, *services_.image);
     Draft draft{.created_body = reply.body, .created = readable ? std::optional(created) : std::nullopt};
     UnfinishedMetadata::respond(services_, std::move(context_), request_, std::move(draft), false);
     return true;
@@ -392,6 +394,7 @@ class DelayedMetadata final : public Parked {
   Services& services_;
   RequestContextPtr context_;
   const Request& request_;  // in the request's arena
+  MutationCharge mutations_;
 };
 
 // The request to the controller for the missing topics that may be created. Nothing if there are none.

@@ -1,55 +1,97 @@
-// DescribeClientQuotas, versions 0 to 1: quotas are not supported, so a valid filter finds none.
+// DescribeClientQuotas, versions 0 to 1: the quotas of this broker's image whose entities match a filter.
 #include "core/wire/messages/48_describe_client_quotas.h"
+#include "core/base/ip_address.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/connection/request_context.h"
+#include "core/metadata/client_quotas.h"
 
 namespace ottla::api::describe_client_quotas {
 namespace {
 
 using Request = wire::DescribeClientQuotasRequest;
+using Response = wire::DescribeClientQuotasResponse;
+
+enum MatchType : int8_t { exact, only_default, any };
 
 struct FilterError {
   ErrorCode error = ErrorCode::none;
   std::string_view why;
 };
 
-enum : unsigned { kUser = 1, kClientId = 2, kIp = 4 };
-constexpr int8_t kMatchTypeExact = 0;
-constexpr int8_t kMatchLast = 2;
-
-FilterError check(const Request& request) {
-  unsigned seen = 0;
-  for (const Request::Component& component : request.components) {
-    const std::string_view type = component.entity_type;
-    const unsigned bit = type == "user" ? kUser : type == "client-id" ? kClientId : type == "ip" ? kIp : 0U;
-    if (type.empty()) return {ErrorCode::invalid_request, "An entity type is empty."};
-    if (bit == 0) return {ErrorCode::unsupported_version, "Entity types are user, client-id and ip."};
-    if ((seen & bit) != 0) return {ErrorCode::invalid_request, "An entity type is named more than once."};
-    seen |= bit;
-    if (component.match_type < 0 || component.match_type > kMatchLast) {
-      return {ErrorCode::invalid_request, "Match types are 0, 1 and 2."};
+class Filter {
+ public:
+  FilterError read(const Request& request, wire::Arena& arena) {
+    is_strict_ = request.strict;
+    for (const Request::Component& component : request.components) {
+      QuotaEntity::Name* part = required_.part(component.entity_type);
+      if (component.entity_type.empty()) return {ErrorCode::invalid_request, "An entity type is empty."};
+      if (part == nullptr) return {ErrorCode::unsupported_version, "Entity types are user, client-id and ip."};
+      if (part->has_value()) return {ErrorCode::invalid_request, "An entity type is named more than once."};
+      if (component.match_type < exact || component.match_type > any)
+        return {ErrorCode::invalid_request, "Match types are 0, 1 and 2."};
+      if ((component.match_type == exact) == component.match.is_null())
+        return {ErrorCode::invalid_request, "A name is given for exact matches, and for no others."};
+      *part = component.match.or_empty().view();
+      if (component.match_type != any) *names_.part(component.entity_type) = *part;
+      has_empty_name_ |= component.match_type == exact && component.match->empty();
     }
-    if ((component.match_type == kMatchTypeExact) == component.match.is_null()) {
-      return {ErrorCode::invalid_request, "A name is given for exact matches, and for no others."};
-    }
+    if (required_.ip && request.components.size() > 1)
+      return {ErrorCode::invalid_request, "An address stands alone in a filter."};
+    if (const auto address = canonical_ip_address(names_.ip.value_or(""))) names_.ip = arena.copy(*address).view();
+    return {};
   }
-  if ((seen & kIp) != 0 && seen != kIp) return {ErrorCode::invalid_request, "An address stands alone in a filter."};
-  return {};
+
+  [[nodiscard]] bool matches(const QuotaEntity& entity) const {
+    return !has_empty_name_ && std::ranges::all_of(kQuotaEntityTypes, [&](const QuotaEntityType& type) {
+      const QuotaEntity::Name& name = entity.*type.part;
+      if (names_.*type.part) return name == names_.*type.part;
+      return required_.*type.part ? name.has_value() : !is_strict_ || !name;
+    });
+  }
+
+ private:
+  QuotaEntity required_;         // the parts that an entity must have
+  QuotaEntity names_;            // those of them that must have this name
+  bool is_strict_ = false;       // it must have no others
+  bool has_empty_name_ = false;  // no entity has one
+};
+
+std::vector<Response::Entry> find_entries(const MetadataImage& image, const Filter& filter, wire::Arena& arena) {
+  std::vector<ClientQuota> quotas;
+  for_each_client_quota(image, [&](const ClientQuota& quota) {
+    if (filter.matches(quota.entity)) quotas.push_back(quota);
+  });
+  const auto values = arena.array<Response::Value>(quotas.size());
+  std::vector<Response::Entry> entries;
+  for (size_t first = 0, end = 0; first < quotas.size(); first = end) {
+    const QuotaEntity& entity = quotas[first].entity;
+    for (; end < quotas.size() && quotas[end].entity == entity; ++end)
+      values[end] = {quotas[end].key, quotas[end].value};
+    entries.push_back({quota_entity_parts<Response::EntityPart>(entity, arena), values.subspan(first, end - first)});
+  }
+  return entries;
 }
 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeClientQuotasRequest& request) {
-  wire::DescribeClientQuotasResponse response;
-  response.error_message = wire::null;
+  Response response;
+  Filter filter;
   const bool allowed = RequestAuthorizer(services, *context).cluster(AclOperation::describe_configs);
-  const FilterError refusal = allowed ? check(request) : FilterError{ErrorCode::cluster_authorization_failed, {}};
+  const FilterError refusal = allowed ? filter.read(request, context->arena())
+                                      : FilterError{ErrorCode::cluster_authorization_failed,
+                                                    "This needs permission to DESCRIBE_CONFIGS of the cluster."};
   if (refusal.error != ErrorCode::none) {
     response.error_code = static_cast<int16_t>(refusal.error);
     response.error_message = refusal.why;
     response.entries = wire::null;
+    return context->respond(response);
   }
+  const std::vector<Response::Entry> entries = find_entries(*services.image, filter, context->arena());
+  services.budget.spend(static_cast<int64_t>(services.image->client_quota_count()));
+  response.error_message = wire::null;
+  response.entries = entries;
   context->respond(response);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/broker/metrics.h"
+#include "core/broker/quotas/mutation_charge.h"
 
 namespace ottla {
 namespace {
@@ -23,8 +24,12 @@ void count_errors_in_body(RequestContext& context, BytesView body, Metrics& metr
 
 class DelayedForward final : public Parked {
  public:
-  DelayedForward(RequestContextPtr context, const void* request, ForwardErrorResponder refuse, Metrics& metrics)
-      : context_(std::move(context)), request_(request), refuse_(refuse), metrics_(metrics) {}
+  DelayedForward(RequestContextPtr context, const void* request, ForwardErrorResponder refuse, Services& services)
+      : context_(std::move(context)),
+        request_(request),
+        refuse_(refuse),
+        services_(services),
+        mutations_(*context_, services.image) {}
 
   // The controller may still carry out the request, so the client has to check before it repeats it.
   bool wake(Wake why, LogNumber) override {
@@ -36,7 +41,8 @@ class DelayedForward final : public Parked {
 
   bool on_response(const ControllerResponse& reply) override {
     if (reply.error == ErrorCode::none) {
-      count_errors_in_body(*context_, reply.body, metrics_);
+      count_errors_in_body(*context_, reply.body, *services_.metrics);
+      mutations_.settle(*context_, context_->header().api_key, context_->version(), reply.body, *services_.image);
       context_->respond_with_body(reply.body);
     } else {
       refuse_(*context_, request_, reply.error, context_->arena().copy(reply.message));
@@ -48,13 +54,18 @@ class DelayedForward final : public Parked {
   RequestContextPtr context_;
   const void* request_;  // in the request's arena
   ForwardErrorResponder refuse_;
-  Metrics& metrics_;
+  Services& services_;
+  MutationCharge mutations_;
 };
 
 }  // namespace
 
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
              ForwardErrorResponder refuse) {
+  if (MutationCharge::is_refused(*context)) {
+    return refuse(*context, request, ErrorCode::throttling_quota_exceeded,
+                  "The client has exceeded its controller_mutation_rate. Retry after the throttle time.");
+  }
   const Duration wait = std::max(Duration::from_ms(timeout_ms), kControllerWaitMin);
   ForwardedRequest forwarded;
   forwarded.api_key = context->header().api_key;
@@ -64,9 +75,9 @@ void forward(Services& services, RequestContextPtr context, const void* request,
   forwarded.client_id = context->client_id();
   forwarded.client_host = context->client_host();
   forwarded.timeout_ms = wait.ms();
-  services.parking->send_to_controller(
-      {std::move(forwarded)}, std::make_unique<DelayedForward>(std::move(context), request, refuse, *services.metrics),
-      services.now + wait);
+  services.parking->send_to_controller({std::move(forwarded)},
+                                       std::make_unique<DelayedForward>(std::move(context), request, refuse, services),
+                                       services.now + wait);
 }
 
 }  // namespace ottla

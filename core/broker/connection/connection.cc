@@ -163,7 +163,9 @@ bool Connection::begin_next() {
   last_api_key_ = key;
   order_in_flight_ = served->order;
   if (all_.metrics_ != nullptr) all_.metrics_->request(key, last_frame_size_);
-  all_.requests_.begin(*served, all_.request_pool_.take(std::move(start)));
+  RequestContextPtr context = all_.request_pool_.take(std::move(start));
+  if (all_.quotas_.has_quotas()) charge_request(*context);
+  all_.requests_.begin(*served, std::move(context));
   all_.budget_.spend(kCostOfRequest + static_cast<int64_t>(key == kProduceKey ? 0 : **size / kDecodedPerUnit));
   return true;
 }
@@ -230,6 +232,39 @@ void Connection::unmute(RequestContext&) {
   touch();
 }
 
+// --- Quotas
+
+// A client has no user before it has authenticated. Its few requests until then are not charged.
+ClientThrottle* Connection::throttle(const RequestContext& context) {
+  if (!all_.quotas_.has_quotas() || authenticator_ != nullptr) return nullptr;
+  if (throttle_ == nullptr) throttle_ = std::make_unique<ClientThrottle>(all_.quotas_, principal_.name);
+  return throttle_->select(context.client_id()) ? throttle_.get() : nullptr;
+}
+
+void Connection::charge_request(const RequestContext& context) {
+  if (throttle(context) == nullptr) return;
+  throttle_->charge_request(context);
+  throttle_until(throttle_->until());
+}
+
+OutgoingResponse Connection::charge_response(const RequestContext& context, const OutgoingResponse& response) {
+  if (throttle(context) == nullptr) return response;
+  const OutgoingResponse charged = throttle_->charge_response(context, response);
+  throttle_until(throttle_->until());
+  return charged;
+}
+
+void Connection::throttle_until(Instant end) {
+  if (throttled_until_) {
+    all_.throttled_.erase({*std::exchange(throttled_until_, std::nullopt), id_});
+    --mute_count_;
+  }
+  if (end <= all_.now_) return;
+  throttled_until_ = end;
+  all_.throttled_.emplace(end, id_);
+  ++mute_count_;
+}
+
 // --- Responding
 
 void Connection::respond(RequestContext& context, const OutgoingResponse& response) {
@@ -241,7 +276,8 @@ void Connection::respond(RequestContext& context, const OutgoingResponse& respon
   OTTLA_ASSERT(!slot.responded);
   const bool first = index == 0;
   if (!first && response.message != nullptr) slot.out = all_.blocks_.buffer(BlockPool::kSizes[0]);
-  if (!encode(context, response, first ? out_ : slot.out, first ? gaps_ : slot.gaps)) return;
+  const OutgoingResponse charged = all_.quotas_.has_quotas() ? charge_response(context, response) : response;
+  if (!encode(context, charged, first ? out_ : slot.out, first ? gaps_ : slot.gaps)) return;
   slot.responded = true;
   slot.size = slot.out.size();
   for (const ResponseGap& gap : slot.gaps) slot.size += gap.size();
@@ -383,6 +419,7 @@ void Connection::close(std::string_view reason) {
 void Connection::forget(State next) {
   if (!open()) return;
   state_ = next;
+  throttle_until(all_.now_);
   for (size_t i = first_slot_; i < slots_.size(); ++i) all_.release_to_pool(slots_[i]);
   all_.in_flight_ -= in_flight();
   waiting_size_ = 0;

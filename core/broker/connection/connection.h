@@ -9,7 +9,7 @@
 //
 // Overload. The broker stops reading a connection, and begins no more of its requests, while kRequestsInFlightMax of
 // them are in flight, or while more than limits::kOutputUnsentMax bytes of responses are not sent. The same holds while
-// the connection waits for its share of a turn's budget.
+// the connection waits for its share of a turn's budget, and while a quota throttles it.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,7 @@
 #include "core/broker/connection/receive_buffer.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/effects.h"
+#include "core/broker/quotas/client_throttle.h"
 #include "core/model/principal.h"
 
 namespace ottla {
@@ -49,6 +50,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   void unmute(RequestContext&) override;
   SaslAuthenticator* authenticator() override { return authenticator_.get(); }
   void end_authentication(const SaslStep& step) override;
+  ClientThrottle* throttle(const RequestContext& context) override;
 
   [[nodiscard]] size_t in_flight() const { return slots_.size() - first_slot_; }
   [[nodiscard]] size_t memory() const { return receive_.capacity() + out_.capacity(); }
@@ -95,6 +97,10 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   bool check_header_so_far(BytesView frame);
   bool encode(RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);
+  void charge_request(const RequestContext& context);
+  OutgoingResponse charge_response(const RequestContext& context, const OutgoingResponse& response);
+  // Mutes the connection until then, in place of an earlier throttle. A time that has come unmutes it.
+  void throttle_until(Instant end);
   void release_completed();
   // Hands the responses to the host: the bytes in pieces, with the slices of files between them.
   void flush(Effects& effects);
@@ -135,6 +141,10 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   uint64_t first_sequence_ = 0;  // RequestContext::Start::sequence of the first slot
   std::vector<Slot*> slots_;
   size_t first_slot_ = 0;
+
+  std::unique_ptr<ClientThrottle> throttle_;  // null until a request finds quotas in the cluster
+  std::optional<Instant> throttled_until_;    // set: listed in Connections::throttled_, and counted in mute_count_
+  bool is_refused_ = false;                   // by connection_creation_rate; it closes when its throttle ends
 
   BytesBuffer out_;
   std::vector<ResponseGap> gaps_;

@@ -5,6 +5,7 @@
 
 #include "core/base/assert.h"
 #include "core/broker/metrics.h"
+#include "core/metadata/delta.h"
 #include "core/model/limit_report.h"
 
 namespace ottla {
@@ -28,6 +29,11 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
     pending_.add(id, connection->host_, now_);
   } else {
     pending_.erase(id);
+  }
+  if (quotas_.has_quotas()) {
+    const QuotaManager::Admission admission = quotas_.admit_connection(connection->host_);
+    connection->is_refused_ = admission.is_refused;
+    connection->throttle_until(now_ + admission.delay);
   }
   const bool made = connections_.try_emplace(id, std::move(connection)).second;
   OTTLA_ASSERT(made, id);
@@ -147,10 +153,39 @@ void Connections::collect(Effects& effects) {
   touched_.clear();
 }
 
+// --- Quotas
+
+void Connections::apply_quotas(const MetadataDelta& delta) {
+  quotas_.apply(delta);
+  if (!delta.client_quotas_changed()) return;
+  for (const auto& [end, id] : std::vector(throttled_.begin(), throttled_.end())) {
+    Connection& connection = **connections_.find(id);
+    if (connection.throttle_ == nullptr) continue;  // it is new, and waits for one window at most
+    connection.throttle_->on_quotas_changed();
+    shorten_throttle(connection, connection.throttle_->until());
+  }
+}
+
+void Connections::shorten_throttle(Connection& connection, Instant end) {
+  connection.throttle_until(end);
+  mark_active(connection);
+  connection.touch();
+}
+
+void Connections::end_throttles() {
+  while (!throttled_.empty() && throttled_.begin()->first <= now_) {
+    Connection& connection = **connections_.find(throttled_.begin()->second);
+    shorten_throttle(connection, now_);
+    if (connection.is_refused_) connection.close("its address exceeds connection_creation_rate");
+  }
+}
+
 // --- Idle connections
 
 void Connections::tick(Instant now) {
   now_ = now;
+  quotas_.tick(now);
+  end_throttles();
   for (; !failed_authentications_.empty() && failed_authentications_.front().first <= now;
        failed_authentications_.pop_front()) {
     if (const auto* found = connections_.find(failed_authentications_.front().second))
@@ -158,7 +193,7 @@ void Connections::tick(Instant now) {
   }
   while (next_idle_deadline() <= now) {
     Connection& connection = *oldest_;
-    if (connection.in_flight() > 0) {  // the client waits for a response
+    if (connection.in_flight() > 0 || connection.throttled_until_) {  // the client waits for the broker
       mark_active(connection);
       continue;
     }
@@ -181,8 +216,9 @@ Instant Connections::next_idle_deadline() const {
 Instant Connections::next_deadline() const {
   if (!waiting_.empty()) return now_;
   const Instant delay_end = failed_authentications_.empty() ? Instant::never() : failed_authentications_.front().first;
-  return std::min(
-      {next_idle_deadline(), delay_end, pending_.next_deadline(), blocks_.kept() > 0 ? next_trim_ : Instant::never()});
+  const Instant throttle_end = throttled_.empty() ? Instant::never() : throttled_.begin()->first;
+  return std::min({next_idle_deadline(), delay_end, throttle_end, pending_.next_deadline(),
+                   blocks_.kept() > 0 ? next_trim_ : Instant::never()});
 }
 
 void Connections::mark_active(Connection& connection) {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -39,6 +40,7 @@ class Connections {
     std::optional<Duration> idle_max = Duration::from_ms(600'000);  // nothing: they may be idle forever
     size_t unauthenticated_frame_size_max = limits::kUnauthenticatedFrameSizeMax;
     Duration failed_authentication_delay{};  // until the client gets the response, and its connection is closed
+    QuotaOptions quotas{};
   };
 
   // Without a budget every request begins as soon as its connection allows.
@@ -48,7 +50,8 @@ class Connections {
         requests_(requests),
         sink_(sink),
         metrics_(metrics),
-        budget_(budget != nullptr ? *budget : unlimited_) {}
+        budget_(budget != nullptr ? *budget : unlimited_),
+        quotas_(options.quotas, sink) {}
   ~Connections();
   Connections(const Connections&) = delete;
   Connections& operator=(const Connections&) = delete;
@@ -61,7 +64,7 @@ class Connections {
   void sent(ConnectionId id, size_t size);
   void closed(ConnectionId id);
 
-  // Closes connections that were idle for too long, and those whose authentication has failed.
+  // Closes connections that were idle for too long, and those whose authentication has failed. Ends throttles.
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -76,12 +79,16 @@ class Connections {
   void close_all(std::string_view reason);
   // Ends the connections of these users, also those that are still authenticating.
   void revoke_sessions(const std::function<bool(std::string_view user)>& matches);
+  // Takes the quotas of a new image. A quota that was raised or removed shortens the throttles that it has caused.
+  void apply_quotas(const MetadataDelta& delta);
 
   // A turn has something to do here.
   [[nodiscard]] bool has_work() const { return !touched_.empty(); }
 
   [[nodiscard]] size_t count() const { return connections_.size(); }
   [[nodiscard]] size_t in_flight() const { return in_flight_; }
+  [[nodiscard]] size_t throttled_count() const { return throttled_.size(); }
+  [[nodiscard]] const QuotaManager& quotas() const { return quotas_; }
   [[nodiscard]] bool all_sent() const { return unsent_ == 0 && touched_.empty(); }
   [[nodiscard]] BlockPool& blocks() { return blocks_; }
   [[nodiscard]] RequestPool& requests() { return request_pool_; }
@@ -93,6 +100,8 @@ class Connections {
 
   void authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator, const SaslStep& step);
   void evict_unauthenticated(Effects& effects);
+  void shorten_throttle(Connection& connection, Instant end);
+  void end_throttles();
   // Whether the connection's next request may begin. If not, the connection waits behind the others.
   bool admit(Connection& connection);
   [[nodiscard]] Instant next_idle_deadline() const;
@@ -108,8 +117,10 @@ class Connections {
   Metrics* metrics_;
   TurnBudget unlimited_{INT64_MAX};
   TurnBudget& budget_;
-  std::deque<ConnectionId> waiting_;      // for the budget; some may have closed
-  const Connection* admitted_ = nullptr;  // it has left that queue, and may begin one request
+  QuotaManager quotas_;
+  std::set<std::pair<Instant, ConnectionId>> throttled_;  // open connections, by the end of their throttle
+  std::deque<ConnectionId> waiting_;                      // for the budget; some may have closed
+  const Connection* admitted_ = nullptr;                  // it has left that queue, and may begin one request
   bool running_ = false;
   Instant now_;
   BlockPool blocks_;

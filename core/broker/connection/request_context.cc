@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/base/endian.h"
 #include "core/model/limits.h"
 #include "core/wire/frame.h"
+#include "core/wire/throttle_time.h"
 
 namespace ottla {
 
@@ -93,6 +95,7 @@ void RequestPool::release_to_pool(RequestContext* context) {
 
 bool ResponseEncoder::encode(const RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
                              std::vector<ResponseGap>& gaps) {
+  if (response.throttle_time_ms > 0) return encode_throttled(context, response, out, gaps);
   const int32_t correlation_id = context.header().correlation_id;
   const int16_t key = context.header().api_key;
   const wire::Version version = context.response_version();
@@ -139,6 +142,30 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
   }
   OTTLA_ASSERT(used == response.slices.size(), used, response.slices.size());
   return true;
+}
+
+// The handler's response is constant, and its pieces may be shared. So the time is written into a shallow copy.
+bool ResponseEncoder::encode_throttled(const RequestContext& context, OutgoingResponse response, BytesBuffer& out,
+                                       std::vector<ResponseGap>& gaps) {
+  const int32_t time_ms = std::exchange(response.throttle_time_ms, 0);
+  const wire::Message& message = context.api().response();
+  const wire::Field* field = wire::throttle_time_field(message, context.response_version());
+  if (field != nullptr && response.message != nullptr) {
+    scratch_.reset();
+    void* copy = std::memcpy(scratch_.allocate(message.schema->size), response.response, message.schema->size);
+    wire::set_value(field->in(copy), time_ms);
+    response.response = copy;
+  }
+  const auto position = wire::throttle_time_position(message, context.response_version());
+  std::vector<Bytes> pieces(response.body.begin(), response.body.end());
+  if (position && !pieces.empty() && pieces[0].size() >= *position + sizeof time_ms) {
+    BytesBuffer first;
+    first.append(pieces[0]);
+    store_be(first.data() + *position, time_ms);
+    pieces[0] = first.freeze();
+    response.body = pieces;
+  }
+  return encode(context, response, out, gaps);
 }
 
 }  // namespace ottla

@@ -36,6 +36,7 @@ struct OutgoingResponse {
   const void* response = nullptr;
   std::span<const FileSlice> slices = {};  // the response's records that are in files
   std::span<const Bytes> body = {};        // encoded already, in pieces
+  int32_t throttle_time_ms = 0;            // the encoder writes it into either form
 };
 
 // Sends the requests and gets the responses: a connection, or a test in its place.
@@ -177,8 +178,12 @@ class ResponseEncoder {
   [[nodiscard]] std::span<const int16_t> error_codes() const { return error_codes_; }
 
  private:
+  bool encode_throttled(const RequestContext& context, OutgoingResponse response, BytesBuffer& out,
+                        std::vector<ResponseGap>& gaps);
+
   std::vector<int16_t> error_codes_;
   std::vector<wire::Gap> left_out_;  // used during one call; kept for its memory
+  wire::Arena scratch_;              // the same
 };
 
 }  // namespace ottla

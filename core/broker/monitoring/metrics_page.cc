@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/broker/connection/connections.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/monitoring/prometheus_page.h"
@@ -270,6 +271,21 @@ void write_coordinator_metrics(std::string& text, const Services& services, cons
            open_count);
   page.one("ottla_transaction_oldest_seconds", "gauge",
            "Age of the oldest of them. Consumers with read_committed wait for it.", oldest);
+}
+
+void write_quota_metrics(std::string& text, const Connections& connections) {
+  PrometheusPage page(text);
+  const QuotaManager& quotas = connections.quotas();
+  page.describe("ottla_quota_throttled_seconds_total", "counter",
+                "Throttle time that client quotas have imposed, summed over connections.");
+  for (const QuotaType type : kQuotaTypes)
+    page.value("ottla_quota_throttled_seconds_total", label("quota", quota_key(type)), quotas.throttled_time(type));
+  page.one("ottla_quota_throttled_connections", "gauge", "Connections that wait because of a quota.",
+           connections.throttled_count());
+  page.one("ottla_quota_refused_connections_total", "counter",
+           "Connections closed because of connection_creation_rate.", quotas.refused_connection_count());
+  page.one("ottla_quota_buckets", "gauge", "Token buckets that the node keeps for clients with quotas.",
+           quotas.bucket_count());
 }
 
 void write_load_metrics(std::string& text, const JobQueue& jobs, const LimitMonitor& monitor) {

@@ -16,6 +16,7 @@
 namespace ottla {
 
 class AutoBalancer;
+class Connections;
 class SchemaRegistry;
 
 // Appends to `page`. Without an image or replicas (null) their metrics are left out. At most `partitions_max` logs get
@@ -31,6 +32,8 @@ void write_repair_metrics(std::string& text, const Services& services, const Aut
 void write_coordinator_metrics(std::string& page, const Services& services, const GroupLagMonitor::Result& lags);
 // The same for the jobs under way, and for the limits that were reached.
 void write_load_metrics(std::string& page, const JobQueue& jobs, const LimitMonitor& monitor);
+// The same for client quotas.
+void write_quota_metrics(std::string& page, const Connections& connections);
 // The same for the metadata quorum. The leader also reports the lag of the others.
 void write_quorum_metrics(std::string& page, const Quorum& quorum, Timestamp now);
 // The same for the schema registry.

@@ -8,6 +8,7 @@
 #include "core/model/topic_name.h"
 #include "core/wire/codec.h"
 #include "core/wire/messages/64_unregister_broker.h"
+#include "core/wire/messages/94_unregister_controller.h"
 
 namespace ottla {
 namespace {
@@ -69,11 +70,15 @@ ErrorCode code_of(VoterChange change) {
 // A secure cluster has no links to a node that it has forgotten. If that were a voter, the quorum could be lost for
 // good.
 bool locks_out_voter(const ForwardedRequest& request, const MetadataImage& image, const Quorum& quorum) {
-  wire::UnregisterBrokerRequest body;
-  if (request.api_key != body.kApi.key || request.api_version != 0 || image.feature(kSecure) == 0) return false;
-  wire::Arena arena;
-  if (!wire::decode(request.body, request.api_version, arena, body).ok()) return false;
-  return std::ranges::any_of(quorum.voters(), [&](const Voter& voter) { return voter.id.value() == body.broker_id; });
+  const auto names_voter = [&]<class Request>(int32_t Request::*node) {
+    Request body;
+    wire::Arena arena;
+    return request.api_key == body.kApi.key && request.api_version == 0 &&
+           wire::decode(request.body, request.api_version, arena, body).ok() &&
+           std::ranges::any_of(quorum.voters(), [&](const Voter& voter) { return voter.id.value() == body.*node; });
+  };
+  return image.feature(kSecure) != 0 && (names_voter(&wire::UnregisterBrokerRequest::broker_id) ||
+                                         names_voter(&wire::UnregisterControllerRequest::controller_id));
 }
 
 }  // namespace

@@ -205,8 +205,10 @@ bool BrokerHost::exchange(ConnectionId id, BytesView frame, Duration timeout) {
 void BrokerHost::send_request(ConnectionId id, const wire::Message& message, const void* request,
                               wire::Version version) {
   Client& client = clients_.at(id);
-  const wire::RequestHeader header{
-      .api_key = message.key, .api_version = version, .correlation_id = ++client.last_correlation, .client_id = "test"};
+  const wire::RequestHeader header{.api_key = message.key,
+                                   .api_version = version,
+                                   .correlation_id = ++client.last_correlation,
+                                   .client_id = std::string_view(client_id)};
   BytesBuffer out;
   if (!wire::encode_request(message, request, header, out).ok()) give_up("a request that cannot be encoded");
   client.requests.emplace_back(header, client.last_correlation);

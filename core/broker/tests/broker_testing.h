@@ -64,6 +64,7 @@ class BrokerHost {
   // --- Clients
   static constexpr ListenerId kSaslListener{1};  // requires SASL authentication
   std::string client_address = "127.0.0.1";      // of the next connections
+  std::string client_id = "test";                // of the next requests
   ConnectionId connect(ListenerId listener = ListenerId(0), const Principal& principal = Principal::anonymous());
   void disconnect(ConnectionId id);  // and forgets it
   [[nodiscard]] bool closed(ConnectionId id) const;

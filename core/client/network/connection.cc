@@ -8,6 +8,7 @@
 #include "core/wire/messages/17_sasl_handshake.h"
 #include "core/wire/messages/18_api_versions.h"
 #include "core/wire/messages/36_sasl_authenticate.h"
+#include "core/wire/throttle_time.h"
 
 namespace ottla {
 
@@ -82,11 +83,24 @@ void ClientConnection::on_frame(Bytes frame, Instant now) {
                               .version = sent.version,
                               .frame = std::move(frame),
                               .body = body.value()};
+  obey_throttle_time(raw_response, now);
   if (sent.is_internal) {
     on_internal_response(raw_response, now);
   } else {
     responses_.push_back(std::move(raw_response));
   }
+}
+
+// The broker does not begin the requests in flight during that time either, so their timeouts are extended. The wait is
+// one request timeout at most, because the client would not learn that its quota was raised.
+void ClientConnection::obey_throttle_time(const ClientResponse& raw_response, Instant now) {
+  const int32_t time_ms = wire::read_throttle_time_ms(wire::find_api(raw_response.api_key)->response(),
+                                                      raw_response.version, raw_response.body, scratch_);
+  const Instant end = now + std::min(Duration::from_ms(time_ms), options_.request_timeout);
+  const Duration longer = end - std::max(now, throttled_until_);
+  if (longer <= Duration()) return;
+  throttled_until_ = end;
+  for (InFlight& sent : in_flight_) sent.deadline = sent.deadline + longer;
 }
 
 // A broker that does not support our version of ApiVersions responds in version 0, with the versions that it supports.

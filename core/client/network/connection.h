@@ -82,6 +82,8 @@ class ClientConnection {
   // Requests may be sent: the broker's versions are known, and the client is authenticated.
   [[nodiscard]] bool ready() const { return ready_ && !broken_; }
   [[nodiscard]] bool broken() const { return broken_; }
+  // The broker has asked for no further request until then (KIP-219).
+  [[nodiscard]] Instant throttled_until() const { return throttled_until_; }
   // Why authentication failed; empty if it has not.
   [[nodiscard]] const std::string& authentication_error() const { return authentication_error_; }
   // The highest version that both sides know, but at most `highest`; none if there is no such version.
@@ -133,6 +135,7 @@ class ClientConnection {
   void on_sasl_authenticate(const ClientResponse& raw_response, Instant now);
   void fail_authentication(std::string why);
   void on_frame(Bytes frame, Instant now);
+  void obey_throttle_time(const ClientResponse& raw_response, Instant now);
   void fail(ErrorCode first, ErrorCode others);
 
   Options options_;
@@ -144,6 +147,8 @@ class ClientConnection {
   std::map<std::string, int16_t, std::less<>> features_;
   std::unique_ptr<SaslClient> sasl_;
   std::string authentication_error_;
+  Instant throttled_until_;
+  wire::Arena scratch_;
   int32_t next_correlation_id_ = 0;
   bool ready_ = false;
   bool broken_ = false;

@@ -66,6 +66,7 @@ Instant ClientNetwork::next_deadline() const {
     if (const Instant unresponsive = unresponsive_at(node); unresponsive > now_) next = std::min(next, unresponsive);
     if (node.state == State::connecting) next = std::min(next, node.connect_started_at + options_.connect_timeout);
     if (node.state == State::open) next = std::min(next, node.connection->next_deadline());
+    if (is_throttled(node)) next = std::min(next, node.connection->throttled_until());
     if (node.state == State::idle && node.retry_at > now_) next = std::min(next, node.retry_at);
   }
   return next;
@@ -144,7 +145,7 @@ bool ClientNetwork::ready(BrokerId broker) {
   }
   Node& node = found->second;
   if (node.state == State::idle && node.retry_at <= now_) initiate_connect(node);
-  return node.state == State::open && node.connection->ready();
+  return node.state == State::open && node.connection->ready() && !is_throttled(node);
 }
 
 Instant ClientNetwork::unresponsive_at(const Node& node) {
@@ -170,6 +171,7 @@ BrokerId ClientNetwork::any_ready_broker() {
   // From the back, so that brokers with a known id come before addresses of the bootstrap list.
   for (auto at = std::make_reverse_iterator(end); at != nodes_.rend() && (!first || at->first > kNoBroker); ++at) {
     const Node& node = at->second;
+    if (is_throttled(node)) continue;
     const bool ready = node.state == State::open && node.connection->ready();
     if (unresponsive_at(node) <= now_) {
       if (ready) unresponsive = at->first;

@@ -109,7 +109,7 @@ class ClientNetwork {
   ClientChannel open_channel();
   void close_channel(ClientChannel channel);
 
-  // Whether requests can be sent to the broker now. If it is not connected, this call makes it connect.
+  // Whether requests can be sent to the broker now. If it is not connected, this call makes it connect. A broker is not ready during the throttle time of its last response.
   bool ready(BrokerId broker);
   // Any ready broker, in round-robin order. An unresponsive one is returned only if no other can be reached. If none is
   // ready, it connects to one and returns kNoBroker.
@@ -163,6 +163,9 @@ class ClientNetwork {
   [[nodiscard]] const Node* node(BrokerId broker) const;
   Node* node_of(ClientConnectionId id);
   [[nodiscard]] static Instant unresponsive_at(const Node& node);
+  [[nodiscard]] bool is_throttled(const Node& node) const {
+    return node.state == State::open && node.connection->throttled_until() > now_;
+  }
   void initiate_connect(Node& node);
   void dispatch_responses(Node& node);
   void drop(Node& node);              // ends the connection, with a backoff before the next attempt

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/client/tests/fake_broker_testing.h"
+#include "core/wire/messages/00_produce.h"
 #include "core/wire/messages/03_metadata.h"
 
 namespace ottla {
@@ -68,6 +69,24 @@ TEST_F(Connection, returns_responses_in_order_however_the_bytes_are_split) {
   for (const char byte : exchange()) receive({&byte, 1});
   EXPECT_EQ(errors(), (std::vector<ErrorCode>(3, ErrorCode::none)));
   EXPECT_EQ(connection_.in_flight_count(), 0U);
+}
+
+TEST_F(Connection, waits_for_the_throttle_time_and_extends_the_timeouts_of_requests_in_flight) {
+  open();
+  ASSERT_TRUE(connection_.send(wire::ProduceRequest(), 9, at(0)));
+  for (int i = 0; i < 2; ++i) send_metadata_request();
+  const auto respond = [&](auto response, wire::Version version, int32_t correlation_id, int32_t time_ms) {
+    response.throttle_time_ms = time_ms;
+    BytesBuffer frame;
+    ASSERT_TRUE(wire::encode_response(response, version, correlation_id, frame).ok());
+    receive(frame.view().text());
+  };
+  respond(wire::ProduceResponse(), 9, 1, 700);
+  EXPECT_EQ(connection_.throttled_until(), at(700));
+  EXPECT_EQ(connection_.next_deadline(), at(800));
+  respond(wire::MetadataResponse(), 13, 2, INT32_MAX);
+  EXPECT_EQ(connection_.throttled_until(), at(30'000)) << "one request timeout at most";
+  EXPECT_EQ(connection_.next_deadline(), at(30'100));
 }
 
 TEST_F(Connection, fails_every_request_in_flight_when_it_is_lost) {

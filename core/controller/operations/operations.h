@@ -11,9 +11,11 @@
 #include "core/wire/messages/43_elect_leaders.h"
 #include "core/wire/messages/44_incremental_alter_configs.h"
 #include "core/wire/messages/45_alter_partition_reassignments.h"
+#include "core/wire/messages/49_alter_client_quotas.h"
 #include "core/wire/messages/51_alter_user_scram_credentials.h"
 #include "core/wire/messages/57_update_features.h"
 #include "core/wire/messages/64_unregister_broker.h"
+#include "core/wire/messages/94_unregister_controller.h"
 #include "core/wire/records/metadata_security.h"
 
 namespace ottla::operations {
@@ -34,6 +36,10 @@ wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAcl
 wire::AlterUserScramCredentialsResponse alter_scram_credentials(Operation& operation,
                                                                 const wire::AlterUserScramCredentialsRequest& request);
 wire::UnregisterBrokerResponse unregister_broker(Operation& operation, const wire::UnregisterBrokerRequest& request);
+wire::UnregisterControllerResponse unregister_controller(Operation& operation,
+                                                         const wire::UnregisterControllerRequest& request);
+wire::AlterClientQuotasResponse alter_client_quotas(Operation& operation,
+                                                    const wire::AlterClientQuotasRequest& request);
 
 // Requests of brokers. They set the response's error, or its `what`.
 void register_broker(Operation& operation, const RegisterBroker& request, ControllerResponse& response);

@@ -1,6 +1,9 @@
 // UnregisterBroker: removes a broker from the cluster. Its replicas stay assigned to it, so they should be reassigned
 // first. As in Kafka, the broker may still be running. Then it registers again, except in a secure cluster, where the
 // other nodes reject its connections.
+//
+// UnregisterController does the same for a node that is only a controller, which is registered as a broker without
+// data directories.
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
 #include "core/wire/records/metadata_nodes.h"
@@ -20,6 +23,24 @@ wire::UnregisterBrokerResponse unregister_broker(Operation& operation, const wir
     record.broker_epoch = broker->epoch;
     operation.records.add(record);
   }
+  error.write_to(response, operation);
+  return response;
+}
+
+wire::UnregisterControllerResponse unregister_controller(Operation& operation,
+                                                         const wire::UnregisterControllerRequest& request) {
+  const BrokerImage* node = operation.image.find_broker(BrokerId(request.controller_id));
+  const std::string id = std::to_string(request.controller_id);
+  ApiError error;
+  if (node == nullptr) {
+    error = {ErrorCode::controller_id_not_registered, "No controller with the id " + id + " is registered."};
+  } else if (!node->directories.empty()) {
+    error = {ErrorCode::controller_id_not_registered,
+             "Node " + id + " is registered as a broker. Unregister the broker."};
+  } else {
+    unregister_broker(operation, {.broker_id = request.controller_id});
+  }
+  wire::UnregisterControllerResponse response;
   error.write_to(response, operation);
   return response;
 }

@@ -6,6 +6,7 @@
 
 #include "core/controller/operations/operations.h"
 #include "core/controller/tests/cluster_testing.h"
+#include "core/wire/messages/94_unregister_controller.h"
 
 namespace ottla {
 namespace {
@@ -191,6 +192,21 @@ TEST_F(Brokers, without_directories_get_no_partitions) {
   EXPECT_TRUE(cluster.image().find_broker(BrokerId(2))->fenced);
   create("a", 10, 1);
   for (size_t index = 0; index < 10; ++index) EXPECT_EQ(partition("a", index).leader, BrokerId(1));
+}
+
+TEST_F(Brokers, only_those_without_directories_are_unregistered_as_controllers) {
+  cluster.start_broker(1);
+  RegisterBroker controller = TestCluster::registration(2, 1);
+  controller.directories.clear();
+  register_as(controller);
+  const auto remove = [&](int32_t id) {
+    return error_from_wire(
+        cluster.call<wire::UnregisterControllerResponse>(wire::UnregisterControllerRequest{id}, 0).error_code);
+  };
+  EXPECT_EQ(remove(1), ErrorCode::controller_id_not_registered);
+  EXPECT_EQ(remove(2), ErrorCode::none);
+  EXPECT_EQ(remove(2), ErrorCode::controller_id_not_registered);
+  EXPECT_EQ(cluster.image().brokers().size(), 1U);
 }
 
 TEST_F(Brokers, invalid_registrations_are_refused) {

@@ -173,10 +173,20 @@ TEST_F(Configs, client_metrics_and_groups_need_not_exist) {
   using Type = ConfigResource::Type;
   EXPECT_EQ(change(kMetrics, "slow", {{"interval.ms", kSet, "60000"}}), ErrorCode::none);
   EXPECT_EQ(settings(Type::client_metrics, "slow").size(), 1U);
-  EXPECT_EQ(change(kMetrics, "slow", {{"interval.ms", kSet, "1"}}), ErrorCode::invalid_config);
   EXPECT_EQ(change(kGroup, "readers", {{"consumer.session.timeout.ms", kSet, "50000"}}), ErrorCode::none);
   EXPECT_EQ(settings(Type::group, "readers").size(), 1U);
   EXPECT_EQ(change(kGroup, "readers", {{"retention.ms", kSet, "1"}}), ErrorCode::invalid_config);
+}
+
+TEST_F(Configs, invalid_client_metrics_get_kafkas_errors) {
+  EXPECT_EQ(change(kMetrics, "m", {{"interval.ms", kSet, "1"}}), ErrorCode::invalid_request);
+  EXPECT_EQ(change(kMetrics, "m", {{"interval", kSet, "1000"}}), ErrorCode::invalid_request);
+  EXPECT_EQ(change(kMetrics, "m", {{"interval.ms", kSet, "soon"}}), ErrorCode::invalid_config);
+  EXPECT_EQ(change(kMetrics, "m", {{"metrics", kSet, "a,,b"}}), ErrorCode::invalid_config);
+  for (const char* match : {"10", "client=a", "client_id=", "client_id=a=b", "client_id=[a"})
+    EXPECT_EQ(change(kMetrics, "m", {{"match", kSet, match}}), ErrorCode::invalid_config) << match;
+  EXPECT_EQ(change(kMetrics, "m", {{"match", kSet, "client_id=a.*, client_source_port = 9"}}), ErrorCode::none);
+  EXPECT_EQ(settings(ConfigResource::Type::client_metrics, "m").size(), 1U);
 }
 
 TEST_F(Configs, groups_settings_stay_within_the_limits_of_the_node) {

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <vector>
 
+#include "core/base/pattern.h"
 #include "core/model/limits.h"
 #include "core/model/settings_load.h"
 #include "core/model/topic_name.h"
@@ -165,6 +166,22 @@ bool are_counts_of_addresses(std::string_view value) {
     if (colon == std::string_view::npos || colon == 0) return false;
     const auto count = number_of<int32_t>(part.substr(colon + 1));
     return count && *count >= 0;
+  });
+}
+
+bool are_client_selectors(std::string_view value) {
+  return each(value, [](std::string_view part) {
+    constexpr std::string_view kKeys[] = {"client_id",
+                                          "client_instance_id",
+                                          "client_software_name",
+                                          "client_software_version",
+                                          "client_source_address",
+                                          "client_source_port"};
+    constexpr Pattern::Bounds kBounds{limits::kPatternSizeMax, limits::kPatternProgramMax, limits::kPatternDepthMax};
+    if (std::ranges::count(part, '=') != 1 || part.ends_with('=')) return false;
+    const size_t equals = part.find('=');
+    return std::ranges::count(kKeys, trim_whitespace(part.substr(0, equals))) == 1 &&
+           Pattern::compile(trim_whitespace(part.substr(equals + 1)), kBounds).ok();
   });
 }
 

@@ -57,6 +57,7 @@ bool is_topic_name_prefix(std::string_view value);
 bool is_dead_letter_topic(std::string_view value);
 bool is_gzip_level(std::string_view value);
 bool are_distinct(std::string_view value);
+bool are_client_selectors(std::string_view value);
 bool are_consumer_assignors(std::string_view value);
 bool is_share_offset_reset(std::string_view value);
 bool is_offset_reset(std::string_view value);
@@ -74,6 +75,10 @@ inline constexpr SettingValidator kThrottledReplicas{are_throttled_replicas,
                                                      "replicas as partition:broker, separated by commas, or * for all"};
 inline constexpr SettingValidator kCountPerAddress{are_counts_of_addresses,
                                                    "exceptions as address:count, separated by commas"};
+inline constexpr SettingValidator kClientSelectors{
+    are_client_selectors,
+    "selectors as key=regular expression, separated by commas; keys are client_id, client_instance_id, "
+    "client_software_name, client_software_version, client_source_address and client_source_port"};
 inline constexpr SettingValidator kNotEmpty{is_not_empty, "a value that is not empty"};
 inline constexpr SettingValidator kTopicNamePrefix{is_topic_name_prefix,
                                                    "the beginning of a topic name: letters, digits, '.', '_' and '-'"};

@@ -21,7 +21,7 @@ struct DescribeClientQuotasRequest {
 
   struct Component {
     String entity_type;           // "user", "client-id", "ip"
-    int8_t match_type = 0;        // 0 the name, 1 the default, 2 any name but the default
+    int8_t match_type = 0;        // 0 the name, 1 the default, 2 any name or the default
     Nullable<String> match = "";  // null unless match_type is 0
 
     static constexpr auto fields() {

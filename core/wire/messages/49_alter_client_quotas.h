@@ -53,15 +53,7 @@ struct AlterClientQuotasRequest {
 struct AlterClientQuotasResponse {
   static constexpr Api kApi{49, between(0, 1), since(1)};
 
-  struct EntityPart {
-    String entity_type;
-    Nullable<String> entity_name = "";  // null: the default
-
-    static constexpr auto fields() {
-      using M = EntityPart;
-      return wire::fields(field<&M::entity_type>(), field<&M::entity_name>().nullable());
-    }
-  };
+  using EntityPart = AlterClientQuotasRequest::EntityPart;
 
   struct Entry {
     int16_t error_code = 0;

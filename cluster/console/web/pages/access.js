@@ -1,4 +1,4 @@
-// Users and ACLs, and the question which ACL decides a request.
+// Users, ACLs and quotas, and the question which ACL decides a request.
 
 import { call } from "../api.js";
 import { openDialog } from "../dialog.js";
@@ -92,10 +92,32 @@ const setPassword = (page, existing) =>
     },
   });
 
+/** @param {any[]} all */
+function quotaTable(all) {
+  if (all.length === 0) return empty("There are no quotas.");
+  const entity = (/** @type {any} */ one) =>
+    Object.entries(one.entity)
+      .map(([type, name]) => (name === null ? `the default ${type}` : `${type} ${name}`))
+      .join(" with ");
+  return [
+    table(
+      "Quotas",
+      [
+        ["For", (one) => h("b.name", entity(one))],
+        ["On each node", (one) => Object.entries(one.quotas).map((pair) => h("div", h("code.name", pair.join("="))))],
+      ],
+      all.slice(0, PAGE_SIZE),
+      (one) => JSON.stringify(one.entity),
+    ),
+    all.length > PAGE_SIZE && empty("There are more quotas.", commandLine("ottla quota list")),
+  ];
+}
+
 /** @param {Page} page */
 export default function access(page) {
   const users = page.watch("list_users", () => ({}), 2000, { vital: true });
   const acls = page.watch("list_acls", () => ({}), 2000);
+  const quotas = page.watch("list_quotas", () => ({}), 5000);
   const permissions = page.watch("describe_permissions", () => ({}), 10_000);
 
   const deleteUser = (/** @type {string} */ user) =>
@@ -231,6 +253,7 @@ export default function access(page) {
             )
           : [h("div.toolbar", filterBox(page, "Filter by user or resource")), loaded(acls, aclTable)],
       ),
+      card("Quotas", false, loaded(quotas, quotaTable)),
     ];
   };
 }

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/api/handler_testing.h"
+#include "core/broker/tests/broker_testing.h"
 #include "core/wire/messages/10_find_coordinator.h"
 #include "core/wire/messages/16_list_groups.h"
 #include "core/wire/messages/17_sasl_handshake.h"
@@ -9,7 +10,7 @@
 #include "core/wire/messages/30_create_acls.h"
 #include "core/wire/messages/31_delete_acls.h"
 #include "core/wire/messages/36_sasl_authenticate.h"
-#include "core/wire/messages/48_describe_client_quotas.h"
+#include "core/wire/messages/38_create_delegation_token.h"
 #include "core/wire/messages/71_get_telemetry_subscriptions.h"
 #include "core/wire/messages/72_push_telemetry.h"
 
@@ -74,27 +75,14 @@ TEST(Unsupported, share_groups_have_no_coordinator) {
   EXPECT_EQ(error_of(-1, 6), ErrorCode::invalid_request);
 }
 
-TEST(Unsupported, there_are_no_quotas_and_invalid_filters_are_refused) {
-  Handlers broker;
-  using Request = wire::DescribeClientQuotasRequest;
-  const auto error_of = [&](std::vector<Request::Component> components) {
-    Request request;
-    request.components = components;
-    broker.send(request, 1);
-    const auto response = broker.response<wire::DescribeClientQuotasResponse>();
-    EXPECT_EQ(response.entries.is_null(), response.error_code != 0);
-    return static_cast<ErrorCode>(response.error_code);
+TEST(Unsupported, delegation_tokens_are_disabled) {
+  BrokerHost host;
+  const auto error_for = [&](const Principal& principal) {
+    const ConnectionId client = host.connect(ListenerId(0), principal);
+    return host.call<wire::CreateDelegationTokenResponse>(client, wire::CreateDelegationTokenRequest(), 3).error_code;
   };
-  EXPECT_EQ(error_of({}), ErrorCode::none);
-  EXPECT_EQ(error_of({{"user", 0, "u"}, {"client-id", 2, wire::null}}), ErrorCode::none);
-  EXPECT_EQ(error_of({{"ip", 1, wire::null}}), ErrorCode::none);
-  EXPECT_EQ(error_of({{"", 0, "u"}}), ErrorCode::invalid_request);
-  EXPECT_EQ(error_of({{"group", 0, "u"}}), ErrorCode::unsupported_version);
-  EXPECT_EQ(error_of({{"user", 0, "u"}, {"user", 1, wire::null}}), ErrorCode::invalid_request);
-  EXPECT_EQ(error_of({{"user", 0, wire::null}}), ErrorCode::invalid_request);
-  EXPECT_EQ(error_of({{"user", 1, "u"}}), ErrorCode::invalid_request);
-  EXPECT_EQ(error_of({{"user", 3, wire::null}}), ErrorCode::invalid_request);
-  EXPECT_EQ(error_of({{"ip", 0, "i"}, {"user", 0, "u"}}), ErrorCode::invalid_request);
+  EXPECT_EQ(error_for(Principal::anonymous()), number(ErrorCode::delegation_token_request_not_allowed));
+  EXPECT_EQ(error_for({"User", "ann"}), number(ErrorCode::delegation_token_auth_disabled));
 }
 
 }  // namespace

@@ -1,0 +1,55 @@
+"""The instructions of a node for one request, counted by Valgrind: `make bench-quotas AGAINST=path/to/ottla`."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import tempfile
+
+import node
+import pytest
+from protocol import Connection, batch, encode
+
+COUNT = int(os.environ.get("OTTLA_REQUESTS", "10000"))
+AGAINST = os.environ.get("OTTLA_AGAINST")
+PRODUCE = dict(acks=1, timeout_ms=30_000, topic_data=[dict(name="t", partition_data=[dict(records=batch())])])
+FRAMES = {
+    "Metadata": encode("Metadata", 9, dict(topics=[dict(name="t")])),
+    "Produce": encode("Produce", 9, PRODUCE),
+    "Fetch": encode("Fetch", 11, dict(topics=[dict(topic="t", partitions=[dict(partition_max_bytes=100)])])),
+}
+QUOTAS = dict(
+    entity=[dict(entity_type="user", entity_name=None)],
+    ops=[dict(key=key, value=1e9) for key in ("producer_byte_rate", "consumer_byte_rate", "request_percentage")],
+)
+
+
+def instructions(frames):
+    """From the start of a node to its end."""
+    with tempfile.TemporaryDirectory() as folder:
+        valgrind = ["valgrind", "-q", "--tool=cachegrind", "--cache-sim=no", f"--cachegrind-out-file={folder}/counts"]
+        with contextlib.closing(
+            node.Node(f"{folder}/data", {"ottla.default.durability": "replicated"}, valgrind)
+        ) as running:
+            with contextlib.closing(Connection(running.address)) as connection:
+                assert all(connection.exchange(frame) for frame in frames)
+        return int(re.search(r"^summary: (\d+)", pathlib.Path(folder, "counts").read_text(), re.M)[1])
+
+
+def measure(title, *first):
+    first = [*first, *FRAMES.values()]
+    base = instructions(first)
+    counts = {api: round((instructions(first + [frame] * COUNT) - base) / COUNT) for api, frame in FRAMES.items()}
+    print(f"\ninstructions for each request, {title}: {counts}")
+    return counts
+
+
+@pytest.mark.skipif(not shutil.which("valgrind"), reason="needs valgrind")
+def test_a_request_without_quotas_costs_no_more_than_in_another_build(monkeypatch):
+    ours = measure("without quotas")
+    measure("with quotas that are not reached", encode("AlterClientQuotas", 1, dict(entries=[QUOTAS])))
+    if AGAINST:
+        monkeypatch.setattr(node, "PROGRAM", AGAINST)
+        theirs = measure(AGAINST)
+        assert [api for api in FRAMES if ours[api] > 1.02 * theirs[api]] == []

@@ -1,0 +1,24 @@
+// AlterClientQuotas, versions 0 to 1: forwarded to the controller.
+#include "core/wire/messages/49_alter_client_quotas.h"
+#include "core/broker/api/forward.h"
+#include "core/broker/api/handlers.h"
+
+namespace ottla::api::alter_client_quotas {
+namespace {
+
+void refuse(RequestContext& context, const wire::AlterClientQuotasRequest& request, ErrorCode error,
+            std::string_view why) {
+  using Response = wire::AlterClientQuotasResponse;
+  const auto entries = context.arena().array<Response::Entry>(request.entries.size());
+  for (size_t i = 0; i < entries.size(); ++i)
+    entries[i] = {static_cast<int16_t>(error), why, request.entries[i].entity};
+  context.respond(Response{.entries = entries});
+}
+
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::AlterClientQuotasRequest& request) {
+  forward<wire::AlterClientQuotasRequest, refuse>(services, std::move(context), request, kControllerWaitMs);
+}
+
+}  // namespace ottla::api::alter_client_quotas

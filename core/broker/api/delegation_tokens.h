@@ -1,0 +1,17 @@
+// Delegation tokens are not built. Their requests get the errors of a Kafka broker without a secret key for tokens.
+#pragma once
+
+#include "core/broker/connection/request_context.h"
+
+namespace ottla {
+
+template <class Response>
+void refuse_delegation_tokens(RequestContext& context) {
+  const bool is_authenticated = context.principal() != Principal::anonymous();
+  Response response;
+  response.error_code = static_cast<int16_t>(is_authenticated ? ErrorCode::delegation_token_auth_disabled
+                                                              : ErrorCode::delegation_token_request_not_allowed);
+  context.respond(response);
+}
+
+}  // namespace ottla

@@ -1,0 +1,86 @@
+// The token buckets of a broker's clients. Each node enforces the quotas by itself, so their rates hold for each node.
+//
+// Clients share a bucket if they agree in the parts that their quota names. A default gives each name its own bucket. A
+// bucket outlives its connections until it is full again, so a client cannot shed its debt by reconnecting.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "core/base/log_rate_limiter.h"
+#include "core/base/log_sink.h"
+#include "core/base/token_bucket.h"
+#include "core/metadata/client_quotas.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+
+class MetadataDelta;
+class SettingValues;
+
+struct QuotaOptions {
+  static QuotaOptions of(const SettingValues& node);
+
+  Duration window{};
+  Duration burst{};  // the capacity of a bucket, as time at its rate
+  Duration mutation_burst{};
+  size_t buckets_max = limits::kQuotaBucketsMax;
+};
+
+struct QuotaBucket {
+  QuotaType type;
+  double rate;  // for each second
+  Duration capacity;
+  TokenBucket tokens{};
+  Instant next_log{};
+
+  void take(double amount, Instant now) { tokens.take(TokenBucket::cost(amount, rate), capacity, now); }
+};
+
+class QuotaManager {
+ public:
+  // What becomes of a new connection. It waits first, also if it is refused, so that its client cannot retry at once.
+  struct Admission {
+    Duration delay{};
+    bool is_refused = false;
+  };
+
+  QuotaManager(const QuotaOptions& options, LogSink& sink) : options_(options), sink_(sink) {}
+
+  void tick(Instant now) { now_ = now; }
+  void apply(const MetadataDelta& delta);
+  [[nodiscard]] bool has_quotas() const { return image_ != nullptr; }
+  // It changes with the quotas. Then the holder of a bucket must look it up again.
+  [[nodiscard]] uint64_t generation() const { return generation_; }
+
+  // Null if no quota of this type applies to the client.
+  std::shared_ptr<QuotaBucket> find_bucket(QuotaType type, const QuotaEntity& client);
+  Admission admit_connection(std::string_view address);
+  // For the metrics and the log.
+  void count_throttle(QuotaBucket& bucket, const QuotaEntity& client, Duration time);
+
+  [[nodiscard]] Instant now() const { return now_; }
+  [[nodiscard]] Duration window() const { return options_.window; }
+  [[nodiscard]] size_t bucket_count() const { return buckets_.size(); }
+  [[nodiscard]] Duration throttled_time(QuotaType type) const { return throttled_times_[static_cast<size_t>(type)]; }
+  [[nodiscard]] uint64_t refused_connection_count() const { return refused_connection_count_; }
+
+ private:
+  void forget_full_buckets();
+
+  QuotaOptions options_;
+  LogSink& sink_;
+  Instant now_;
+  ImagePtr image_;  // null while it has no quotas
+  uint64_t generation_ = 0;
+  std::map<std::string, std::shared_ptr<QuotaBucket>> buckets_;
+  std::string last_visited_;  // by forget_full_buckets()
+  std::array<Duration, kQuotaTypes.size()> throttled_times_{};
+  uint64_t refused_connection_count_ = 0;
+  LogRateLimiter throttle_log_;
+};
+
+}  // namespace ottla
