@@ -121,7 +121,7 @@ CLUSTER_WORDS = [
     ),
 ]
 # Handlers reach what a client names only through RequestAuthorizer, whose lookups require a permission.
-HANDLERS = ("core/broker/api/", "core/broker/fetch/fetch_read.")
+HANDLERS = ("core/broker/api/", "core/broker/fetch/fetch_read.", "core/broker/share/share_operation.")
 HANDLERS_EXEMPT = {"core/broker/api/internal_topics.cc": "it finds the coordinators' own topics only"}
 LOOK_UP = re.compile(
     r"(?:\.|->)\s*(?:find_topic|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*find\s*\("

@@ -24,6 +24,7 @@
 #include "core/broker/produce/append_queue.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/schema_registry.h"
+#include "core/broker/share/share_manager.h"
 #include "core/broker/topic_log_config.h"
 #include "core/io/whole_file.h"
 #include "core/metadata/features.h"
@@ -105,6 +106,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
 Broker::Parts::~Parts() {
   connections.close_all("the broker is destroyed");
   append_queue.reset();
+  shares.reset();
   parking.reset();
   if (transaction_router != nullptr) transaction_router->drop_pending();
   log_bounds->drop_pending();
@@ -200,6 +202,7 @@ void Broker::Parts::open(OpenDirectories opened) {
   alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
   parking = std::make_unique<Purgatory>(route.get(), &budget);
   append_queue = AppendQueue::make(*this);
+  shares = std::make_unique<ShareManager>(*this, options.turn_work_max);
   fetch_sessions =
       std::make_unique<FetchSessions>(static_cast<size_t>(node.get(settings::kMaxIncrementalFetchSessionCacheSlots)),
                                       *parking, *options.entropy, *sink);
@@ -318,6 +321,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.registration->tick(now);
   if (p.stage < Parts::Stage::closing) p.watch_disks();
   p.replicas->tick(now, wall);
+  p.shares->tick();
   p.groups->tick(now, wall);
   p.transactions->tick(now, wall);
   if (p.schema_registry != nullptr) p.schema_registry->tick();
@@ -401,7 +405,10 @@ void Broker::client_sent(ConnectionId connection, size_t size) {
   parts_->woken |= parts_->connections.has_work();
 }
 
-void Broker::client_closed(ConnectionId connection) { parts_->connections.closed(connection); }
+void Broker::client_closed(ConnectionId connection) {
+  parts_->connections.closed(connection);
+  parts_->shares->sessions().connection_closed(connection);
+}
 
 // The request that waits for the job looks at the result first. Then the job's owner takes it, and the notice of its
 // log wakes the other requests.
@@ -555,6 +562,7 @@ void Broker::take_effects(Effects& effects) {
     if (p.stage == Parts::Stage::controlled_shutdown && p.is_last()) p.connections.set_running(false);
     moved |= p.connections.run();
     moved |= p.append_queue->flush();
+    moved |= p.shares->turn();
     moved |= p.transactions->turn();
     if (p.stage < Parts::Stage::closing) moved |= p.share_router->turn();
     moved |= p.groups->turn();
@@ -575,6 +583,8 @@ void Broker::take_effects(Effects& effects) {
   // This comes after all appends of the turn, so that one round syncs them all.
   p.replicas->sync();
   p.connections.collect(effects);
+  for (const ConnectionId closed : effects.close) p.shares->sessions().connection_closed(closed);
+  p.woken |= p.connections.has_work();
   p.collect_messages(effects.messages);
   if (p.schema_registry != nullptr) p.schema_registry->collect(effects);
   p.jobs->take(effects.jobs);
@@ -619,6 +629,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   share_router->on_new_image();
   if (schema_registry != nullptr) schema_registry->apply(delta);
   topics->changed(delta);
+  shares->apply(delta);
   for (const TopicChange& change : delta.topics()) {
     if (change.after == nullptr) metrics->forget(change.before->name);
   }
@@ -650,6 +661,7 @@ bool Broker::Parts::take_change_events() {
   const std::span<const ReplicaNotice> notices = replicas->take_change_events();
   for (const ReplicaNotice& notice : notices) {
     fetch_sessions->on_log_advanced(notice.number);
+    shares->on_log_advanced(notice.number);
     parking->on_log_advanced(notice.number);
   }
   return !notices.empty();
@@ -682,6 +694,7 @@ void Broker::Parts::continue_shutdown() {
   }
   if (stage == Stage::draining) {
     if (!drained() && now < drain_until) return;
+    shares->stop();
     groups->stop();
     transactions->stop();
     if (schema_registry != nullptr) schema_registry->stop();
@@ -732,7 +745,7 @@ Instant Broker::next_deadline() const {
       std::min({p.connections.next_deadline(), p.parking->next_deadline(), p.groups->next_deadline(),
                 p.transactions->next_deadline(), p.quorum->next_deadline(), p.controller->next_deadline(),
                 p.quorum_requests->next_deadline(), p.route->next_deadline(), p.registration->next_deadline(),
-                p.replicas->next_deadline(), p.log_bounds->next_deadline()});
+                p.replicas->next_deadline(), p.log_bounds->next_deadline(), p.shares->next_deadline()});
   if (p.stage < Parts::Stage::closing) next = std::min(next, p.share_router->next_deadline());
   if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
@@ -774,7 +787,7 @@ std::vector<BrokerId> Broker::voters() const {
 }
 int64_t Broker::turn_work() const {
   int64_t work = 0;
-  work += parts_->replicas->turn_work();
+  work += parts_->replicas->turn_work() + parts_->shares->turn_work();
   work +=
       parts_->request_work + parts_->budget.spent() + parts_->groups->turn_work() + parts_->transactions->turn_work();
   work += parts_->quorum->turn_work() + parts_->controller->turn_work() + parts_->metadata_cache->budget.spent();
@@ -827,6 +840,7 @@ void Broker::write_metrics(std::string& page) const {
   write_replication_metrics(page, *parts_, parts_->quorum->leading().has_value());
   write_repair_metrics(page, *parts_, parts_->controller->balancer(), recovery());
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
+  parts_->shares->write_metrics(page);
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
   write_quota_metrics(page, parts_->connections);
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);

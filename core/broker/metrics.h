@@ -101,6 +101,7 @@ class Metrics {
   void sync_round(Duration took) { sync_rounds_.add(took); }
   // A fetch read a partition.
   void fetch_read() { ++fetch_reads_; }
+  void share_partition_loaded() { ++share_loads_; }
 
   [[nodiscard]] const ApiMetrics& api(int16_t key) const { return apis_.at(static_cast<size_t>(key)); }
   [[nodiscard]] const std::map<std::string, TopicMetrics, std::less<>>& topics() const { return topics_; }
@@ -118,6 +119,7 @@ class Metrics {
   [[nodiscard]] Duration longest_turn() const { return longest_turn_; }
   [[nodiscard]] const Histogram& sync_rounds() const { return sync_rounds_; }
   [[nodiscard]] uint64_t fetch_reads() const { return fetch_reads_; }
+  [[nodiscard]] uint64_t share_loads() const { return share_loads_; }
 
   static constexpr size_t kApiKeysMax = 128;                   // higher keys are not counted
   static constexpr std::string_view kOtherTopics = "(other)";  // no topic can have this name
@@ -141,6 +143,7 @@ class Metrics {
   uint64_t frames_refused_ = 0;
   uint64_t closed_idle_ = 0;
   uint64_t fetch_reads_ = 0;
+  uint64_t share_loads_ = 0;
   Histogram sync_rounds_;
   Histogram turns_;
   Duration longest_turn_;

@@ -24,6 +24,7 @@
 #include "core/broker/produce/rejected_batches.h"
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/registry/schema_registry.h"
+#include "core/broker/share/share_manager.h"
 #include "core/broker/topic_log_config.h"
 #include "core/log/marks.h"
 #include "core/replica/data_directories.h"

@@ -43,6 +43,7 @@ class RejectedBatches;
 class ReplicaManager;
 class SchemaRegistry;
 class SchemaLookup;
+class ShareManager;
 class ShareRouter;
 struct TopicLogConfig;
 class TopicConfigCache;
@@ -115,6 +116,7 @@ struct Services {
   std::unique_ptr<AppendQueue> append_queue;
   std::unique_ptr<GroupCoordinators> groups;
   std::unique_ptr<TransactionCoordinators> transactions;
+  std::unique_ptr<ShareManager> shares;
   std::unique_ptr<SchemaRegistry> schema_registry;  // null: the host has given no parser
   std::unique_ptr<const Authorizer> authorizer;     // null: every operation is allowed
 };

@@ -30,7 +30,13 @@ IoResult<bool> BatchHeaderIterator::next(Header& out) {
   if (size < static_cast<int64_t>(batch_format::kHeaderSize) || size > end_ - position_ || delta < 0 || base < 0) {
     return Failure(IoError(IoError::short_read, IoOperation::read_cached));
   }
-  out = {.position = position_, .size = size, .base = Offset(base), .last = Offset(base) + delta};
+  out = {.position = position_,
+         .size = size,
+         .base = Offset(base),
+         .last = Offset(base) + delta,
+         .attributes = BatchAttributes(load_be<uint16_t>(header + batch_format::kAttributes)),
+         .producer = ProducerId(load_be<int64_t>(header + batch_format::kProducerId)),
+         .record_count = load_be<int32_t>(header + batch_format::kRecordCount)};
   position_ += size;
   return true;
 }

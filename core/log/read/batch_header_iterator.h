@@ -8,6 +8,7 @@
 
 #include "core/io/file.h"
 #include "core/model/ids.h"
+#include "core/record/batch_format.h"
 
 namespace ottla {
 
@@ -18,6 +19,9 @@ class BatchHeaderIterator {
     int64_t size = 0;  // of the batch
     Offset base;
     Offset last;
+    BatchAttributes attributes{0};
+    ProducerId producer = kNoProducer;
+    int32_t record_count = 0;
   };
 
   // Walks [position, end). It waits for the device only if `may_block`.

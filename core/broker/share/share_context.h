@@ -1,0 +1,60 @@
+// What the share sessions and the share-partitions of one broker have in common.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "core/base/log_rate_limiter.h"
+#include "core/broker/services.h"
+#include "core/record/decompression_scratch.h"
+#include "core/share/share_partition.h"
+
+namespace ottla {
+
+class SharePartitionLeader;
+
+struct ShareContext {
+  explicit ShareContext(Services& of_broker) : services(of_broker) {}
+
+  Services& services;
+  TurnBudget budget;              // for polling share-partitions, and for the reads of the fetches that they wake
+  uint64_t settings_version = 1;  // rises when a group's settings may have changed
+  uint64_t wait_count = 0;        // numbers the fetches that wait
+  bool has_stopped = false;
+
+  // The share-partitions that have to be polled: now, when a log changes, or at a time. They list themselves.
+  std::deque<SharePartitionLeader*> due;
+  std::multimap<LogNumber, SharePartitionLeader*> by_log;
+  std::multimap<Instant, SharePartitionLeader*> timers;
+
+  size_t unpacked_size = 0;
+  size_t dead_letter_write_count = 0;  // in flight
+  ShareOutcomeCounts outcomes{};
+  uint64_t failed_save_count = 0;
+  LogRateLimiter warnings;
+
+  // Used during one call, and kept for their memory.
+  DecompressionScratch decompression;
+  BytesBuffer rebuilt;
+};
+
+// The settings of a share group that a leader needs, parsed once.
+class ShareSettings {
+ public:
+  // Reads them if they may have changed since the last call, and returns whether it did.
+  bool refresh(const ShareContext& context, std::string_view group);
+
+  DeliveryRules rules;
+  bool reads_committed = false;
+  bool starts_at_earliest = false;
+  std::optional<Duration> start_age;  // by_duration
+  std::string dead_letter_topic;
+  bool copies_dead_records = false;
+
+ private:
+  uint64_t version_ = 0;
+};
+
+}  // namespace ottla

@@ -1,0 +1,335 @@
+#include "core/broker/share/share_partition_leader.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "core/broker/metrics.h"
+#include "core/broker/partition_access.h"
+#include "core/broker/peers/share_router.h"
+#include "core/broker/share/dead_letters.h"
+#include "core/log/read/offset_for_time.h"
+
+namespace ottla {
+namespace {
+
+constexpr Duration kShareLoadPause = Duration::from_ms(100);  // after a load that has failed
+constexpr Duration kDeadLetterPause = Duration::from_s(1);
+// Only a refused save tells a leader that the group was reset or deleted. So an idle one saves now and then.
+constexpr Duration kTokenCheckInterval = Duration::from_s(60);
+
+class StartSearch final : public Parked {
+ public:
+  explicit StartSearch(std::function<void(const OffsetForTime&)> ended) : ended_(std::move(ended)) {}
+  bool wake(Wake, LogNumber) override { return true; }  // the broker stops
+  bool job_ended(const Job& job) override {
+    ended_(finished<OffsetForTime>(job));
+    return true;
+  }
+
+ private:
+  std::function<void(const OffsetForTime&)> ended_;
+};
+
+}  // namespace
+
+SharePartitionLeader::SharePartitionLeader(ShareContext& context, SharePartitionKey key)
+    : context_(context),
+      key_(std::move(key)),
+      dead_letter_reader_(*context.services.cold_reads),
+      log_entry_(context.by_log.emplace(LogNumber(0), this)),
+      timer_(context.timers.end()) {}
+
+SharePartitionLeader::~SharePartitionLeader() {
+  context_.by_log.erase(log_entry_);
+  if (timer_ != context_.timers.end()) context_.timers.erase(timer_);
+}
+
+template <class Callback>
+auto SharePartitionLeader::guarded(Callback callback) {
+  return [this, current = std::weak_ptr(generation_), run = std::move(callback)](auto&& result) {
+    if (current.expired()) return;
+    request_poll();
+    run(std::forward<decltype(result)>(result));
+  };
+}
+
+// --- Sessions and requests
+
+void SharePartitionLeader::unpin() {
+  if (--pin_count_ == 0) request_poll();
+}
+
+// The group may have been reset while it was empty, and the save finds that out.
+void SharePartitionLeader::subscribe(const ShareWaitSlot& slot) {
+  slots_.push_back(&slot);
+  if (SharePartition* loaded = change()) loaded->request_save();
+}
+
+SharePartition* SharePartitionLeader::change() {
+  request_poll();
+  (void)refresh();
+  return state_.has_value() ? &*state_ : nullptr;
+}
+
+Result<Acquisition, ErrorCode> SharePartitionLeader::acquire(ShareFetchLimits& limits, TurnBudget& budget) {
+  OTTLA_TRY(Replica* const replica, refresh());
+  is_busy_ = !state_.has_value() || !replica->ready();
+  if (!state_.has_value()) {
+    const ErrorCode error = std::exchange(load_error_, ErrorCode::none);
+    if (error != ErrorCode::none && now() < next_load_) return Failure(error);
+    load();
+  }
+  if (is_busy_ || !has_available(*replica)) return Acquisition();
+  const std::optional<Offset> first = state_->first_available();
+  auto found = acquirer_->acquire(replica->log(), readable_end(*replica), limits, budget);
+  if (state_->first_available() != first) request_poll();
+  is_busy_ = !limits.demand.has_records && has_available(*replica);
+  if (found.ok()) return std::move(*found);
+  if (found.error() == ReadStop::cold) return Acquisition();
+  return Failure(ErrorCode::kafka_storage_error);
+}
+
+void SharePartitionLeader::await_save(SaveSequence save, std::shared_ptr<ShareWaiter> waiter) {
+  save_waits_.push_back({generation(), save, std::move(waiter)});
+  request_poll();
+}
+
+// --- The replica
+
+// Brings the state up to date with the image, the settings and the log's start.
+Result<Replica*, ErrorCode> SharePartitionLeader::refresh() {
+  const TopicImage* topic = context_.has_stopped ? nullptr : context_.services.image->find_topic(key_.topic);
+  const PartitionAccess access = access_leader(context_.services, topic, key_.partition);
+  const LeaderEpoch epoch = access.replica != nullptr ? access.replica->leader_epoch() : kNoLeaderEpoch;
+  if (epoch != leader_epoch_ || access.number != log_entry_->first) {
+    drop();
+    leader_epoch_ = epoch;
+    context_.by_log.erase(std::exchange(log_entry_, context_.by_log.emplace(access.number, this)));
+  }
+  if (access.replica == nullptr) return Failure(access.error);
+  if (settings_.refresh(context_, key_.group) && state_.has_value()) {
+    state_->set_rules(settings_.rules);
+    acquirer_.emplace(context_, *state_, settings_.reads_committed);
+  }
+  if (access.replica->ready()) {
+    if (loaded_.has_value() && !is_loading_) install(*access.replica);
+    if (state_.has_value()) skip_deleted(*access.replica);
+  }
+  return access.replica;
+}
+
+void SharePartitionLeader::drop() {
+  generation_ = std::make_shared<uint64_t>(generation() + 1);
+  acquirer_.reset();
+  state_.reset();
+  loaded_.reset();
+  is_loading_ = false;
+  load_error_ = ErrorCode::none;
+  next_load_ = next_dead_letters_ = now();
+  request_poll();
+}
+
+void SharePartitionLeader::skip_deleted(const Replica& replica) {
+  const int64_t count = state_->skip({state_->start(), replica.log_start()}, ShareOutcome::deleted);
+  if (count == 0) return;
+  request_poll();
+  if (!context_.warnings.try_acquire(now())) return;
+  context_.services.sink->warn("records were deleted before a share group had finished them",
+                               {{"group", key_.group}, {"partition", replica.partition().text()}, {"count", count}});
+}
+
+Offset SharePartitionLeader::readable_end(const Replica& replica) const {
+  return replica.readable_end(settings_.reads_committed ? Isolation::committed : Isolation::uncommitted);
+}
+
+bool SharePartitionLeader::has_available(const Replica& replica) const {
+  const std::optional<Offset> first = state_->first_available();
+  return first.has_value() && replica.ready() && *first < readable_end(replica);
+}
+
+// --- Loading
+
+void SharePartitionLeader::load() {
+  if (is_loading_ || loaded_.has_value()) return;
+  if (now() < next_load_) return poll_at(next_load_);
+  is_loading_ = true;
+  // Clients do not expect a coordinator's errors here. After one of those the fetch waits, and the load is repeated.
+  const auto on_loaded = [this](LoadedShareState result) {
+    is_loading_ = false;
+    next_load_ = now() + kShareLoadPause;
+    token_ = result.token;
+    if (result.error == ErrorCode::none) loaded_ = std::move(result.snapshot);
+    if (result.error == ErrorCode::unknown_topic_or_partition) load_error_ = result.error;
+    if (result.error == ErrorCode::fenced_leader_epoch) load_error_ = ErrorCode::not_leader_or_follower;
+  };
+  context_.services.share_router->load(key_, leader_epoch_, guarded(on_loaded));
+}
+
+void SharePartitionLeader::install(Replica& replica) {
+  if (loaded_->next == ShareSnapshot::kUnsettled) settle_start(replica);
+  if (loaded_->next == ShareSnapshot::kUnsettled) return;
+  const Log& log = replica.log();
+  const Offset epoch_end = std::max(log.epoch_end(loaded_->leader_epoch).end_offset, log.log_start());
+  state_.emplace(*loaded_, leader_epoch_, SharePartition::LogBounds{log.log_start(), log.log_end(), epoch_end},
+                 settings_.rules);
+  acquirer_.emplace(context_, *state_, settings_.reads_committed);
+  loaded_.reset();
+  context_.services.metrics->share_partition_loaded();
+  next_token_check_ = now() + kTokenCheckInterval;
+  request_poll();
+}
+
+// Applies share.auto.offset.reset, or begins to.
+void SharePartitionLeader::settle_start(Replica& replica) {
+  if (!replica.is_high_watermark_current()) return;
+  const Offset end = replica.high_watermark();
+  if (!settings_.start_age.has_value()) {
+    loaded_->next = settings_.starts_at_earliest ? replica.log_start() : end;
+    return;
+  }
+  const int64_t since_ms = std::max<int64_t>(context_.services.wall.ms() - settings_.start_age->ms(), 0);
+  const auto job = replica.log().start_offset_for_time(Timestamp::from_ms(since_ms), end);
+  if (!job.ok()) return poll_at(now() + kShareLoadPause);
+  is_loading_ = true;
+  const auto on_found = [this, end](const OffsetForTime& search) {
+    is_loading_ = false;
+    loaded_->next = search.found().has_value() ? search.found()->offset : end;
+    if (!search.error().has_value() && !search.damage().has_value()) return;
+    loaded_.reset();
+    load_error_ = ErrorCode::kafka_storage_error;
+    next_load_ = now() + kShareLoadPause;
+  };
+  context_.services.parking->await_job(*job, std::make_unique<StartSearch>(guarded(on_found)), Instant::never());
+}
+
+// --- Polling
+
+void SharePartitionLeader::request_poll() {
+  if (!std::exchange(is_due_, true)) context_.due.push_back(this);
+}
+
+// A timer is never moved back: a poll that comes too early costs less.
+void SharePartitionLeader::poll_at(Instant at) {
+  if (timer_ != context_.timers.end()) {
+    if (timer_->first <= at) return;
+    context_.timers.erase(timer_);
+  }
+  timer_ = context_.timers.emplace(at, this);
+}
+
+void SharePartitionLeader::on_timer() {
+  context_.timers.erase(std::exchange(timer_, context_.timers.end()));
+  request_poll();
+}
+
+// Fetches are woken before the save begins, so that it covers what they acquire.
+void SharePartitionLeader::poll() {
+  is_due_ = false;
+  if (state_.has_value()) state_->expire(now());
+  const auto replica = refresh();
+  end_save_waits();
+  const bool was_busy = is_busy_;
+  while ((was_busy || !state_.has_value() || has_available(**replica)) && wake_oldest_fetch()) {
+    if (context_.budget.has_left()) continue;
+    request_poll();
+    break;
+  }
+  if (!state_.has_value()) return;
+  if (replica.value()->ready()) send_dead_letters(replica.value()->log());
+  save();
+  poll_at(std::min(state_->next_deadline(), next_token_check_));
+  std::ranges::transform(context_.outcomes, state_->take_counts(), context_.outcomes.begin(), std::plus());
+  context_.budget.spend(static_cast<int64_t>(state_->ranges().size() / 64));
+}
+
+// Returns whether a fetch has stopped waiting, so that the next one may get something, too.
+bool SharePartitionLeader::wake_oldest_fetch() {
+  const ShareWaitSlot* oldest = nullptr;
+  for (const ShareWaitSlot* slot : slots_) {
+    if (slot->fetch != nullptr && (oldest == nullptr || slot->number < oldest->number)) oldest = slot;
+  }
+  if (oldest == nullptr) return false;
+  context_.budget.spend(1 + static_cast<int64_t>(slots_.size() / 256));
+  oldest->fetch->on_available(*this);
+  return oldest->fetch == nullptr;
+}
+
+bool SharePartitionLeader::is_unused() const {
+  return pin_count_ == 0 && !is_due_ && (state_.has_value() ? state_->is_idle() : !is_loading_);
+}
+
+// --- Saving
+
+void SharePartitionLeader::end_save_waits() {
+  size_t count = 0;
+  for (; count < save_waits_.size(); ++count) {
+    const SaveWait& wait = save_waits_[count];
+    const bool is_dropped = wait.generation != generation();
+    if (!is_dropped && !state_->is_committed(wait.save)) break;
+    wait.waiter->on_save_ended(*this, !is_dropped);
+  }
+  save_waits_.erase(save_waits_.begin(), save_waits_.begin() + static_cast<ptrdiff_t>(count));
+}
+
+// Each byte of a snapshot delays the next by a microsecond, which bounds the growth of the coordinator's log. A burst
+// is free, because a host's timer cannot wait for a few microseconds.
+void SharePartitionLeader::save() {
+  constexpr Duration kBurst = Duration::from_ms(10);
+  if (now() >= next_token_check_) {
+    state_->request_save();
+    next_token_check_ = Instant::never();
+  }
+  if (!state_->needs_save()) return;
+  if (now() < next_save_) return poll_at(next_save_);
+  const auto on_saved = [this](ErrorCode error) {
+    if (error == ErrorCode::none) return state_->save_committed();
+    ++context_.failed_save_count;
+    context_.services.sink->debug("dropped a share-partition", {{"group", key_.group}, {"error", error_name(error)}});
+    drop();
+  };
+  const SaveSequence sequence = state_->begin_save();
+  const size_t size =
+      context_.services.share_router->save(key_, token_, sequence, state_->snapshot(), guarded(on_saved));
+  next_save_ = std::max(next_save_, now() - kBurst) + Duration::from_us(static_cast<int64_t>(size));
+  next_token_check_ = now() + kTokenCheckInterval;
+}
+
+// --- Dead letters
+
+void SharePartitionLeader::send_dead_letters(Log& log) {
+  constexpr Duration kWaitForOthers = Duration::from_ms(20);
+  if (now() < next_dead_letters_) return poll_at(next_dead_letters_);
+  const std::vector<UnfinishedRange> due = state_->due_dead_letters();
+  if (due.empty()) return (void)state_->set_dead_letter_problem("");
+  if (context_.dead_letter_write_count >= limits::kDeadLetterWritesMax) return poll_at(now() + kWaitForOthers);
+  auto letters = build_dead_letters(context_, {key_.group, settings_, log, dead_letter_reader_}, due);
+  if (!letters.ok()) return report_dead_letter_problem(letters.error());
+  if (letters->offsets.empty()) return;
+  auto on_written = guarded([this, offsets = std::move(letters->offsets)](ErrorCode error) {
+    if (error != ErrorCode::none) {
+      return report_dead_letter_problem("the topic " + settings_.dead_letter_topic +
+                                        " cannot be written: " + std::string(error_name(error)));
+    }
+    state_->dead_letters_committed(offsets);
+    state_->set_dead_letter_problem("");
+    next_dead_letters_ = now();
+  });
+  next_dead_letters_ = Instant::never();
+  ++context_.dead_letter_write_count;
+  context_.services.share_router->write_dead_letters(
+      letters->topic, letters->partition, std::move(letters->batch),
+      [&context = context_, done = std::move(on_written)](ErrorCode error) {
+        --context.dead_letter_write_count;
+        done(error);
+      });
+}
+
+void SharePartitionLeader::report_dead_letter_problem(const std::string& problem) {
+  next_dead_letters_ = now() + kDeadLetterPause;
+  poll_at(next_dead_letters_);
+  if (!state_->set_dead_letter_problem(problem) || !context_.warnings.try_acquire(now())) return;
+  context_.services.sink->warn("dead letters cannot be written, so their records stay unfinished",
+                               {{"group", key_.group}, {"reason", problem}});
+}
+
+}  // namespace ottla

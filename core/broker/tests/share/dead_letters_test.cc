@@ -1,0 +1,95 @@
+#include <gtest/gtest.h>
+
+#include "core/broker/tests/share/share_testing.h"
+
+namespace ottla::share_test {
+namespace {
+
+class DeadLetterTest : public testing::Test {
+ protected:
+  DeadLetterTest() {
+    host.configure({{kTopicSetting, "dlq.a"}, {"errors.deadletterqueue.copy.record.enable", "true"}});
+  }
+
+  void create_topic(const std::string& name, BrokerHost::Settings settings = {}) {
+    settings.try_emplace("errors.deadletterqueue.group.enable", "true");
+    host.create_topic(name, 1, settings);
+  }
+  std::vector<std::string> letters() { return describe_records(host.fetch("dlq.a", false).records->view()); }
+  static std::string headers(int offset, int count = 1, const std::string& why = "rejected by client") {
+    return " __dlq.errors.topic=a __dlq.errors.partition=0 __dlq.errors.offset=" + std::to_string(offset) +
+           " __dlq.errors.group=g __dlq.errors.delivery.count=" + std::to_string(count) +
+           " __dlq.errors.message=Offset " + why + ".";
+  }
+
+  static constexpr const char* kTopicSetting = "errors.deadletterqueue.topic.name";
+  ShareHost host;
+  ShareMember ann{host, "ann"};
+};
+
+TEST_F(DeadLetterTest, rejected_and_exhausted_records_are_written_with_their_origin) {
+  create_topic("dlq.a");
+  host.configure({{"share.delivery.count.limit", "2"}});
+  host.append({.count = 3, .compression = CompressionType::gzip});
+  ann.fetch(3);
+  EXPECT_EQ(ann.fetch(3, {{0, 2, {kAccept, kRelease, kReject}}}), "1-1x2");
+  host.configure({{"errors.deadletterqueue.copy.record.enable", "false"}});
+  host.disconnect(ann.connection);
+  host.settle();
+  EXPECT_EQ(letters(), (std::vector{"0 key2=value" + headers(2),
+                                    "1 null=null" + headers(1, 2, "delivery count exceeded the threshold")}));
+  EXPECT_EQ(host.progress().lag, 0);
+  EXPECT_EQ(host.outcome("dead_lettered"), 2);
+}
+
+TEST_F(DeadLetterTest, a_record_waits_for_its_topic_also_across_a_restart) {
+  host.append({.count = 2});
+  ann.fetch(2);
+  ann.acknowledge({{0, 1, {kReject}}});
+  host.delete_records(1);
+  host.stop();
+  host.start_again();
+  EXPECT_EQ(ShareMember(host, "bob").fetch(9), "");
+  EXPECT_EQ(host.progress().ottla_dead_letter_problem.view(), "the topic dlq.a does not exist");
+  create_topic("dlq.a");
+  host.pass(Duration::from_s(2));
+  EXPECT_EQ(letters(), (std::vector{"0 null=null" + headers(0), "1 key1=value" + headers(1)}));
+  EXPECT_EQ(host.progress().ottla_dead_letter_problem.view(), "");
+}
+
+TEST_F(DeadLetterTest, an_unfit_topic_gets_nothing_and_the_group_says_why) {
+  create_topic("plain");
+  create_topic("dlq.closed", {{"errors.deadletterqueue.group.enable", "false"}});
+  create_topic("dlq.table", {{"cleanup.policy", "compact"}});
+  create_topic("dlq.tiny", {{"max.message.bytes", "100"}});
+  host.append();
+  ann.fetch(1);
+  ann.acknowledge({{0, 0, {kReject}}});
+  const std::map<std::string, std::string> problems = {{"plain", "needs a name that begins with dlq."},
+                                                       {"dlq.closed", "needs errors.deadletterqueue.group.enable=true"},
+                                                       {"dlq.table", "is compacted, which would remove dead letters"},
+                                                       {"dlq.tiny", "needs a larger max.message.bytes"}};
+  for (const auto& [name, why] : problems) {
+    host.configure({{kTopicSetting, name}});
+    host.pass(Duration::from_s(2));
+    EXPECT_EQ(host.progress().ottla_dead_letter_problem.view(), "the topic " + name + " " + why);
+    EXPECT_EQ(host.progress().lag, 1);
+    EXPECT_EQ(host.fetch(name, false).high_watermark, 0);
+  }
+  host.configure({{kTopicSetting, ""}});
+  EXPECT_EQ(host.progress().lag, 0);
+}
+
+TEST_F(DeadLetterTest, only_a_record_that_cannot_fit_loses_its_value) {
+  create_topic("dlq.a", {{"max.message.bytes", "1000"}});
+  const std::string value(500, 'v');
+  host.append({.count = 2, .value = value});
+  host.append({.value = value + value});
+  ann.fetch(3);
+  ann.acknowledge({{0, 2, {kReject}}});
+  EXPECT_EQ(letters(),
+            (std::vector{"0 key0=" + value + headers(0), "1 key1=" + value + headers(1), "2 null=null" + headers(2)}));
+}
+
+}  // namespace
+}  // namespace ottla::share_test
