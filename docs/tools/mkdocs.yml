@@ -172,6 +172,7 @@ nav:
       - architecture.md
       - internals/replication.md
       - internals/quorum.md
+      - internals/share-groups.md
       - internals/schema-registry.md
       - internals/sql.md
       - internals/log-format.md
