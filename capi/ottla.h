@@ -791,6 +791,68 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_batches_export(const ottla_batches*
 /* Frees the batches. (since 0.1) */
 OTTLA_API void ottla_batches_destroy(ottla_batches* batches) OTTLA_NOEXCEPT;
 
+/* ---- Work queues ------------------------------------------------------------------------------------------------- */
+
+/* A member of a share group. The workers of a group share the records of their topics one by one, as jobs. A worker
+ * holds a job from ottla_worker_take until ottla_worker_finish, and renews its lock for up to max.poll.interval.ms. If a
+ * lock or an outcome is lost, for instance in a failover, the worker logs a warning, and the job comes again. */
+typedef struct ottla_worker ottla_worker;
+
+/* Creates a worker, which joins its group at the first ottla_worker_take. With `follow` it never ends; otherwise it ends
+ * when the group has finished the jobs that were there then. A new group gets the client's auto.offset.reset and
+ * isolation.level, and a back-off of a second. The admin operation "configure_queue" sets the attempts, the back-off
+ * and the dead-letter topic. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_open(ottla_client* client, const char* group, size_t topic_count,
+                                                         const char* const* topics, bool follow,
+                                                         ottla_worker** worker) OTTLA_NOEXCEPT;
+
+/* Returns the next jobs, and waits for them up to `wait_ms`. The worker acquires only so many that it holds at most
+ * `held_count_max`, counting those of earlier calls. `batch` is NULL at the end: then `at_end` is true. It is also NULL
+ * if no job came in time: then the worker keeps asking, and has the jobs ready for the next call. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_take(ottla_worker* worker, size_t held_count_max, int64_t wait_ms,
+                                                         ottla_batch** batch, bool* at_end) OTTLA_NOEXCEPT;
+
+/* For a worker's batch: how often the group has delivered each job, from 1 on. NULL for other batches. (since 0.1) */
+OTTLA_API const int32_t* ottla_batch_attempts(const ottla_batch* batch) OTTLA_NOEXCEPT;
+
+#define OTTLA_JOB_DONE   1 /* it is accepted */
+#define OTTLA_JOB_RETRY  2 /* it is released, and comes again unless this was its last attempt */
+#define OTTLA_JOB_REJECT 3 /* it is given up, and goes to the dead-letter topic if the group has one */
+
+/* Gives a job its outcome: one of OTTLA_JOB_... The outcome leaves with the next fetch, or within 100 ms. The call has
+ * no effect if the worker does not hold the job. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_finish(ottla_worker* worker, const char* topic, int32_t partition,
+                                                           int64_t offset, int32_t outcome) OTTLA_NOEXCEPT;
+
+/* Whether the worker still holds a job, as far as it knows. If not, another worker may have the job, and the caller
+ * should skip it. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_holds(ottla_worker* worker, const char* topic, int32_t partition,
+                                                          int64_t offset, bool* holds) OTTLA_NOEXCEPT;
+
+/* Waits up to `wait_ms` until the cluster has confirmed all outcomes so far. It fails if a lock or an outcome was lost
+ * since the last commit. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_commit(ottla_worker* worker, int64_t wait_ms) OTTLA_NOEXCEPT;
+
+/* Sends the outcomes, releases the other jobs, and leaves the group. Closing twice is allowed. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_close(ottla_worker* worker) OTTLA_NOEXCEPT;
+
+/* For event loops, which must not wait. Adds one event with the tag to the queue as soon as ottla_worker_take should be
+ * called again. That is at once, unless its last call returned no job. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_notify_readable(ottla_worker* worker, ottla_queue* queue,
+                                                                    uint64_t tag) OTTLA_NOEXCEPT;
+
+/* Commits without waiting. An event with the tag reports the result. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_commit_async(ottla_worker* worker, ottla_queue* queue,
+                                                                 uint64_t tag) OTTLA_NOEXCEPT;
+
+/* Closes without waiting. An event with the tag follows when the worker has left. It counts as closed at once.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_close_async(ottla_worker* worker, ottla_queue* queue,
+                                                                uint64_t tag) OTTLA_NOEXCEPT;
+
+/* Closes the worker, and frees it. (since 0.1) */
+OTTLA_API void ottla_worker_destroy(ottla_worker* worker) OTTLA_NOEXCEPT;
+
 /* ---- Schemas ----------------------------------------------------------------------------------------------------- */
 
 /* A client of a schema registry: the cluster's own, or any other with Confluent's REST API. Its calls wait in the

@@ -198,6 +198,12 @@ struct Destroy {
 };
 template <class T, auto kDestroy>
 using Owned = std::unique_ptr<T, Destroy<kDestroy>>;
+inline std::vector<const char*> names_of(const std::vector<std::string>& topics) {
+  std::vector<const char*> names;
+  for (const std::string& topic : topics) names.push_back(topic.c_str());
+  return names;
+}
+
 }  // namespace detail
 
 // Results that were polled from a queue (ottla_events).
@@ -414,6 +420,8 @@ class Batch {
   [[nodiscard]] int64_t member_incarnation() const noexcept { return ottla_batch_member_incarnation(handle_.get()); }
   [[nodiscard]] int64_t offset(size_t index) const noexcept { return ottla_batch_offsets(handle_.get())[index]; }
   [[nodiscard]] int64_t timestamp(size_t index) const noexcept { return ottla_batch_timestamps(handle_.get())[index]; }
+  // Only for the batches of a Worker.
+  [[nodiscard]] int32_t attempt(size_t index) const noexcept { return ottla_batch_attempts(handle_.get())[index]; }
   [[nodiscard]] std::optional<std::string_view> key(size_t index) const { return cell(ottla_batch_keys, index); }
   [[nodiscard]] std::optional<std::string_view> value(size_t index) const { return cell(ottla_batch_values, index); }
   [[nodiscard]] std::vector<std::pair<std::string_view, std::optional<std::string_view>>> headers(size_t index) const {
@@ -523,7 +531,7 @@ class Consumer {
  public:
   Consumer(const Client& client, const std::string& group, const std::vector<std::string>& topics, bool follow = true)
       : log_(client.log()) {
-    const std::vector<const char*> names = names_of(topics);
+    const std::vector<const char*> names = detail::names_of(topics);
     ottla_consumer* opened = nullptr;
     throw_if(ottla_consumer_open(client.handle(), group.c_str(), names.size(), names.data(), follow, &opened));
     handle_.reset(opened);
@@ -602,7 +610,7 @@ class Consumer {
     throw_if(ottla_consumer_close_async(handle_.get(), queue.handle(), tag));
   }
   void subscribe(const std::vector<std::string>& topics) const {
-    const std::vector<const char*> names = names_of(topics);
+    const std::vector<const char*> names = detail::names_of(topics);
     throw_if(ottla_consumer_subscribe(handle_.get(), names.size(), names.data()));
   }
   void subscribe_pattern(const std::string& pattern) const {
@@ -647,14 +655,63 @@ class Consumer {
  private:
   Consumer(const Client& client, ottla_consumer* created) : log_(client.log()), handle_(created) {}
 
-  static std::vector<const char*> names_of(const std::vector<std::string>& topics) {
-    std::vector<const char*> names;
-    for (const std::string& topic : topics) names.push_back(topic.c_str());
-    return names;
-  }
-
   std::shared_ptr<Options::Log> log_;  // declared first: the consumer calls it as long as it lives
   detail::Owned<ottla_consumer, ottla_consumer_destroy> handle_;
+  bool at_end_ = false;
+};
+
+enum class JobOutcome : int32_t { done = OTTLA_JOB_DONE, retry = OTTLA_JOB_RETRY, reject = OTTLA_JOB_REJECT };
+
+// A worker of a queue (ottla_worker). One thread at a time may take jobs; any thread may finish them.
+class Worker {
+ public:
+  Worker(const Client& client, const std::string& group, const std::vector<std::string>& topics, bool follow = true) {
+    const std::vector<const char*> names = detail::names_of(topics);
+    ottla_worker* opened = nullptr;
+    throw_if(ottla_worker_open(client.handle(), group.c_str(), names.size(), names.data(), follow, &opened));
+    handle_ = {opened, Destroy{client.log()}};
+  }
+
+  // The next jobs. Empty if none came in time, or at the end: then at_end() is true.
+  [[nodiscard]] Batch take(size_t held_count_max, int64_t wait_ms) {
+    ottla_batch* batch = nullptr;
+    throw_if(ottla_worker_take(handle_.get(), held_count_max, wait_ms, &batch, &at_end_));
+    return Batch(batch);
+  }
+  [[nodiscard]] bool at_end() const noexcept { return at_end_; }
+  void finish(const std::string& topic, int32_t partition, int64_t offset, JobOutcome outcome) const {
+    throw_if(ottla_worker_finish(handle_.get(), topic.c_str(), partition, offset, static_cast<int32_t>(outcome)));
+  }
+  void finish(const Batch& jobs, size_t index, JobOutcome outcome) const {
+    throw_if(ottla_worker_finish(handle_.get(), ottla_batch_topic(jobs.handle()), jobs.partition(), jobs.offset(index),
+                                 static_cast<int32_t>(outcome)));
+  }
+  [[nodiscard]] bool holds(const std::string& topic, int32_t partition, int64_t offset) const {
+    bool is_held = false;
+    throw_if(ottla_worker_holds(handle_.get(), topic.c_str(), partition, offset, &is_held));
+    return is_held;
+  }
+  void commit(int64_t wait_ms) const { throw_if(ottla_worker_commit(handle_.get(), wait_ms)); }
+  void close() const { throw_if(ottla_worker_close(handle_.get())); }
+  // The same without waiting: an event with the tag reports the result.
+  void notify_readable(const Queue& queue, uint64_t tag) const {
+    throw_if(ottla_worker_notify_readable(handle_.get(), queue.handle(), tag));
+  }
+  void commit_async(const Queue& queue, uint64_t tag) const {
+    throw_if(ottla_worker_commit_async(handle_.get(), queue.handle(), tag));
+  }
+  void close_async(const Queue& queue, uint64_t tag) const {
+    throw_if(ottla_worker_close_async(handle_.get(), queue.handle(), tag));
+  }
+  [[nodiscard]] ottla_worker* handle() const noexcept { return handle_.get(); }
+
+ private:
+  struct Destroy {
+    std::shared_ptr<Options::Log> log;  // the worker calls it as long as it lives
+    void operator()(ottla_worker* worker) const noexcept { ottla_worker_destroy(worker); }
+  };
+
+  std::unique_ptr<ottla_worker, Destroy> handle_;
   bool at_end_ = false;
 };
 

@@ -146,6 +146,19 @@ SIGNATURE(ottla_reader_poll, ottla_error*, ottla_reader*, int64_t, ottla_batch**
 SIGNATURE(ottla_reader_export, ottla_error*, ottla_reader*, bool, bool, struct ArrowArrayStream*);
 SIGNATURE(ottla_reader_destroy, void, ottla_reader*);
 
+SIGNATURE(ottla_worker_open, ottla_error*, ottla_client*, const char*, size_t, const char* const*, bool,
+          ottla_worker**);
+SIGNATURE(ottla_worker_take, ottla_error*, ottla_worker*, size_t, int64_t, ottla_batch**, bool*);
+SIGNATURE(ottla_batch_attempts, const int32_t*, const ottla_batch*);
+SIGNATURE(ottla_worker_finish, ottla_error*, ottla_worker*, const char*, int32_t, int64_t, int32_t);
+SIGNATURE(ottla_worker_holds, ottla_error*, ottla_worker*, const char*, int32_t, int64_t, bool*);
+SIGNATURE(ottla_worker_commit, ottla_error*, ottla_worker*, int64_t);
+SIGNATURE(ottla_worker_close, ottla_error*, ottla_worker*);
+SIGNATURE(ottla_worker_notify_readable, ottla_error*, ottla_worker*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_worker_commit_async, ottla_error*, ottla_worker*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_worker_close_async, ottla_error*, ottla_worker*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_worker_destroy, void, ottla_worker*);
+
 SIGNATURE(ottla_consumer_open, ottla_error*, ottla_client*, const char*, size_t, const char* const*, bool,
           ottla_consumer**);
 SIGNATURE(ottla_consumer_poll, ottla_error*, ottla_consumer*, int64_t, ottla_batch**, bool*);
@@ -247,6 +260,9 @@ CONSTANT(OTTLA_NODE_KILLED, 3);
 CONSTANT(OTTLA_PARTITION_ASSIGNED, 1);
 CONSTANT(OTTLA_PARTITION_REVOKED, 2);
 CONSTANT(OTTLA_PARTITION_LOST, 3);
+CONSTANT(OTTLA_JOB_DONE, 1);
+CONSTANT(OTTLA_JOB_RETRY, 2);
+CONSTANT(OTTLA_JOB_REJECT, 3);
 CONSTANT(OTTLA_TIMESTAMP_LATEST, -1);
 CONSTANT(OTTLA_TIMESTAMP_EARLIEST, -2);
 

@@ -42,7 +42,7 @@ NEW = {
         "assignment.interval.ms",
         "min.assignment.interval.ms",
     )
-}
+} | {"group.share.min.record.lock.duration.ms": 1000, "group.share.assignment.interval.ms": 0}
 
 
 def run_tests(address, tests):
@@ -61,5 +61,6 @@ def test_our_client_works_with_apache_kafka(jars, settings, tmp_path):
     except fetched.Missing as missing:
         pytest.skip(str(missing))
     with ApacheKafka(folder, tmp_path / "kafka", {**settings, "group.min.session.timeout.ms": 1000}) as address:
-        run_tests(address, [TESTS / file for file in FILES])
+        files = [*FILES, "queue_test.py"] if settings is NEW else FILES
+        run_tests(address, [TESTS / file for file in files])
         run_tests(address, [TESTS.parent / "sql" / test for test in SQL])

@@ -256,3 +256,20 @@ def test_the_program(secure, words, expected):
         timeout=SOON,
     )
     assert done.returncode == 1 and expected in done.stderr
+
+
+def test_a_worker_needs_only_to_read_its_group_and_its_topic(secure, caplog):
+    secure.cluster.group("workers").configure({"share.auto.offset.reset": "earliest"})
+    with ottla.connect(config=secure.config) as user:
+
+        def work():
+            with user.topic("orders").queue("workers") as queue:
+                return next(iter(queue)).value
+
+        secure.allow(DESCRIBE, TOPIC, "orders")
+        assert error_name(work) == "GROUP_AUTHORIZATION_FAILED"
+        secure.allow(READ, GROUP, "workers")
+        assert error_name(work) == "TOPIC_AUTHORIZATION_FAILED"
+        assert "cannot give a new group its settings" in caplog.text
+        secure.allow(READ, TOPIC, "orders")
+        assert work() == b"tea"

@@ -128,6 +128,7 @@ def servers():
         "group.consumer.min.heartbeat.interval.ms": 50,
         "group.consumer.heartbeat.interval.ms": 50,
         "group.initial.rebalance.delay.ms": 0,
+        "group.share.min.record.lock.duration.ms": 1000,
     }
     with ottla.Cluster(settings=settings) as cluster:
         yield cluster.bootstrap_servers

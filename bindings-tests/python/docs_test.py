@@ -21,8 +21,9 @@ MAIN_METHODS = {
     ottla.Connection: "topic create_topic delete_topic topics groups group consumer transactional request flush sql",
     ottla.Consumer: "subscribe assign poll seek commit",
     ottla.Consumption: "ack batches",
+    ottla.Queue: "batches",
     ottla.Simulation: "at cut writer reader worker history",
-    ottla.Topic: "send send_many read consume partitions",
+    ottla.Topic: "send send_many read consume queue partitions",
     ottla.TransactionalProducer: "transaction",
 }
 

@@ -32,6 +32,7 @@ WAITS = {
     "send_many": (GONE, "some.send_many(bytes(1000) for _ in itertools.count())"),
     "read": ("", "list(some.read(follow=True))"),
     "consume": (JOINED, "list(records)"),
+    "queue": ("", "list(some.queue('workers'))"),
     "batches": (JOINED, "list(records.batches(10))"),
     "commit": (f"{JOINED}; {GONE}", "records.commit()"),
     "wait_until_caught_up": ("", "kafka.group('nobody').wait_until_caught_up(timeout=1000)"),

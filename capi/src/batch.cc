@@ -31,6 +31,9 @@ const int64_t* ottla_batch_offsets(const ottla_batch* batch) noexcept {
 const int64_t* ottla_batch_timestamps(const ottla_batch* batch) noexcept {
   return batch == nullptr ? nullptr : batch->columns.timestamps.data();
 }
+const int32_t* ottla_batch_attempts(const ottla_batch* batch) noexcept {
+  return batch == nullptr || batch->columns.attempts.empty() ? nullptr : batch->columns.attempts.data();
+}
 void ottla_batch_keys(const ottla_batch* batch, const int64_t** bounds, const uint8_t** bytes,
                       const uint8_t** is_set) noexcept {
   get_column(batch, &ottla::RecordColumns::keys, bounds, bytes, is_set);

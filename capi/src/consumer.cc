@@ -33,19 +33,24 @@ std::function<void(const ottla::GroupConsumer::PollTimeout&)> ottla::capi::poll_
   };
 }
 
+ottla_error* ottla::capi::check_subscription(const ottla_client* client, const char* group, size_t topic_count,
+                                             const char* const* topics, const char* function) {
+  if (ottla_error* error = check(client, function)) return error;
+  if (group == nullptr) return null_argument_error(function, "the group");
+  if (*group == '\0') return fail(ErrorCode::invalid_argument, std::string(function) + ": the group has no name");
+  if (topics == nullptr || topic_count == 0) return null_argument_error(function, "the list of topics");
+  for (size_t at = 0; at < topic_count; ++at) {
+    if (topics[at] == nullptr) return null_argument_error(function, "the name of a topic");
+  }
+  return nullptr;
+}
+
 ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t topic_count, const char* const* topics,
                                  bool follow, ottla_consumer** consumer) noexcept {
   if (consumer == nullptr) return null_argument_error(__func__, "the output pointer for the consumer");
   *consumer = nullptr;
-  if (ottla_error* error = check(client, __func__)) return error;
-  if (group == nullptr) return null_argument_error(__func__, "the group");
-  if (*group == '\0') return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the group has no name");
-  if (topics == nullptr || topic_count == 0) return null_argument_error(__func__, "the list of topics");
-  GroupReader::Options options{.group = group, .topics = {}, .is_unbounded = follow};
-  for (size_t at = 0; at < topic_count; ++at) {
-    if (topics[at] == nullptr) return null_argument_error(__func__, "the name of a topic");
-    options.topics.emplace_back(topics[at]);
-  }
+  if (ottla_error* error = ottla::capi::check_subscription(client, group, topic_count, topics, __func__)) return error;
+  GroupReader::Options options{.group = group, .topics = {topics, topics + topic_count}, .is_unbounded = follow};
   // Fetches that wait for records must not block the program's other requests.
   auto dedicated_client = SharedClient::start(client->settings.client());
   if (!dedicated_client.ok()) return fail(dedicated_client.error());

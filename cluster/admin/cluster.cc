@@ -100,23 +100,6 @@ Future<std::optional<QuorumInfo>> describe_quorum(Admin admin) {
   });
 }
 
-Future<ClusterDescription> describe_brokers(Admin admin) {
-  return admin.send<wire::DescribeClusterRequest, wire::DescribeClusterResponse>(
-      {}, [](wire::DescribeClusterRequest& request, wire::Arena&) { request.include_fenced_brokers = true; },
-      [](const wire::DescribeClusterResponse& response) {
-        check_code(response.error_code, "", response.error_message);
-        ClusterDescription cluster;
-        cluster.id = response.cluster_id.view();
-        for (const auto& one : response.brokers) {
-          cluster.brokers[one.broker_id] = {.endpoint = {std::string(one.host.view()), static_cast<uint16_t>(one.port)},
-                                            .is_up = !one.is_fenced,
-                                            .machine = std::string(one.ottla_machine.view()),
-                                            .rack = std::string(one.rack.or_empty().view())};
-        }
-        return cluster;
-      });
-}
-
 void add_machines(const ClusterDescription& cluster, QuorumInfo& quorum) {
   for (QuorumMember& member : quorum.members) {
     const auto broker = cluster.brokers.find(member.id);
@@ -216,6 +199,23 @@ std::map<int32_t, ClientEndpoint> ClusterDescription::endpoints_of_live_brokers(
     if (broker.is_up && !broker.endpoint.host.empty()) endpoints[number] = broker.endpoint;
   }
   return endpoints;
+}
+
+Future<ClusterDescription> describe_brokers(Admin admin) {
+  return admin.send<wire::DescribeClusterRequest, wire::DescribeClusterResponse>(
+      {}, [](wire::DescribeClusterRequest& request, wire::Arena&) { request.include_fenced_brokers = true; },
+      [](const wire::DescribeClusterResponse& response) {
+        check_code(response.error_code, "", response.error_message);
+        ClusterDescription cluster;
+        cluster.id = response.cluster_id.view();
+        for (const auto& one : response.brokers) {
+          cluster.brokers[one.broker_id] = {.endpoint = {std::string(one.host.view()), static_cast<uint16_t>(one.port)},
+                                            .is_up = !one.is_fenced,
+                                            .machine = std::string(one.ottla_machine.view()),
+                                            .rack = std::string(one.rack.or_empty().view())};
+        }
+        return cluster;
+      });
 }
 
 Future<ClusterDescription> fetch_nodes(Admin admin) {

@@ -108,6 +108,8 @@ struct ClusterDescription {
 Future<ClusterDescription> fetch_cluster(Admin admin, std::vector<std::string> topics);
 // The same without topics.
 Future<ClusterDescription> fetch_nodes(Admin admin);
+// The same without the quorum.
+Future<ClusterDescription> describe_brokers(Admin admin);
 // Adds min_isr to the partitions of each topic in which `is_needed` accepts one, if the user may describe its settings.
 Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster,
                                          const std::function<bool(const PartitionInfo&)>& is_needed);

@@ -7,6 +7,7 @@
 #include "cluster/admin/diagnosis.h"
 #include "cluster/admin/groups.h"
 #include "cluster/admin/moves.h"
+#include "cluster/admin/queues.h"
 #include "cluster/admin/quotas.h"
 #include "cluster/admin/scrub.h"
 #include "cluster/admin/settings.h"
@@ -72,6 +73,12 @@ Future<std::string> start_reset_offsets(Admin admin, const Arguments& given) {
   return as_json(
       reset_offsets(admin, {given.text("group"), given.text("topic", ""), given.number<int32_t>("partition"),
                             parse_offset_spec("to", given.text("to")), given.flag("dryRun"), given.flag("share")}));
+}
+
+Future<std::string> start_configure_queue(Admin admin, const Arguments& given) {
+  QueueSettings settings{given.number<int32_t>("attempts"), given.number<int32_t>("backoffMs")};
+  if (given.find("deadLetters") != nullptr) settings.dead_letters = given.text("deadLetters");
+  return as_json(configure_queue(admin, given.text("group"), std::move(settings)));
 }
 
 AclWords acl_words_of(const Arguments& given) {
@@ -186,6 +193,7 @@ constexpr Operation kOperations[] = {
        return as_json(delete_group(admin, given.text("group"), given.flag("missingOk")));
      },
      kChanges},
+    {"configure_queue", "group, attempts, backoffMs, deadLetters", start_configure_queue, kChanges},
     {"describe_settings", "kind, name, settings",
      [](Admin admin, Given given) {
        return as_json(fetch_settings(admin, {given.text("kind"), given.text("name")}, given.texts("settings")));

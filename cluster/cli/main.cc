@@ -70,6 +70,7 @@ int run(int argc, char** argv) {
   ottla::cli::add_node_command(program, exit_code);
   ottla::cli::add_produce_command(program);
   ottla::cli::add_consume_command(program);
+  ottla::cli::add_work_command(program);
   ottla::cli::add_cluster_command(program, exit_code);
   ottla::cli::add_console_command(program);
   ottla::cli::add_balance_command(program);

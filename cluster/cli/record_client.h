@@ -1,4 +1,4 @@
-// What `ottla produce` and `ottla consume` have in common: a connection to a cluster, and records as JSON.
+// What `ottla produce`, `ottla consume` and `ottla work` have in common: a connection to a cluster.
 #pragma once
 
 #include <CLI/App.hpp>

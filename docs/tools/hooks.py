@@ -35,7 +35,8 @@ log = logging.getLogger("mkdocs.hooks")
 
 
 def notebooks():
-    return {f"notebooks/{path.stem}.md": path for path in sorted(ROOT.glob("notebooks/*.ipynb"))}
+    paths = sorted(ROOT.glob("notebooks/*.ipynb"), key=lambda path: int(path.name.partition("-")[0]))
+    return {f"notebooks/{path.stem}.md": path for path in paths}
 
 
 def mounted():

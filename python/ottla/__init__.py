@@ -21,6 +21,7 @@ from ottla._error_codes import ErrorCode
 from ottla._group import Group, GroupMember, GroupProgress
 from ottla._native import version as _version
 from ottla._producer import Delivery, RecordMetadata
+from ottla._queue import Job, Queue
 from ottla._range import Range
 from ottla._record import Record
 from ottla._schema import Avro, Schema, SchemaReference
@@ -70,10 +71,12 @@ __all__ = [
     "GroupMember",
     "GroupProgress",
     "InUseError",
+    "Job",
     "LogCallback",
     "Node",
     "NotConnectedError",
     "PartitionState",
+    "Queue",
     "Range",
     "Record",
     "RecordBatch",

@@ -118,6 +118,10 @@ class BaseConnection:
         if self._created_producer is not None and self._pid == os.getpid() and not self._closed:
             self._created_producer.flush(timeout)
 
+    def _is_sending(self) -> bool:
+        """Whether a flush would have to wait."""
+        return self._cached_producer is not None and self._cached_producer.is_busy()
+
     def close(self, timeout: float | None = None) -> None:
         """Waits for the records in flight, and closes the connection.
 

@@ -43,7 +43,7 @@ RebalanceListener = Callable[[Collection[TopicPartition]], Any]
 _log = logging.getLogger("ottla")
 
 _ASSIGNED, _REVOKED, _LOST = 1, 2, 3  # OTTLA_PARTITION_... in ottla.h
-_STOP_CHECK_MS = 100  # how long it may take until stop() is noticed
+STOP_CHECK_MS = 100  # how long it may take until stop() is noticed
 
 _consumptions: weakref.WeakValueDictionary[int, Consumption[Any, Any]] = weakref.WeakValueDictionary()
 
@@ -700,7 +700,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
                 return True
             if deadline is not None and time.monotonic() >= deadline:
                 break
-            wait_ms = _STOP_CHECK_MS
+            wait_ms = STOP_CHECK_MS
             if deadline is not None:
                 wait_ms = max(0, min(wait_ms, int((deadline - time.monotonic()) * 1000)))
             self._lacks_schemas = bool(self._topic._typed)

@@ -6,6 +6,7 @@ import asyncio
 import collections
 import concurrent.futures
 import contextlib
+import functools
 import inspect
 import itertools
 import logging
@@ -20,6 +21,7 @@ from ottla._base_connection import BaseConnection
 from ottla._consumer import Consumer, Consumption, RebalanceListener, TopicPartition
 from ottla._error_codes import ErrorCode
 from ottla._producer import Delivery, Producer, timed_out
+from ottla._queue import BaseJob, Queue, QueueOptions
 from ottla._record import Record, TopicSerdes
 from ottla._serdes import SerdeSpec
 from ottla._transactions import QuietProducer, TransactionalProducer
@@ -407,17 +409,15 @@ class LoopTransactionalProducer(TransactionalProducer):
 
 
 class _Readiness:
-    """Waits until a consumer should be polled again."""
+    """Waits until a consumer or a worker should be polled again."""
 
-    def __init__(self, connection: LoopConnection, consumer: _native.Consumer) -> None:
-        self._connection = connection
-        self._consumer = consumer
+    def __init__(self, connection: LoopConnection, notify: Callable[..., None], source: Any) -> None:
+        self._notified = functools.partial(connection.run, notify, source)
         self._notification: asyncio.Future[Any] | None = None  # outlives a wait that is cancelled
 
     async def wait(self, wait_ms: int) -> bool:
         if self._notification is None:
-            operation = self._connection.completions.notify_consumer_readable
-            self._notification = asyncio.ensure_future(self._connection.run(operation, self._consumer))
+            self._notification = asyncio.ensure_future(self._notified())
         await asyncio.wait({self._notification}, timeout=wait_ms / 1000)
         if not self._notification.done():
             return False
@@ -437,7 +437,7 @@ class LoopConsumer(Consumer[Any, Any]):
     ) -> None:
         super().__init__(connection, group, key, value, auto_ack)
         self._completions = connection.completions
-        self._readiness = _Readiness(connection, self._native)
+        self._readiness = _Readiness(connection, connection.completions.notify_consumer_readable, self._native)
         self._background: set[asyncio.Future[None]] = set()  # operations that nobody awaits
 
     async def _fetch(self, wait_ms: int) -> list[tuple[int, TopicPartition]]:
@@ -489,7 +489,7 @@ class LoopConsumption(Consumption[Any, Any]):
         self, connection: LoopConnection, topic: TopicSerdes, group: str, follow: bool, auto_ack: bool
     ) -> None:
         super().__init__(connection, topic, group, follow, auto_ack)
-        self._readiness = _Readiness(connection, self._native)
+        self._readiness = _Readiness(connection, connection.completions.notify_consumer_readable, self._native)
 
     async def _fetch(self, wait_ms: int) -> bool:
         await self._store_offsets()
@@ -503,3 +503,33 @@ class LoopConsumption(Consumption[Any, Any]):
         await self._store_offsets()
         self._readiness.cancel()
         await self._connection.run_checked(self._connection.completions.close, self._native)
+
+
+class LoopQueue(Queue[Any, Any]):
+    _connection: LoopConnection
+
+    def __init__(
+        self, connection: LoopConnection, topic: TopicSerdes, options: QueueOptions, job_type: type[BaseJob[Any, Any]]
+    ) -> None:
+        super().__init__(connection, topic, options)
+        self._job_type = job_type
+        self._flush_lock = contextlib.nullcontext()  # no other task runs between a failed flush and its handler
+        self._readiness = _Readiness(connection, connection.completions.notify_worker_readable, self._native)
+
+    async def _take(self, held_max: int, wait_ms: int) -> bool:
+        count = len(self._buffered)
+        at_end = await super()._take(held_max, 0)
+        if not at_end and len(self._buffered) == count:
+            await self._readiness.wait(wait_ms)
+        return at_end
+
+    async def _commit(self, wait_ms: int) -> None:
+        confirmed = self._connection.run_checked(self._connection.completions.commit_worker, self._native)
+        try:
+            await asyncio.wait_for(confirmed, wait_ms / 1000)
+        except asyncio.TimeoutError:
+            raise timed_out(f"{self._name} has not confirmed all outcomes", wait_ms / 1000) from None
+
+    async def _close_native(self) -> None:
+        self._readiness.cancel()
+        await self._connection.run_checked(self._connection.completions.close_worker, self._native)

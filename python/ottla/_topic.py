@@ -14,6 +14,7 @@ from ottla._display import Displayable, Page
 from ottla._error_codes import ErrorCode
 from ottla._hints import keyword_hints
 from ottla._producer import Delivery, Producer, with_reason
+from ottla._queue import Queue, QueueOptions
 from ottla._range import Position, Range, timestamp_of
 from ottla._record import TopicSerdes
 from ottla._serdes import Serde, SerdeSpec
@@ -382,6 +383,41 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         if not follow:
             self._connection.flush()  # so the loop includes what this connection has sent
         return Consumption(self._connection, self, group, follow, auto_ack)
+
+    @keyword_hints
+    def queue(
+        self,
+        group: str,
+        *,
+        follow: bool = True,
+        auto_ack: bool = True,
+        prefetch: int = 1,
+        attempts: int | None = None,
+        backoff: float | None = None,
+        dead_letters: str | None = None,
+    ) -> Queue[K, V]:
+        """Returns the jobs of one worker of a share group. A new group starts at the earliest offset.
+
+        follow         False: the loop ends when the group has finished the jobs that were there when it began
+        auto_ack       False: only the methods of `Job` finish a job, from any thread
+        prefetch       how many jobs this worker holds at most. More is faster, and less fair
+        attempts       how often the group delivers a job before it gives up; 5 for a new group
+        backoff        the seconds before the second attempt, which double with each further one; 1 for a new group
+        dead_letters   the topic for jobs that are rejected or out of attempts, such as "dlq.jobs"; "" for none
+
+        The last three are settings of the group. They hold for all its workers, and None leaves one as it is.
+
+        >>> jobs = kafka.topic("jobs", value="str")
+        >>> jobs.send_many(["cat.png", "dog.png"])
+        2
+        >>> with jobs.queue("workers", follow=False) as queue:
+        ...     [job.value for job in queue]
+        ['cat.png', 'dog.png']
+        """
+        options = QueueOptions(group, follow, auto_ack, prefetch, attempts, backoff, dead_letters)
+        options.check(self.name)
+        run_blocking(options.apply(self._connection, self.name))
+        return Queue(self._connection, self, options)
 
     @blocking
     async def partitions(self) -> list[PartitionState]:

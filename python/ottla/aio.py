@@ -26,10 +26,11 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Itera
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
-from ottla import _consumer, _group, _producer, _range, _sql, _subject, _topic, _transactions
+from ottla import _consumer, _group, _producer, _queue, _range, _sql, _subject, _topic, _transactions
 from ottla._error_codes import ErrorCode
-from ottla._event_loop import LoopConnection, LoopConsumer, LoopConsumption, LoopTransactionalProducer
+from ottla._event_loop import LoopConnection, LoopConsumer, LoopConsumption, LoopQueue, LoopTransactionalProducer
 from ottla._producer import SLOW_CLOSE_SECONDS, RecordMetadata, timed_out, warn_of_slow_close
+from ottla._queue import BaseJob, Outcome, QueueOptions
 from ottla._range import Position
 from ottla._record import Record
 from ottla._serdes import SerdePair, SerdeSpec
@@ -49,6 +50,8 @@ __all__ = [
     "Consumption",
     "Delivery",
     "Group",
+    "Job",
+    "Queue",
     "Range",
     "Subject",
     "Topic",
@@ -305,6 +308,75 @@ class Consumption(_Closeable[LoopConsumption], Generic[K, V]):
             await self._opened._close()
 
 
+class Job(BaseJob[K, V]):
+    """A job like `ottla.Job`. Any task of the event loop may finish it, also by `async with job:`.
+
+    attempt   how often the group has delivered it, from 1 on
+
+    >>> _ = await kafka.topic("jobs").send(b"cat.png")
+    >>> async with kafka.topic("jobs").queue("workers", follow=False, auto_ack=False) as queue:
+    ...     async for job in queue:
+    ...         async with job:
+    ...             print(job.value, job.attempt)
+    b'cat.png' 1
+    """
+
+    __slots__ = ()
+
+    async def done(self) -> None:
+        """Accepts the job, as `ottla.Job.done` does."""
+        await self._finish(Outcome.DONE)
+
+    async def retry(self) -> None:
+        """Releases the job, as `ottla.Job.retry` does."""
+        await self._finish(Outcome.RETRIED)
+
+    async def reject(self) -> None:
+        """Gives the job up, as `ottla.Job.reject` does."""
+        await self._finish(Outcome.REJECTED)
+
+    async def __aenter__(self: Self) -> Self:
+        return self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        await self._end_block(error)
+
+
+class Queue(_Closeable[LoopQueue], Generic[K, V]):
+    """The jobs of one worker of a share group, like `ottla.Queue`.
+
+    >>> jobs = kafka.topic("jobs", value="str")
+    >>> _ = await jobs.send("cat.png")
+    >>> async with jobs.queue("workers", follow=False) as queue:
+    ...     async for job in queue:
+    ...         print(job.value)
+    cat.png
+    """
+
+    stop = delegated(_queue.Queue.stop)
+    commit = awaited(_queue.Queue.commit)
+
+    def __aiter__(self) -> AsyncIterator[Job[K, V]]:
+        self._inner._restart_loop()
+        return _Iterator(self._next)
+
+    async def _next(self) -> Job[K, V] | None:
+        return next(iter(await self._inner._next_batch(1, 0)), None)
+
+    def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Job[K, V]]]:
+        """Yields up to `size` jobs at once, as `ottla.Queue.batches` does."""
+        check_int("size", size, 1)
+        self._inner._restart_loop()
+        return _Iterator(functools.partial(self._inner._next_batch, size, timeout))
+
+    async def close(self) -> None:
+        """Sends the outcomes, releases the jobs that are not finished, and leaves the group."""
+        if self._opened is not None:
+            await self._opened._close()
+
+
 class Consumer(_Closeable[LoopConsumer], Generic[K, V]):
     """A consumer like `ottla.Consumer`. Its rebalance listeners may be coroutines.
 
@@ -482,6 +554,27 @@ class Topic(Generic[K, V]):
             return LoopConsumption(self.connection._inner, self._inner, group, follow, auto_ack)
 
         return Consumption(join)
+
+    def queue(
+        self,
+        group: str,
+        *,
+        follow: bool = True,
+        auto_ack: bool = True,
+        prefetch: int = 1,
+        attempts: int | None = None,
+        backoff: float | None = None,
+        dead_letters: str | None = None,
+    ) -> Queue[K, V]:
+        """Returns the jobs of one worker of a share group, as `ottla.Topic.queue` does."""
+        options = QueueOptions(group, follow, auto_ack, prefetch, attempts, backoff, dead_letters)
+        options.check(self.name)
+
+        async def join() -> LoopQueue:
+            await options.apply(self.connection._inner, self.name)
+            return LoopQueue(self.connection._inner, self._inner, options, Job)
+
+        return Queue(join)
 
     partitions = awaited(_topic.Topic.partitions)
 

@@ -6,6 +6,7 @@
 
 #include "python/src/client.h"
 #include "python/src/producer.h"
+#include "python/src/worker.h"
 
 namespace py = pybind11;
 
@@ -47,6 +48,11 @@ class CompletionQueue {
     unwrap_consumer(consumer).commit_offset(topic, partition, next_offset, queue_, tag);
   }
   void close(const py::object& consumer, uint64_t tag) const { unwrap_consumer(consumer).close_async(queue_, tag); }
+  void notify_worker_readable(const py::object& worker, uint64_t tag) const {
+    unwrap_worker(worker).notify_readable(queue_, tag);
+  }
+  void commit_worker(const py::object& worker, uint64_t tag) const { unwrap_worker(worker).commit_async(queue_, tag); }
+  void close_worker(const py::object& worker, uint64_t tag) const { unwrap_worker(worker).close_async(queue_, tag); }
 
   // Tuples of (tag, code, text). If the result is an offset, that is the text.
   [[nodiscard]] py::list poll(int64_t wait_ms) const {
@@ -87,6 +93,9 @@ void add_completion_queue(py::module_& module) {
       .def("commit_offset", &CompletionQueue::commit_offset, py::arg("consumer"), py::arg("topic"),
            py::arg("partition"), py::arg("next_offset"), py::arg("tag"))
       .def("close", &CompletionQueue::close, py::arg("consumer"), py::arg("tag"))
+      .def("notify_worker_readable", &CompletionQueue::notify_worker_readable, py::arg("worker"), py::arg("tag"))
+      .def("commit_worker", &CompletionQueue::commit_worker, py::arg("worker"), py::arg("tag"))
+      .def("close_worker", &CompletionQueue::close_worker, py::arg("worker"), py::arg("tag"))
       .def("poll", &CompletionQueue::poll, py::arg("wait_ms") = 0)
       .def("fd", &CompletionQueue::fd);
 }

@@ -13,11 +13,13 @@
 #include "python/src/registry.h"
 #include "python/src/sigterm.h"
 #include "python/src/simulation.h"
+#include "python/src/worker.h"
 
 PYBIND11_MODULE(_native, module) {
   ottla::python::add_errors(module);
   ottla::python::add_cluster(module);
   ottla::python::add_client(module);
+  ottla::python::add_worker(module);
   ottla::python::add_completion_queue(module);
   ottla::python::add_record(module);
   ottla::python::add_producer(module);

@@ -155,7 +155,7 @@ void add_subjects(const CommandLine& line, Candidates& candidates) {
 SettingScope scope_of(const CommandLine& line) {
   const std::string& command = line.command->get_name();
   if (command == "produce") return SettingScope::producer;
-  if (command == "consume") return SettingScope::consumer;
+  if (command == "consume" || command == "work") return SettingScope::consumer;
   if (command == "create") return SettingScope::topic;
   if (line.given.empty() || line.given[0] == "node") return SettingScope::node;
   return line.given[0] == "group" ? SettingScope::group : SettingScope::topic;

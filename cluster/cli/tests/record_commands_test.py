@@ -1,4 +1,4 @@
-"""`ottla produce` and `ottla consume`, against a real node."""
+"""`ottla produce`, `ottla consume` and `ottla work`, against a real node."""
 
 import json
 import os
@@ -217,3 +217,28 @@ def test_errors_say_what_is_wrong(ottla):
         "consume", "orders", "--set", "queue.buffering.max.ms=1", code=1
     )
     assert "has no partition 7; it has 1, counted from 0" in ottla("consume", "orders", "--partition", "7", code=1)
+
+
+def work_command(node, topic, *words):
+    return [OTTLA, "work", topic, "--group", topic, "--bootstrap-server", f"127.0.0.1:{node.port}", *words]
+
+
+def test_the_exit_code_of_a_command_is_the_outcome_of_its_job(node, ottla):
+    ottla("produce", "jobs", "--keys", lines=["a\texit 0", "b\texit 65", "c\texit 1", "d\tkill -9 $$"])
+    script = 'echo $OTTLA_JOB_KEY $OTTLA_JOB_OFFSET $OTTLA_JOB_ATTEMPT; eval "$(cat)"'
+    options = ["--drain", "--attempts", "2", "--backoff", "0", "--dead-letters", "dlq.jobs"]
+    command = work_command(node, "jobs", *options, "--", "sh", "-c", script)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=True)
+    assert done.stdout.splitlines() == ["a 0 1", "b 1 1", "c 2 1", "c 2 2", "d 3 1", "d 3 2"]
+    assert "ottla: jobs-0, offset 3, attempt 2: killed by signal 9" in done.stderr
+    assert ottla("consume", "dlq.jobs") == ["exit 65", "exit 1", "kill -9 $$"]
+
+
+def test_a_terminated_worker_finishes_its_job_and_a_wrong_command_costs_no_attempt(node, ottla):
+    ottla("produce", "large-jobs", lines=["x" * 300_000] * 2)
+    assert "not on the PATH" in ottla("work", "large-jobs", "--group", "large-jobs", "no-such-program", code=1)
+    assert "no topic no-jobs" in ottla("work", "no-jobs", "--group", "large-jobs", "true", code=1)
+    script = "kill $PPID; echo $OTTLA_JOB_OFFSET $OTTLA_JOB_ATTEMPT $(wc -c) $0"
+    command = work_command(node, "large-jobs", "--", "sh", "-c", script, "[a,b]")
+    for offset in range(2):
+        assert subprocess.check_output(command, text=True, timeout=60) == f"{offset} 1 300000 [a,b]\n"

@@ -81,6 +81,7 @@ class LeaderSession {
   [[nodiscard]] int64_t held_count() const;
   [[nodiscard]] bool is_connected() const { return network_.version_for<wire::ShareFetchRequest>(leader_).has_value(); }
   [[nodiscard]] bool is_fetching() const { return in_flight_ == Request::fetch; }
+  [[nodiscard]] bool is_lingering() const { return network_.now() < flush_at_ && flush_at_ != Instant::never(); }
   [[nodiscard]] bool awaits_response() const { return in_flight_.has_value(); }
 
   // Notices a lost connection, and renews, releases and expires locks.

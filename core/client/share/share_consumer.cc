@@ -182,6 +182,10 @@ bool ShareConsumer::holds(const TopicPartition& partition, Offset offset) const 
   return std::ranges::any_of(sessions_, [&](const auto& one) { return one.second.holds(partition, offset); });
 }
 
+bool ShareConsumer::is_lingering() const {
+  return std::ranges::any_of(sessions_, [](const auto& one) { return one.second.is_lingering(); });
+}
+
 void ShareConsumer::complete_commits() {
   const auto has_settled = [this](const auto& one) { return one.second.has_settled(commits_.front().sequence); };
   while (!commits_.empty() && std::ranges::all_of(sessions_, has_settled)) {

@@ -50,6 +50,8 @@ class ShareConsumer final : LeaderSession::Listener {
   // False if it does not hold the record.
   bool acknowledge(const TopicPartition& partition, Offset offset, Outcome outcome);
   [[nodiscard]] bool holds(const TopicPartition& partition, Offset offset) const;
+  // Whether a tick is due soon to send acknowledgements. It will see those that follow, too.
+  [[nodiscard]] bool is_lingering() const;
   // Sends the acknowledgements so far, and calls `done` when each is confirmed or has failed. The error is that of the
   // first records that were lost since the last commit.
   void commit(std::function<void(ErrorCode)> done) { commits_.push_back({sequence_, std::move(done)}); }

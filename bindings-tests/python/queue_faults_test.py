@@ -1,0 +1,156 @@
+"""Work queues with slow jobs, poison jobs and failing nodes, and what else Apache Kafka 4.3 cannot run.
+
+OTTLA_QUEUE_JOBS=1000000 is the full size of the first test. OTTLA_QUEUE_PAUSE_MS=500 bounds the pause of a failover,
+which needs an idle machine.
+"""
+
+import dataclasses
+import os
+import signal
+import time
+
+import ottla
+import pytest
+from conftest import SECONDS
+
+JOBS = int(os.environ.get("OTTLA_QUEUE_JOBS", "20000"))
+PAUSE_SECONDS = int(os.environ.get("OTTLA_QUEUE_PAUSE_MS", "20000")) / 1000
+
+POISONED_WORKER = """
+import os, signal, ottla
+with {cluster} as kafka:
+    jobs = kafka.topic("jobs", value="int")
+    with jobs.queue("workers", follow=False, prefetch={prefetch}, backoff=0, dead_letters="dlq.jobs") as queue:
+        for job in queue:
+            print(job.value)
+            if job.value == 4:
+                os.kill(os.getpid(), signal.SIGKILL)
+"""
+
+
+@pytest.fixture
+def cluster():
+    with ottla.Cluster(settings={"group.share.min.record.lock.duration.ms": 1000}) as cluster:
+        yield cluster
+
+
+def test_while_one_job_is_held_all_others_finish(cluster):
+    jobs, workers = cluster.topic("jobs", value="int"), cluster.group("workers")
+    jobs.send_many(range(JOBS + 1))
+    with jobs.queue("workers") as slow, jobs.queue("workers", prefetch=1000) as fast:
+        assert next(iter(slow)).value == 0
+        for expected, job in zip(range(1, JOBS + 1), fast):
+            assert (job.value, job.attempt) == (expected, 1)
+        fast.commit()
+        assert (workers.offsets(), workers.lag()) == ({("jobs", 0): 0}, 1)
+        slow.commit()
+    assert (workers.offsets(), workers.lag()) == ({("jobs", 0): JOBS + 1}, 0)
+
+
+@pytest.mark.parametrize("prefetch, embedded", [(1, False), (10, False), (10, True)])
+def test_a_job_that_kills_its_process_is_a_dead_letter_after_five_starts(script, tmp_path, prefetch, embedded):
+    path, started = str(tmp_path / "data"), []
+    with ottla.Cluster(path) as cluster:
+        cluster.topic("jobs", value="int").send_many(range(10))
+        opening = f"ottla.Cluster({path!r})" if embedded else f"ottla.connect({cluster.bootstrap_servers!r})"
+        if embedded:
+            cluster.close()  # the job kills the broker, too
+        for code in [-signal.SIGKILL] * 5 + [0]:
+            out, _ = script(POISONED_WORKER.format(cluster=opening, prefetch=prefetch)).end(code)
+            started += map(int, out.split())
+    assert started.count(4) == 5 and set(started) == set(range(10))
+    with ottla.Cluster(path) as cluster:
+        [letter] = cluster.topic("dlq.jobs", value="int").read()
+    assert (letter.value, dict(letter.headers)["__dlq.errors.delivery.count"]) == (4, b"5")
+
+
+def test_a_poison_job_does_not_take_its_batch_along(cluster):
+    jobs = cluster.topic("jobs", value="int")
+    jobs.send_many(range(5))
+    with jobs.queue("workers", follow=False, attempts=3, backoff=0, dead_letters="dlq.jobs") as queue:
+        for batch in queue.batches(5):
+            for job in batch if any(job.value == 2 for job in batch) else ():
+                job.retry()
+    assert [letter.value for letter in cluster.topic("dlq.jobs", value="int").read()] == [2], "innocent jobs are dead"
+
+
+def test_a_new_group_waits_a_second_before_a_retry_and_other_jobs_go_on(cluster):
+    jobs, times = cluster.topic("jobs", value="int"), {}
+    jobs.send_many(range(2))
+    for job in jobs.queue("workers", follow=False):
+        times[job.value, job.attempt] = time.monotonic()
+        if len(times) == 1:
+            job.retry()
+    assert list(times) == [(0, 1), (1, 1), (0, 2)] and times[0, 2] - times[0, 1] >= 0.99
+
+
+def test_a_group_keeps_its_own_settings(cluster):
+    jobs = cluster.topic("jobs")
+    jobs.send(b"old").result()
+    cluster.group("workers").configure({"share.auto.offset.reset": "latest"})
+    assert list(jobs.queue("workers", follow=False)) == []
+
+
+def test_a_dead_letter_topic_with_a_wrong_name_changes_nothing(cluster):
+    with pytest.raises(ottla.Error, match=r'must begin with "dlq\.".*as in dlq\.failed'):
+        cluster.topic("jobs").queue("workers", attempts=3, dead_letters="failed")
+    assert cluster.topics() == ["jobs"] and cluster.group("workers").settings()["share.delivery.count.limit"] == "5"
+
+
+def test_a_lock_expires_with_a_warning_where_the_group_forbids_renewals(cluster, caplog):
+    jobs = cluster.topic("jobs")
+    jobs.send(b"slow").result()
+    cluster.group("workers").configure({"share.record.lock.duration.ms": 1000, "share.renew.acknowledge.enable": False})
+    with jobs.queue("workers", auto_ack=False, backoff=0) as queue:
+        assert [job.attempt for _, job in zip(range(2), queue)] == [1, 2]
+    assert "could not be renewed" in caplog.text
+
+
+def test_the_jobs_of_a_typed_topic_are_instances_of_its_class(cluster):
+    picture = dataclasses.make_dataclass("Picture", [("name", str), ("width", int)])
+    cluster.topic("jobs", value=picture).send(picture("cat.png", 80)).result()
+    with ottla.connect(cluster.bootstrap_servers) as kafka:
+        taken = list(kafka.topic("jobs", value=picture).queue("workers", follow=False))
+    assert [job.value for job in taken] == [picture("cat.png", 80)]
+
+
+def test_a_worker_follows_a_topic_that_is_created_again(cluster):
+    cluster.topic("jobs").send(b"old").result()
+    with cluster.topic("jobs").queue("workers") as queue:
+        loop = iter(queue)
+        assert next(loop).value == b"old"
+        cluster.delete_topic("jobs")
+        cluster.create_topic("jobs")
+        cluster.topic("jobs").send(b"new").result()
+        assert next(loop).value == b"new"
+
+
+@pytest.mark.parametrize("partitions", [1, 6])
+def test_no_job_is_lost_and_no_confirmed_one_returns_while_nodes_fail(partitions):
+    with ottla.Cluster(nodes=3) as cluster:
+        cluster.create_topic("jobs", partitions=partitions)
+        jobs = cluster.topic("jobs", value="int")
+        jobs.send_many(range(120), key=str)
+        seen, confirmed, pauses, victim = set(), set(), [], None
+        with jobs.queue("workers", follow=False, prefetch=3, backoff=0) as queue:
+            asked_at = time.monotonic()
+            for count, job in enumerate(queue):
+                assert job.value not in confirmed
+                seen.add(job.value)
+                if count in (20, 50, 80):  # each node once, so the leader and the coordinator are among them
+                    if victim is not None:
+                        victim.restart()
+                    cluster.wait(SECONDS)
+                    victim = cluster.nodes[count // 30]
+                    victim.kill()
+                    asked_at = time.monotonic()
+                try:
+                    queue.commit()
+                except ottla.Error as error:
+                    assert "may come again" in str(error)
+                    continue
+                confirmed.add(job.value)
+                pauses.append(time.monotonic() - asked_at)
+                asked_at = time.monotonic()
+        print(f"the longest pause took {max(pauses[1:]):.3f} s")
+        assert seen == set(range(120)) and max(pauses[1:]) < PAUSE_SECONDS

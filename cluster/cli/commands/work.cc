@@ -1,0 +1,217 @@
+// ottla work: runs a command for each job of a queue.
+//
+//   ottla work jobs --group workers -- ./resize.sh
+//
+// The command gets the job's value on its input, and its exit code is the job's outcome.
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <cmath>
+#include <cstdio>
+#include <cstring>
+#include <memory>
+#include <optional>
+#include <sstream>
+#include <vector>
+
+#include "cluster/admin/queues.h"
+#include "cluster/admin/topics.h"
+#include "cluster/cli/commands/commands.h"
+#include "cluster/cli/record_client.h"
+#include "cluster/cli/topic_schemas.h"
+#include "cluster/client/job_reader.h"
+#include "core/os/posix_clock.h"
+
+namespace ottla::cli {
+namespace {
+
+constexpr Duration kTakeInterval = Duration::from_ms(100);  // how long it may take until an interruption is noticed
+constexpr Duration kQueueTimeout = Duration::from_s(30);
+constexpr size_t kJobKeySizeMax = size_t{64} * 1024;  // Linux refuses a variable of twice that size
+
+struct WorkOptions {
+  RecordClientOptions client;
+  std::string topic;
+  std::string group;
+  std::vector<std::string> command;
+  admin::QueueSettings queue;
+  bool drain = false;
+  bool raw = false;
+};
+
+void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla: %s\n", text.c_str()); }
+
+// A misspelt command must not cost a job an attempt.
+void check_executable(const std::string& name) {
+  if (name.find('/') != name.npos) {
+    if (::access(name.c_str(), X_OK) == 0) return;
+    throw CommandError("cannot run " + name + ": " + std::strerror(errno));
+  }
+  const char* path = std::getenv("PATH");
+  std::istringstream folders(path == nullptr ? "/bin:/usr/bin" : path);
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    if (::access(folder.append(folder.empty() ? "" : "/").append(name).c_str(), X_OK) == 0) return;
+  }
+  throw CommandError("cannot run " + name + ": it is not on the PATH");
+}
+
+// Unlike a pipe, a file takes a value of any size, whether or not the command reads it.
+FileDescriptor file_with(std::string_view bytes) {
+  FileDescriptor file(::memfd_create("job", MFD_CLOEXEC));
+  if (!file.is_open() || ::pwrite(file.number(), bytes.data(), bytes.size(), 0) != std::ssize(bytes))
+    throw CommandError(std::string("cannot store the input of the command: ") + std::strerror(errno));
+  return file;
+}
+
+std::vector<std::string> environment_of(const RecordColumns& jobs, size_t index, std::optional<std::string_view> key) {
+  std::vector<std::string> all{"OTTLA_JOB_TOPIC=" + jobs.partition.topic,
+                               "OTTLA_JOB_PARTITION=" + std::to_string(jobs.partition.partition.value()),
+                               "OTTLA_JOB_OFFSET=" + std::to_string(jobs.offsets[index]),
+                               "OTTLA_JOB_ATTEMPT=" + std::to_string(jobs.attempts[index])};
+  if (key && key->size() <= kJobKeySizeMax && key->find('\0') == key->npos)
+    all.push_back(std::string("OTTLA_JOB_KEY=").append(*key));
+  for (char** one = environ; *one != nullptr; ++one) {
+    if (!std::string_view(*one).starts_with("OTTLA_JOB_")) all.emplace_back(*one);
+  }
+  return all;
+}
+
+std::vector<char*> pointers_to(std::vector<std::string>& texts) {
+  std::vector<char*> pointers(texts.size() + 1);
+  for (size_t i = 0; i < texts.size(); ++i) pointers[i] = texts[i].data();
+  return pointers;
+}
+
+// Returns the status as waitpid() reports it.
+int run_to_end(std::vector<std::string> command, std::vector<std::string> environment, std::string_view input) {
+  const FileDescriptor file = file_with(input);
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  ::posix_spawn_file_actions_adddup2(&actions, file.number(), STDIN_FILENO);
+  pid_t child = 0;
+  const int error = ::posix_spawnp(&child, command[0].c_str(), &actions, nullptr, pointers_to(command).data(),
+                                   pointers_to(environment).data());
+  ::posix_spawn_file_actions_destroy(&actions);
+  if (error != 0) throw CommandError("cannot run " + command[0] + ": " + std::strerror(error));
+  int status = 0;
+  while (::waitpid(child, &status, 0) < 0) {
+    if (errno != EINTR) throw CommandError("cannot wait for " + command[0] + ": " + std::strerror(errno));
+  }
+  return status;
+}
+
+class JobRunner {
+ public:
+  JobRunner(const WorkOptions& options, const ClientSettings& settings, const std::shared_ptr<SharedClient>& client)
+      : options_(options),
+        keys_(settings, client, options.topic, true),
+        values_(settings, client, options.topic, false) {}
+
+  ShareConsumer::Outcome run(const RecordColumns& jobs, size_t index) {
+    const auto report = [&](ShareConsumer::Outcome outcome, const std::string& what) {
+      print_warning(jobs.partition.text() + ", offset " + std::to_string(jobs.offsets[index]) + ", attempt " +
+                    std::to_string(jobs.attempts[index]) + ": " + what);
+      return outcome;
+    };
+    const auto read = [&](TopicDecoder& decoder, const BytesColumn& column) {
+      decoder.forget_misses();
+      return options_.raw ? TopicDecoder::Cell{column.cell(index)} : decoder.decode(jobs, index);
+    };
+    const TopicDecoder::Cell key = read(keys_, jobs.keys);
+    const TopicDecoder::Cell value = read(values_, jobs.values);
+    using enum HeldRecords::Outcome;
+    if (!key.error.empty()) return report(release, "the key does not decode: " + key.error);
+    if (!value.error.empty()) return report(release, "the value does not decode: " + value.error);
+    const int status = run_to_end(options_.command, environment_of(jobs, index, key.bytes), value.bytes.value_or(""));
+    if (!WIFEXITED(status)) return report(release, "killed by signal " + std::to_string(WTERMSIG(status)));
+    if (WEXITSTATUS(status) == EX_OK) return accept;
+    if (WEXITSTATUS(status) == EX_DATAERR) return report(reject, "rejected");
+    return report(release, "failed with exit code " + std::to_string(WEXITSTATUS(status)));
+  }
+
+ private:
+  const WorkOptions& options_;
+  TopicDecoder keys_;
+  TopicDecoder values_;
+};
+
+// Throws if there is no such topic, or if the cluster refuses a setting.
+void set_up_queue(SharedClient& shared, const WorkOptions& options) {
+  SharedClient::Locked client = shared.lock();
+  const auto cluster = admin::Admin{.scheduler = &client.scheduler()}.within(kQueueTimeout);
+  std::optional<Result<admin::Done, admin::Error>> outcome;
+  admin::fetch_metadata(cluster, {options.topic})
+      .then([&](const admin::Metadata&) { return admin::configure_queue(cluster, options.group, options.queue); })
+      .finally([&](Result<admin::Done, admin::Error> result) { outcome.emplace(std::move(result)); });
+  client.wake();
+  while (!outcome) client.await_activity(monotonic_now() + kQueueTimeout);
+  if (!outcome->ok()) throw CommandError(outcome->error().what());
+}
+
+void run_jobs(JobReader& reader, JobRunner& runner) {
+  RecordColumns jobs;
+  while (!is_interrupted()) {
+    const auto outcome = reader.take(1, jobs, monotonic_now() + kTakeInterval);
+    if (!outcome.ok()) throw CommandError(outcome.error().text);
+    if (*outcome == RecordReader::Outcome::end) return;
+    for (size_t i = 0; i < jobs.size(); ++i)
+      reader.finish(jobs.partition, Offset(jobs.offsets[i]), runner.run(jobs, i));
+  }
+}
+
+void work(const WorkOptions& options) {
+  if (options.group.empty()) throw CommandError("--group: expects the name of a group");
+  if (options.queue.dead_letters == options.topic)
+    throw CommandError("--dead-letters: expects another topic than that of the jobs");
+  check_executable(options.command[0]);
+  const ClientSettings settings = read_client_settings(options.client);
+  const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
+  set_up_queue(*client, options);
+  JobRunner runner(options, settings, client);
+  JobReader reader(client, settings, {options.group, {options.topic}, !options.drain, print_warning});
+  try {
+    run_jobs(reader, runner);
+  } catch (const CommandError&) {
+    reader.close(kQueueTimeout);
+    throw;
+  }
+  reader.close(kQueueTimeout);
+}
+
+}  // namespace
+
+void add_work_command(CLI::App& program) {
+  CLI::App* command = program.add_subcommand("work", "Run a command for each job of a queue.");
+  const auto options = std::make_shared<WorkOptions>();
+  command->add_option("TOPIC", options->topic, "the topic with the jobs")->required();
+  command->add_option("COMMAND", options->command, "the command and its arguments, after --")->required();
+  command->add_option("--group", options->group, "the share group, whose workers share the jobs")->required();
+  command->add_option("--attempts", options->queue.attempts, "set how often the group tries a job");
+  const auto set_backoff = [options](double seconds) {
+    if (!(seconds >= 0 && seconds * 1000 <= INT32_MAX))
+      throw CLI::ValidationError("--backoff", "expects seconds from 0 on");
+    options->queue.backoff_ms = static_cast<int32_t>(std::lround(seconds * 1000));
+  };
+  command->add_option_function<double>("--backoff", set_backoff,
+                                       "set the seconds before the second attempt; the wait doubles with each");
+  command->add_option_function<std::string>(
+      "--dead-letters", [options](const std::string& topic) { options->queue.dead_letters = topic; },
+      "set and create the topic for jobs that are rejected or out of attempts");
+  command->add_flag("--drain", options->drain, "end when the group has finished the jobs that are there now");
+  command->add_flag("--raw", options->raw, "pass the bytes, also of jobs that the topic's schema would decode");
+  add_client_options(*command, options->client);
+  command->footer(
+      "The command gets the job's value on its input, and the variables OTTLA_JOB_TOPIC, OTTLA_JOB_PARTITION, "
+      "OTTLA_JOB_OFFSET, OTTLA_JOB_ATTEMPT and OTTLA_JOB_KEY. Exit code 0 accepts the job, 65 rejects it, and any "
+      "other "
+      "retries it.");
+  command->callback([options] { work(*options); });
+}
+
+}  // namespace ottla::cli

@@ -1,0 +1,257 @@
+#include "cluster/client/job_reader.h"
+
+#include <utility>
+
+#include "cluster/admin/queues.h"
+#include "cluster/admin/share_offsets.h"
+#include "core/base/uuid.h"
+#include "core/os/posix_clock.h"
+#include "core/os/posix_entropy.h"
+
+namespace ottla {
+namespace {
+
+constexpr Duration kEndCheckInterval = Duration::from_ms(50);
+
+ShareConsumerOptions share_options(const JobReader::Options& options, const GroupConsumerOptions& settings) {
+  PosixEntropy entropy;
+  ShareConsumerOptions made{settings.member, settings.fetcher, settings.poll_interval_max};
+  made.member.group = options.group;
+  made.member.id = Uuid::random(entropy).text();
+  made.member.topics = options.topics;
+  if (!options.is_unbounded) made.fetcher.wait_max = std::min(made.fetcher.wait_max, kEndCheckInterval);
+  return made;
+}
+
+std::string share_reset_text(const OffsetReset& reset) {
+  if (reset.back) return "by_duration:PT" + std::to_string((reset.back->ms() + 999) / 1000) + "S";
+  return reset.at == kOffsetLatest ? "latest" : "earliest";
+}
+
+std::string lost_jobs_text(const LostRecords& lost) {
+  const std::string offset = "offset " + std::to_string(lost.first.value());
+  const std::string jobs =
+      lost.count == 1 ? "the job at " + offset : std::to_string(lost.count) + " jobs from " + offset;
+  return "this worker no longer holds " + jobs + " of " + lost.partition.text() + ", which may come again. " +
+         std::string(lost.reason);
+}
+
+std::string unconfirmed_text(const std::string& group, ErrorCode error) {
+  if (error == ErrorCode::none) return {};
+  return "group " + group +
+         " has not confirmed all outcomes, so some jobs may come again: " + std::string(error_info(error).description);
+}
+
+void notify_all(std::vector<Waiter>& waiters, ErrorCode error) {
+  for (const auto& [queue, tag] : std::exchange(waiters, {})) queue->add(tag, error, {});
+}
+
+}  // namespace
+
+JobReader::JobReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings, Options options)
+    : client_(std::move(client)), options_(std::move(options)), settings_(settings.group_consumer()) {
+  const SharedClient::Locked locked = client_->lock();
+  consumer_ = &locked->add_share_consumer(share_options(options_, settings_));
+  scheduler_ = &locked.scheduler();
+  locked.add_observer(*this);
+}
+
+JobReader::~JobReader() {
+  const SharedClient::Locked client = client_->lock();
+  is_alive_.reset();
+  client.remove_observer(*this);
+  notify_all(waiting_, ErrorCode::closed);
+  notify_all(close_waiters_, ErrorCode::closed);
+  client->remove(*consumer_);
+  client.wake();
+}
+
+void JobReader::on_turn() {
+  for (const LostRecords& lost : consumer_->take_lost()) warn(lost_jobs_text(lost));
+  if (is_readable()) {
+    notify_all(waiting_, ErrorCode::none);
+  } else if (held_max_ > 0 && !is_step_running_) {
+    start_next_step();
+  }
+  if (consumer_->is_closed()) notify_all(close_waiters_, ErrorCode::none);
+}
+
+void JobReader::warn(std::string text) {
+  if (!options_.warn) return;
+  client_->call_later(
+      [call = options_.warn, line = "group " + options_.group + ": " + std::move(text)] { call(line); });
+}
+
+// --- Taking jobs
+
+void JobReader::request(int32_t held_max) {
+  held_max_ = held_max;
+  const bool may_fetch = is_group_prepared_ && (options_.is_unbounded || (ends_ && !ends_->empty()));
+  consumer_->request(may_fetch ? held_max : 0);
+}
+
+bool JobReader::is_readable() const {
+  return consumer_->has_records() || consumer_->has_error() || error_ || is_closing_ || is_at_end();
+}
+
+Result<RecordReader::Outcome, ClientError> JobReader::take(int32_t held_max, RecordColumns& jobs, Instant deadline) {
+  jobs = RecordColumns();
+  const auto add = [&jobs](const TopicPartition& partition, const RecordView& record, int16_t delivery_count) {
+    if (jobs.size() == 0) jobs.partition = partition;
+    jobs.add(record);
+    jobs.attempts.push_back(delivery_count);
+  };
+  SharedClient::Locked client = client_->lock();
+  while (jobs.size() == 0) {
+    while (!is_readable()) {
+      if (held_max_ < held_max) client.wake();
+      request(held_max);
+      if (!client.await_activity(deadline)) return RecordReader::Outcome::none_yet;
+    }
+    request(0);
+    notify_all(waiting_, ErrorCode::none);  // their request has ended
+    if (is_closing_)
+      return Failure(ClientError{ErrorCode::closed, "group " + options_.group + ": this worker has left"});
+    if (consumer_->has_records()) {
+      consumer_->take(scratch_, add);
+      client.wake();  // for the acknowledgements of gaps, and for other threads that wait here
+    } else if (ConsumerError error = consumer_->take_error(); error.code != ErrorCode::none) {
+      return Failure(ClientError{error.code, std::move(error.text)});
+    } else if (error_) {
+      return Failure(*std::exchange(error_, std::nullopt));
+    } else {
+      return RecordReader::Outcome::end;
+    }
+  }
+  return RecordReader::Outcome::records;
+}
+
+void JobReader::notify_readable(Waiter waiter) {
+  const SharedClient::Locked client = client_->lock();
+  waiting_.push_back(std::move(waiter));
+  if (held_max_ == 0 || is_readable()) notify_all(waiting_, ErrorCode::none);
+}
+
+// --- The group's settings, and the end of a bounded read
+
+void JobReader::start_next_step() {
+  if (!is_group_prepared_) return prepare_group();
+  if (options_.is_unbounded) return;
+  if (!ends_) return find_ends();
+  if (!ends_->empty()) check_ends();
+}
+
+// A step that has failed is started again: at once after a retriable error, and otherwise by the next take().
+template <class T, class Then>
+void JobReader::run_step(const admin::Future<T>& step, Then then) {
+  is_step_running_ = true;
+  step.finally([this, then, alive = std::weak_ptr<bool>(is_alive_)](Result<T, admin::Error> outcome) {
+    if (alive.expired()) return;
+    is_step_running_ = false;
+    if (outcome.ok()) {
+      then(*outcome);
+      request(held_max_);
+    } else if (!admin::should_retry(outcome.error())) {
+      error_ = {outcome.error().code, outcome.error().what()};
+    }
+  });
+}
+
+void JobReader::prepare_group() {
+  const auto refusal = admin::prepare_new_queue({.scheduler = scheduler_}, options_.group,
+                                                share_reset_text(settings_.reset), settings_.fetcher.read_committed)
+                           .then([](admin::Done) { return std::string(); })
+                           .recover([](const admin::Error& error) {
+                             const bool is_refused = error.code == ErrorCode::group_authorization_failed ||
+                                                     error.code == ErrorCode::invalid_request;
+                             if (!is_refused) throw admin::Error(error);
+                             return std::string(error.what());
+                           });
+  run_step(refusal, [this](const std::string& why) {
+    is_group_prepared_ = true;
+    if (why.empty()) return;
+    warn(
+        "this worker cannot give a new group its settings, so the group starts at the latest offset unless "
+        "share.auto.offset.reset is set for it; " +
+        why);
+  });
+}
+
+void JobReader::find_ends() {
+  const admin::Admin cluster{.scheduler = scheduler_, .confirms_unknown_topics = true};
+  run_step(admin::fetch_offsets(cluster, {options_.topics, {kOffsetEarliest, kOffsetLatest}}),
+           [this](const admin::Metadata& found) {
+             ends_.emplace();
+             for (const admin::PartitionInfo& one : found.partitions) {
+               if (one.offsets[0] < one.offsets[1]) ends_->emplace(one.id(), *one.offsets[1]);
+             }
+           });
+}
+
+void JobReader::check_ends() {
+  const auto fetch = [scheduler = scheduler_, group = options_.group](admin::Done) {
+    return admin::fetch_share_offsets({.scheduler = scheduler}, group);
+  };
+  run_step(scheduler_->wait(scheduler_->now() + kEndCheckInterval, nullptr).then(fetch),
+           [this](const admin::ShareOffsets& progress) {
+             std::erase_if(*ends_, [&](const auto& end) {
+               const auto at = progress.find(end.first);
+               // Apache Kafka stores the start offset one acknowledgement late, but its lag is exact.
+               return at != progress.end() && (at->second.start >= end.second || at->second.lag == 0);
+             });
+           });
+}
+
+// --- Outcomes
+
+void JobReader::finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome) {
+  const SharedClient::Locked client = client_->lock();
+  if (held_max_ > 0 || !consumer_->is_lingering()) {
+    client->update_time(monotonic_now());
+    client.wake();
+  }
+  consumer_->acknowledge(partition, offset, outcome);
+}
+
+bool JobReader::holds(const TopicPartition& partition, Offset offset) const {
+  const SharedClient::Locked client = client_->lock();
+  return consumer_->holds(partition, offset);
+}
+
+Result<void, ClientError> JobReader::commit(Instant deadline) {
+  const auto queue = std::make_shared<EventQueue>(1);
+  queue->reserve();
+  commit(Waiter(queue, 0));
+  Events events;
+  const ErrorCode error =
+      queue->take(events, deadline) ? static_cast<ErrorCode>(events.codes[0]) : ErrorCode::timed_out;
+  if (error == ErrorCode::none) return {};
+  return Failure(ClientError{error, unconfirmed_text(options_.group, error)});
+}
+
+void JobReader::commit(Waiter waiter) {
+  const SharedClient::Locked client = client_->lock();
+  consumer_->commit([waiter = std::move(waiter), group = options_.group](ErrorCode error) {
+    waiter.first->add(waiter.second, error, unconfirmed_text(group, error));
+  });
+  client.wake();
+}
+
+void JobReader::close(Duration timeout) {
+  const auto queue = std::make_shared<EventQueue>(1);
+  queue->reserve();
+  close(timeout, Waiter(queue, 0));
+  Events events;
+  queue->take(events, monotonic_now() + timeout * 2);  // the consumer itself gives up at the timeout
+}
+
+void JobReader::close(Duration timeout, Waiter waiter) {
+  const SharedClient::Locked client = client_->lock();
+  client->update_time(monotonic_now());
+  is_closing_ = true;
+  consumer_->close(timeout);
+  close_waiters_.push_back(std::move(waiter));
+  client.wake();
+}
+
+}  // namespace ottla

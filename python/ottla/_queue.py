@@ -1,0 +1,332 @@
+"""A topic as a work queue: the worker of a share group, and its jobs."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import enum
+import math
+import threading
+import time
+import weakref
+from collections.abc import Iterator
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
+
+from ottla import _native
+from ottla._base_connection import BaseConnection
+from ottla._consumer import STOP_CHECK_MS, BaseConsumer
+from ottla._error_codes import ErrorCode
+from ottla._record import Record, TopicSerdes
+from ottla._sync import blocking, run_blocking
+from ottla._validation import check_int, check_name, milliseconds
+from ottla.errors import ClosedError, Error
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+_FLUSH_INTERVAL_S = 0.1  # so long, the jobs of one fetch share a flush of what they have sent
+
+
+class Outcome(enum.IntEnum):
+    """OTTLA_JOB_... in ottla.h."""
+
+    DONE = 1
+    RETRIED = 2
+    REJECTED = 3
+
+
+class QueueOptions(NamedTuple):
+    """The arguments of `Topic.queue`."""
+
+    group: str
+    follow: bool
+    auto_ack: bool
+    prefetch: int
+    attempts: int | None
+    backoff: float | None
+    dead_letters: str | None
+
+    def check(self, topic: str) -> None:
+        check_name("group", self.group)
+        if self.prefetch is None:
+            raise TypeError("prefetch: expects a whole number from 1 on, not None")
+        check_int("prefetch", self.prefetch, 1)
+        check_int("attempts", self.attempts, 2)
+        if self.backoff is not None and not (isinstance(self.backoff, (int, float)) and 0 <= self.backoff < math.inf):
+            raise ValueError(f"backoff: expects a number of seconds from 0 on, not {self.backoff!r}")
+        if self.dead_letters not in (None, ""):
+            check_name("dead_letters", self.dead_letters)
+        if self.dead_letters == topic:
+            raise ValueError(f"dead_letters: expects another topic than {topic}, or a failed job would return for ever")
+
+    async def apply(self, connection: BaseConnection, topic: str) -> None:
+        await connection._admin("find_or_create_topic", topic=topic)
+        await connection._admin(
+            "configure_queue",
+            group=self.group,
+            attempts=self.attempts,
+            backoffMs=None if self.backoff is None else milliseconds(self.backoff),
+            deadLetters=self.dead_letters,
+        )
+        if not self.follow:
+            await connection._flush()  # so the loop includes what this connection has sent
+
+
+class BaseJob(Record[K, V]):
+    """What the jobs of the blocking client and of `ottla.aio` share."""
+
+    __slots__ = ("_outcome", "_queue", "attempt")
+    attempt: int
+    _outcome: Outcome | None
+    _queue: weakref.ref[Queue[Any, Any]] | None  # weak, so that a queue that nobody uses releases its jobs
+
+    async def _finish(self, outcome: Outcome) -> None:
+        if self._queue is None:
+            raise Error(
+                ErrorCode.INVALID_STATE, f"{self._position()} is a copy; finish the job that the queue gave you"
+            )
+        if self._outcome is outcome:
+            return
+        if self._outcome is not None:
+            raise Error(ErrorCode.INVALID_STATE, f"{self._position()} is {self._outcome.name.lower()} already")
+        queue = self._queue()
+        if queue is None or queue._closed:
+            raise ClosedError(ErrorCode.CLOSED, f"{self._position()} comes again: its queue was closed", fatal=True)
+        await queue._finish([self], outcome)
+
+    async def _end_block(self, error: BaseException | None) -> None:
+        if self._outcome is None and error is None:
+            await self._finish(Outcome.DONE)
+        elif self._outcome is None:
+            with contextlib.suppress(ClosedError):  # it must not hide the error that ends the block
+                await self._finish(Outcome.RETRIED)
+
+    def _position(self) -> str:
+        return f"the job {self.topic}/{self.partition}@{self.offset}"
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return *super().__reduce__(), (None, {"attempt": self.attempt, "_outcome": None, "_queue": None})
+
+    def __repr__(self) -> str:
+        return f"{super().__repr__().replace('Record', 'Job', 1)[:-1]} attempt={self.attempt}>"
+
+
+class Job(BaseJob[K, V]):
+    """A `Record` that a worker of a `Queue` holds. Any thread may finish it.
+
+    attempt   how often the group has delivered it, from 1 on
+
+    `with job:` calls `done()` at the end of the block, or `retry()` after an exception.
+
+    >>> jobs = kafka.topic("jobs", value="str")
+    >>> _ = jobs.send("cat.png")
+    >>> with jobs.queue("workers", follow=False, backoff=0) as queue:
+    ...     for job in queue:
+    ...         print(job.value, job.attempt)
+    ...         if job.attempt == 1:
+    ...             job.retry()
+    cat.png 1
+    cat.png 2
+    """
+
+    __slots__ = ()
+
+    @blocking
+    async def done(self) -> None:
+        """Accepts the job, once everything that the connection has sent is stored."""
+        await self._finish(Outcome.DONE)
+
+    @blocking
+    async def retry(self) -> None:
+        """Releases the job. It comes again after the back-off, to any worker, unless this was its last attempt."""
+        await self._finish(Outcome.RETRIED)
+
+    @blocking
+    async def reject(self) -> None:
+        """Gives the job up. It goes to the dead-letter topic, if the group has one. It waits as `done()` does."""
+        await self._finish(Outcome.REJECTED)
+
+    def __enter__(self: Self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        run_blocking(self._end_block(error))
+
+
+class Queue(BaseConsumer, Generic[K, V]):
+    """The jobs of one worker of a share group, as an iterable; `Topic.queue` creates it.
+
+    A job is done when the loop asks for the next one and everything that this connection has sent until then is stored.
+    If the loop ends early, also by an exception, the current job comes again. With `auto_ack=False` only the methods of
+    `Job` finish it, and the loop waits while the worker holds `prefetch` jobs.
+
+    The locks of the jobs are renewed for up to max.poll.interval.ms. If a lock or an outcome is lost, for instance in
+    a failover, a warning is logged and the job comes again.
+
+    It belongs to the thread that iterates. Other threads and signal handlers may call `stop()`.
+
+    >>> jobs = kafka.topic("jobs", value="str")
+    >>> jobs.send_many(["cat.png", "notes.txt"])
+    2
+    >>> with jobs.queue("workers", follow=False, dead_letters="dlq.jobs") as queue:
+    ...     for job in queue:
+    ...         if not job.value.endswith(".png"):
+    ...             job.reject()
+    >>> [letter.value for letter in kafka.topic("dlq.jobs", value="str").read()]
+    ['notes.txt']
+    """
+
+    _factory = "queue()"
+    _job_type: type[BaseJob[Any, Any]] = Job
+
+    def __init__(self, connection: BaseConnection, topic: TopicSerdes, options: QueueOptions) -> None:
+        super().__init__(connection, options.group)
+        self._topic = topic
+        self._options = options
+        self._native = _native.Worker(connection._client, options.group, topic.name, bool(options.follow))
+        self._buffered: collections.deque[Any] = collections.deque()  # acquired, and not yet delivered
+        self._delivered: list[Any] = []  # the loop's current job or batch, with auto_ack
+        self._processed: list[Any] = []  # they are done after the next flush
+        self._flush_by = 0.0
+        self._flush_lock: contextlib.AbstractContextManager[Any] = threading.RLock()
+        self._flush_error: Error | None = None
+        self._stopped = False
+
+    def stop(self) -> None:
+        """Ends the loop before its next job."""
+        self._stopped = True
+
+    @blocking
+    async def commit(self, timeout: float = 30) -> None:
+        """Waits until the cluster has confirmed all outcomes, so that no job that is done can come again.
+
+        The current job is done then, unless `auto_ack` is False. It raises if a job was lost since the last commit.
+        """
+        wait_ms = milliseconds(timeout)
+        await self._advance(flushes=True)
+        await self._commit(wait_ms)
+
+    @blocking
+    async def close(self) -> None:
+        """Sends the outcomes, releases the jobs that are not finished, and leaves the group."""
+        await self._close()
+
+    def __iter__(self) -> Iterator[Job[K, V]]:
+        self._restart_loop()
+        while jobs := run_blocking(self._next_batch(1, 0)):
+            yield jobs[0]
+
+    def batches(self, size: int, timeout: float = 1) -> Iterator[list[Job[K, V]]]:
+        """Yields up to `size` jobs at once, and waits up to `timeout` seconds to fill a batch.
+
+        The worker holds up to `size` jobs, even if `prefetch` is lower. A batch with a retried job is not filled up, so
+        that a job on its last attempt cannot fail because of another.
+
+        >>> numbers = kafka.topic("numbers", value="int")
+        >>> numbers.send_many(range(4))
+        4
+        >>> with numbers.queue("workers", follow=False) as queue:
+        ...     [[job.value for job in batch] for batch in queue.batches(2, timeout=30)]
+        [[0, 1], [2, 3]]
+        """
+        check_int("size", size, 1)
+        self._restart_loop()
+        while jobs := run_blocking(self._next_batch(size, timeout)):
+            yield jobs
+
+    def _restart_loop(self) -> None:
+        """The jobs at which the last loop ended have failed. Only the broker can count that attempt."""
+        self._check_usable()
+        self._report(self._delivered, Outcome.RETRIED)
+        self._delivered = []
+
+    async def _next_batch(self, size: int, timeout: float) -> list[Any]:
+        """Delivers the next jobs; none at the end, and after stop()."""
+        await self._advance(flushes=len(self._buffered) < size or self._stopped)
+        jobs: list[Any] = []
+        while not jobs and await self._fill_buffer(size, timeout):
+            while self._buffered and len(jobs) < size:
+                job = self._buffered.popleft()
+                if self._native.holds(job.partition, job.offset):  # otherwise another worker may have it by now
+                    job._outcome, job._queue = None, weakref.ref(self)
+                    jobs.append(job)
+        if self._options.auto_ack:
+            self._delivered = jobs[:]
+        return jobs
+
+    async def _fill_buffer(self, size: int, timeout: float) -> bool:
+        """Waits for `size` jobs, but only `timeout` seconds after the first. Returns whether there are some."""
+        deadline = math.inf
+        while len(self._buffered) < size and not self._stopped:
+            await self._advance(flushes=True)
+            now = time.monotonic()
+            if self._buffered:
+                deadline = min(deadline, now + timeout)
+                if now >= deadline or any(job.attempt > 1 for job in self._buffered):
+                    break
+            self._lacks_schemas = bool(self._topic._typed)
+            wait_ms = math.ceil(min(STOP_CHECK_MS, (deadline - now) * 1000))
+            if await self._take(max(size, self._options.prefetch), wait_ms):
+                break
+        if self._lacks_schemas:
+            await self._load_schemas(self._buffered)
+        return bool(self._buffered) and not self._stopped
+
+    async def _advance(self, flushes: bool) -> None:
+        """The loop asks for more, so it has processed its current jobs."""
+        self._check_usable()
+        if self._flush_error is not None:
+            raise self._flush_error
+        self._processed += self._delivered
+        self._delivered = []
+        if self._processed and (flushes or time.monotonic() >= self._flush_by or not self._connection._is_sending()):
+            await self._finish(self._processed, Outcome.DONE)
+            self._processed = []
+            self._flush_by = time.monotonic() + _FLUSH_INTERVAL_S
+
+    async def _finish(self, jobs: list[Any], outcome: Outcome) -> None:
+        """A record that is not stored may belong to any job that the worker holds. So none is accepted afterwards."""
+        if outcome is not Outcome.RETRIED:
+            with self._flush_lock:  # only one flush raises the failure, and no other thread may overtake it
+                try:
+                    await self._connection._flush()
+                except Error as error:
+                    self._flush_error = self._flush_error or error
+            if self._flush_error is not None:
+                self._report(jobs, Outcome.RETRIED)
+                raise self._flush_error
+        self._report(jobs, outcome)
+
+    def _report(self, jobs: list[Any], outcome: Outcome) -> None:
+        for job in jobs:
+            if job._outcome is None:
+                self._native.finish(job.partition, job.offset, outcome)
+                job._outcome = outcome
+
+    async def _leave_group(self) -> None:
+        try:
+            if self._processed and self._flush_error is None:
+                await self._finish(self._processed, Outcome.DONE)
+        finally:
+            await self._close_native()
+
+    # --- The methods that block. `ottla.aio` overrides them (see _sync.py).
+
+    async def _take(self, held_max: int, wait_ms: int) -> bool:
+        """Acquires more jobs. Returns whether the end is reached."""
+        return self._native.take(self._job_type, self._topic, held_max, wait_ms, self._buffered)
+
+    async def _commit(self, wait_ms: int) -> None:
+        self._native.commit(wait_ms)
+
+    async def _close_native(self) -> None:
+        self._native.close()
+
+    def __repr__(self) -> str:
+        return f"<ottla.Queue of {self._topic.name} for group {self._group}{', closed' if self._closed else ''}>"
