@@ -370,3 +370,27 @@ def the_dead_letters_are_the_records_below_the_watermark(kafka, records, bought_
 def the_continuous_counts_equal_the_batch_answer(compared):
     assert compared["continuous"] == compared["batch"]
     assert sum(compared["batch"]) + sum(compared["late"]) == 240
+
+
+# --- 10: a work queue
+
+
+@after(10, "slow")
+def each_job_runs_once_and_the_slow_worker_takes_fewest(attempts):
+    assert sorted(job for _, job, *_ in attempts) == list(range(16))
+    counts = collections.Counter(worker for worker, *_ in attempts)
+    assert counts["slow"] < min(counts["fast 1"], counts["fast 2"])
+
+
+@after(10, "retry")
+def the_wait_doubles_and_other_jobs_run_meanwhile(attempts):
+    failed = sorted((start, end) for _, job, start, end, _ in attempts if job == 2)
+    waits = [later[0] - earlier[1] for earlier, later in zip(failed, failed[1:])]
+    assert len(waits) == 3 and all(wait >= 0.19 * 2**index for index, wait in enumerate(waits))
+    assert any(job != 2 and failed[0][1] < start < failed[-1][0] for _, job, start, _, _ in attempts)
+
+
+@after(10, "letters")
+def only_the_poison_job_is_dead_and_nothing_is_left(kafka):
+    assert [letter.value for letter in kafka.topic("dlq.pictures").read()] == [b"bomb.png"]
+    assert kafka.group("resizers").lag() == 0

@@ -198,6 +198,10 @@ def test_a_topic_knows_the_types_of_its_records(mypy):
                 assert_type(record.value, Optional[str])
             async for number in other.topic("x", value="int").consume("g"):
                 assert_type(number.value, Optional[int])
+            for job in kafka.topic("x", value=Order).queue("g"):
+                assert_type(job, ottla.Job[str, Order])
+            async for awaited in other.topic("x", value=Order).queue("g"):
+                assert_type(awaited.value, Optional[Order])
     """)
 
 

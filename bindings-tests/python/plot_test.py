@@ -4,7 +4,7 @@ import datetime
 
 import ottla
 import pytest
-from ottla._plots import COLOURS, GREY
+from ottla._plots import COLOURS, GREY, RED
 
 pytestmark = pytest.mark.usefixtures("pyplot")
 
@@ -211,3 +211,9 @@ def test_schema_ids_has_a_colour_for_each_id(kafka, name):
     assert texts(axes.figure.legends[0].get_texts()) == ["no schema id", "schema id 7", "schema id 256"]
     with pytest.raises(ValueError, match="records: there are none"):
         ottla.plot.schema_ids([])
+
+
+def test_jobs_has_a_row_for_each_worker_and_begins_with_the_first_attempt():
+    axes = ottla.plot.jobs([("bob", 7, 12, 15, True), ("ann", 7, 10, 11, False)])
+    assert texts(axes.get_yticklabels()) == ["ann", "bob"]
+    assert (bars(axes, RED), bars(axes, COLOURS[0])) == ([(0, 0, 1)], [(1, 2, 5)])

@@ -99,6 +99,7 @@ nav:
       - guides/testing.md
       - guides/producing-and-consuming.md
       - guides/consumer-groups.md
+      - guides/queues.md
       - guides/exactly-once.md
       - guides/asyncio.md
       - guides/data-frames.md
@@ -143,6 +144,7 @@ nav:
           - reference/python/connection.md
           - reference/python/schemas.md
           - reference/python/consumers.md
+          - reference/python/queues.md
           - reference/python/transactions.md
           - reference/python/sql.md
           - reference/python/errors.md

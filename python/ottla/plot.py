@@ -22,7 +22,7 @@ from ottla._record import Record
 from ottla._table import Table
 from ottla._topic import Topic
 
-__all__ = ["group", "late_records", "offsets", "replicas", "runs", "schema_ids", "segment"]
+__all__ = ["group", "jobs", "late_records", "offsets", "replicas", "runs", "schema_ids", "segment"]
 
 _K = TypeVar("_K")
 _V = TypeVar("_V")
@@ -348,4 +348,26 @@ def runs(counts: Mapping[str, Sequence[int]], *, label: str) -> Any:
     label_rows(axes, list(counts))
     axes.set_xlabel(label)
     axes.xaxis.get_major_locator().set_params(integer=True, min_n_ticks=1)
+    return axes
+
+
+def jobs(attempts: Iterable[tuple[str, Any, float, float, bool]]) -> Any:
+    """Plots the work on a queue: a row for each worker, and a bar for each attempt at a job.
+
+    attempts   for each one the worker, the job's label, the start and the end in seconds, and whether it succeeded
+
+    >>> axes = ottla.plot.jobs([("ann", "cat.png", 0.0, 0.4, False), ("bob", "cat.png", 1.4, 1.7, True)])
+    """
+    bars = list(attempts)
+    workers = sorted({worker for worker, *_ in bars})
+    origin = min((start for _, _, start, _, _ in bars), default=0)
+    [axes] = panels(1.2 + 0.5 * len(workers))
+    for worker, label, start, end, succeeded in bars:
+        row, colour = workers.index(worker), COLOURS[0] if succeeded else RED
+        bar = axes.barh(row, end - start, left=start - origin, height=0.6, color=colour, edgecolor="white")
+        if len(bars) <= BOXES_MAX:
+            axes.bar_label(bar, [str(label)], label_type="center", color="white", fontsize=9)
+    label_rows(axes, workers)
+    axes.set_xlabel("seconds")
+    legend_below(axes, {"succeeded": COLOURS[0], "failed": RED})
     return axes

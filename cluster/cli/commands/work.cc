@@ -39,7 +39,8 @@ struct WorkOptions {
   RecordClientOptions client;
   std::string topic;
   std::string group;
-  std::vector<std::string> command;
+  std::string program;
+  std::vector<std::string> command;  // the program and its arguments
   admin::QueueSettings queue;
   bool drain = false;
   bool raw = false;
@@ -169,7 +170,7 @@ void work(const WorkOptions& options) {
   if (options.group.empty()) throw CommandError("--group: expects the name of a group");
   if (options.queue.dead_letters == options.topic)
     throw CommandError("--dead-letters: expects another topic than that of the jobs");
-  check_executable(options.command[0]);
+  check_executable(options.program);
   const ClientSettings settings = read_client_settings(options.client);
   const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
   set_up_queue(*client, options);
@@ -190,7 +191,8 @@ void add_work_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand("work", "Run a command for each job of a queue.");
   const auto options = std::make_shared<WorkOptions>();
   command->add_option("TOPIC", options->topic, "the topic with the jobs")->required();
-  command->add_option("COMMAND", options->command, "the command and its arguments, after --")->required();
+  command->add_option("COMMAND", options->program, "the command, after --; its arguments follow it")->required();
+  command->allow_extras();
   command->add_option("--group", options->group, "the share group, whose workers share the jobs")->required();
   command->add_option("--attempts", options->queue.attempts, "set how often the group tries a job");
   const auto set_backoff = [options](double seconds) {
@@ -211,7 +213,15 @@ void add_work_command(CLI::App& program) {
       "OTTLA_JOB_OFFSET, OTTLA_JOB_ATTEMPT and OTTLA_JOB_KEY. Exit code 0 accepts the job, 65 rejects it, and any "
       "other "
       "retries it.");
-  command->callback([options] { work(*options); });
+  command->callback([options, command] {
+    // The arguments are no option of the parser, which would split one in brackets, such as "[ -f x ]", as a list.
+    options->command = command->remaining();
+    if (options->command.empty()) options->command = {"--"};
+    if (options->command[0] != "--")
+      throw CLI::ValidationError(options->command[0], "is no option of ottla work; the command follows after --");
+    options->command[0] = options->program;
+    work(*options);
+  });
 }
 
 }  // namespace ottla::cli
