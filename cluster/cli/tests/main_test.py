@@ -6,28 +6,23 @@ import subprocess
 import pytest
 from node_program import OTTLA, ottla
 
+COMMANDS = (
+    "node, produce, consume, work, cluster, console, balance, scrub, quorum, upgrade, topic, schema, group, config,"
+    " transaction, health, invite, user, acl, quota, report, demo, log, wire, completion"
+)
+
 
 @pytest.mark.parametrize(
     "words, message",
     [
-        (
-            [],
-            "ottla needs a command: node, produce, consume, cluster, console, balance, scrub, quorum, upgrade, topic, "
-            "schema, group, config, transaction, health, invite, user, acl, report, demo, log, wire, completion; "
-            "--help says more",
-        ),
+        ([], f"ottla needs a command: {COMMANDS}; --help says more"),
         (
             ["sim", "--seed", "7"],
             "sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim",
         ),
         (["sql"], "sql comes with the Python package; after `make test` it is build/python-env/bin/ottla sql"),
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
-        (
-            ["nodes", "--config", "x"],
-            'ottla has no command "nodes", only node, produce, consume, cluster, console, balance, scrub, quorum, '
-            "upgrade, topic, schema, group, config, transaction, health, invite, user, acl, report, demo, log, wire, "
-            "completion",
-        ),
+        (["nodes", "--config", "x"], f'ottla has no command "nodes", only {COMMANDS}'),
         (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
     ],
 )

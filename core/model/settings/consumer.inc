@@ -61,7 +61,7 @@ consumer("internal.throw.on.fetch.stable.offset.unsupported", boolean, "false",
          "Fails on brokers that cannot wait for stable offsets.")
     .no_effect("the client always asks for stable offsets"),
 consumer("share.acknowledgement.mode", string, "implicit", "How records of a share group are acknowledged.")
-    .one_of_ignore_case("implicit explicit").no_effect(kNoShareGroups),
+    .one_of_ignore_case("implicit explicit").no_effect("a queue has auto_ack instead"),
 consumer("share.acquire.mode", string, "batch_optimized",
          "How many records of a share group the consumer takes at once.")
-    .one_of_ignore_case("batch_optimized record_limit").no_effect(kNoShareGroups),
+    .one_of_ignore_case("batch_optimized record_limit").no_effect("a worker always has an exact limit of jobs"),
