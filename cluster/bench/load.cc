@@ -6,7 +6,8 @@
 //
 // The modes produce, fetch and latency check offsets and checksums, too. They send batches that are encoded beforehand,
 // on one thread. That leaves most of the machine to the broker. The mode rdkafka measures what an application on
-// librdkafka sees. The mode http repeats one GET on each connection.
+// librdkafka sees. The mode http repeats one GET on each connection. The mode share accepts the records of a
+// share group that has the topic's name, and checks that none comes twice.
 #include <librdkafka/rdkafka.h>
 #include <poll.h>
 #include <sys/prctl.h>
@@ -16,6 +17,7 @@
 #include <chrono>
 #include <deque>
 #include <iostream>
+#include <numeric>
 #include <random>
 #include <thread>
 
@@ -23,6 +25,7 @@
 #include "core/record/batch_builder.h"
 #include "core/wire/messages/00_produce.h"
 #include "core/wire/messages/01_fetch.h"
+#include "core/wire/messages/78_share_fetch.h"
 
 namespace ottla::bench {
 namespace {
@@ -41,6 +44,10 @@ struct Options {
   int in_flight = 5;
   int rate = 1000;
   std::vector<std::string> settings;
+  std::string topic_id;
+  int workers = 1;
+  int32_t max_records = 500;
+  bool exact = false;
 };
 
 constexpr int kPatienceSeconds = 30;
@@ -113,19 +120,30 @@ class Connection {
     request.max_wait_ms = wait_ms;
     request.min_bytes = 1;
     request.topics = topics;
-    fetch_.clear();
-    wire::encode_request(request, {.api_version = kFetchVersion, .client_id = "bench"}, fetch_).value();
-    check(send(socket_, fetch_.data(), fetch_.size(), MSG_NOSIGNAL), "send");
+    send_request(request, kFetchVersion);
+  }
+
+  template <class Request>
+  void send_request(const Request& request, wire::Version version) {
+    request_.clear();
+    wire::encode_request(request, {.api_version = version, .client_id = "bench"}, request_).value();
+    check(send(socket_, request_.data(), request_.size(), MSG_NOSIGNAL), "send");
     ++in_flight_;
+  }
+
+  // The response is valid until the next one is read.
+  template <class Response>
+  Response await_response(wire::Version version) {
+    std::optional<BytesView> frame;
+    while (!(frame = reader_.next())) receive();
+    return decode<Response>(*frame, version);
   }
 
   // A broker may know of a new topic before it leads the partition.
   void await_leader() {
     for (const double end = now() + kPatienceSeconds; now() < end;) {
       send_fetch(0);
-      std::optional<BytesView> frame;
-      while (!(frame = reader_.next())) receive();
-      if (decode<wire::FetchResponse>(*frame, kFetchVersion).responses[0].partitions[0].error_code == 0) return;
+      if (await_response<wire::FetchResponse>(kFetchVersion).responses[0].partitions[0].error_code == 0) return;
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
     }
     fail("the broker does not lead partition " + std::to_string(partition_));
@@ -189,7 +207,7 @@ class Connection {
   const std::string_view topic_;
   const int32_t partition_;
   BytesBuffer produce_;  // every Produce request has these bytes
-  BytesBuffer fetch_;
+  BytesBuffer request_;
   int64_t batch_record_count_ = 0;
   int in_flight_ = 0;
   int unsent_ = 0;
@@ -257,15 +275,129 @@ void produce(const Options& options) {
   print_window(options, start, count * batch_record_count, count);
 }
 
+void fill(Connections& connections, int in_flight, int64_t offset_end) {
+  for (const Connection& filled : connections) {
+    produce_while(connections, in_flight, [&](const Connection& connection) {
+      return &connection == &filled && connection.offset() < offset_end;
+    });
+  }
+}
+
+// A share session for one partition. Each fetch accepts the records of the one before.
+class ShareWorker {
+ public:
+  ShareWorker(const Options& options, Connection& connection, int32_t partition)
+      : options_(options), connection_(connection), partition_(partition) {
+    const auto id = Uuid::parse(options.topic_id);
+    if (!id) fail("--topic-id: expects the id of the topic");
+    topic_id_ = *id;
+    member_ = "worker-" + std::to_string(connection.events().fd);
+  }
+
+  [[nodiscard]] int32_t partition() const { return partition_; }
+  [[nodiscard]] int64_t held_count() const { return held_count_; }
+
+  void send_fetch() {
+    Request::Partition partitions[] = {{partition_, std::span(held_)}};
+    Request::Topic topics[] = {{topic_id_, partitions}};
+    Request request;
+    request.group_id = std::string_view(options_.topic);
+    request.member_id = std::string_view(member_);
+    request.share_session_epoch = epoch_++;
+    request.max_wait_ms = 500;
+    request.min_bytes = 1;
+    request.max_bytes = 1 << 20;
+    request.max_records = request.batch_size = options_.max_records;
+    request.share_acquire_mode = options_.exact ? 1 : 0;
+    request.topics = topics;
+    connection_.send_request(request, kVersion);
+  }
+
+  // Returns the size of the response's records. `delivered` has a flag for each offset of the partition.
+  size_t receive(std::vector<bool>& delivered) {
+    const auto response = connection_.await_response<wire::ShareFetchResponse>(kVersion);
+    check_error(response.error_code);
+    held_.clear();
+    held_count_ = 0;
+    if (response.responses.empty() || response.responses[0].partitions.empty()) return 0;
+    const auto& fetched = response.responses[0].partitions[0];
+    check_error(fetched.error_code);
+    check_error(fetched.acknowledge_error_code);
+    for (const auto& range : fetched.acquired_records) {
+      for (int64_t offset = range.first_offset; offset <= range.last_offset; ++offset, ++held_count_) {
+        if (delivered.at(offset)) fail("a record is delivered twice");
+        delivered[offset] = true;
+      }
+      held_.push_back({range.first_offset, range.last_offset, accept_});
+    }
+    return fetched.records.view().size();
+  }
+
+ private:
+  using Request = wire::ShareFetchRequest;
+  static constexpr wire::Version kVersion = 2;
+
+  static void check_error(int16_t code) {
+    if (code != 0) fail("ShareFetch has failed with error " + std::to_string(code));
+  }
+
+  const Options& options_;
+  Connection& connection_;
+  const int32_t partition_;
+  Uuid topic_id_;
+  std::string member_;
+  int32_t epoch_ = 0;
+  int8_t accept_[1] = {1};
+  std::vector<Request::AcknowledgementBatch> held_;
+  int64_t held_count_ = 0;
+};
+
+// Writes `size_max` bytes first, and accepts them once. A record counts when the broker has confirmed that.
+void share(const Options& options) {
+  constexpr int64_t kSpareCount = 10'000;  // more records in each partition, so that no fetch waits at its end
+  Connections writers = connect_all(options);
+  const auto wanted = static_cast<int64_t>(options.size_max / options.record_size / writers.size()) + 1;
+  fill(writers, options.in_flight, wanted + kSpareCount);
+  Connections connections;
+  std::deque<ShareWorker> workers;
+  std::vector<std::vector<bool>> delivered;
+  for (int32_t partition = 0; partition < std::ssize(writers); ++partition) {
+    delivered.emplace_back(writers[partition].offset());
+    for (int i = 0; i < options.workers; ++i) {
+      ShareWorker& worker = workers.emplace_back(options, connections.emplace_back(options, partition), partition);
+      for (const double end = now() + kPatienceSeconds; worker.held_count() == 0; worker.receive(delivered.back())) {
+        if (now() > end) fail("a worker gets no record");
+        worker.send_fetch();
+      }
+    }
+  }
+  std::vector<int64_t> accepted(writers.size());
+  int64_t count = 0;
+  size_t size = 0;
+  const double start = await_start();
+  std::ranges::for_each(workers, &ShareWorker::send_fetch);
+  while (std::ranges::any_of(connections, &Connection::in_flight)) {
+    const std::vector<pollfd> events = poll_until(connections, now() + kPatienceSeconds);
+    if (std::ranges::none_of(events, &pollfd::revents)) fail("the broker does not respond");
+    for (size_t i = 0; i < events.size(); ++i) {
+      if (events[i].revents == 0) continue;
+      const int32_t partition = workers[i].partition();
+      accepted[partition] += workers[i].held_count();
+      size += workers[i].receive(delivered[partition]);
+      if (!is_over(options, start, ++count) && accepted[partition] < wanted) workers[i].send_fetch();
+    }
+  }
+  print({{"seconds", now() - start},
+         {"records", static_cast<double>(std::reduce(accepted.begin(), accepted.end()))},
+         {"bytes", static_cast<double>(size)},
+         {"requests", static_cast<double>(count)}});
+}
+
 // Writes `size_max` bytes first, and reads them again and again.
 void fetch(const Options& options) {
   Connections connections = connect_all(options);
   const auto offset_end = static_cast<int64_t>(options.size_max / options.record_size / connections.size());
-  for (const Connection& filled : connections) {
-    produce_while(connections, options.in_flight, [&](const Connection& connection) {
-      return &connection == &filled && connection.offset() < offset_end;
-    });
-  }
+  fill(connections, options.in_flight, offset_end);
   int64_t record_count = 0;
   int64_t count = 0;
   const double start = await_start();
@@ -410,11 +542,9 @@ void http(const Options& options) {
 
 int main(int count, char** words) {
   namespace bench = ottla::bench;
-  const std::map<std::string, void (*)(const bench::Options&)> modes = {{"produce", bench::produce},
-                                                                        {"fetch", bench::fetch},
-                                                                        {"latency", bench::latency},
-                                                                        {"rdkafka", bench::rdkafka},
-                                                                        {"http", bench::http}};
+  const std::map<std::string, void (*)(const bench::Options&)> modes = {
+      {"produce", bench::produce}, {"fetch", bench::fetch}, {"latency", bench::latency},
+      {"rdkafka", bench::rdkafka}, {"share", bench::share}, {"http", bench::http}};
   bench::Options options;
   CLI::App app("Puts one window of load on a broker.");
   app.set_version_flag("--version", std::string("librdkafka ") + rd_kafka_version_str());
@@ -433,6 +563,10 @@ int main(int count, char** words) {
   app.add_option("--in-flight", options.in_flight, "Produce requests under way on each connection");
   app.add_option("--rate", options.rate, "Records a second, for latency");
   app.add_option("--setting", options.settings, "NAME=VALUE of librdkafka");
+  app.add_option("--topic-id", options.topic_id, "The id of the topic, for share");
+  app.add_option("--workers", options.workers, "Share sessions for each partition");
+  app.add_option("--max-records", options.max_records, "Records that each share fetch asks for");
+  app.add_flag("--exact", options.exact, "A share fetch gets no more than that, not even the rest of a batch");
   CLI11_PARSE(app, count, words);
   modes.at(options.mode)(options);
 }

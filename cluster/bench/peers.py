@@ -100,6 +100,8 @@ class Cluster:
             "controller.quorum.voters": voters,
             "min.insync.replicas": min(2, self.size),
             "offsets.topic.replication.factor": self.size,
+            "share.coordinator.state.topic.replication.factor": self.size,
+            "share.coordinator.state.topic.min.isr": min(2, self.size),
             "group.initial.rebalance.delay.ms": 0,
             "log.segment.delete.delay.ms": 50,  # a window's files go before the next window
             "socket.send.buffer.bytes": -1,  # the kernel sizes the buffers

@@ -49,12 +49,16 @@ def attempt(bench, function, size, *arguments, name=None, within=contextlib.null
     bench.add(scenario | {"seconds": time.monotonic() - began})
 
 
+def note_ratios(note, own, other):
+    ratios = [one / two for one, two in zip(own, other)]
+    note(ratio=statistics.median(ratios), ratio_low=min(ratios), ratio_high=max(ratios))
+
+
 def compare(note, bench, subject, base, window):
     """Notes the ratio of CPU for each GB. Each round has a window of both, and gives one ratio."""
     note.scenario["samples"] = samples = measure.alternate([subject, base], window, bench.effort)
     own, other = ([sample["cpu_seconds_per_gb"] for sample in samples[peer.name]] for peer in (subject, base))
-    ratios = [one / two for one, two in zip(own, other)]
-    note(ratio=statistics.median(ratios), ratio_low=min(ratios), ratio_high=max(ratios))
+    note_ratios(note, own, other)
     note(cpu_per_gb=statistics.median(own), base_cpu_per_gb=statistics.median(other))
     return samples[subject.name]
 
