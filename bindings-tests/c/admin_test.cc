@@ -30,6 +30,17 @@ TEST(CAdmin, creates_describes_and_deletes_a_topic) {
   EXPECT_EQ(client.admin("list_topics"), "[]");
 }
 
+TEST(CAdmin, creates_describes_and_deletes_a_share_group) {
+  const ottla::Cluster cluster;
+  const ottla::Client client = client_at(cluster.bootstrap_servers());
+  EXPECT_EQ(client.admin("create_topic", R"({"topic": "t"})"), R"({"topic":"t"})");
+  EXPECT_THAT(client.admin("reset_offsets", R"({"group": "g", "topic": "t", "to": "earliest", "share": true})"),
+              testing::HasSubstr(R"("previousOffset":null,"offset":0,)"));
+  EXPECT_THAT(client.admin("describe_group", R"({"group": "g"})"),
+              testing::HasSubstr(R"("lag":0,"waiting":0,"unfinished":0,"dead":0,"deadLetterProblem":null,)"));
+  EXPECT_EQ(client.admin("delete_group", R"({"group": "g"})"), R"({"group":"g"})");
+}
+
 TEST(CAdmin, refuses_wrong_arguments_at_once_and_keeps_the_slot_of_the_queue) {
   const ottla::Client client = client_at("127.0.0.1:1");
   const ottla::Queue queue(1);

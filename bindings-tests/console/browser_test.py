@@ -217,6 +217,36 @@ def test_a_group_is_reset_after_a_preview_and_deleted(nodes, tab):
     tab.click("Delete").fill(confirm="a/b c").submit("ottla group delete 'a/b c'", "is deleted").lacks("a/b c", "main")
 
 
+def test_a_share_group_shows_its_records_and_why_its_dead_letters_are_stuck(nodes, tab):
+    group = nodes.kafka.group("resizers")
+    group.configure({"errors.deadletterqueue.topic.name": "dlq.images"})
+    nodes.kafka.create_topic("images", 1)
+    nodes.run("produce", "images", input="broken\n")
+    group.reset("earliest", "images", share=True)
+    settings = {"bootstrap.servers": nodes.address, "group.id": group.name, "share.acknowledgement.mode": "explicit"}
+    with confluent_kafka.ShareConsumer(settings | {"client.id": "r-1"}) as worker:
+        worker.subscribe(["images"])
+        worker.acknowledge(eventually(lambda: worker.poll(1))[0], confluent_kafka.AcknowledgeType.REJECT)
+        worker.commit_sync()
+        nodes.run("produce", "images", input="image\n" * 7)
+        tab.go("/groups").sees("dead letters stuck").page.get_by_role("link", name="resizers").click()
+        tab.sees("share group", "r-1", "Waiting7", "Unfinished1", "Dead1", "dlq.images does not exist").audit()
+    nodes.kafka.create_topic("dlq.images", settings={"errors.deadletterqueue.group.enable": True})
+    tab.sees("r-1 has left", "Unfinished0").lacks("Dead letters cannot be written")
+    tab.click("Reset offsets").submit("ottla group reset resizers --to earliest", "are reset").sees("Waiting8", "Dead0")
+    tab.click("Delete").fill(confirm="resizers").submit("ottla group delete resizers", "is deleted")
+
+
+def test_a_streams_group_shows_its_tasks(nodes, tab):
+    nodes.kafka.group("counter").configure({"streams.initial.rebalance.delay.ms": 0})
+    nodes.kafka.create_topic("words", 2)
+    join = {"groupId": "counter", "memberId": "m", "processId": "p", "rebalanceTimeoutMs": 60_000}
+    join |= dict.fromkeys(("activeTasks", "standbyTasks", "warmupTasks"), [])
+    join["topology"] = {"subtopologies": [{"subtopologyId": "0", "sourceTopics": ["words"]}]}
+    assert eventually(lambda: nodes.kafka.request("StreamsGroupHeartbeat", join, to="group counter")["activeTasks"])
+    tab.go("/groups/counter").sees("streams group", "words-1", "Standby tasks", "0_0, 0_1").audit()
+
+
 def test_a_schema_is_registered_evolved_compared_and_deleted(nodes, tab):
     tab.go("/schemas").click("Register schema").fill(subject="bills-value", schema=json.dumps(ORDER))
     tab.submit("ottla schema add bills-value", "has id").sees("Version 1")
@@ -516,6 +546,8 @@ def test_the_console_works_with_apache_kafka(tmp_path, open_tab):
         tab.click("Reset offsets").fill(to="latest").sees("skips 2").submit("ottla group reset", "are reset").sees(
             "Records0"
         )
+        Api(process.url).reset_offsets(group="workers", topic="orders", to="earliest", share=True)
+        tab.go("/groups/workers").sees("share group", "Records2").lacks("Unfinished")
         for path, text in {
             "/topics": "orders",
             "/schemas": "no schemas",

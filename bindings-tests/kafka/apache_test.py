@@ -17,6 +17,7 @@ FILES = [
         "table",
         "arrow",
         "group",
+        "group_admin",
         "consumer",
         "aio",
         "fork_and_exit",
@@ -35,7 +36,8 @@ SQL = [
 SECONDS = 600
 # Otherwise members would get their assignments every five seconds, and those be computed once a second.
 NEW = {
-    f"group.consumer.{name}": 50
+    f"group.{kind}.{name}": 50
+    for kind in ("consumer", "share")
     for name in (
         "heartbeat.interval.ms",
         "min.heartbeat.interval.ms",

@@ -127,6 +127,7 @@ nav:
       - operating/quotas.md
       - operating/durability.md
       - operating/console.md
+      - operating/groups.md
       - operating/monitoring.md
       - operating/runbook.md
       - operating/upgrades.md
