@@ -59,9 +59,12 @@ SETTINGS = {
 }
 # These members carry what a refusal must hold back. A summary says whether they are filled.
 CONTENTS = set(
-    "records members configs acls matching_acls credential_infos replica_nodes current_voters log_dir".split()
+    "records acquired_records members configs acls matching_acls credential_infos replica_nodes current_voters "
+    "log_dir".split()
 )
-POSITIONS = set("offset base_offset high_watermark end_offset low_watermark committed_offset".split())
+POSITIONS = set("offset base_offset start_offset high_watermark end_offset low_watermark committed_offset".split())
+# The recorded Kafka lacks these APIs. Each is compared with a case that needs the same permissions.
+NEWER_THAN_KAFKA = {"UnregisterController": "UnregisterBroker"}
 CHANGES_METADATA = re.compile("Metadata that|(Create|Delete)(Topics|Acls|Partitions)|(Incremental)?Alter")
 
 
@@ -165,7 +168,7 @@ class Prober:
                 self.admin.await_metadata()
             changed = changes(before, fixture.state(), fixture.words)
             result[who] = output + changed
-            if changed or "MEMBER_ID_REQUIRED" in output:
+            if changed or "MEMBER_ID_REQUIRED" in output or "acquired_records" in output:
                 fixture = None
         return result
 
@@ -189,7 +192,7 @@ def read_recording():
         result = {who: output for names, output in re.findall(r"  (.*?): (.*)", lines) for who in names.split()}
         for version in range(int(first), int(last) + 1):
             cases[title][version] = {who: result.get(who, result["*"]) for who in PRINCIPALS}
-    return dict(cases)
+    return {**cases, **{api: cases[title] for api, title in NEWER_THAN_KAFKA.items()}}
 
 
 def secured_kafka(jars, folder, sasl_address):
@@ -224,6 +227,8 @@ def record(jars):
                 "What the request has changed follows =>.\n"
             )
             for case in CASES:
+                if case.api in NEWER_THAN_KAFKA:
+                    continue
                 out.write(
                     write_case(case.title, {version: prober.call(case, version) for version in prober.versions(case)})
                 )

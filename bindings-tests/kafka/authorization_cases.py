@@ -5,7 +5,7 @@ Each is made from a fixture (authorization_fixture.py), and has the members of a
 
 import collections
 
-from authorization_fixture import BROKER, GROUP, TOPIC, acl, acls_of, credential, joining, subscribing
+from authorization_fixture import BROKER, GROUP, GROUP_KINDS, TOPIC, acl, acls_of, credential, joining
 from protocol import batch
 
 Case = collections.namedtuple("Case", "title api variant make versions")
@@ -131,16 +131,44 @@ case("Heartbeat", GROUPS, lambda s: dict(s.member, generation_id=1))
 case("LeaveGroup", GROUPS, lambda s: dict(s.member, members=[dict(member_id=s.member["member_id"])]))
 case("DescribeGroups", GROUPS, lambda s: dict(groups=[s.member["group_id"]], include_authorized_operations=True))
 case("DeleteGroups", GROUPS, lambda s: dict(groups_names=[s.watched_group()]))
+for kind, (_, join) in GROUP_KINDS.items():
+    case(
+        f"{kind}GroupHeartbeat",
+        TOPICS,
+        lambda s, kind=kind, join=join: join(s.group_of(kind, joined=False), [name for name, _ in s.topics()]),
+    )
+    case(
+        f"{kind}GroupDescribe",
+        ["foreign"] + GROUPS,
+        lambda s, kind=kind: dict(group_ids=[s.group_of(kind, joined=True)], include_authorized_operations=True),
+    )
+
+SHARE_MEMBER = dict(member_id="AAECAwQFBgcICQoLDA0ODw")
 case(
-    "ConsumerGroupHeartbeat",
-    TOPICS,
-    lambda s: subscribing(s.consumer_group(joined=False), [name for name, _ in s.topics()]),
+    "ShareFetch",
+    [],
+    lambda s: dict(
+        s.share_offsets("topic_id", start=0, partitions=[{}]),
+        max_wait_ms=10_000,
+        min_bytes=1,
+        max_records=1,
+        batch_size=1,
+        **SHARE_MEMBER,
+    ),
 )
 case(
-    "ConsumerGroupDescribe",
-    ["foreign"] + GROUPS,
-    lambda s: dict(group_ids=[s.consumer_group(joined=True)], include_authorized_operations=True),
+    "ShareAcknowledge without a session",
+    [],
+    lambda s: dict(group_id=s.name("group"), share_session_epoch=1, **SHARE_MEMBER),
 )
+case("DescribeShareGroupOffsets", ["foreign"], lambda s: dict(groups=[s.share_offsets(partitions=[0])]))
+case(
+    "DescribeShareGroupOffsets of all topics",
+    ["foreign"],
+    lambda s: dict(groups=[dict(s.share_offsets(), topics=None)]),
+)
+case("AlterShareGroupOffsets", ["foreign"], lambda s: s.share_offsets(partitions=[dict(start_offset=0)]))
+case("DeleteShareGroupOffsets", ["foreign"], lambda s: s.share_offsets())
 
 case(
     "FindCoordinator of a transaction",
@@ -215,6 +243,10 @@ case("AlterUserScramCredentials that removes", USERS, lambda s: dict(deletions=[
 case("DescribeCluster", [], lambda s: dict(include_cluster_authorized_operations=True))
 case("DescribeLogDirs", TOPICS, lambda s: dict(topics=s.each("topic", partitions=[0])))
 case("DescribeClientQuotas", [], lambda s: {})
+case("AlterClientQuotas", [], lambda s: dict(entries=[s.quota()]))
+case("AlterReplicaLogDirs", [], lambda s: dict(dirs=[dict(path="/nowhere", topics=s.each(partitions=[0]))]))
+for verb in "Create", "Renew", "Expire", "Describe":
+    case(f"{verb}DelegationToken", [], lambda s: {})
 case("DescribeQuorum", [], lambda s: dict(topics=[dict(topic_name="__cluster_metadata", partitions=[{}])]))
 case("ListPartitionReassignments", TOPICS, lambda s: dict(topics=s.each(partition_indexes=[0])))
 # These change nothing in a cluster of one node, so only their responses show who is authorized.
@@ -222,6 +254,7 @@ case("ElectLeaders", TOPICS, lambda s: dict(topic_partitions=s.each("topic", par
 case("AlterPartitionReassignments", TOPICS, lambda s: dict(topics=s.each(partitions=[dict(replicas=[1])])))
 case("UpdateFeatures", [], lambda s: dict(feature_updates=[dict(feature="group.version", max_version_level=1)]))
 case("UnregisterBroker", [], lambda s: dict(broker_id=5))
+case("UnregisterController", [], lambda s: dict(controller_id=5))
 case(
     "AddRaftVoter",
     [],

@@ -88,6 +88,25 @@ def subscribing(group, topics):
     )
 
 
+def sharing(group, topics):
+    return dict(group_id=group, member_id="member", subscribed_topic_names=topics)
+
+
+def streaming(group, topics):
+    return dict(
+        group_id=group,
+        member_id="member",
+        process_id="process",
+        rebalance_timeout_ms=1_000_000,
+        topology=dict(subtopologies=[dict(subtopology_id="0", source_topics=topics)]),
+        **dict.fromkeys(["active_tasks", "standby_tasks", "warmup_tasks"], ()),
+    )
+
+
+# For each kind of group with heartbeats: the version of its two APIs, and the request by which a member joins.
+GROUP_KINDS = {"Consumer": (1, subscribing), "Share": (1, sharing), "Streams": (0, streaming)}
+
+
 class Admin:
     def __init__(self, connection):
         self.connection = connection
@@ -225,12 +244,37 @@ class Fixture:
             else self.do("JoinGroup", 3, **joining(group))["member_id"],
         )
 
-    def consumer_group(self, joined):
-        group = self.name("group")
+    def group_of(self, kind, joined):
+        group, (version, join) = self.name("group"), GROUP_KINDS[kind]
         if joined and self.variant != "no group":
-            self.do("ConsumerGroupHeartbeat", 1, **subscribing(group, self.known_topics()))
-        self.watch("members", "member_id", "ConsumerGroupDescribe", 0, group_ids=[group])
+            topics = self.known_topics()
+
+            def is_assigned():
+                response = self.do(f"{kind}GroupHeartbeat", version, **join(group, topics))
+                return kind != "Share" or len(find(response, "topic_id")) == len(topics)
+
+            until(is_assigned)  # Kafka first initializes the partitions of a share group
+        self.watch("members", "member_id", f"{kind}GroupDescribe", version, group_ids=[group])
         return group
+
+    def share_offsets(self, name="topic_name", start=1, **rest):
+        """A request about a share group without members. Each of its topics has one record."""
+        group, topics = self.name("group"), self.each("topic_name", "topic_id", own=True)
+
+        def each(key="topic_name", **members):
+            return [{key: topic[key], **members} for topic in topics]
+
+        self.do("AlterShareGroupOffsets", 0, group_id=group, topics=each(partitions=[dict(start_offset=start)]))
+        described = dict(group_id=group, topics=each(partitions=[0]))
+        self.watch("offsets", "start_offset", "DescribeShareGroupOffsets", 0, groups=[described])
+        return dict(group_id=group, topics=each(name, **rest))
+
+    def quota(self):
+        name = self.name("client")
+        self.watch("quota", "value", "DescribeClientQuotas", 1, components=[dict(entity_type="client-id", match=name)])
+        return dict(
+            entity=[dict(entity_type="client-id", entity_name=name)], ops=[dict(key="producer_byte_rate", value=1)]
+        )
 
     def transaction(self, open=False, group=None):
         producer = dict(transactional_id=self.name("transaction"), producer_id=10**6 + self.number, producer_epoch=0)

@@ -35,6 +35,7 @@ how to add ACLs.
 * A list of all topics, groups or transactions leaves out those that the client may not describe. So do the lists of
   topics in OffsetFetch and DescribeTransactions.
 * InitProducerId names no topic, so WRITE on any topic counts.
+* In a session, ShareAcknowledge also needs READ on each topic.
 * CreateTopics returns the new topic's settings only to a client that has DESCRIBE_CONFIGS on it.
 * Nodes do not replicate by Fetch. So a client that fetches as a follower gets no records, even with CLUSTER_ACTION.
 
@@ -58,6 +59,8 @@ DIFFERENCES = [
     (r"SaslAuthenticate .* unauthenticated", r"closed", "ILLEGAL_SASL_STATE"),
     # Neither broker lists these APIs, since nothing receives the metrics. Kafka answers them all the same.
     (r"GetTelemetrySubscriptions|PushTelemetry", r"^(?!closed).+", "UNSUPPORTED_VERSION"),
+    # These APIs are newer than the recording: see NEWER_THAN_KAFKA.
+    (r"UnregisterController", r"BROKER_ID", "CONTROLLER_ID"),
     # This version is newer than the recording, and names topics by id. An unknown id has no name that an ACL could
     # match.
     (r"TxnOffsetCommit .*v6 ", r"\((topic|foreign)", r"(\1-id"),
@@ -129,7 +132,8 @@ def test_the_acl_page_says_what_each_request_needs():
     shown = [
         case
         for case in CASES
-        if case.variant == ("no topic" if "may create" in case.title else "") and "Telemetry" not in case.api
+        if case.variant == ("no topic" if "may create" in case.title else "")
+        and not re.search("Telemetry|Token", case.api)
     ]
     rows = [
         f"| {case.title.partition(' (')[0]} | {needs(case)} |\n" for case in sorted(shown, key=lambda case: case.title)

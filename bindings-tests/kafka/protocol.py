@@ -105,11 +105,10 @@ def encode(api, version, body):
         return varint(count + 1) if flexible else count.to_bytes(width, "big", signed=True)
 
     def member(field, value):
-        return (
-            size(value, 4) + b"".join(one(field.kind, item) for item in value or ())
-            if field.is_array
-            else one(field.kind, value)
-        )
+        if field.is_array:
+            return size(value, 4) + b"".join(one(field.kind, item) for item in value or ())
+        has_marker = field.is_nullable and isinstance(value, dict)
+        return b"\1" * has_marker + one(field.kind, value)
 
     def one(kind, value):
         if isinstance(kind, list):
