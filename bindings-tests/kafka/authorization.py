@@ -64,7 +64,10 @@ CONTENTS = set(
 )
 POSITIONS = set("offset base_offset start_offset high_watermark end_offset low_watermark committed_offset".split())
 # The recorded Kafka lacks these APIs. Each is compared with a case that needs the same permissions.
-NEWER_THAN_KAFKA = {"UnregisterController": "UnregisterBroker"}
+NEWER_THAN_KAFKA = {
+    "UnregisterController": "UnregisterBroker",
+    "StreamsGroupTopologyDescriptionUpdate": "ShareAcknowledge without a session",
+}
 CHANGES_METADATA = re.compile("Metadata that|(Create|Delete)(Topics|Acls|Partitions)|(Incremental)?Alter")
 
 

@@ -142,6 +142,7 @@ for kind, (_, join) in GROUP_KINDS.items():
         ["foreign"] + GROUPS,
         lambda s, kind=kind: dict(group_ids=[s.group_of(kind, joined=True)], include_authorized_operations=True),
     )
+case("StreamsGroupTopologyDescriptionUpdate", [], lambda s: dict(group_id=s.name("group"), topology_description={}))
 
 SHARE_MEMBER = dict(member_id="AAECAwQFBgcICQoLDA0ODw")
 case(

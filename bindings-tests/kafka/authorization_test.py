@@ -61,6 +61,7 @@ DIFFERENCES = [
     (r"GetTelemetrySubscriptions|PushTelemetry", r"^(?!closed).+", "UNSUPPORTED_VERSION"),
     # These APIs are newer than the recording: see NEWER_THAN_KAFKA.
     (r"UnregisterController", r"BROKER_ID", "CONTROLLER_ID"),
+    (r"StreamsGroupTopologyDescriptionUpdate", r"SHARE_SESSION_NOT_FOUND", "UNSUPPORTED_VERSION"),
     # This version is newer than the recording, and names topics by id. An unknown id has no name that an ACL could
     # match.
     (r"TxnOffsetCommit .*v6 ", r"\((topic|foreign)", r"(\1-id"),

@@ -169,7 +169,7 @@ Future<std::set<int32_t>> Admin::find_reachable(std::map<int32_t, ClientEndpoint
   const auto find_ready = [network, nodes = std::move(nodes)] {
     std::set<int32_t> ready;
     for (const auto& [id, endpoint] : nodes) {
-      if (network->ready(BrokerId(id))) ready.insert(id);
+      if (network->is_reachable(BrokerId(id))) ready.insert(id);
     }
     return ready;
   };

@@ -128,7 +128,7 @@ Result<void, ClientError> SharedClient::connect(Instant deadline) {
 
 bool SharedClient::is_connected() {
   return std::ranges::any_of(client_->metadata().brokers(),
-                             [this](const auto& one) { return client_->network().ready(one.first); });
+                             [this](const auto& one) { return client_->network().is_reachable(one.first); });
 }
 
 void SharedClient::notify_connected(Waiter waiter) {

@@ -10,6 +10,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/metrics.h"
+#include "core/broker/quotas/client_throttle.h"
 #include "core/broker/share/share_manager.h"
 #include "core/broker/share/share_operation.h"
 #include "core/model/limit_report.h"
@@ -128,10 +129,10 @@ bool ShareFetchOperation::refuse_for_limit() {
 // --- Acquiring
 
 void ShareFetchOperation::acquire_in_turns() {
-  limits_ = {
-      .session = session_->id,
-      .demand = {.count = request_.max_records, .is_exact = request_.share_acquire_mode == 1},
-      .size_left = std::min({int64_t{request_.max_bytes}, services_.fetch_size_max, int64_t{limits::kFetchSizeMax}})};
+  limits_ = {.session = session_->id,
+             .demand = {.count = request_.max_records, .is_exact = request_.share_acquire_mode == 1},
+             .size_left = std::min({int64_t{request_.max_bytes}, services_.fetch_size_max,
+                                    ClientThrottle::fetch_size_max(*context_), int64_t{limits::kFetchSizeMax}})};
   ShareSession::Partitions& partitions = session_->fetched;
   bool is_busy = false;
   auto at = partitions.upper_bound(session_->last_served);

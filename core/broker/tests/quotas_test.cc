@@ -5,6 +5,7 @@
 
 #include "core/broker/quotas/quota_manager.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/broker/tests/share/share_testing.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/snapshot.h"
 #include "core/wire/messages/03_metadata.h"
@@ -325,6 +326,22 @@ TEST_F(Quotas, of_an_address_delay_its_connections_and_then_close_them) {
   EXPECT_EQ(served_count(), 11);
   EXPECT_TRUE(host.closed(clients[11]));
   EXPECT_EQ(produce(host.connect(), 1), 0) << "refused connections are not charged";
+}
+
+TEST(ShareQuotas, deliver_the_acquired_records_and_delay_the_next_fetch) {
+  share_test::ShareHost host;
+  for (int i = 0; i < 10; ++i) host.append({.value = std::string(30'000, 'x')});
+  const Alter::Op rate[] = {{kFetchRate, 10'000, false}};
+  const Alter::Entry entries[] = {{std::span(&kAnn, 1), rate}};
+  host.call<wire::AlterClientQuotasResponse>(host.connect(), Alter{entries, false}, 1);
+  share_test::ShareMember ann(host, "ann", {"User", "ann"});
+  EXPECT_EQ(ann.fetch(10), "0-2x1");
+  EXPECT_EQ(ann.fetch(10), "3-5x1");
+  ann.start_fetch(10);
+  host.pass(Duration::from_s(7));
+  EXPECT_EQ(ann.fetched(), "waits");
+  host.pass(Duration::from_s(2));
+  EXPECT_EQ(ann.fetched(), "6-8x1");
 }
 
 class SecureQuotas : public Quotas {

@@ -111,6 +111,10 @@ class ClientNetwork {
 
   // Whether requests can be sent to the broker now. If it is not connected, this call makes it connect. A broker is not ready during the throttle time of its last response.
   bool ready(BrokerId broker);
+  // The same, but a broker that throttles this client counts, too.
+  bool is_reachable(BrokerId broker) {
+    return ready(broker) || (node(broker) != nullptr && is_throttled(*node(broker)));
+  }
   // Any ready broker, in round-robin order. An unresponsive one is returned only if no other can be reached. If none is
   // ready, it connects to one and returns kNoBroker.
   BrokerId any_ready_broker();
