@@ -131,10 +131,10 @@ fuzz: ## run every fuzzer for SECONDS_EACH seconds (60)
 	@.ci/build fuzz
 	@.ci/fuzz build/fuzz $(SECONDS_EACH)
 
-sim: ## simulate SEEDS (10000) more seeds, from FIRST_SEED (1001) on; TRACE=1 prints every event; DISKS=1 takes only seeds that replace disks in turn
+sim: ## simulate SEEDS (10000) more seeds, from FIRST_SEED (1001) on; TRACE=1 prints every event; DISKS=1 takes only seeds that replace disks in turn; QUEUES=1 takes the seeds of share groups
 	@.ci/setup build test
 	@.ci/build test core_sim_world_test
-	@OTTLA_SEEDS=$(SEEDS) OTTLA_FIRST_SEED=$(FIRST_SEED) OTTLA_TRACE=$(TRACE) OTTLA_DISKS=$(DISKS) build/release/test/core_sim_world_test --gtest_filter='Simulation.violates_no_invariant_in_any_seed'
+	@OTTLA_SEEDS=$(SEEDS) OTTLA_FIRST_SEED=$(FIRST_SEED) OTTLA_TRACE=$(TRACE) OTTLA_DISKS=$(DISKS) build/release/test/core_sim_world_test --gtest_filter='$(if $(filter 1,$(QUEUES)),Share)Simulation.violates_no_invariant_in_any_seed'
 
 histories: ## run HISTORIES (100000) more random histories of a log, from SEED (1000000) on
 	@.ci/setup build test

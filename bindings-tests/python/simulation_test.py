@@ -216,7 +216,8 @@ def test_a_run_of_the_simulators_tests_is_repeated():
     assert run.explain().startswith("Every invariant held: ")
     assert run.events().columns == ["ms", "who", "what"]
     with pytest.raises(
-        ottla.Error, match="there is no workload tea; there is records, groups, transactions, cluster and schemas"
+        ottla.Error,
+        match="there is no workload tea; there is records, groups, transactions, cluster, schemas and queues",
     ):
         ottla.Simulation(workload="tea")
 

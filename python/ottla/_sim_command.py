@@ -60,7 +60,7 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of the nodes")
     parser.add_argument(
         "--workload",
-        choices=["records", "groups", "transactions", "cluster", "schemas"],
+        choices=["records", "groups", "transactions", "cluster", "schemas", "queues"],
         help="repeat a run of the simulator's own tests with this workload",
     )
     parser.add_argument("--replication-factor", type=int, help="the replication factor of that run")

@@ -258,7 +258,7 @@ class Simulation:
         *,
         seed: int = 1,
         nodes: int = 3,
-        workload: Literal["records", "groups", "transactions", "cluster", "schemas"] | None = None,
+        workload: Literal["records", "groups", "transactions", "cluster", "schemas", "queues"] | None = None,
         replication_factor: int | None = None,
         settings: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,

@@ -82,6 +82,7 @@ RecordNumber Invariants::write(uint32_t producer, const std::string& topic, cons
 }
 
 void Invariants::record_observed(Partition& state, Offset offset, RecordNumber number, const char* how) {
+  if (state.policy.unclean) return;
   const auto [observed, inserted] = state.observed.try_emplace(offset, number);
   if (observed->second != number) {
     return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +
@@ -116,7 +117,8 @@ void Invariants::delivered(const Delivery& delivery) {
   const bool is_producer_state_error = delivery.error == ErrorCode::out_of_order_sequence_number ||
                                        delivery.error == ErrorCode::unknown_producer_id ||
                                        delivery.error == ErrorCode::invalid_producer_epoch;
-  const bool producer_error_allowed = (state.kills > 0 && producer_state_may_be_lost(state, record)) ||
+  const bool producer_error_allowed = state.policy.unclean ||
+                                      (state.kills > 0 && producer_state_may_be_lost(state, record)) ||
                                       (state.had_power_cut && !state.policy.persisted && !state.policy.compacted);
   if (is_producer_state_error && !producer_error_allowed)
     report_violation(record.partition->text() + ": record " + std::to_string(delivery.token) + " was refused, " +

@@ -50,8 +50,11 @@ class Invariants {
     bool compacted = false;      // all its records have keys
     bool expires = false;        // retention may delete any number of the first records
     bool transactional = false;  // there are markers between the records
+    bool unclean = false;        // an unclean election may take any record, and give its offset to another
   };
   void add_topic(const std::string& topic, const TopicPolicy& policy) { policies_[topic] = policy; }
+
+  [[nodiscard]] static std::string key_of(const TopicPolicy& policy, RecordNumber number);
 
   using Content = std::map<Offset, RecordNumber>;
 
@@ -124,7 +127,6 @@ class Invariants {
   Partition& partition(const TopicPartition& name);
   std::string payload(RecordNumber number) const;
   void record_observed(Partition& state, Offset offset, RecordNumber number, const char* how);
-  [[nodiscard]] static std::string key_of(const TopicPolicy& policy, RecordNumber number);
   [[nodiscard]] bool producer_state_may_be_lost(const Partition& state, const Record& record) const;
   void check_log_start(const Partition& state, Offset start);
   void check_observed(const Partition& state, Offset start, Offset end, const Content& content);

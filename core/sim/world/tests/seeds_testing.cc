@@ -1,5 +1,8 @@
 #include "core/sim/world/tests/seeds_testing.h"
 
+#include <cstdio>
+#include <cstdlib>
+
 #include "core/base/assert.h"
 
 namespace ottla::sim {
@@ -42,6 +45,16 @@ const RunProfile& profile_of(uint64_t seed) {
     place -= profile.share;
   }
   OTTLA_UNREACHABLE("the shares are less than a hundred");
+}
+
+uint64_t from_environment(const char* name, uint64_t otherwise) {
+  const char* text = std::getenv(name);
+  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
+
+TraceSink trace_from_environment() {
+  const TraceSink print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
+  return from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
 }
 
 }  // namespace ottla::sim

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <cstdio>
-#include <cstdlib>
 
 #include "core/sim/world/tests/seeds_testing.h"
 #include "core/sim/world/workloads/aimed_faults.h"
@@ -56,18 +55,12 @@ constexpr const char* kRequiredEvents[] = {
     "quorum recoveries with all nodes",
 };
 
-uint64_t from_environment(const char* name, uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
-
 // `make sim` sets other seeds by OTTLA_SEEDS and OTTLA_FIRST_SEED. OTTLA_TRACE=1 prints all that happens.
 // OTTLA_DISKS=1 takes only the seeds in which disks are replaced in turn.
 TEST(Simulation, violates_no_invariant_in_any_seed) {
   const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
   const uint64_t count = from_environment("OTTLA_SEEDS", kDefaultSeeds);
-  const TraceSink print = [](const TraceLine& line) { std::puts(text_of(line).c_str()); };
-  const TraceSink trace = from_environment("OTTLA_TRACE", 0) != 0 ? print : nullptr;
+  const TraceSink trace = trace_from_environment();
   RunOutcome all;
   const bool only_disks = from_environment("OTTLA_DISKS", 0) != 0;
   uint64_t run_count = 0;

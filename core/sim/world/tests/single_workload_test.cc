@@ -1,7 +1,7 @@
 // Runs one workload with seed after seed, and stops at the first violation. Mutants choose the workload that exposes
 // them (see .ci/mutants):
 //
-//   OTTLA_WORKLOAD            records, groups, transactions, cluster or schemas
+//   OTTLA_WORKLOAD            records, groups, transactions, cluster, schemas or queues
 //   OTTLA_WORKLOAD_SEEDS      how many seeds, from 1 on
 //   OTTLA_NODES               0 is the workload's default
 //   OTTLA_REPLICATION_FACTOR

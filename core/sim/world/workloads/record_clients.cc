@@ -41,7 +41,7 @@ VerifiableProducer::VerifiableProducer(World& world, Invariants& invariants, uin
 }
 
 void VerifiableProducer::act() {
-  if (groups_.size() >= kPendingGroupsMax || clock_.now() < idle_until_) return;
+  if (groups_.size() >= kPendingGroupsMax || clock_.now() < idle_until_ || !may_write()) return;
   if (prng_.chance(1, 100)) idle_until_ = clock_.now() + Duration::from_ms(prng_.between(10, 300));
   // Now and then the producer restarts, with a new producer id that the broker does not know.
   if (producer_->idle() && groups_.empty() && prng_.chance(1, 8)) producer_ = &client_.client().add_producer(options_);
@@ -259,6 +259,15 @@ void DeleteRecordsClient::on_response(const TopicPartition& partition, Offset ta
 
 PartitionContents read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
                            Duration at_most, bool read_committed) {
+  Invariants::Content content;
+  PartitionContents whole = fetch_all(world, client, partition, at_most, read_committed,
+                                      [&](const CompletedFetch& fetched) { invariants.read(fetched, content); });
+  whole.content = std::move(content);
+  return whole;
+}
+
+PartitionContents fetch_all(World& world, SimClient& client, const TopicPartition& partition, Duration at_most,
+                            bool read_committed, const std::function<void(const CompletedFetch&)>& read) {
   PartitionContents whole;
   ClientAdmin& admin = client.client().admin();
   std::optional<OffsetOutcome> first;
@@ -281,7 +290,7 @@ PartitionContents read_all(World& world, SimClient& client, Invariants& invarian
     CompletedFetch fetched;
     while (fetcher.take(fetched)) {
       if (fetched.error != ErrorCode::none) whole.error = error_name(fetched.error);
-      invariants.read(fetched, whole.content);
+      read(fetched);
     }
     done |= fetcher.position(partition) >= whole.end;
   };

@@ -41,6 +41,7 @@ class VerifiableProducer {
                      const ProducerOptions& options, Duration pause_max = Duration::from_ms(4));
   // From now on the client chooses the partition of each record. All partitions must be those of one topic.
   void use_partitioner();
+  std::function<bool()> may_write = [] { return true; };
 
   // Groups of records that were acknowledged completely.
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
@@ -178,5 +179,8 @@ struct PartitionContents {
 // With `read_committed` it is read with read_committed; it is then an error not to reach the high watermark.
 PartitionContents read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
                            Duration at_most, bool read_committed = false);
+// The same for records that no client has written. `read` gets them, and the content stays empty.
+PartitionContents fetch_all(World& world, SimClient& client, const TopicPartition& partition, Duration at_most,
+                            bool read_committed, const std::function<void(const CompletedFetch&)>& read);
 
 }  // namespace ottla::sim

@@ -176,9 +176,11 @@ void SimulationRun::create_topics(const std::vector<PermanentTopic>& topics) {
   size_t made = 0;
   for (const PermanentTopic& permanent : topics) {
     invariants_.add_topic(permanent.name, permanent.policy);
-    if (options_.replication_factor > 1) replica_invariants_.watch(permanent.name);
-    NewTopic topic{
-        .name = permanent.name, .partition_count = permanent.partition_count, .settings = permanent.settings};
+    if (options_.replication_factor > 1 && !permanent.policy.unclean) replica_invariants_.watch(permanent.name);
+    NewTopic topic{.name = permanent.name,
+                   .partition_count = permanent.partition_count,
+                   .replication_factor = permanent.replication_factor,
+                   .settings = permanent.settings};
     client.client().admin().create_topic(std::move(topic), Duration::from_s(60), [&](const TopicOutcome& outcome) {
       ++made;
       if (outcome.error != ErrorCode::none)

@@ -35,6 +35,7 @@ class SimulationRun {
     int32_t partition_count = 3;
     Invariants::TopicPolicy policy;
     std::map<std::string, std::string> settings;
+    int16_t replication_factor = -1;  // -1: that of the run
   };
 
   SimulationRun(uint64_t seed, const RunOptions& options, WorldOptions world);
@@ -75,6 +76,7 @@ class SimulationRun {
   [[nodiscard]] bool lost_disk() const { return disks_lost_ > 0; }
 
   // --- Faults of one machine
+  [[nodiscard]] bool can_crash(size_t node);
   void inject(Fault fault, size_t node);
 
   RunOptions options_;
@@ -127,7 +129,6 @@ class SimulationRun {
   void start_cluster_faults();
   bool inject_failover();
   void lose_last_messages(size_t node);
-  [[nodiscard]] bool can_crash(size_t node);
   void inject_cluster_fault();
   void heal_later();
   void isolate(size_t node);

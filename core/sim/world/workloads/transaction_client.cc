@@ -44,7 +44,7 @@ void TransactionClient::act() {
   if (!quiescing_ && prng_.chance(1, 200)) return crash();
   if (ending_ || !producer_->is_ready()) return;
   if (transaction_ && (quiescing_ || prng_.chance(1, 3))) return end(prng_.chance(3, 4));
-  if (!quiescing_) write();
+  if (!quiescing_ && may_write()) write();
 }
 
 void TransactionClient::write() {

@@ -14,6 +14,7 @@ class TransactionClient {
  public:
   TransactionClient(World& world, Invariants& invariants, TransactionInvariants& transactions, uint32_t number,
                     std::vector<TopicPartition> output);
+  std::function<bool()> may_write = [] { return true; };
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }  // ended transactions
   // It ends the open transaction, and begins no more.

@@ -7,7 +7,7 @@ namespace {
 
 constexpr Workload kWorkloads[] = {
     {"records", run_record_workload},  {"groups", run_group_workload},   {"transactions", run_transaction_workload},
-    {"cluster", run_cluster_workload}, {"schemas", run_schema_workload},
+    {"cluster", run_cluster_workload}, {"schemas", run_schema_workload}, {"queues", run_share_workload},
 };
 
 }  // namespace

@@ -62,6 +62,8 @@ RunOutcome run_transaction_workload(uint64_t seed, const RunOptions& options = {
 RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options = {});
 // With clients of the schema registry.
 RunOutcome run_schema_workload(uint64_t seed, const RunOptions& options = {});
+// With the consumers of a share group.
+RunOutcome run_share_workload(uint64_t seed, const RunOptions& options = {});
 
 // The workloads by name, so that a run can be repeated from the command line.
 using RunFunction = RunOutcome (*)(uint64_t seed, const RunOptions& options);
