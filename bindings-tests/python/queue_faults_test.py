@@ -125,6 +125,31 @@ def test_a_worker_follows_a_topic_that_is_created_again(cluster):
         assert next(loop).value == b"new"
 
 
+def test_a_loop_that_would_end_raises_if_its_topic_is_deleted(cluster):
+    cluster.topic("jobs").send_many([b"one", b"two"])
+    with pytest.raises(ottla.UnknownTopicError), cluster.topic("jobs").queue("workers", follow=False) as queue:
+        for _ in queue:
+            cluster.delete_topic("jobs", missing_ok=True)
+
+
+def test_offsets_that_compaction_has_removed_take_no_place_of_a_worker(caplog):
+    with ottla.Cluster(settings={"log.cleaner.backoff.ms": 10}) as cluster:
+        settings = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0}
+        cluster.create_topic("jobs", settings=settings)
+        jobs = cluster.topic("jobs", value="int")
+        jobs.send_many(range(12), key=lambda value: str(value) if value % 4 == 0 else "replaced")
+        deadline = time.monotonic() + SECONDS
+        while any(record.value == 11 for record in jobs.read()):
+            assert time.monotonic() < deadline
+            jobs.send(-1, key="replaced").result()
+            time.sleep(0.05)
+        for prefetch in (1, 3, 100):
+            queue = jobs.queue(f"workers-{prefetch}", follow=False, prefetch=prefetch)
+            assert [(job.value, job.attempt) for job in queue if job.value >= 0] == [(0, 1), (4, 1), (8, 1)]
+            queue.close()
+    assert "no longer holds" not in caplog.text
+
+
 @pytest.mark.parametrize("partitions", [1, 6])
 def test_no_job_is_lost_and_no_confirmed_one_returns_while_nodes_fail(partitions):
     with ottla.Cluster(nodes=3) as cluster:

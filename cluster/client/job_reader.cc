@@ -189,8 +189,14 @@ void JobReader::find_ends() {
 }
 
 void JobReader::check_ends() {
-  const auto fetch = [scheduler = scheduler_, group = options_.group](admin::Done) {
-    return admin::fetch_share_offsets({.scheduler = scheduler}, group);
+  const admin::Admin cluster{.scheduler = scheduler_, .confirms_unknown_topics = true};
+  const auto fetch = [cluster, group = options_.group, topic = ends_->begin()->first.topic](admin::Done) {
+    return admin::fetch_share_offsets(cluster, group)
+        .then([=](const admin::ShareOffsets& progress) -> admin::Future<admin::ShareOffsets> {
+          if (progress.contains({topic, PartitionIndex(0)})) return progress;
+          // This fails if the topic was deleted, whose end the group would never reach.
+          return admin::fetch_metadata(cluster, {topic}).then([progress](const admin::Metadata&) { return progress; });
+        });
   };
   run_step(scheduler_->wait(scheduler_->now() + kEndCheckInterval, nullptr).then(fetch),
            [this](const admin::ShareOffsets& progress) {
