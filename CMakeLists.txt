@@ -105,7 +105,7 @@ ottla_module(core/cleanup  USES core/base core/model core/io core/record core/lo
 ottla_module(core/state_machine USES core/base core/model core/record core/io core/log TEST_USES core/sim core/controller)
 ottla_module(core/metadata USES core/base core/model core/record core/wire)
 ottla_module(core/access   USES core/base core/model core/wire core/metadata)
-ottla_module(core/share    USES core/base core/model core/record)
+ottla_module(core/share    USES core/base core/model core/record core/log)
 ottla_module(core/group    USES core/base core/model core/record core/wire core/assignor core/io core/log core/state_machine core/metadata core/share TEST_USES core/sim core/controller)
 ottla_module(core/transaction USES core/base core/model core/record core/wire core/io core/log core/state_machine core/metadata TEST_USES core/sim core/controller)
 ottla_module(core/registry USES core/base core/model core/json core/http core/state_machine)
@@ -135,6 +135,7 @@ include(.cmake/embed.cmake)
 # The linker takes the test's own copy of each template that the libraries use too. Unoptimised, those slow every seed.
 if(TARGET core_sim_world_test)
   target_compile_options(core_sim_world_test PRIVATE -O1)
+  target_compile_options(core_share_test PRIVATE -O1)
 endif()
 if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing
   target_link_options(sasl_fuzz PRIVATE LINKER:--wrap=_ZN5ottla6pbkdf2ENS_4Sha2ENS_9BytesViewES1_i)

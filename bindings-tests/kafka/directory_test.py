@@ -8,7 +8,7 @@ import pytest
 from apache import ApacheKafka
 from node import PROGRAM, READY_SECONDS, Node
 
-LACKING = "eligible.leader.replicas.version=1, share.version=1, streams.version=1"
+LACKING = "eligible.leader.replicas.version=1"
 
 
 @pytest.fixture(scope="module")

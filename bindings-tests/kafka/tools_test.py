@@ -249,6 +249,8 @@ def test_features_are_described_and_kept(node):
         "group.version": "1",
         "transaction.version": "2",
         "ottla.version": "1",
+        "share.version": "2",
+        "streams.version": "1",
     }
     assert "Could not" in run(node, f"{TOOLS}.FeatureCommand", "downgrade", "--feature", "metadata.version=20", code=1)
 

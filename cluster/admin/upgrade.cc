@@ -59,11 +59,30 @@ Future<UpgradeStatus> ask_all_nodes(Admin admin, const UpgradeStatus& first, con
   });
 }
 
+std::map<std::string, int16_t> features_to_raise(const UpgradeStatus& status) {
+  std::map<std::string, int16_t> raised;
+  for (const char* name : {"share.version", "streams.version"}) {
+    std::set<int16_t> highest_levels;
+    for (const NodeFeatures& node : status.nodes) {
+      if (node.supported)
+        highest_levels.insert(node.supported->contains(name) ? node.supported->at(name).last : int16_t{0});
+    }
+    const int finalized = status.finalized.contains(name) ? status.finalized.at(name) : 0;
+    if (!highest_levels.empty() && *highest_levels.begin() > finalized) raised[name] = *highest_levels.begin();
+  }
+  return raised;
+}
+
 Future<Finalization> update_level(Admin admin, Finalization change) {
   return admin.send<wire::UpdateFeaturesRequest, wire::UpdateFeaturesResponse>(
       {.is_change = !change.is_dry_run},
       [change](wire::UpdateFeaturesRequest& request, wire::Arena& arena) {
-        add_only(request.feature_updates, arena) = {.feature = kVersionFeature, .max_version_level = change.level};
+        const auto updates = arena.array<wire::UpdateFeaturesRequest::FeatureUpdate>(1 + change.features.size());
+        auto next = updates.begin();
+        *next++ = {.feature = kVersionFeature, .max_version_level = change.level};
+        for (const auto& [name, level] : change.features)
+          *next++ = {.feature = arena.copy(name), .max_version_level = level};
+        request.feature_updates = updates;
         request.validate_only = change.is_dry_run;
       },
       [change](const wire::UpdateFeaturesResponse& response) {
@@ -146,8 +165,9 @@ Future<Finalization> finalize_upgrade(Admin admin, std::optional<int16_t> level,
   return fetch_upgrade_status(admin).then([=](const UpgradeStatus& status) -> Future<Finalization> {
     if (const std::string why = status.obstacle(level); !why.empty())
       throw Error(ErrorCode::invalid_update_version, why);
-    const Finalization change{status.level(), level.value_or(status.common_level()), is_dry_run};
-    if (change.level == change.previous_level) return change;
+    Finalization change{status.level(), level.value_or(status.common_level()), is_dry_run};
+    if (change.level > 0) change.features = features_to_raise(status);
+    if (change.level == change.previous_level && change.features.empty()) return change;
     return update_level(admin, change);
   });
 }
@@ -182,6 +202,9 @@ void write(const Finalization& finalization, JsonWriter& json) {
   json.key("previousLevel"), json.number(finalization.previous_level);
   json.key("level"), json.number(finalization.level);
   json.key("dryRun"), json.boolean(finalization.is_dry_run);
+  json.key("features"), json.begin_object();
+  for (const auto& [name, level] : finalization.features) json.key(name), json.number(level);
+  json.end_object();
   json.end_object();
 }
 

@@ -52,10 +52,12 @@ struct Finalization {
   int16_t previous_level = 0;
   int16_t level = 0;  // the same: it was finalized already
   bool is_dry_run = false;
+  std::map<std::string, int16_t> features{};  // the other features that are raised, with their new levels
 };
 void write(const Finalization& finalization, JsonWriter& json);
 // Finalizes `level`, or else the highest that all nodes support. It fails, and names the node, if one is down or
-// too old. With `is_dry_run` the controller only checks the change.
+// too old. With `is_dry_run` the controller only checks the change. From level 1 on, it also raises share.version and
+// streams.version to what all nodes support.
 Future<Finalization> finalize_upgrade(Admin admin, std::optional<int16_t> level, bool is_dry_run);
 
 }  // namespace ottla::admin

@@ -36,15 +36,16 @@ std::optional<EndOffsetsRequest> read_end_offsets(capnp::List<peer::PartitionId>
 }
 
 void write(const EndOffsetsResponse& value, peer::Message::Builder to) {
-  auto ends = to.initEndOffsetsResponse(count_of(value.ends));
+  auto response = to.initEndOffsetsResponse();
+  auto ends = response.initEnds(count_of(value.ends));
   for (uint32_t i = 0; i < ends.size(); ++i) ends.set(i, value.ends[i].value());
-  auto starts = to.initLogStartOffsets(count_of(value.starts));
+  auto starts = response.initStarts(count_of(value.starts));
   for (uint32_t i = 0; i < starts.size(); ++i) starts.set(i, value.starts[i].value());
 }
-std::optional<EndOffsetsResponse> read_end_offsets_response(peer::Message::Reader from) {
+std::optional<EndOffsetsResponse> read_end_offsets(peer::Message::EndOffsetsResponse::Reader from) {
   const auto read_offset = [](int64_t offset) { return Offset(offset); };
-  return EndOffsetsResponse{read_list(from.getEndOffsetsResponse(), limits::kEndOffsetsPartitionsMax, read_offset),
-                            read_list(from.getLogStartOffsets(), limits::kEndOffsetsPartitionsMax, read_offset)};
+  return EndOffsetsResponse{read_list(from.getEnds(), limits::kEndOffsetsPartitionsMax, read_offset),
+                            read_list(from.getStarts(), limits::kEndOffsetsPartitionsMax, read_offset)};
 }
 
 template <class T>
@@ -67,7 +68,7 @@ bool read_kind(peer::Message::Reader from, PeerMessage& message) {
     case peer::Message::REGISTRY_REQUEST: return take(read_registry_request(from.getRegistryRequest()), message);
     case peer::Message::REGISTRY_RESPONSE: return take(read_registry_response(from.getRegistryResponse()), message);
     case peer::Message::END_OFFSETS_REQUEST: return take(read_end_offsets(from.getEndOffsetsRequest()), message);
-    case peer::Message::END_OFFSETS_RESPONSE: return take(read_end_offsets_response(from), message);
+    case peer::Message::END_OFFSETS_RESPONSE: return take(read_end_offsets(from.getEndOffsetsResponse()), message);
     case peer::Message::SHARE_STATE_REQUEST: return take(read_share_request(from.getShareStateRequest()), message);
     case peer::Message::DEAD_LETTERS_REQUEST: return take(read_dead_letters(from.getDeadLettersRequest()), message);
     case peer::Message::SHARE_RESPONSE: return take(read_share_response(from.getShareResponse()), message);

@@ -207,12 +207,14 @@ struct Message {
     registryRequest @10 :RegistryRequest;               # a request
     registryResponse @11 :RegistryResponse;             # its response
     endOffsetsRequest @12 :List(PartitionId);           # a request, from ottla.version 1 on
-    endOffsetsResponse @13 :List(Int64);                # its response: the high watermarks; -1: unknown
+    endOffsetsResponse :group {                         # its response; -1: unknown
+      ends @13 :List(Int64);                            # the high watermarks
+      starts @14 :List(Int64);
+    }
     shareStateRequest @15 :List(ShareOperation);        # a request, from share.version 1 on
     deadLettersRequest @16 :DeadLettersRequest;         # a request, from share.version 2 on
     shareResponse @17 :List(ShareOutcome);              # the response to either of the two
   }
-  logStartOffsets @14 :List(Int64);  # of an endOffsetsResponse
 }
 
 struct PartitionId {

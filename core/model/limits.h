@@ -227,6 +227,7 @@ inline constexpr size_t kCreatedTopicsListedMax = 10'000;
 // The snapshot of a share-partition. No value of share.partition.max.record.locks allows more ranges.
 inline constexpr size_t kShareRangesMax = 10'000;
 inline constexpr size_t kDeadLetterProblemSizeMax = 512;
+inline constexpr size_t kShareGroupIdSizeMax = 255;  // every save repeats it
 
 // --- Transactions
 

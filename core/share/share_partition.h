@@ -65,7 +65,7 @@ class SharePartition {
   struct LogBounds {
     Offset start;
     Offset end;
-    Offset epoch_end;  // where the snapshot's leader epoch ends in this log; unused if the snapshot has none
+    Offset epoch_end;  // its divergence_offset() from the snapshot; unused if that has no leader epoch
   };
   // What one response can still take, from all its partitions.
   struct Demand {

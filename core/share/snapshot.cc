@@ -44,7 +44,6 @@ ShareBacklog backlog_of(const ShareSnapshot& snapshot, Offset log_start, Offset 
   ShareBacklog backlog{.waiting = count(snapshot.next, high_watermark)};
   for (const UnfinishedRange& range : snapshot.unfinished) {
     backlog.unfinished += count(range.first, range.end);
-    if (range.dead_letter != DeadLetterCause::none) backlog.dead_letters += count(range.first, range.end);
   }
   return backlog;
 }
@@ -64,6 +63,11 @@ std::string encode_share_snapshot(const ShareSnapshot& snapshot) {
     append_snapshot_number(out, range->end - range->first);
     append_snapshot_number(out, range->delivery_count * kDeadLetterCauseCount + static_cast<int>(range->dead_letter));
     above = range->first;
+  }
+  append_snapshot_number(out, std::ssize(snapshot.epochs));
+  for (const auto& [epoch, start] : snapshot.epochs) {
+    append_snapshot_number(out, epoch.value());
+    append_snapshot_number(out, snapshot.next - start);
   }
   const auto problem = std::string_view(snapshot.dead_letter_problem).substr(0, limits::kDeadLetterProblemSizeMax);
   append_snapshot_number(out, std::ssize(problem));
@@ -85,6 +89,11 @@ std::optional<ShareSnapshot> decode_share_snapshot(std::string_view bytes) {
     const int64_t state = reader.number(0, (INT16_MAX + 1) * kDeadLetterCauseCount - 1);
     range->delivery_count = static_cast<int16_t>(state / kDeadLetterCauseCount);
     range->dead_letter = static_cast<DeadLetterCause>(state % kDeadLetterCauseCount);
+  }
+  snapshot.epochs.resize(static_cast<size_t>(reader.number(0, ShareSnapshot::kEpochsMax)));
+  for (auto& [epoch, start] : snapshot.epochs) {
+    epoch = LeaderEpoch(static_cast<int32_t>(reader.number(-1, INT32_MAX)));
+    start = snapshot.next - reader.number(1, snapshot.next.value());
   }
   const int64_t problem_size = reader.number(0, limits::kDeadLetterProblemSizeMax);
   if (reader.has_failed() || std::ssize(reader.rest()) != problem_size) return std::nullopt;

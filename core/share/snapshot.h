@@ -40,6 +40,12 @@ struct UnfinishedRange {
 struct ShareSnapshot {
   // The group has no start yet. The first leader that loads the state applies share.auto.offset.reset.
   static constexpr Offset kUnsettled{-1};
+  static constexpr size_t kEpochsMax = 4;
+  struct Epoch {
+    LeaderEpoch epoch;
+    Offset start;
+    friend auto operator<=>(const Epoch&, const Epoch&) = default;
+  };
 
   // The first offset that was never delivered. Every record below it is finished, unless it is in `unfinished`.
   Offset next = kUnsettled;
@@ -52,6 +58,8 @@ struct ShareSnapshot {
   // Why dead letters cannot be written, as a sentence for operators. Empty: nothing is wrong. Only the first
   // limits::kDeadLetterProblemSizeMax bytes are stored.
   std::string dead_letter_problem{};
+  // The log's last leader epochs that start below `next`, the newest first (truncation.h).
+  std::vector<Epoch> epochs{};
 
   [[nodiscard]] Offset start() const { return unfinished.empty() ? next : unfinished.front().first; }
 
@@ -60,16 +68,15 @@ struct ShareSnapshot {
 
 // The records of a log that a group has not finished.
 struct ShareBacklog {
-  int64_t waiting = 0;       // never delivered
-  int64_t unfinished = 0;    // delivered at least once
-  int64_t dead_letters = 0;  // those of the unfinished that wait for their dead letter
+  int64_t waiting = 0;     // never delivered
+  int64_t unfinished = 0;  // delivered at least once
 
   [[nodiscard]] int64_t lag() const { return waiting + unfinished; }
 };
 // Records below the log's start do not count. `next` must be settled.
 ShareBacklog backlog_of(const ShareSnapshot& snapshot, Offset log_start, Offset high_watermark);
 
-// The bytes of a snapshot in the log and between nodes. docs/internals/log-format.md describes them.
+// The bytes of a snapshot in the log and between nodes. docs/internals/share-groups.md describes them.
 std::string encode_share_snapshot(const ShareSnapshot& snapshot);
 // Returns nothing unless the bytes are exactly one snapshot that keeps the rules above.
 std::optional<ShareSnapshot> decode_share_snapshot(std::string_view bytes);

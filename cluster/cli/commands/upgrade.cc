@@ -50,6 +50,8 @@ void show_upgrade(const UpgradeOptions& options) {
 void finalize_level(const UpgradeOptions& options) {
   const admin::Finalization done = ClusterClient(options).call(admin::finalize_upgrade, options.level, options.dry_run);
   if (options.json) return print_json(done);
+  for (const auto& [feature, raised] : done.features)
+    std::printf("Level %d of %s %s finalized.\n", raised, feature.c_str(), done.is_dry_run ? "can be" : "is");
   const std::string level = "Level " + std::to_string(done.level) + " of " + admin::kVersionFeature;
   if (done.level == done.previous_level) return print_wrapped(level + " is finalized already.");
   print_wrapped(level + (done.is_dry_run ? " can be finalized. Afterwards" : " is finalized. From now on") +

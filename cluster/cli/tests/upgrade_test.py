@@ -1,5 +1,6 @@
 """Rolling upgrades: the feature ottla.version, with a build of the program that supports a higher level."""
 
+import json
 import os
 import pathlib
 import signal
@@ -20,6 +21,10 @@ def roll(nodes, program):
 
 def contents(folder):
     return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in folder.rglob("*")}
+
+
+def finalized_features(nodes):
+    return json.loads(nodes.run("upgrade", "--json"))["finalizedFeatures"]
 
 
 def levels(nodes):
@@ -68,8 +73,10 @@ def test_nodes_send_no_end_offsets_before_their_level_is_finalized(fleet):
     turns = nodes[1].metrics()["ottla_turns_total"]
     assert eventually(lambda: nodes[1].metrics()["ottla_turns_total"] > turns + 100)
     assert levels(nodes) == {0} and nodes.total(lag) == 0, "a message was sent before its level"
+    assert "share.version" not in finalized_features(nodes)
     nodes.run("upgrade", "finalize")
     assert eventually(lambda: nodes.total(lag) == 60)
+    assert eventually(lambda: finalized_features(nodes).items() >= {("share.version", 2), ("streams.version", 1)})
 
 
 def test_a_node_starts_on_the_data_directory_of_every_level(fleet):

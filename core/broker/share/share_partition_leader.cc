@@ -8,6 +8,7 @@
 #include "core/broker/peers/share_router.h"
 #include "core/broker/share/dead_letters.h"
 #include "core/log/read/offset_for_time.h"
+#include "core/share/truncation.h"
 
 namespace ottla {
 namespace {
@@ -169,7 +170,7 @@ void SharePartitionLeader::install(Replica& replica) {
   if (loaded_->next == ShareSnapshot::kUnsettled) settle_start(replica);
   if (loaded_->next == ShareSnapshot::kUnsettled) return;
   const Log& log = replica.log();
-  const Offset epoch_end = std::max(log.epoch_end(loaded_->leader_epoch).end_offset, log.log_start());
+  const Offset epoch_end = std::max(divergence_offset(*loaded_, log.epochs()), log.log_start());
   state_.emplace(*loaded_, leader_epoch_, SharePartition::LogBounds{log.log_start(), log.log_end(), epoch_end},
                  settings_.rules);
   acquirer_.emplace(context_, *state_, settings_.reads_committed);
@@ -236,7 +237,7 @@ void SharePartitionLeader::poll() {
   }
   if (!state_.has_value()) return;
   if (replica.value()->ready()) send_dead_letters(replica.value()->log());
-  save();
+  save(replica.value()->log());
   poll_at(std::min(state_->next_deadline(), next_token_check_));
   std::ranges::transform(context_.outcomes, state_->take_counts(), context_.outcomes.begin(), std::plus());
   context_.budget.spend(static_cast<int64_t>(state_->ranges().size() / 64));
@@ -273,7 +274,7 @@ void SharePartitionLeader::end_save_waits() {
 
 // Each byte of a snapshot delays the next by a microsecond, which bounds the growth of the coordinator's log. A burst
 // is free, because a host's timer cannot wait for a few microseconds.
-void SharePartitionLeader::save() {
+void SharePartitionLeader::save(const Log& log) {
   constexpr Duration kBurst = Duration::from_ms(10);
   if (now() >= next_token_check_) {
     state_->request_save();
@@ -288,8 +289,9 @@ void SharePartitionLeader::save() {
     drop();
   };
   const SaveSequence sequence = state_->begin_save();
-  const size_t size =
-      context_.services.share_router->save(key_, token_, sequence, state_->snapshot(), guarded(on_saved));
+  ShareSnapshot snapshot = state_->snapshot();
+  snapshot.epochs = epochs_below(snapshot.next, log.epochs());
+  const size_t size = context_.services.share_router->save(key_, token_, sequence, snapshot, guarded(on_saved));
   next_save_ = std::max(next_save_, now() - kBurst) + Duration::from_us(static_cast<int64_t>(size));
   next_token_check_ = now() + kTokenCheckInterval;
 }

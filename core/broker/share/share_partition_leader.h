@@ -83,7 +83,7 @@ class SharePartitionLeader {
   [[nodiscard]] bool has_available(const Replica& replica) const;
   bool wake_oldest_fetch();
   void end_save_waits();
-  void save();
+  void save(const Log& log);
   void send_dead_letters(Log& log);
   void report_dead_letter_problem(const std::string& problem);
   void poll_at(Instant at);

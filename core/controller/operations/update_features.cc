@@ -105,12 +105,15 @@ wire::UpdateFeaturesResponse update_features(Operation& operation, const wire::U
 // A new cluster has all features at their highest levels, unless ottla.initial.version names a lower one.
 // metadata.version is the first row of the table, because the other records are read at that level.
 void bootstrap(Operation& operation) {
+  const auto initial = operation.node.find(settings::kInitialVersion);
   for (const SupportedFeature& feature : supported_features()) {
     wire::FeatureLevelRecord record;
     record.name = feature.name;
     record.feature_level = feature.last;
-    if (const auto initial = operation.node.find(settings::kInitialVersion); initial && feature.name == kOttlaVersion)
+    if (initial && feature.name == kOttlaVersion)
       record.feature_level = static_cast<int16_t>(std::min<int64_t>(*initial, feature.last));
+    // Releases that have only level 0 do not know these.
+    if (initial == 0 && (feature.name == kShareVersion || feature.name == kStreamsVersion)) continue;
     if (record.feature_level != 0) operation.records.add(record);
   }
 }

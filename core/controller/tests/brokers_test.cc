@@ -79,7 +79,7 @@ TEST_F(Brokers, stay_fenced_until_they_have_read_their_registration) {
   EXPECT_TRUE(broker.fenced);
   EXPECT_EQ(broker.rack, "r1");
   EXPECT_EQ(broker.listener("PLAINTEXT")->port, 9093);
-  ASSERT_EQ(broker.features.size(), 5U);
+  ASSERT_EQ(broker.features.size(), 7U);
   EXPECT_EQ(broker.features[0].name, kMetadataVersion);
   EXPECT_EQ(broker.features[1].name, "group.version");
   EXPECT_EQ(broker.features[2].name, "transaction.version");
@@ -560,7 +560,7 @@ TEST_F(Features, are_finalized_at_one_level) {
     EXPECT_EQ(update("metadata.version", 0, version, 3), ErrorCode::invalid_update_version);
     EXPECT_EQ(update("metadata.version", -1, version), ErrorCode::invalid_update_version);
     EXPECT_EQ(update("transaction.version", 3, version), ErrorCode::invalid_update_version);
-    EXPECT_EQ(update("share.version", 1, version), ErrorCode::invalid_update_version);
+    EXPECT_EQ(update("kraft.version", 1, version), ErrorCode::invalid_update_version);
     EXPECT_EQ(update("", 1, version), ErrorCode::invalid_request);
   }
   EXPECT_EQ(update("metadata.version", 30, 1, 9), ErrorCode::invalid_update_version);
@@ -570,6 +570,8 @@ TEST_F(Features, a_new_cluster_has_all_features_at_their_highest_levels) {
   EXPECT_EQ(cluster.image().feature("metadata.version"), 30);
   EXPECT_EQ(cluster.image().feature("group.version"), 1);
   EXPECT_EQ(cluster.image().feature("transaction.version"), 2);
+  EXPECT_EQ(cluster.image().feature("share.version"), 2);
+  EXPECT_EQ(cluster.image().feature("streams.version"), 1);
   EXPECT_EQ(cluster.image().feature("ottla.version"), highest_ottla_version());
 }
 

@@ -1,5 +1,7 @@
 #include "core/controller/tests/memory_log_testing.h"
 
+#include <algorithm>
+
 #include "core/record/batch_builder.h"
 #include "core/record/batch_patch.h"
 #include "core/record/control_records.h"
@@ -35,8 +37,9 @@ LogResult<std::optional<ReplicatedLog::Records>> MemoryLog::read(Offset offset, 
   ++read_count_;
   BytesBuffer out;
   Offset first = offset;
-  for (const Batch& batch : batches_) {
-    if (batch.last < offset || batch.last >= committed_) continue;
+  for (auto at = std::ranges::lower_bound(batches_, offset, {}, &Batch::last); at != batches_.end(); ++at) {
+    const Batch& batch = *at;
+    if (batch.last >= committed_) break;
     if (!out.empty() && out.size() + batch.bytes.size() > size_max) break;
     if (out.empty()) first = batch.first;
     out.append(batch.bytes);

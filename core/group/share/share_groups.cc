@@ -10,7 +10,6 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kShareGroupIdSizeMax = 255;  // every save repeats it
 constexpr std::string_view kNoSuchShareGroup = "There is no such share group.";
 
 GroupError validate_share_heartbeat(const wire::ShareGroupHeartbeatRequest& request, const GroupReply& client) {
@@ -97,9 +96,9 @@ void ShareGroups::heartbeat(const Heartbeat& request, const GroupClient& client,
 GroupError ShareGroups::check_group_id(std::string_view group, const GroupError& conflict) const {
   if (context_.image->feature(kShareVersion) < share_version::kShareGroups)
     return {ErrorCode::unsupported_version, "Share groups need share.version 1. Run `ottla upgrade finalize`."};
-  if (group.empty() || group.size() > kShareGroupIdSizeMax) {
+  if (group.empty() || group.size() > limits::kShareGroupIdSizeMax) {
     return {ErrorCode::invalid_group_id,
-            "The id of a share group must have 1 to " + std::to_string(kShareGroupIdSizeMax) + " bytes."};
+            "The id of a share group must have 1 to " + std::to_string(limits::kShareGroupIdSizeMax) + " bytes."};
   }
   return conflict;
 }

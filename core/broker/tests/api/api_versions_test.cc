@@ -107,7 +107,7 @@ TEST(ApiVersions, lists_features_with_the_end_of_the_metadata) {
   ASSERT_EQ(response.finalized_features.size(), 1U);
   EXPECT_EQ(response.finalized_features[0].name.view(), "metadata.version");
   EXPECT_EQ(response.finalized_features[0].max_version_level, 30);
-  ASSERT_EQ(response.supported_features.size(), 4U);
+  ASSERT_EQ(response.supported_features.size(), 6U);
   EXPECT_EQ(response.supported_features[0].max_version, 30);
   EXPECT_EQ(response.supported_features[1].name.view(), "group.version");
   EXPECT_EQ(response.supported_features[1].max_version, 1);
