@@ -100,6 +100,23 @@ def test_the_coordinator_reports_the_lag_of_a_group_in_records_and_seconds(fleet
     assert nodes.total(f"ottla_group_lag_seconds{labels}}}") == 0
 
 
+def test_the_lag_of_a_share_group_is_reported_beside_that_of_consumers(fleet):
+    nodes = fleet({"ottla.metrics.lag.interval.ms": 100, "offsets.topic.num.partitions": 1}).start()
+
+    def lags():
+        return [
+            nodes.total(f'ottla_group_lag_records{{group="{group}",topic="jobs"}}') for group in ("audit", "workers")
+        ]
+
+    nodes.run("topic", "create", "jobs", "--partitions", "3")
+    nodes.run("group", "reset", "audit", "jobs", "--to", "earliest")
+    nodes.run("group", "reset", "workers", "jobs", "--to", "earliest", "--share")
+    nodes.run("produce", "jobs", "--key-separator", ":", input="".join(f"{key}:tea\n" for key in range(60)))
+    assert eventually(lambda: lags() == [60, 60])
+    nodes.run("group", "reset", "workers", "jobs", "--to", "latest")
+    assert eventually(lambda: lags() == [60, 0])
+
+
 def test_the_lag_on_a_log_that_nobody_uses_is_reported_after_a_crash(fleet):
     nodes = fleet({"ottla.metrics.lag.interval.ms": 100}, count=1, voter_count=1).start()
     nodes.run("topic", "create", "orders")

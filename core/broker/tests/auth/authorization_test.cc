@@ -17,6 +17,10 @@
 #include "core/wire/messages/30_create_acls.h"
 #include "core/wire/messages/31_delete_acls.h"
 #include "core/wire/messages/51_alter_user_scram_credentials.h"
+#include "core/wire/messages/76_share_group_heartbeat.h"
+#include "core/wire/messages/77_share_group_describe.h"
+#include "core/wire/messages/90_describe_share_group_offsets.h"
+#include "core/wire/messages/91_alter_share_group_offsets.h"
 
 namespace ottla::authorization_test {
 namespace {
@@ -110,6 +114,48 @@ class AuthorizationTest : public testing::Test {
   ConnectionId root = host.connect(ListenerId(0), {"User", "root"});
   ConnectionId alice = host.connect(ListenerId(0), {"User", "alice"});
 };
+
+TEST_F(AuthorizationTest, a_share_group_gives_no_access_to_its_topics) {
+  using Alter = wire::AlterShareGroupOffsetsRequest;
+  const std::vector<wire::String> orders{"orders"};
+  const std::vector<wire::String> groups{"g"};
+  const auto heartbeat = [&](ConnectionId client, int32_t epoch) {
+    const wire::ShareGroupHeartbeatRequest request{"g", "m", epoch, {}, wire::Array<wire::String>(orders)};
+    return code(host.call<wire::ShareGroupHeartbeatResponse>(client, request, 1).error_code);
+  };
+  const auto describe_members = [&] {
+    return code(host.call<wire::ShareGroupDescribeResponse>(alice, wire::ShareGroupDescribeRequest{groups}, 1)
+                    .groups[0]
+                    .error_code);
+  };
+  const auto count_topics = [&] {
+    const std::vector<wire::DescribeShareGroupOffsetsRequest::Group> all{{"g", wire::null}};
+    return host.call<wire::DescribeShareGroupOffsetsResponse>(alice, wire::DescribeShareGroupOffsetsRequest{all}, 1)
+        .groups[0]
+        .topics.size();
+  };
+  const auto reset = [&] {
+    const std::vector<Alter::Partition> partitions{{0, 0}};
+    const std::vector<Alter::Topic> named{{"orders", partitions}};
+    return code(host.call<wire::AlterShareGroupOffsetsResponse>(alice, Alter{"g", named}, 0)
+                    .responses[0]
+                    .partitions[0]
+                    .error_code);
+  };
+  find_coordinator("g");
+  EXPECT_EQ(heartbeat(root, 0), ErrorCode::none);
+  allow(read, "g", ResourceType::group);
+  EXPECT_EQ(heartbeat(alice, 0), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(describe_members(), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(count_topics(), 0U);
+  allow(describe, "orders");
+  EXPECT_EQ(describe_members(), ErrorCode::none);
+  EXPECT_EQ(count_topics(), 1U);
+  EXPECT_EQ(heartbeat(root, -1), ErrorCode::none);
+  EXPECT_EQ(reset(), ErrorCode::topic_authorization_failed);
+  allow(read, "orders");
+  EXPECT_EQ(reset(), ErrorCode::none);
+}
 
 TEST_F(AuthorizationTest, produce_needs_write_and_fetch_needs_read) {
   EXPECT_EQ(produce("orders"), ErrorCode::topic_authorization_failed);
