@@ -48,7 +48,7 @@ SettingValues GroupContext::settings_of(std::string_view group) const {
   return group_setting_values(*image, *node, group);
 }
 
-ConsumerTimeouts GroupContext::consumer_timeouts(std::string_view group) const {
+GroupTimeouts GroupContext::consumer_timeouts(std::string_view group) const {
   const ConfigMap* configs = node == nullptr ? nullptr : image->configs(ConfigResource::Type::group, group);
   if (configs == nullptr) return {settings.consumer_session_timeout, settings.consumer_heartbeat_interval};
   const SettingValues values = settings_of(group);

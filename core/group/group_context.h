@@ -14,8 +14,8 @@
 
 namespace ottla {
 
-// The session timeout and the heartbeat interval of a consumer group.
-struct ConsumerTimeouts {
+// The session timeout and the heartbeat interval of a group.
+struct GroupTimeouts {
   Duration session_timeout;
   Duration heartbeat_interval;
 };
@@ -34,7 +34,7 @@ struct GroupContext {
   // The topics that were created in images that end after `created_after`, each with that end, the oldest first.
   std::deque<std::pair<Offset, std::string>> created_topics = {};
   Offset created_after{0};
-  uint64_t rebalance_count = 0;  // generations of classic groups, and epochs of consumer groups
+  uint64_t rebalance_count = 0;  // generations of classic groups, and epochs of the others
 
   // Replaces `image` by the one after the delta.
   void apply(const MetadataDelta& delta);
@@ -44,7 +44,7 @@ struct GroupContext {
   // The settings of the scope `group`: the group's own values, and the node's where it has none.
   [[nodiscard]] SettingValues settings_of(std::string_view group) const;
   // From the group's own settings; the node's where it has none.
-  [[nodiscard]] ConsumerTimeouts consumer_timeouts(std::string_view group) const;
+  [[nodiscard]] GroupTimeouts consumer_timeouts(std::string_view group) const;
 };
 
 }  // namespace ottla

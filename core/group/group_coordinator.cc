@@ -10,13 +10,25 @@ namespace ottla {
 namespace {
 
 template <class Request>
-Committer committer_of(const Request& request, bool in_transaction, wire::Version version) {
+Committer committer_of(const Request& request, bool in_transaction, wire::Version version, const MetadataImage& image) {
+  const auto all_partitions = [&request, &image](const Committer::PartitionCondition& holds) {
+    for (const auto& topic : request.topics) {
+      const TopicImage* found = find_committed_topic(image, topic);
+      if (found == nullptr) continue;
+      for (const auto& partition : topic.partitions) {
+        const PartitionIndex index(partition.partition_index);
+        if (found->find(index) != nullptr && !holds(*found, index)) return false;
+      }
+    }
+    return true;
+  };
   return {.group = request.group_id.view(),
           .member = request.member_id.view(),
           .instance = request.group_instance_id,
           .generation = request.generation_id_or_member_epoch,
           .in_transaction = in_transaction,
-          .version = version};
+          .version = version,
+          .all_partitions = all_partitions};
 }
 
 }  // namespace
@@ -42,12 +54,12 @@ GroupError GroupCoordinator::check_share_group(std::string_view group) const {
 // --- Offsets
 
 void GroupCoordinator::commit_offsets(const wire::OffsetCommitRequest& request, GroupReplyPtr reply) {
-  const Committer committer = committer_of(request, false, reply->version());
+  const Committer committer = committer_of(request, false, reply->version(), *context_.image);
   commit(request, committer, std::move(reply));
 }
 
 void GroupCoordinator::commit_offsets(const wire::TxnOffsetCommitRequest& request, GroupReplyPtr reply) {
-  const Committer committer = committer_of(request, true, reply->version());
+  const Committer committer = committer_of(request, true, reply->version(), *context_.image);
   commit(request, committer, std::move(reply));
 }
 
@@ -93,6 +105,8 @@ void GroupCoordinator::join(const wire::JoinGroupRequest& request, const GroupCl
     if (!consumers_.is_empty(group)) return consumers_.classic_join(request, client, std::move(reply));
     error = client_error_of_write(consumers_.remove(group));
   }
+  if (error == ErrorCode::none && streams_.has(group) && streams_.is_empty(group))
+    error = client_error_of_write(streams_.remove(group));
   if (error == ErrorCode::none && check_kind(group, classic_)) error = ErrorCode::inconsistent_group_protocol;
   if (error != ErrorCode::none) return send_join_error(writer_, std::move(reply), request.member_id.view(), error);
   classic_.join(request, client, std::move(reply));
@@ -181,8 +195,8 @@ void GroupCoordinator::tick(Instant now, Timestamp wall) {
 Instant GroupCoordinator::next_deadline() const {
   Instant next = Instant::never();
   for (const GroupKind* kind : kinds_) next = std::min(next, kind->next_deadline());
-  const bool may_expire =
-      !hard_state_.offsets.empty() || !hard_state_.classic.empty() || !hard_state_.consumer_groups.empty();
+  const bool may_expire = !hard_state_.offsets.empty() || !hard_state_.classic.empty() ||
+                          !hard_state_.consumers.groups.empty() || !hard_state_.streams.groups.empty();
   return may_expire ? std::min(next, expire_at_) : next;
 }
 

@@ -6,6 +6,7 @@
 //   offsets/committed_offsets.h   committed offsets
 //   classic/classic_groups.h      groups of the classic protocol
 //   consumer/consumer_groups.h    groups of the consumer protocol (KIP-848)
+//   streams/streams_groups.h      groups of Kafka Streams (KIP-1071)
 //   share/share_groups.h          share groups (KIP-932)
 //
 // A group is of one kind at a time (group_kind.h). The coordinator itself does the work that concerns several parts: a group is
@@ -28,6 +29,7 @@
 #include "core/group/offsets/committed_offsets.h"
 #include "core/group/share/share_groups.h"
 #include "core/group/state/group_state.h"
+#include "core/group/streams/streams_groups.h"
 #include "core/wire/messages/16_list_groups.h"
 
 namespace ottla {
@@ -41,9 +43,11 @@ class GroupCoordinator final : public CoordinatorShard {
         offsets_(context, writer, hard_state_),
         classic_(context, writer, hard_state_),
         shares_(context, writer, hard_state_.shares),
-        consumers_(context, writer, hard_state_, [this](std::string_view group, std::string_view leaving) {
-          return downgrade_without(group, leaving);
-        }) {}
+        consumers_(
+            context, writer, hard_state_,
+            [this](std::string_view group, std::string_view leaving) { return downgrade_without(group, leaving); }),
+        streams_(context, writer, hard_state_,
+                 [this](std::string_view group, bool joins) { return claim_for_streams(group, joins); }) {}
 
   // --- Offsets
   void commit_offsets(const wire::OffsetCommitRequest& request, GroupReplyPtr reply);
@@ -59,6 +63,7 @@ class GroupCoordinator final : public CoordinatorShard {
   void leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
   void consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                           GroupReplyPtr reply);
+  [[nodiscard]] StreamsGroups& streams() { return streams_; }
 
   // --- Share groups
   void share_heartbeat(const wire::ShareGroupHeartbeatRequest& request, const GroupClient& client,
@@ -84,6 +89,9 @@ class GroupCoordinator final : public CoordinatorShard {
   }
   void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const {
     consumers_.describe(group, arena, out);
+  }
+  void describe(std::string_view group, wire::Arena& arena, wire::StreamsGroupDescribeResponse::Group& out) const {
+    streams_.describe(group, arena, out);
   }
   // In the order of their ids.
   [[nodiscard]] std::vector<ListedGroup> list() const;
@@ -122,6 +130,7 @@ class GroupCoordinator final : public CoordinatorShard {
 
   // migration.cc
   bool convert_to_consumer_group(const std::string& group);
+  GroupError claim_for_streams(std::string_view group, bool joins);
   bool upgrade(const ClassicGroup& group);
   bool downgrade_without(std::string_view group, std::string_view leaving);
 
@@ -132,7 +141,8 @@ class GroupCoordinator final : public CoordinatorShard {
   ClassicGroups classic_;
   ShareGroups shares_;
   ConsumerGroups consumers_;
-  std::vector<GroupKind*> kinds_{&classic_, &consumers_, &shares_};
+  StreamsGroups streams_;
+  std::vector<GroupKind*> kinds_{&classic_, &consumers_, &streams_, &shares_};
   Instant expire_at_;                         // the next check for expired offsets and groups
   OffsetKey expire_from_ = first_key_of({});  // where that check continues
   wire::Arena arena_;                         // for replay

@@ -32,6 +32,8 @@ struct OffsetUsage {
 struct GroupError {
   ErrorCode error = ErrorCode::none;
   std::string message = {};
+
+  static GroupError invalid(std::string why) { return {ErrorCode::invalid_request, std::move(why)}; }
   explicit operator bool() const { return error != ErrorCode::none; }
 };
 

@@ -2,10 +2,12 @@
 // request, and is sent later: the state that it came from may change in between.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>
 
+#include "core/metadata/image.h"
 #include "core/state_machine/coordinator_shard.h"
 #include "core/wire/codec.h"
 
@@ -49,6 +51,9 @@ struct Committer {
   int32_t generation = -1;  // of the consumer protocol: the member's epoch
   bool in_transaction = false;
   wire::Version version = 0;
+  // Whether a condition holds for all partitions of the request that exist.
+  using PartitionCondition = std::function<bool(const TopicImage& topic, PartitionIndex partition)>;
+  std::function<bool(const PartitionCondition&)> all_partitions;
 
   // It is not a member. Such a client assigns its partitions manually, or is a producer that does not know the member.
   [[nodiscard]] bool is_standalone() const { return generation < 0 && member.empty() && !instance; }

@@ -42,6 +42,7 @@ GroupSettings::GroupSettings(const SettingValues& node)
       initial_delay(duration_of(node, settings::kGroupInitialRebalanceDelayMs)),
       size_max(count(node, settings::kGroupMaxSize)),
       share_size_max(count(node, settings::kGroupShareMaxSize)),
+      streams_size_max(count(node, settings::kGroupStreamsMaxSize)),
       consumer_session_timeout(duration_of(node, settings::kGroupConsumerSessionTimeoutMs)),
       consumer_heartbeat_interval(duration_of(node, settings::kGroupConsumerHeartbeatIntervalMs)),
       consumer_size_max(count(node, settings::kGroupConsumerMaxSize)),

@@ -26,6 +26,7 @@ struct GroupSettings {
   size_t size_max;
 
   size_t share_size_max;
+  size_t streams_size_max;
 
   // The consumer protocol
   Duration consumer_session_timeout;

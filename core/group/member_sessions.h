@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "core/base/time.h"
-#include "core/group/state/consumer_state.h"
+#include "core/group/state/member_state.h"
 
 namespace ottla {
 

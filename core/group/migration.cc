@@ -8,7 +8,7 @@
 // rebalance, because some of them may not have reconciled their target assignment.
 #include "core/group/classic/embedded_protocol.h"
 #include "core/group/group_coordinator.h"
-#include "core/group/state/group_records.h"
+#include "core/group/state/membership_records.h"
 
 namespace ottla {
 
@@ -18,6 +18,12 @@ bool GroupCoordinator::convert_to_consumer_group(const std::string& id) {
   if (!group.members.empty()) return upgrade(group);
   const bool is_unused = group.state == ClassicGroupState::empty && group.pending.empty();
   return (context_.settings.upgrade_enabled || is_unused) && classic_.remove(id) == ErrorCode::none;
+}
+
+// Streams groups have no online migration. A classic group without members gives way, and its offsets stay.
+GroupError GroupCoordinator::claim_for_streams(std::string_view group, bool joins) {
+  if (joins && classic_.has(group) && classic_.is_empty(group)) return {classic_.remove(group)};
+  return check_kind(group, streams_);
 }
 
 bool GroupCoordinator::upgrade(const ClassicGroup& group) {
@@ -40,29 +46,30 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
       return false;
     }
     const MemberKeyView key(id, member_id);
-    add_consumer_member(records, key,
-                        {.instance = member.instance,
-                         .rack = subscription->rack,
-                         .client_id = member.client_id,
-                         .client_host = member.client_host,
-                         .topics = subscription->topics,
-                         .pattern = std::nullopt,
-                         .rebalance_timeout = member.rebalance_timeout,
-                         .assignor = std::nullopt,
-                         .classic = ClassicMemberMetadata{member.session_timeout, member.protocols}});
-    add_consumer_target_member(records, key, *assignment);
+    add_member(records, key,
+               ConsumerMember{.instance = member.instance,
+                              .rack = subscription->rack,
+                              .client_id = member.client_id,
+                              .client_host = member.client_host,
+                              .topics = subscription->topics,
+                              .pattern = std::nullopt,
+                              .rebalance_timeout = member.rebalance_timeout,
+                              .assignor = std::nullopt,
+                              .classic = ClassicMemberMetadata{member.session_timeout, member.protocols}});
+    add_target(records, key, *assignment);
     // A cooperative member revokes partitions only when it has received its new assignment, and then it rejoins.
     const Partitions revoking = difference(subscription->owned, *assignment);
-    using State = CurrentAssignment::State;
-    add_current_assignment(records, key,
-                           {.epoch = group.generation,
-                            .previous_epoch = group.generation,
-                            .state = revoking.empty() ? State::stable : State::unrevoked,
-                            .assigned = *assignment,
-                            .revoking = revoking});
+    using State = ReconciliationState;
+    add_current_assignment(
+        records, key,
+        CurrentAssignment<AssignedPartition>{.epoch = group.generation,
+                                             .previous_epoch = group.generation,
+                                             .state = revoking.empty() ? State::stable : State::unrevoked,
+                                             .assigned = *assignment,
+                                             .revoking = revoking});
   }
-  add_consumer_group(records, id, {.epoch = group.generation, .metadata_hash = 0});
-  add_consumer_target(records, id, {.epoch = group.generation, .computed_at = wall_});
+  add_group(records, id, ConsumerGroup{.epoch = group.generation, .metadata_hash = 0});
+  add_target_metadata<ConsumerState>(records, id, {.epoch = group.generation, .computed_at = wall_});
   if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write that a group changes to the consumer protocol",
                         {{"group", id}, {"why", error_name(error)}});
@@ -77,7 +84,7 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
 bool GroupCoordinator::downgrade_without(std::string_view group, std::string_view leaving) {
   if (!context_.settings.downgrade_enabled || !consumers_.has_only_classic_members_except(group, leaving)) return false;
   std::vector<ClassicMember> members;
-  hard_state_.consumer_members.for_each_from(
+  hard_state_.consumers.members.for_each_from(
       MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& was) {
         if (key.group != group) return false;
         if (key.member == leaving) return true;
@@ -92,7 +99,7 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
         member.expires = now_ + member.session_timeout;
         // Its target may lack partitions that it still owns. If the group is soon upgraded again, nobody else may get
         // those.
-        const CurrentAssignment* current = hard_state_.current_assignments.find(key);
+        const auto* current = hard_state_.consumers.assignments.find(key);
         const auto subscription =
             member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
         if (current != nullptr) {
@@ -101,12 +108,12 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
         }
         return true;
       });
-  const int32_t epoch = hard_state_.consumer_groups.find(group)->epoch;
+  const int32_t epoch = hard_state_.consumers.groups.find(group)->epoch;
   std::optional<ClassicGroup> made = ClassicGroup::of_members(std::string(group), epoch, std::move(members), wall_);
   if (!made || made->members.size() > context_.settings.size_max) return false;
 
   CoordinatorRecords records;
-  consumers_.add_all_tombstones(records, group);
+  consumers_.add_tombstones(records, group);
   add_classic_group(records, group, made->record());
   if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write that a group changes to the classic protocol",

@@ -35,6 +35,11 @@ void describe_groups_of_kind(Services& services, RequestContextPtr context, cons
     } else {
       groups[i].error_code = static_cast<int16_t>(access.error);
     }
+    if constexpr (requires { request.include_topology_description; }) {
+      constexpr int8_t kNotStored = 1;
+      if (request.include_topology_description && groups[i].error_code == 0)
+        groups[i].topology_description_status = kNotStored;
+    }
     if (request.include_authorized_operations && groups[i].error_code == 0)
       groups[i].authorized_operations = auth.authorized_operations(ResourceType::group, names[i].view());
   }

@@ -92,9 +92,8 @@ bool is_offset_topic_authorized(const RequestAuthorizer& auth, AclOperation oper
 // `operation` on the group.
 template <class M, AclOperation operation = AclOperation::read>
 struct SingleGroupHandler {
-  using Act = void (*)(GroupCoordinator& coordinator, const M& request, RequestContext& context, GroupReplyPtr reply);
-
-  template <Act act, GroupErrorResponder<M> refuse>
+  // `act` takes the coordinator, the request, its context and the reply, and then the services if it needs them.
+  template <auto act, GroupErrorResponder<M> refuse>
   static void handle(Services& services, RequestContextPtr context, const M& request, bool last_attempt) {
     const GroupCoordinators::Access access =
         RequestAuthorizer(services, *context).find_group(operation, request.group_id.view());
@@ -103,8 +102,12 @@ struct SingleGroupHandler {
     }
     if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
     RequestContext& kept = *context;
-    act(*access.coordinator, request, kept,
-        std::make_unique<RequestReply<M>>(services, std::move(context), request, refuse));
+    GroupReplyPtr reply = std::make_unique<RequestReply<M>>(services, std::move(context), request, refuse);
+    if constexpr (std::is_invocable_v<decltype(act), GroupCoordinator&, const M&, RequestContext&, GroupReplyPtr>) {
+      act(*access.coordinator, request, kept, std::move(reply));
+    } else {
+      act(*access.coordinator, request, kept, std::move(reply), services);
+    }
   }
 };
 

@@ -240,6 +240,19 @@ void write_repair_metrics(std::string& text, const Services& services, const Aut
            recovery.value());
 }
 
+void write_streams_group_metrics(PrometheusPage& page, const Services& services) {
+  std::vector<ListedGroup> groups;
+  for (const GroupCoordinators::Access& access : services.groups->all()) {
+    if (access.coordinator != nullptr) access.coordinator->streams().list(groups);
+  }
+  page.describe("ottla_streams_groups", "gauge",
+                "Streams groups that this node coordinates. The topics of a NotReady one are missing or do not fit.");
+  for (const std::string_view state : {"Empty", "NotReady", "Assigning", "Reconciling", "Stable"}) {
+    page.value("ottla_streams_groups", PrometheusPage::label("state", state),
+               std::ranges::count(groups, state, &ListedGroup::state));
+  }
+}
+
 void write_coordinator_metrics(std::string& text, const Services& services, const GroupLagMonitor::Result& lags) {
   using Lag = GroupLagMonitor::Lag;
   PrometheusPage page(text);
@@ -256,6 +269,7 @@ void write_coordinator_metrics(std::string& text, const Services& services, cons
     each("ottla_group_partition_lag_records", "The lag of a group in one partition.", lags.partitions, &Lag::records);
   page.one("ottla_group_rebalances_total", "counter", "Rebalances of the groups that this node coordinates.",
            services.groups->rebalance_count());
+  write_streams_group_metrics(page, services);
 
   size_t open_count = 0;
   Duration oldest;

@@ -35,6 +35,10 @@ class ClientThrottle {
   void charge_mutations(size_t partition_count);
   // Makes the connection wait for that debt. Returns whether there is any.
   bool wait_for_mutations() { return wait_for(QuotaType::mutation); }
+  // For mutations that end after their request. Null without such a quota.
+  [[nodiscard]] std::shared_ptr<QuotaBucket> mutation_bucket() const {
+    return buckets_[static_cast<size_t>(QuotaType::mutation)];
+  }
 
   // The most that a fetch should return to the request's client, so that it does not wait long afterwards.
   static int64_t fetch_size_max(const RequestContext& context);

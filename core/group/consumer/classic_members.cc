@@ -23,11 +23,14 @@ void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const G
   if (requires_known_member_id(request, reply->version())) {
     return send_join_error(writer_, std::move(reply), new_id, ErrorCode::member_id_required);
   }
-  MemberUpdate update;
+  Update update;
   update.client = reply.get();
   if (const ErrorCode error = apply_classic_join(request, client, new_id, update); error != ErrorCode::none) {
     return send_join_error(writer_, std::move(reply), request.member_id.view(), error);
   }
+  // The member has to sync within its rebalance timeout.
+  sessions_.cancel_rebalance_timeout({update.group, update.id});
+  sessions_.start_rebalance_timeout({update.group, update.id}, now_ + update.member.rebalance_timeout);
   const bool is_static = !request.group_instance_id.is_null();
   wire::JoinGroupResponse response;
   response.generation_id = update.current.epoch;
@@ -40,18 +43,17 @@ void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const G
 }
 
 ErrorCode ConsumerGroups::apply_classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
-                                             std::string_view new_id, MemberUpdate& update) {
+                                             std::string_view new_id, Update& update) {
   if (!supports_protocols(request.group_id.view(), request)) return ErrorCode::inconsistent_group_protocol;
   const auto subscription = read_subscription(request.protocols[0].metadata.view().text(), *context_.image);
   if (!subscription) return ErrorCode::inconsistent_group_protocol;
   update.group = request.group_id.view();
-  load_group_epoch(update);
   if (const ErrorCode error = find_classic_member(request, new_id, update); error != ErrorCode::none) return error;
   // It was a member until its session timed out. Others may own its partitions now, so it has to begin with none.
   if (update.old_member == nullptr && !request.member_id.empty() && !subscription->owned.empty()) {
     return ErrorCode::unknown_member_id;
   }
-  update.old_assignment = update.current;
+  update.owned = subscription->owned;
 
   ConsumerMember& member = update.member;
   if (request.group_instance_id) member.instance = std::string(request.group_instance_id->view());
@@ -67,7 +69,7 @@ ErrorCode ConsumerGroups::apply_classic_join(const wire::JoinGroupRequest& reque
   for (const auto& protocol : request.protocols) {
     classic.protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view().text())});
   }
-  return update_assignment(update, subscription->owned);
+  return update_assignment(update);
 }
 
 // The member must have a protocol that every other classic member supports too.
@@ -75,7 +77,7 @@ bool ConsumerGroups::supports_protocols(std::string_view group, const wire::Join
   if (request.protocol_type != "consumer") return false;
   return std::any_of(request.protocols.begin(), request.protocols.end(), [&](const auto& offered) {
     bool all = true;
-    hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
+    state_.members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
       if (key.group != group) return false;
       if (!member.classic || key.member == request.member_id.view()) return true;
       const auto& protocols = member.classic->protocols;
@@ -88,59 +90,33 @@ bool ConsumerGroups::supports_protocols(std::string_view group, const wire::Join
 }
 
 ErrorCode ConsumerGroups::find_classic_member(const wire::JoinGroupRequest& request, std::string_view new_id,
-                                              MemberUpdate& update) const {
+                                              Update& update) const {
   const bool is_new = request.member_id.empty();
   update.id = is_new ? new_id : request.member_id.view();
-  if (request.group_instance_id) {
-    const std::string* static_member_id = static_member(update.group, request.group_instance_id->view());
-    if (static_member_id == nullptr && !is_new) return ErrorCode::unknown_member_id;
-    if (static_member_id != nullptr && *static_member_id != update.id) {
-      if (!is_new) return ErrorCode::fenced_instance_id;
-      replace_static_member(update, *static_member_id);
-      return ErrorCode::none;
-    }
+  if (!is_new) {
+    if (const GroupError failure = check_instance({update.group, update.id}, request.group_instance_id))
+      return failure.error;
+  } else if (request.group_instance_id) {
+    if (const std::string* holder = static_member(update.group, *request.group_instance_id)) update.replaced = *holder;
   }
-  const MemberKeyView key(update.group, update.id);
-  update.old_member = hard_state_.consumer_members.find(key);
-  if (update.old_member == nullptr) {
-    const bool is_full = member_count(update.group) >= context_.settings.consumer_size_max;
-    return is_full ? ErrorCode::group_max_size_reached : ErrorCode::none;
-  }
-  update.member = *update.old_member;
-  if (const CurrentAssignment* current = hard_state_.current_assignments.find(key)) update.current = *current;
-  return ErrorCode::none;
+  return load_member(update) ? ErrorCode::none : ErrorCode::group_max_size_reached;
 }
 
 // --- SyncGroup and Heartbeat
 
-ErrorCode ConsumerGroups::check_classic_member(std::string_view group, std::string_view member,
-                                               const wire::Nullable<wire::String>& instance, int32_t generation) const {
-  if (instance) {
-    const std::string* static_member_id = static_member(group, instance->view());
-    if (static_member_id == nullptr) return ErrorCode::unknown_member_id;
-    if (*static_member_id != member) return ErrorCode::fenced_instance_id;
-  }
-  const ConsumerMember* known = hard_state_.consumer_members.find(MemberKeyView(group, member));
-  const CurrentAssignment* current = hard_state_.current_assignments.find(MemberKeyView(group, member));
-  if (known == nullptr || !known->classic || current == nullptr) return ErrorCode::unknown_member_id;
-  return current->epoch == generation ? ErrorCode::none : ErrorCode::illegal_generation;
-}
-
-// The member must rejoin. Its rebalance timeout runs from the first REBALANCE_IN_PROGRESS that it gets.
-void ConsumerGroups::schedule_join_timeout(std::string_view group, std::string_view member) {
-  Session& session = soft_state_.sessions[MemberKey(MemberKeyView(group, member))];
-  if (session.rebalance_deadline != Instant::never()) return;
-  session.rebalance_deadline =
-      now_ + hard_state_.consumer_members.find(MemberKeyView(group, member))->rebalance_timeout;
-  schedule(session);
+ErrorCode ConsumerGroups::check_classic_member(const MemberKeyView& key, const wire::Nullable<wire::String>& instance,
+                                               int32_t generation) const {
+  if (const GroupError failure = check_instance(key, instance)) return failure.error;
+  const ConsumerMember* known = state_.members.find(key);
+  if (known == nullptr || !known->classic) return ErrorCode::unknown_member_id;
+  return assignment_of(key).epoch == generation ? ErrorCode::none : ErrorCode::illegal_generation;
 }
 
 ErrorCode ConsumerGroups::check_sync(const wire::SyncGroupRequest& request) const {
-  const std::string_view group = request.group_id.view();
-  const std::string_view id = request.member_id.view();
-  const ErrorCode error = check_classic_member(group, id, request.group_instance_id, request.generation_id);
+  const MemberKeyView key(request.group_id.view(), request.member_id.view());
+  const ErrorCode error = check_classic_member(key, request.group_instance_id, request.generation_id);
   if (error != ErrorCode::none) return error;
-  const auto& protocols = hard_state_.consumer_members.find(MemberKeyView(group, id))->classic->protocols;
+  const auto& protocols = state_.members.find(key)->classic->protocols;
   if (protocols.empty() || differs(request.protocol_type, "consumer") ||
       differs(request.protocol_name, protocols.front().name)) {
     return ErrorCode::inconsistent_group_protocol;
@@ -149,22 +125,20 @@ ErrorCode ConsumerGroups::check_sync(const wire::SyncGroupRequest& request) cons
 }
 
 void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply) {
-  const std::string_view group = request.group_id.view();
-  const std::string_view id = request.member_id.view();
+  const MemberKeyView key(request.group_id.view(), request.member_id.view());
   if (const ErrorCode error = check_sync(request); error != ErrorCode::none) {
     return send_sync_error(writer_, std::move(reply), error);
   }
-  const ConsumerMember& member = *hard_state_.consumer_members.find(MemberKeyView(group, id));
-  const CurrentAssignment& current = *hard_state_.current_assignments.find(MemberKeyView(group, id));
+  const ConsumerMember& member = *state_.members.find(key);
+  const Assignment& current = assignment_of(key);
   // A member that has to revoke partitions has joined already. It rejoins when it has revoked them.
-  const bool is_behind = hard_state_.consumer_groups.find(group)->epoch > current.epoch;
-  if (is_behind && current.state != CurrentAssignment::State::unrevoked) {
-    schedule_join_timeout(group, id);
+  const bool is_behind = state_.groups.find(key.group)->epoch > current.epoch;
+  if (is_behind && current.state != ReconciliationState::unrevoked) {
+    sessions_.start_rebalance_timeout(key, now_ + member.rebalance_timeout);
     return send_sync_error(writer_, std::move(reply), ErrorCode::rebalance_in_progress);
   }
-  Session& session = soft_state_.sessions[MemberKey(MemberKeyView(group, id))];
-  session = {.expires = now_ + member.classic->session_timeout};
-  schedule(session);
+  sessions_.renew(key, now_ + member.classic->session_timeout);
+  sessions_.cancel_rebalance_timeout(key);
 
   const ClassicMemberMetadata::Protocol& protocol = member.classic->protocols.front();
   const auto subscription = read_subscription(protocol.metadata, *context_.image);
@@ -178,55 +152,52 @@ void ConsumerGroups::classic_sync(const wire::SyncGroupRequest& request, GroupRe
 }
 
 // The member must rejoin when the group has a newer epoch, when it has to revoke partitions, and when partitions that
-// it waits for have been released.
+// it waits for have been released. Its rebalance timeout runs from the first REBALANCE_IN_PROGRESS that it gets.
 void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply) {
-  const std::string_view group = request.group_id.view();
-  const std::string_view id = request.member_id.view();
-  if (const ErrorCode error = check_classic_member(group, id, request.group_instance_id, request.generation_id);
+  const MemberKeyView key(request.group_id.view(), request.member_id.view());
+  if (const ErrorCode error = check_classic_member(key, request.group_instance_id, request.generation_id);
       error != ErrorCode::none) {
     return send_heartbeat_response(writer_, std::move(reply), error);
   }
-  const ConsumerMember& member = *hard_state_.consumer_members.find(MemberKeyView(group, id));
-  const CurrentAssignment& current = *hard_state_.current_assignments.find(MemberKeyView(group, id));
-  Session& session = soft_state_.sessions[MemberKey(MemberKeyView(group, id))];
-  session.expires = now_ + member.classic->session_timeout;
-  schedule(session);
-  const bool is_behind = hard_state_.consumer_groups.find(group)->epoch > current.epoch;
-  const bool may_have_more =
-      current.state == CurrentAssignment::State::unreleased && !waits_on_unreleased_partitions(group, id);
-  const bool must_rejoin = is_behind || current.state == CurrentAssignment::State::unrevoked || may_have_more;
-  if (must_rejoin) schedule_join_timeout(group, id);
+  const ConsumerMember& member = *state_.members.find(key);
+  const Assignment& current = assignment_of(key);
+  sessions_.renew(key, now_ + member.classic->session_timeout);
+  const bool is_behind = state_.groups.find(key.group)->epoch > current.epoch;
+  const bool may_have_more = current.state == ReconciliationState::unreleased &&
+                             unreleased(difference(target_of(key), current.assigned), key, member).empty();
+  const bool must_rejoin = is_behind || current.state == ReconciliationState::unrevoked || may_have_more;
+  if (must_rejoin) sessions_.start_rebalance_timeout(key, now_ + member.rebalance_timeout);
   send_heartbeat_response(writer_, std::move(reply), must_rejoin ? ErrorCode::rebalance_in_progress : ErrorCode::none);
 }
 
 // --- LeaveGroup
 
+// A downgrade comes last, or the request's other members would not be found here any more.
 void ConsumerGroups::classic_leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply) {
-  const auto response =
-      build_leave_group_response(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
-        return remove_classic_member(request.group_id.view(), leaving);
-      });
+  const std::string_view group = request.group_id.view();
+  const bool had_only_classic_members = has_only_classic_members_except(group, {});
+  const auto response = build_leave_group_response(
+      request, *reply, [&](const auto& leaving) { return remove_leaving_member(group, leaving); });
+  if (!had_only_classic_members) (void)downgrade_(group, {});
   respond_with(response, writer_, std::move(reply));
 }
 
-ErrorCode ConsumerGroups::remove_classic_member(std::string_view group,
+ErrorCode ConsumerGroups::remove_leaving_member(std::string_view group,
                                                 const wire::LeaveGroupRequest::Member& leaving) {
   std::string id(leaving.member_id.view());
-  if (leaving.group_instance_id) {
-    const std::string* static_member_id = static_member(group, leaving.group_instance_id->view());
-    if (static_member_id == nullptr) return ErrorCode::unknown_member_id;
-    if (!id.empty() && *static_member_id != id) return ErrorCode::fenced_instance_id;
-    id = *static_member_id;
+  if (id.empty() && leaving.group_instance_id) {
+    if (const std::string* holder = static_member(group, *leaving.group_instance_id)) id = *holder;
   }
-  const ConsumerMember* member = hard_state_.consumer_members.find(MemberKeyView(group, id));
-  if (member == nullptr || !member->classic) return ErrorCode::unknown_member_id;
-  return remove(group, id) ? ErrorCode::none : ErrorCode::coordinator_not_available;
+  const MemberKeyView key(group, id);
+  if (const GroupError failure = check_instance(key, leaving.group_instance_id)) return failure.error;
+  if (state_.members.find(key) == nullptr) return ErrorCode::unknown_member_id;
+  return ReconcilingGroups::remove_member(key) ? ErrorCode::none : ErrorCode::coordinator_not_available;
 }
 
 bool ConsumerGroups::has_only_classic_members_except(std::string_view group, std::string_view leaving) const {
   size_t others = 0;
   bool only = true;
-  hard_state_.consumer_members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
+  state_.members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
     if (key.group != group) return false;
     if (key.member == leaving) {
       only = !member.classic;  // a classic member that leaves causes no downgrade

@@ -1,9 +1,8 @@
-// The target assignment, and the reconciliation of each member's current assignment with it.
+// The target assignment of a consumer group.
 #include <algorithm>
 
 #include "core/assignor/assignor.h"
 #include "core/group/consumer/consumer_groups.h"
-#include "core/group/state/group_records.h"
 
 namespace ottla {
 namespace {
@@ -95,93 +94,15 @@ std::string preferred_assignor(const std::map<std::string, size_t>& votes, const
 
 }  // namespace
 
-// Computes the target assignment of the whole group, with the updated member, and returns that member's part.
-Partitions ConsumerGroups::compute_target_assignment(MemberUpdate& update) {
+std::vector<Partitions> ConsumerGroups::assign(const Update& update) const {
   AssignorInput input(*context_.image, subscribed(update));
-  std::vector<std::string> ids;
   std::map<std::string, size_t> votes;
-  const auto add = [&](const std::string& id, const ConsumerMember& member, std::string_view stored_id) {
-    const Partitions* target = hard_state_.member_targets.find(MemberKeyView(update.group, stored_id));
+  for (const auto& [id, member, target] : assignees(update)) {
     const auto matched = member.pattern ? update.patterns.find(*member.pattern) : update.patterns.end();
-    input.add(id, member, matched == update.patterns.end() ? nullptr : &matched->second,
-              target == nullptr ? Partitions() : *target);
-    ids.push_back(id);
+    input.add(id, member, matched == update.patterns.end() ? nullptr : &matched->second, target);
     if (member.assignor) ++votes[*member.assignor];
-  };
-  hard_state_.consumer_members.for_each_from(MemberKeyView(update.group, {}),
-                                             [&](const MemberKey& key, const auto& member) {
-                                               if (key.group != update.group) return false;
-                                               if (!update.has_id(key.member)) add(key.member, member, key.member);
-                                               return true;
-                                             });
-  add(update.id, update.member, update.stored_id());
-
-  const std::vector<Partitions> assignments =
-      input.assign(preferred_assignor(votes, context_.settings.consumer_assignors.front()));
-  for (size_t i = 0; i < ids.size(); ++i) {
-    const MemberKeyView key(update.group, ids[i]);
-    const Partitions* known = hard_state_.member_targets.find(key);
-    if (known == nullptr || *known != assignments[i]) add_consumer_target_member(update.records, key, assignments[i]);
   }
-  add_consumer_target(update.records, update.group, {.epoch = update.group_epoch, .computed_at = wall_});
-  return assignments.back();
-}
-
-void ConsumerGroups::reconcile(MemberUpdate& update, const Partitions& target, int32_t target_epoch,
-                               const std::optional<Partitions>& owned) const {
-  const CurrentAssignment& current = update.current;
-  if (current.state == CurrentAssignment::State::stable && current.epoch == target_epoch) return;
-  // The member has not acknowledged its revocation yet.
-  const bool revokes = current.state == CurrentAssignment::State::unrevoked &&
-                       (!owned || !intersection(*owned, current.revoking).empty());
-  if (revokes && current.epoch != 0) return;
-  CurrentAssignment after = next_assignment(update, target, target_epoch, owned);
-  if (after.epoch != current.epoch) after.previous_epoch = current.epoch;
-  update.current = std::move(after);
-}
-
-// One step of the reconciliation. First the member revokes what is not in its target, then it gets the partitions that
-// no other member owns.
-CurrentAssignment ConsumerGroups::next_assignment(const MemberUpdate& update, const Partitions& target,
-                                                  int32_t target_epoch, const std::optional<Partitions>& owned) const {
-  CurrentAssignment after = update.current;
-  after.assigned = intersection(update.current.assigned, target);
-  const Partitions to_revoke = difference(update.current.assigned, after.assigned);
-  if (!to_revoke.empty() && (!owned || !intersection(*owned, to_revoke).empty())) {
-    after.state = CurrentAssignment::State::unrevoked;
-    after.revoking = to_revoke;
-    return after;
-  }
-  const Partitions wanted = difference(target, after.assigned);
-  const Partitions held =
-      owned_by_others(wanted, update.group, [&](std::string_view member) { return update.has_id(member); });
-  after.assigned = union_of(after.assigned, difference(wanted, held));
-  after.revoking.clear();
-  after.epoch = target_epoch;
-  after.state = held.empty() ? CurrentAssignment::State::stable : CurrentAssignment::State::unreleased;
-  return after;
-}
-
-Partitions ConsumerGroups::owned_by_others(const Partitions& wanted, std::string_view group,
-                                           const std::function<bool(std::string_view)>& is_member) const {
-  Partitions held;
-  if (wanted.empty()) return held;
-  hard_state_.current_assignments.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& other) {
-    if (key.group != group) return false;
-    if (is_member(key.member)) return true;
-    held = union_of(held, intersection(wanted, other.assigned));
-    held = union_of(held, intersection(wanted, other.revoking));
-    return true;
-  });
-  return held;
-}
-
-bool ConsumerGroups::waits_on_unreleased_partitions(std::string_view group, std::string_view member) const {
-  const CurrentAssignment& current = *hard_state_.current_assignments.find(MemberKeyView(group, member));
-  const Partitions* target = hard_state_.member_targets.find(MemberKeyView(group, member));
-  if (target == nullptr) return false;
-  const Partitions wanted = difference(*target, current.assigned);
-  return !owned_by_others(wanted, group, [&](std::string_view other) { return other == member; }).empty();
+  return input.assign(preferred_assignor(votes, context_.settings.consumer_assignors.front()));
 }
 
 }  // namespace ottla

@@ -7,14 +7,6 @@
 #include "core/group/state/group_records.h"
 
 namespace ottla {
-namespace {
-
-template <class Topic>
-const TopicImage* find_topic(const MetadataImage& image, const Topic& request) {
-  return request.topic_id.is_zero() ? image.find_topic(request.name.view()) : image.find_topic(request.topic_id);
-}
-
-}  // namespace
 
 void CommittedOffsets::commit(const wire::OffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall,
                               GroupReplyPtr reply) {
@@ -38,7 +30,7 @@ void CommittedOffsets::commit(const Request& request, ErrorCode validation_error
   CoordinatorRecords records;
   std::vector<ErrorCode> errors;  // one for each partition, in the order of the request
   for (const auto& topic : request.topics) {
-    const TopicImage* image = find_topic(*context_.image, topic);
+    const TopicImage* image = find_committed_topic(*context_.image, topic);
     const std::string_view name = image == nullptr ? topic.name.view() : std::string_view(image->name);
     const bool is_authorized = name.empty() || reply->is_topic_authorized(GroupReply::TopicUse::offsets, name);
     for (const auto& partition : topic.partitions) {

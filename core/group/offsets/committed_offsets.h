@@ -20,6 +20,12 @@
 
 namespace ottla {
 
+// A commit names a topic by its id or by its name.
+template <class Topic>
+const TopicImage* find_committed_topic(const MetadataImage& image, const Topic& request) {
+  return request.topic_id.is_zero() ? image.find_topic(request.name.view()) : image.find_topic(request.topic_id);
+}
+
 class CommittedOffsets {
  public:
   CommittedOffsets(const GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state)

@@ -29,18 +29,4 @@ void add_offset_tombstone(CoordinatorRecords& records, const OffsetKeyView& key)
 void add_classic_group(CoordinatorRecords& records, std::string_view id, const ClassicGroupRecord& group);
 void add_classic_tombstone(CoordinatorRecords& records, std::string_view id);
 
-// --- Consumer groups
-void add_consumer_group(CoordinatorRecords& records, std::string_view group, const ConsumerGroup& value);
-void add_consumer_target(CoordinatorRecords& records, std::string_view group, const TargetAssignmentMetadata& value);
-void add_consumer_member(CoordinatorRecords& records, const MemberKeyView& key, const ConsumerMember& value);
-void add_consumer_target_member(CoordinatorRecords& records, const MemberKeyView& key, const Partitions& partitions);
-void add_current_assignment(CoordinatorRecords& records, const MemberKeyView& key, const CurrentAssignment& value);
-void add_consumer_pattern(CoordinatorRecords& records, const PatternKeyView& key, const ConsumerPattern& value);
-void add_consumer_group_tombstone(CoordinatorRecords& records, std::string_view group);
-void add_consumer_target_tombstone(CoordinatorRecords& records, std::string_view group);
-void add_consumer_member_tombstone(CoordinatorRecords& records, const MemberKeyView& key);
-void add_consumer_target_member_tombstone(CoordinatorRecords& records, const MemberKeyView& key);
-void add_current_assignment_tombstone(CoordinatorRecords& records, const MemberKeyView& key);
-void add_consumer_pattern_tombstone(CoordinatorRecords& records, const PatternKeyView& key);
-
 }  // namespace ottla

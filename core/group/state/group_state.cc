@@ -5,11 +5,11 @@
 #include <string>
 #include <utility>
 
+#include "core/group/state/membership_records.h"
 #include "core/group/state/record_replay.h"
 #include "core/wire/codec.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/records/classic_group.h"
-#include "core/wire/records/consumer_group.h"
 #include "core/wire/records/group_offsets.h"
 
 namespace ottla {
@@ -69,7 +69,7 @@ bool GroupState::replay(const ReplayedRecord& record, wire::Arena& arena) {
     return value.has_value();
   }
   const auto commit = decode_as<wire::OffsetCommitKey>(*key, arena);
-  if (!commit) return shares.replay(*key, record, arena) || replay_consumer(*key, record, arena);
+  if (!commit) return shares.replay(*key, record, arena) || replay_reconciling(*key, record, arena);
   const OffsetKeyView at(commit->group, commit->topic, PartitionIndex(commit->partition));
   if (!record.value) {
     offsets.erase(at);
@@ -196,102 +196,62 @@ std::optional<std::string> GroupState::first_group_from(const std::string& from)
   offsets.for_each_from(first_key_of(from),
                         [&](const OffsetKey& key, const auto& value) { return take(key.group, value); });
   classic.for_each_from(from, take);
-  consumer_groups.for_each_from(from, take);
+  consumers.groups.for_each_from(from, take);
+  streams.groups.for_each_from(from, take);
   return first;
 }
 
-// --- The six record types of a consumer group
+// --- Consumer groups and streams groups
 
 namespace {
 
-template <class Topics>
-Partitions partitions_in(const Topics& topics) {
-  Partitions partitions;
-  for (const auto& topic : topics) {
-    for (const int32_t index : topic.partitions) partitions.push_back({topic.topic_id, PartitionIndex(index)});
-  }
-  std::sort(partitions.begin(), partitions.end());
-  return partitions;
-}
+struct RecordReplay {
+  const wire::RecordEnvelope& key;
+  const ReplayedRecord& record;
+  wire::Arena& arena;
 
-ConsumerMember member_in(const wire::ConsumerGroupMemberMetadataValue& value) {
-  ConsumerMember member{.instance = owned(value.instance_id),
-                        .rack = owned(value.rack_id),
-                        .client_id = std::string(value.client_id.view()),
-                        .client_host = std::string(value.client_host.view()),
-                        .topics = {},
-                        .pattern = owned(value.subscribed_topic_regex),
-                        .rebalance_timeout = Duration::from_ms(value.rebalance_timeout_ms),
-                        .assignor = owned(value.server_assignor),
-                        .classic = std::nullopt};
-  for (const wire::String& topic : value.subscribed_topic_names) member.topics.emplace_back(topic.view());
-  std::sort(member.topics.begin(), member.topics.end());
-  if (member.pattern == "") member.pattern.reset();
-  if (value.classic_member_metadata) {
-    ClassicMemberMetadata& classic = member.classic.emplace();
-    classic.session_timeout = Duration::from_ms(value.classic_member_metadata->session_timeout_ms);
-    for (const auto& protocol : value.classic_member_metadata->supported_protocols) {
-      classic.protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view().text())});
+  // False: the record is of another type, or cannot be read.
+  template <class K, class V, class Map>
+  bool into(Map& map) const {
+    return replay_kind<K, V>(key, record, arena, map, map_key<K>, map_value<V>) == true;
+  }
+  template <class State, class Types = MembershipRecordTypes<State>>
+  bool into_any_of(State& state) const {
+    return into<typename Types::GroupKey, typename Types::GroupValue>(state.groups) ||
+           into<typename Types::TargetMetadataKey, typename Types::TargetMetadataValue>(state.target_metadata) ||
+           into<typename Types::MemberKey, typename Types::MemberValue>(state.members) ||
+           into<typename Types::TargetKey, typename Types::TargetValue>(state.targets) ||
+           into<typename Types::AssignmentKey, typename Types::AssignmentValue>(state.assignments);
+  }
+
+  template <class K>
+  static auto map_key(const K& of) {
+    if constexpr (requires { of.member_id; }) {
+      return MemberKeyView(of.group_id, of.member_id);
+    } else if constexpr (requires { of.regular_expression; }) {
+      return PatternKeyView(of.group_id, of.regular_expression);
+    } else {
+      return of.group_id.view();
     }
   }
-  return member;
-}
-
-ConsumerPattern pattern_in(const wire::ConsumerGroupRegularExpressionValue& value) {
-  ConsumerPattern pattern{.topics = {}, .image_end = Offset(value.version), .at = Timestamp::from_ms(value.timestamp)};
-  for (const wire::String& topic : value.topics) pattern.topics.emplace_back(topic.view());
-  std::sort(pattern.topics.begin(), pattern.topics.end());
-  return pattern;
-}
-
-CurrentAssignment current_in(const wire::ConsumerGroupCurrentMemberAssignmentValue& value) {
-  return {.epoch = value.member_epoch,
-          .previous_epoch = value.previous_member_epoch,
-          .state = static_cast<CurrentAssignment::State>(value.state),
-          .assigned = partitions_in(value.assigned_partitions),
-          .revoking = partitions_in(value.partitions_pending_revocation)};
-}
+  template <class V>
+  static auto map_value(const V& value) {
+    if constexpr (requires { value.assignment_timestamp; }) {
+      return TargetAssignmentMetadata{value.assignment_epoch, Timestamp::from_ms(value.assignment_timestamp)};
+    } else {
+      return read_value(value);
+    }
+  }
+};
 
 }  // namespace
 
-bool GroupState::replay_consumer(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena) {
-  const auto by_group = [](const auto& of) { return of.group_id.view(); };
-  const auto by_member = [](const auto& of) { return MemberKeyView(of.group_id.view(), of.member_id.view()); };
+bool GroupState::replay_reconciling(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena) {
   using namespace wire;
-  if (const auto done = replay_kind<ConsumerGroupMetadataKey, ConsumerGroupMetadataValue>(
-          key, record, arena, consumer_groups, by_group, [](const auto& value) {
-            return ConsumerGroup{.epoch = value.epoch, .metadata_hash = value.metadata_hash};
-          })) {
-    return *done;
-  }
-  if (const auto done =
-          replay_kind<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(
-              key, record, arena, consumer_targets, by_group, [](const auto& value) {
-                return TargetAssignmentMetadata{.epoch = value.assignment_epoch,
-                                                .computed_at = Timestamp::from_ms(value.assignment_timestamp)};
-              })) {
-    return *done;
-  }
-  if (const auto done = replay_kind<ConsumerGroupMemberMetadataKey, ConsumerGroupMemberMetadataValue>(
-          key, record, arena, consumer_members, by_member, [](const auto& value) { return member_in(value); })) {
-    return *done;
-  }
-  if (const auto done = replay_kind<ConsumerGroupTargetAssignmentMemberKey, ConsumerGroupTargetAssignmentMemberValue>(
-          key, record, arena, member_targets, by_member,
-          [](const auto& value) { return partitions_in(value.topic_partitions); })) {
-    return *done;
-  }
-  if (const auto done = replay_kind<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>(
-          key, record, arena, current_assignments, by_member, [](const auto& value) { return current_in(value); })) {
-    return *done;
-  }
-  if (const auto done = replay_kind<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(
-          key, record, arena, consumer_patterns,
-          [](const auto& of) { return PatternKeyView(of.group_id.view(), of.regular_expression.view()); },
-          [](const auto& value) { return pattern_in(value); })) {
-    return *done;
-  }
-  return false;
+  const RecordReplay one{key, record, arena};
+  return one.into_any_of(consumers) || one.into_any_of(streams) ||
+         one.into<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(consumer_patterns) ||
+         one.into<StreamsGroupTopologyKey, StreamsGroupTopologyValue>(topologies);
 }
 
 // --- The state as text. Every struct is taken apart by a structured binding, so this does not compile when a struct
@@ -306,33 +266,82 @@ class Dump {
     (add(parts), ...);
     text_ += '\n';
   }
+  template <class Map>
+  void lines(const char* kind, const Map& map) {
+    map.for_each([&](const auto& key, const auto& value) {
+      this->line(kind, key, " ", value);
+      return true;
+    });
+  }
   std::string take() { return std::move(text_); }
 
  private:
   void add(const char* text) { text_ += text; }
   void add(const std::string& text) { text_ += '"' + text + '"'; }  // quoted, so that parts cannot run together
-  void add(const std::optional<std::string>& text) { text ? add(*text) : add("-"); }
   void add(int64_t number) { text_ += std::to_string(number); }
-  void add(const std::vector<std::string>& texts) {
-    for (const std::string& text : texts) add(text);
-  }
-  void add(CurrentAssignment::State state) { text_ += std::to_string(static_cast<int>(state)); }
-  void add(const Partitions& partitions) {
-    for (const AssignedPartition& one : partitions) {
-      const auto& [topic, partition] = one;
-      text_ += topic.text() + '-' + std::to_string(partition.value()) + ' ';
-    }
-  }
   void add(int32_t number) { text_ += std::to_string(number); }
   void add(Duration span) { text_ += std::to_string(span.ns()); }
   void add(Timestamp at) { text_ += std::to_string(at.ms()); }
-  void add(const std::optional<Timestamp>& at) { at ? add(*at) : add("-"); }
   void add(Offset offset) { text_ += std::to_string(offset.value()); }
   void add(LeaderEpoch epoch) { text_ += std::to_string(epoch.value()); }
   void add(PartitionIndex index) { text_ += std::to_string(index.value()); }
   void add(ProducerId producer) { text_ += std::to_string(producer.value()); }
-  void add(const std::vector<ProducerId>& producers) {
-    for (const ProducerId producer : producers) text_ += std::to_string(producer.value()) + ' ';
+  void add(const TopicId& topic) { text_ += topic.text(); }
+  void add(ReconciliationState state) { add(static_cast<int32_t>(state)); }
+  void add(TaskRole role) { add(role == TaskRole::active ? "active" : "standby"); }
+  void add(const TopologyPtr& topology) { add(*topology); }
+  template <class T>
+  void add(const std::optional<T>& value) {
+    value ? add(*value) : add("-");
+  }
+  template <class T>
+  void add(const std::vector<T>& values) {
+    for (const T& value : values) fields(value);
+  }
+  // Any struct with two fields.
+  template <class Pair, std::enable_if_t<std::is_class_v<Pair>, int> = 0>
+  void add(const Pair& pair) {
+    const auto& [first, second] = pair;
+    fields(first, second);
+  }
+  void add(const ConsumerMember& value) {
+    const auto& [instance, rack, client_id, client_host, topics, pattern, rebalance, assignor, classic] = value;
+    fields(instance, rack, client_id, client_host, topics, pattern, rebalance, assignor, classic);
+  }
+  void add(const ConsumerPattern& value) {
+    const auto& [topics, image_end, at] = value;
+    fields(topics, image_end, at);
+  }
+  template <class Unit>
+  void add(const CurrentAssignment<Unit>& value) {
+    const auto& [epoch, previous_epoch, state, assigned, revoking, assignment_epochs] = value;
+    fields(epoch, previous_epoch, state, assigned, revoking, assignment_epochs);
+  }
+  void add(const AssignedTask& value) {
+    const auto& [role, subtopology, partition] = value;
+    fields(role, subtopology, partition);
+  }
+  void add(const StreamsGroup& value) {
+    const auto& [epoch, metadata_hash, validated_topology_epoch, standby_replicas] = value;
+    fields(epoch, metadata_hash, validated_topology_epoch, standby_replicas);
+  }
+  void add(const StreamsMember& value) {
+    const auto& [instance, rack, client_id, client_host, rebalance, topology_epoch, process, endpoint, tags] = value;
+    fields(instance, rack, client_id, client_host, rebalance, topology_epoch, process, endpoint, tags);
+  }
+  void add(const StreamsTopic& value) {
+    const auto& [name, partition_count, replication_factor, configs] = value;
+    fields(name, partition_count, replication_factor, configs);
+  }
+  void add(const Subtopology& value) {
+    const auto& [id, sources, repartition_sources, repartition_sinks, changelogs, copartitions] = value;
+    fields(id, sources, repartition_sources, repartition_sinks, changelogs, copartitions);
+  }
+  template <class... Parts>
+  void fields(const Parts&... parts) {
+    text_ += '(';
+    ((add(parts), text_ += ' '), ...);
+    text_.back() = ')';
   }
 
   std::string text_;
@@ -343,6 +352,16 @@ void dump(Dump& out, const char* kind, const OffsetKey& key, const CommittedOffs
   const auto& [offset, leader_epoch, metadata, committed_at, expires_at, written_at] = committed;
   out.line(kind, group, topic, partition, " offset ", offset, " epoch ", leader_epoch, " metadata ", metadata, " at ",
            committed_at, " expires ", expires_at, " record ", written_at);
+}
+
+template <class State>
+void dump_membership(Dump& out, const char* kind, const State& state) {
+  const auto& [groups, target_metadata, members, targets, assignments] = state;
+  out.lines(kind, groups);
+  out.lines("target of ", target_metadata);
+  out.lines("member ", members);
+  out.lines("target ", targets);
+  out.lines("current ", assignments);
 }
 
 void dump(Dump& out, const ClassicMemberRecord& member) {
@@ -362,8 +381,8 @@ void dump(Dump& out, const std::string& id, const ClassicGroupRecord& group) {
 
 std::string GroupState::dump() const {
   Dump out;
-  const auto& [all_offsets, all_pending, all_unstable, all_classic, groups, targets, members, all_member_targets,
-               currents, patterns, all_shares] = *this;
+  const auto& [all_offsets, all_pending, all_unstable, all_classic, all_consumers, patterns, all_streams,
+               all_topologies, all_shares] = *this;
   all_offsets.for_each([&](const OffsetKey& key, const CommittedOffset& committed) {
     ottla::dump(out, "offset ", key, committed);
     return true;
@@ -383,49 +402,10 @@ std::string GroupState::dump() const {
     ottla::dump(out, id, *group);
     return true;
   });
-  groups.for_each([&](const std::string& id, const ConsumerGroup& group) {
-    const auto& [epoch, metadata_hash] = group;
-    out.line("consumer ", id, " epoch ", epoch, " metadata ", metadata_hash);
-    return true;
-  });
-  targets.for_each([&](const std::string& id, const TargetAssignmentMetadata& target) {
-    const auto& [epoch, computed_at] = target;
-    out.line("target of ", id, " epoch ", epoch, " at ", computed_at);
-    return true;
-  });
-  members.for_each([&](const MemberKey& key, const ConsumerMember& member) {
-    const auto& [group, id] = key;
-    const auto& [instance, rack, client_id, client_host, topics, pattern, rebalance, assignor, classic_metadata] =
-        member;
-    out.line("member ", group, id, " instance ", instance, " rack ", rack, " client ", client_id, client_host,
-             " topics ", topics, " pattern ", pattern, " rebalance ", rebalance, " assignor ", assignor);
-    if (!classic_metadata) return true;
-    const auto& [session_timeout, protocols] = *classic_metadata;
-    out.line("  classic member, session ", session_timeout);
-    for (const ClassicMemberMetadata::Protocol& protocol : protocols) {
-      const auto& [name, metadata] = protocol;
-      out.line("  protocol ", name, metadata);
-    }
-    return true;
-  });
-  all_member_targets.for_each([&](const MemberKey& key, const Partitions& partitions) {
-    const auto& [group, id] = key;
-    out.line("target ", group, id, " ", partitions);
-    return true;
-  });
-  currents.for_each([&](const MemberKey& key, const CurrentAssignment& current) {
-    const auto& [group, id] = key;
-    const auto& [epoch, previous_epoch, state, assigned, revoking] = current;
-    out.line("current ", group, id, " epoch ", epoch, " before ", previous_epoch, " state ", state, " has ", assigned,
-             " revoking ", revoking);
-    return true;
-  });
-  patterns.for_each([&](const PatternKey& key, const ConsumerPattern& found) {
-    const auto& [group, pattern] = key;
-    const auto& [topics, image_end, at] = found;
-    out.line("pattern ", group, pattern, " topics ", topics, " of ", image_end, " at ", at);
-    return true;
-  });
+  dump_membership(out, "consumer ", all_consumers);
+  out.lines("pattern ", patterns);
+  dump_membership(out, "streams ", all_streams);
+  out.lines("topology ", all_topologies);
   return out.take() + all_shares.dump();
 }
 

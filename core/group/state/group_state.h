@@ -8,6 +8,7 @@
 //   ConsumerGroup...   a group of the consumer protocol, in six record types: the group, its assignment epoch, its
 //                      resolved regular expressions, and each member's metadata, target assignment and current
 //                      assignment (see consumer_state.h)
+//   StreamsGroup...    a streams group: the same, with its topology in place of expressions (see streams_state.h)
 //   ShareGroup...      a share group, its members and its share-partitions (see share_state.h)
 //
 // A group exists when it has a record of any kind. A client that commits without being a member makes a "simple" group,
@@ -27,6 +28,7 @@
 
 #include "core/group/state/consumer_state.h"
 #include "core/group/state/share_state.h"
+#include "core/group/state/streams_state.h"
 #include "core/state_machine/coordinator_shard.h"
 #include "core/wire/arena.h"
 #include "core/wire/internal_records.h"
@@ -114,12 +116,10 @@ struct GroupState {
         pending(timeline),
         unstable(timeline),
         classic(timeline),
-        consumer_groups(timeline),
-        consumer_targets(timeline),
-        consumer_members(timeline),
-        member_targets(timeline),
-        current_assignments(timeline),
+        consumers(timeline),
         consumer_patterns(timeline),
+        streams(timeline),
+        topologies(timeline),
         shares(timeline) {}
 
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
@@ -142,16 +142,14 @@ struct GroupState {
   // Producers with a pending offset at the key.
   TimelineMap<OffsetKey, std::vector<ProducerId>, OffsetKeyLess> unstable;
   TimelineMap<std::string, ClassicGroupRecordPtr> classic;
-  TimelineMap<std::string, ConsumerGroup> consumer_groups;
-  TimelineMap<std::string, TargetAssignmentMetadata> consumer_targets;
-  TimelineMap<MemberKey, ConsumerMember, MemberKeyLess> consumer_members;
-  TimelineMap<MemberKey, Partitions, MemberKeyLess> member_targets;  // for each member
-  TimelineMap<MemberKey, CurrentAssignment, MemberKeyLess> current_assignments;
+  ConsumerState consumers;
   TimelineMap<PatternKey, ConsumerPattern, PatternKeyLess> consumer_patterns;
+  StreamsState streams;
+  TimelineMap<std::string, TopologyPtr> topologies;
   ShareState shares;
 
  private:
-  bool replay_consumer(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena);
+  bool replay_reconciling(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena);
   void add_pending_offset(ProducerId producer, const OffsetKeyView& at, CommittedOffset offset);
   void remove_pending_offsets(const OffsetKeyView& at);
 };

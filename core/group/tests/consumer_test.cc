@@ -133,7 +133,8 @@ TEST(ConsumerGroup, requests_with_an_old_epoch_are_refused) {
   a.heartbeat();
   a.heartbeat();
   EXPECT_EQ(a.epoch(), 2);
-  const auto stale = fixture.commit_offset(old, kTopicA, 0, 5);
+  b.heartbeat();
+  const auto stale = fixture.commit_offset(old, kTopicA, b.owned().at(0).partition.value(), 5);
   const auto right = fixture.commit_offset(a.as_member(), kTopicA, 0, 6);
   const auto standalone = fixture.commit_offset({}, kTopicA, 0, 7);
   fixture.commit();
@@ -147,6 +148,54 @@ TEST(ConsumerGroup, requests_with_an_old_epoch_are_refused) {
   const auto response = fixture.consumer_heartbeat({.member = "a", .epoch = 9, .topics = {}, .owned = {}});
   EXPECT_EQ(error_from_wire(response->read<wire::ConsumerGroupHeartbeatResponse>().error_code),
             ErrorCode::fenced_member_epoch);
+}
+
+TEST(ConsumerGroup, a_commit_with_an_older_epoch_counts_only_for_partitions_that_the_member_has_had_since) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  const Member first = a.as_member();
+  b.join();
+  for (Consumer* one : {&a, &a, &b}) one->heartbeat();
+  const int32_t kept = a.owned().at(0).partition.value();
+  const int32_t moved = b.owned().at(0).partition.value();
+  b.leave();
+  a.heartbeat();
+  ASSERT_EQ(a.owned().size(), 4U);
+  fixture.fail_over();
+  EXPECT_TRUE(fixture.accepts_commits(first, kTopicA, kept));
+  EXPECT_FALSE(fixture.accepts_commits(first, kTopicA, moved)) << "another member had it in between";
+  EXPECT_FALSE(fixture.accepts_commits(first, kTopicB, kept));
+  EXPECT_FALSE(fixture.accepts_commits({"g", "a", a.epoch() + 1}, kTopicA, kept));
+  EXPECT_FALSE(fixture.accepts_commits({"g", "a", -1}, kTopicA, kept));
+
+  a.subscribe({kTopicB});
+  a.heartbeat(true, false);
+  EXPECT_TRUE(fixture.accepts_commits(first, kTopicA, kept)) << "it has yet to revoke the partition";
+  a.apply_assignment();
+  a.subscribe({kTopicA});
+  a.heartbeat(true);
+  ASSERT_EQ(a.owned().size(), 4U);
+  EXPECT_FALSE(fixture.accepts_commits(first, kTopicA, kept)) << "it has revoked the partition once";
+}
+
+TEST(ConsumerGroup, an_administrator_removes_static_and_dynamic_members) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA}, "one");
+  Consumer b(fixture, "b", {kTopicA});
+  Consumer c(fixture, "c", {kTopicA});
+  for (Consumer* one : {&a, &b, &c}) one->join();
+  a.leave(kStaticLeaveEpoch);
+  const auto removal = fixture.leave("g", {{"c", "one"}, {"", "one"}, {"b", {}}, {"", "two"}, {"", {}}});
+  std::vector<ErrorCode> errors;
+  for (const auto& one : removal->read<wire::LeaveGroupResponse>().members)
+    errors.push_back(error_from_wire(one.error_code));
+  EXPECT_EQ(errors, (std::vector{ErrorCode::fenced_instance_id, ErrorCode::none, ErrorCode::none,
+                                 ErrorCode::unknown_member_id, ErrorCode::unknown_member_id}));
+  EXPECT_EQ(b.heartbeat(), ErrorCode::unknown_member_id);
+  c.heartbeat();
+  EXPECT_EQ(c.owned().size(), 4U);
 }
 
 TEST(ConsumerGroup, a_member_that_missed_a_response_may_retry_its_heartbeat) {

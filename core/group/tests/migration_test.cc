@@ -35,6 +35,22 @@ size_t owned_by_all(const std::vector<ClassicConsumer*>& classic, const std::vec
 
 class Migration : public testing::TestWithParam<bool> {};  // whether classic members are cooperative
 
+TEST_P(Migration, one_request_removes_members_of_both_protocols_before_the_downgrade) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  ClassicConsumer b(fixture, {kTopicA}, GetParam());
+  ClassicConsumer c(fixture, {kTopicA}, GetParam());
+  a.join();
+  b.join();
+  c.join();
+  run_until_stable(fixture, {&b, &c}, {&a});
+  const auto removal = fixture.leave("g", {{"a", {}}, {b.as_member().id, {}}});
+  for (const auto& one : removal->read<wire::LeaveGroupResponse>().members) EXPECT_EQ(one.error_code, 0);
+  EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
+  run_until_stable(fixture, {&c}, {});
+  EXPECT_EQ(c.owned().size(), 4U);
+}
+
 TEST_P(Migration, a_group_is_upgraded_member_by_member) {
   GroupFixture fixture;
   fixture.context.settings.initial_delay = Duration();

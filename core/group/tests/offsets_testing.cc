@@ -43,6 +43,18 @@ ExchangePtr GroupFixture::commit_in_transaction(int64_t producer, const Member& 
   return sent.exchange;
 }
 
+bool GroupFixture::accepts_commits(const Member& member, const std::string& topic, int32_t partition) {
+  const ExchangePtr plain = commit_offset(member, topic, partition, 1);
+  const ExchangePtr staged = commit_in_transaction(1, member, topic, partition, 1);
+  commit();
+  const auto error = [](const auto& response) { return error_from_wire(response.topics[0].partitions[0].error_code); };
+  const std::pair errors(error(plain->read<wire::OffsetCommitResponse>()),
+                         error(staged->read<wire::TxnOffsetCommitResponse>()));
+  if (errors == std::pair(ErrorCode::none, ErrorCode::none)) return true;
+  EXPECT_EQ(errors, std::pair(ErrorCode::stale_member_epoch, ErrorCode::illegal_generation));
+  return false;
+}
+
 std::optional<int64_t> GroupFixture::fetch_offset(const std::string& group, const std::string& topic, int32_t partition,
                                                   bool require_stable) {
   wire::OffsetFetchRequest::Topic of;

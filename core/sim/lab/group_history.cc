@@ -41,11 +41,11 @@ std::vector<std::string> GroupHistory::members() const {
   std::vector<std::string> found;
   const GroupCoordinator* group = coordinator();
   if (group == nullptr) return found;
-  group->hard_state().consumer_members.for_each_from(MemberKeyView(group_, ""),
-                                                     [&](const MemberKey& key, const auto& one) {
-                                                       if (key.group == group_) found.push_back(one.client_id);
-                                                       return key.group == group_;
-                                                     });
+  group->hard_state().consumers.members.for_each_from(MemberKeyView(group_, ""),
+                                                      [&](const MemberKey& key, const auto& one) {
+                                                        if (key.group == group_) found.push_back(one.client_id);
+                                                        return key.group == group_;
+                                                      });
   const ClassicGroup* classic = group->classic_group(group_);
   if (classic == nullptr) return found;
   for (const auto& [id, one] : classic->members) found.push_back(one.client_id);

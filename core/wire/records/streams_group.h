@@ -197,7 +197,7 @@ struct StreamsGroupCurrentMemberAssignmentValue {
 
   int32_t member_epoch = 0;           // the epoch of its current assignment
   int32_t previous_member_epoch = 0;  // still accepted: the response that raised the epoch may have been lost
-  int8_t state = 0;                   // 0 stable, 1 must give up tasks, 2 waits for tasks of others
+  int8_t state = 0;                   // 1 stable, 2 must give up tasks, 3 waits for tasks of others
   Array<TaskIds> active_tasks;
   Array<TaskIds> standby_tasks;
   Array<TaskIds> warmup_tasks;

@@ -5,6 +5,7 @@
 
 #include "core/access/credentials.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/group/state/wire_values.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/wire/messages/03_metadata.h"
 #include "core/wire/messages/08_offset_commit.h"
@@ -16,6 +17,7 @@
 #include "core/wire/messages/29_describe_acls.h"
 #include "core/wire/messages/30_create_acls.h"
 #include "core/wire/messages/31_delete_acls.h"
+#include "core/wire/messages/49_alter_client_quotas.h"
 #include "core/wire/messages/51_alter_user_scram_credentials.h"
 #include "core/wire/messages/76_share_group_heartbeat.h"
 #include "core/wire/messages/77_share_group_describe.h"
@@ -155,6 +157,72 @@ TEST_F(AuthorizationTest, a_share_group_gives_no_access_to_its_topics) {
   EXPECT_EQ(reset(), ErrorCode::topic_authorization_failed);
   allow(read, "orders");
   EXPECT_EQ(reset(), ErrorCode::none);
+}
+
+class StreamsAuthorizationTest : public AuthorizationTest {
+ protected:
+  StreamsAuthorizationTest() { find_coordinator("app"); }
+
+  // Alice joins, some seconds after her last attempt.
+  const wire::StreamsGroupHeartbeatResponse& join() {
+    using Request = wire::StreamsGroupHeartbeatRequest;
+    host.pass(Duration::from_s(4));
+    wire::Arena arena;
+    Request request;
+    request.group_id = "app";
+    request.member_id = "m";
+    request.rebalance_timeout_ms = 1000;
+    request.active_tasks = request.standby_tasks = request.warmup_tasks = wire::empty;
+    request.topology = arena.make<Request::Topology>({0, subtopology_list<Request::Subtopology>(topology, arena)});
+    return host.call<wire::StreamsGroupHeartbeatResponse>(alice, request, 1);
+  }
+  const wire::StreamsGroupDescribeResponse::Group& describe_group() {
+    const wire::String id = "app";
+    const wire::StreamsGroupDescribeRequest request{std::span(&id, 1), false, true};
+    return host.call<wire::StreamsGroupDescribeResponse>(alice, request, 1).groups[0];
+  }
+
+  Topology topology{
+      0, {{.id = "0", .sources = {"orders"}, .changelogs = {{"log", 0, 0, {{"cleanup.policy", "compact"}}}}}}};
+};
+
+TEST_F(StreamsAuthorizationTest, internal_topics_are_created_with_the_permissions_of_the_member) {
+  EXPECT_EQ(code(join().error_code), ErrorCode::group_authorization_failed);
+  allow(read, "app", ResourceType::group);
+  allow(describe, "orders");
+  EXPECT_EQ(code(join().error_code), ErrorCode::topic_authorization_failed) << "alice may not know the changelog";
+  allow(describe, "log");
+  EXPECT_EQ(code(join().error_code), ErrorCode::none);
+  ASSERT_EQ(host.broker().image()->find_topic("log"), nullptr) << "alice may not create the changelog";
+  const std::string_view detail = (*join().status)[0].status_detail;
+  EXPECT_TRUE(detail.starts_with("Internal topics are missing: log. Creating log failed with TOPIC_AUTH")) << detail;
+  allow(create, "log");
+  join();
+  EXPECT_EQ(join().active_tasks->size(), 1U);
+  EXPECT_EQ(host.broker().image()->configs(ConfigResource::Type::topic, "log")->at("cleanup.policy"), "compact");
+
+  EXPECT_EQ(describe_group().group_state.view(), "Stable");
+  EXPECT_EQ(describe_group().topology_description_status, 1) << "not stored";
+  allow(describe, "log", ResourceType::topic, AclPermission::deny);
+  EXPECT_EQ(code(describe_group().error_code), ErrorCode::topic_authorization_failed) << "the description names it";
+}
+
+TEST_F(StreamsAuthorizationTest, internal_topics_count_against_the_quota_of_the_member) {
+  allow(read, "app", ResourceType::group);
+  allow(all, "*");
+  using Alter = wire::AlterClientQuotasRequest;
+  const Alter::EntityPart user{"user", "alice"};
+  const Alter::Op rate{"controller_mutation_rate", 0.001, false};
+  const Alter::Entry entry{std::span(&user, 1), std::span(&rate, 1)};
+  host.call<wire::AlterClientQuotasResponse>(root, Alter{std::span(&entry, 1)}, 1);
+  join();
+  EXPECT_TRUE(join().status->empty());
+  const wire::String name = "log";
+  wire::DeleteTopicsRequest deletion;
+  deletion.topic_names = std::span(&name, 1);
+  host.call<wire::DeleteTopicsResponse>(root, deletion, 5);
+  EXPECT_TRUE((*join().status)[0].status_detail.view().ends_with("controller_mutation_rate."));
+  EXPECT_EQ(host.broker().image()->find_topic("log"), nullptr);
 }
 
 TEST_F(AuthorizationTest, produce_needs_write_and_fetch_needs_read) {

@@ -72,6 +72,21 @@ void GroupInvariants::record_generation(const MemberIdentity& identity) {
   in_generations_.push_back(identity);
 }
 
+void GroupInvariants::mark_stale(MemberIdentity identity, std::set<TopicPartition> kept) {
+  auto& by_epoch = kept_[{identity.group, identity.member}];
+  for (auto& [epoch, partitions] : by_epoch)
+    std::erase_if(partitions, [&](const TopicPartition& partition) { return !kept.contains(partition); });
+  by_epoch[identity.epoch] = std::move(kept);
+  stale_.push_back(std::move(identity));
+}
+
+bool GroupInvariants::may_have_kept(const MemberIdentity& identity, const TopicPartition& partition) const {
+  const auto member = kept_.find({identity.group, identity.member});
+  if (member == kept_.end()) return false;
+  const auto kept = member->second.find(identity.epoch);
+  return kept != member->second.end() && kept->second.contains(partition);
+}
+
 bool GroupInvariants::is_stale(const MemberIdentity& identity) const {
   const auto latest = generations_.find(identity.group);
   return std::ranges::find(stale_, identity) != stale_.end() ||

@@ -2,13 +2,15 @@
 //
 //   * a member gets a partition only after its last owner revoked it, learned that it is no longer a member, or let its session time out;
 //   * a committed offset is never behind an acknowledged one, nor ahead of what the members have read;
-//   * a commit with a member's earlier epoch, or a group's earlier generation, is refused.
+//   * a commit with a member's earlier epoch, or a group's earlier generation, is refused. The exception is a
+//     partition that a member of the consumer protocol has had ever since.
 //
 // All of this survives kills and power cuts, because the coordinators' topic is `persisted`.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,8 +51,9 @@ class GroupInvariants {
   void read(const std::string& group, const TopicPartition& partition, Offset end);
 
   // --- Stale identities
-  // The member received a later epoch, or learned that it is no longer a member.
-  void mark_stale(MemberIdentity identity) { stale_.push_back(std::move(identity)); }
+  // The member received a later epoch, or learned that it is no longer a member. `kept` has all partitions that it
+  // may have taken along into that epoch.
+  void mark_stale(MemberIdentity identity, std::set<TopicPartition> kept = {});
   // The member has joined anew and got an epoch that it had before: when a group without members changes its protocol,
   // its epochs begin again, as in Kafka.
   void mark_current(const MemberIdentity& identity) { std::erase(stale_, identity); }
@@ -62,6 +65,8 @@ class GroupInvariants {
     generations_.erase(group);
   }
   [[nodiscard]] bool is_stale(const MemberIdentity& identity) const;
+  // Whether a stale identity may still commit an offset for the partition.
+  [[nodiscard]] bool may_have_kept(const MemberIdentity& identity, const TopicPartition& partition) const;
   // A member of the classic protocol got its assignment in this generation. Earlier generations of the group are stale.
   void record_generation(const MemberIdentity& identity);
   [[nodiscard]] std::optional<MemberIdentity> pick_stale(Prng& prng) const;
@@ -79,6 +84,8 @@ class GroupInvariants {
   std::map<Key, Progress> partitions_;
   std::map<std::pair<std::string, std::string>, Instant> members_;  // by group and owner: a member until then
   std::vector<MemberIdentity> stale_;
+  // By group and member, and by stale epoch: the partitions that the member has had ever since.
+  std::map<std::pair<std::string, std::string>, std::map<int32_t, std::set<TopicPartition>>> kept_;
   std::map<std::string, int32_t> generations_;
   std::vector<MemberIdentity> in_generations_;
 };

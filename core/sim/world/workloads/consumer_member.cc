@@ -76,7 +76,8 @@ void ConsumerMember::on_heartbeat_response(ErrorCode error, const HeartbeatRespo
     case ErrorCode::group_id_not_found:  // the group has changed to the classic protocol without this member
     case ErrorCode::unknown_member_id:
     case ErrorCode::fenced_member_epoch:
-      if (epoch_ > 0) groups_.mark_stale(identity());
+      // A fenced member still has its partitions at the coordinator, until it has rejoined.
+      if (epoch_ > 0 && error != ErrorCode::fenced_member_epoch) groups_.mark_stale(identity());
       lose_partitions();
       return join();
     case ErrorCode::unreleased_instance_id:  // the coordinator still counts its last incarnation as a member
@@ -86,13 +87,16 @@ void ConsumerMember::on_heartbeat_response(ErrorCode error, const HeartbeatRespo
     default: return on_fatal_error("heartbeat", error);
   }
   extend_session(wire::ConsumerGroupHeartbeatRequest::kApi.key, sent);
-  if (response.member_epoch != epoch_) {
-    if (epoch_ > 0) groups_.mark_stale(identity());
-    epoch_ = response.member_epoch;
-    groups_.mark_current(identity());
-  }
+  const MemberIdentity before = identity();
+  PartitionSet kept = owned();
+  epoch_ = response.member_epoch;
   next_ = now() + Duration::from_ms(response.heartbeat_interval_ms);
   if (response.assignment) apply_assignment(*response.assignment);
+  if (epoch_ == before.epoch) return;
+  groups_.mark_current(identity());
+  kept.insert(assignment_.begin(), assignment_.end());
+  const bool knows_assignment = !send_full_request_;
+  if (before.epoch > 0 && knows_assignment) groups_.mark_stale(before, std::move(kept));
 }
 
 void ConsumerMember::apply_assignment(const HeartbeatResponse::Assignment& assignment) {

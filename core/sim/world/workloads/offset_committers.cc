@@ -33,8 +33,8 @@ void ZombieCommitter::act() {
                                                                  wire::Version) {
         MemberIdentity sent = *as;
         // The member may have got this epoch again while the request waited for a coordinator, and the commit would
-        // count.
-        if (!groups_.is_stale(sent)) sent.member = "nobody";
+        // count. So does one for a partition that it has kept.
+        if (!groups_.is_stale(sent) || groups_.may_have_kept(sent, partition)) sent.member = "nobody";
         build_offset_commit(sent, partition, Offset(0), request, arena);
       },
       [this, as](ErrorCode error, const wire::OffsetCommitResponse& response) {

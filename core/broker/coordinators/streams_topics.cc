@@ -1,0 +1,102 @@
+#include "core/broker/coordinators/streams_topics.h"
+
+#include <string>
+#include <utility>
+
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/quotas/client_throttle.h"
+#include "core/group/state/wire_values.h"
+#include "core/wire/messages/19_create_topics.h"
+
+namespace ottla {
+namespace {
+
+constexpr wire::Version kStreamsCreationVersion = wire::CreateTopicsRequest::kApi.versions.last;
+
+class DelayedStreamsTopics final : public Parked {
+ public:
+  DelayedStreamsTopics(Services& services, std::string_view group, std::shared_ptr<QuotaBucket> quota)
+      : services_(services), group_(group), quota_(std::move(quota)) {}
+
+  // No client waits for it, so it does not delay a stop.
+  [[nodiscard]] bool is_read_only() const override { return true; }
+  bool wake(Wake why, LogNumber) override {
+    return why == Wake::stopping || end("The controller did not respond in time.");
+  }
+
+  bool on_response(const ControllerResponse& reply) override {
+    constexpr size_t kReasonSizeMax = 1000;
+    wire::Arena arena;
+    wire::CreateTopicsResponse response;
+    if (reply.error != ErrorCode::none || !wire::decode(reply.body, kStreamsCreationVersion, arena, response).ok())
+      return end("The request to the controller failed with " + std::string(error_name(reply.error)) + ".");
+    for (const auto& topic : response.topics) {
+      const TopicImage* created = topic.error_code == 0 ? services_.image->find_topic(topic.name.view()) : nullptr;
+      if (quota_ != nullptr && created != nullptr)
+        quota_->take(static_cast<double>(created->partitions.size()), services_.now);
+    }
+    for (const auto& topic : response.topics) {
+      const ErrorCode error = error_from_wire(topic.error_code);
+      if (error == ErrorCode::none || error == ErrorCode::topic_already_exists) continue;
+      return end("Creating " + std::string(topic.name.view()) + " failed with " + std::string(error_name(error)) +
+                 ". " + std::string(topic.error_message.or_empty().view().substr(0, kReasonSizeMax)));
+    }
+    return end({});
+  }
+
+ private:
+  bool end(std::string refusal) {
+    if (GroupCoordinator* coordinator = services_.groups->find(group_).coordinator)
+      coordinator->streams().on_topic_creation_ended(group_, std::move(refusal));
+    return true;
+  }
+
+  Services& services_;
+  std::string group_;
+  std::shared_ptr<QuotaBucket> quota_;  // may be null
+};
+
+// The first topic is always among them. If it is too large, the controller says so.
+std::span<const StreamsTopic> topics_of_one_request(std::span<const StreamsTopic> topics) {
+  size_t partition_count = 0;
+  for (size_t i = 0; i < topics.size(); ++i) {
+    partition_count += static_cast<size_t>(topics[i].partition_count);
+    if (i == limits::kAutoCreatedTopicsMax || (i > 0 && partition_count > limits::kPartitionsPerRequestMax))
+      return topics.first(i);
+  }
+  return topics;
+}
+
+}  // namespace
+
+bool create_streams_topics(Services& services, RequestContext& member, std::string_view group,
+                           std::span<const StreamsTopic> topics) {
+  const auto quota = member.throttle() == nullptr ? nullptr : member.throttle()->mutation_bucket();
+  if (quota != nullptr && quota->tokens.paid_until() > services.now) return false;
+  topics = topics_of_one_request(topics);
+  wire::Arena& arena = member.arena();
+  wire::CreateTopicsRequest request;
+  request.timeout_ms = static_cast<int32_t>(kStreamsTopicCreationWait.ms());
+  fill_array(request.topics, topics, arena, [&](auto& out, const StreamsTopic& topic) {
+    out.name = std::string_view(topic.name);
+    out.num_partitions = topic.partition_count;
+    out.replication_factor = topic.replication_factor == 0 ? int16_t{-1} : topic.replication_factor;
+    write_key_values(out.configs, topic.configs, arena);
+  });
+  BytesBuffer body;
+  const auto encoded = wire::encode(request, kStreamsCreationVersion, body);
+  OTTLA_ASSERT(encoded.ok(), "all texts came in a request");
+  ForwardedRequest creation{.api_key = wire::CreateTopicsRequest::kApi.key,
+                            .api_version = kStreamsCreationVersion,
+                            .body = body.freeze(),
+                            .principal = member.principal(),
+                            .client_id = std::string(member.client_id()),
+                            .client_host = std::string(member.client_host()),
+                            .timeout_ms = request.timeout_ms};
+  services.parking->send_to_controller({std::move(creation)},
+                                       std::make_unique<DelayedStreamsTopics>(services, group, quota),
+                                       services.now + kStreamsTopicCreationWait);
+  return true;
+}
+
+}  // namespace ottla
