@@ -17,7 +17,10 @@ ClassicGroup* ClassicGroups::find_mutable(std::string_view group) {
   return found == soft_state_.groups.end() ? nullptr : &found->second;
 }
 
-bool ClassicGroups::is_empty(std::string_view group) const { return find(group)->state == ClassicGroupState::empty; }
+bool ClassicGroups::is_empty(std::string_view group) const {
+  const ClassicGroup* found = find(group);
+  return found == nullptr || found->state == ClassicGroupState::empty;
+}
 
 bool ClassicGroups::may_expire(std::string_view group) const { return is_empty(group) && find(group)->pending.empty(); }
 
