@@ -45,6 +45,7 @@ class ShareWorkload : public SimulationRun {
   void configure(Resource type, const char* name, const Settings& settings);
   void add_producers();
   void observe(size_t node);
+  void restart_failed_machines();
   void disturb_link();
   void force_unclean_election();
   bool wait_until_caught_up();
@@ -192,6 +193,8 @@ void ShareWorkload::begin() {
   for (size_t at = 0, count = jobs_.size() + 1 + prng_.below(2); at < count; ++at)
     consumers_.emplace_back(world_, invariants_, shares_, kGroup, "worker-" + std::to_string(at),
                             jobs_[at % jobs_.size()]);
+  faults_.emplace_back(world_, prng_.fork(), Duration::from_s(5), Duration::from_s(10),
+                       [this] { restart_failed_machines(); });
   if (is_cluster())
     faults_.emplace_back(world_, prng_.fork(), Duration::from_ms(10), Duration::from_s(1), [this] { disturb_link(); });
   if (kind_ == LogKind::unclean) {
@@ -204,8 +207,8 @@ void ShareWorkload::begin() {
 // than the rest of the run.
 void ShareWorkload::add_producers() {
   const auto may_write = [this, lead = 20 + prng_.below(100)] {
-    const auto trickle = static_cast<uint64_t>((world_.clock().now() - Instant()).ms() / 100);
-    return invariants_.written_count() < lead + operations() / 2 + trickle;
+    const auto trickle = static_cast<uint64_t>((world_.clock().now() - Instant()).ms() / 50);
+    return invariants_.written_count() < lead + std::min(operations(), options_.acknowledged_min) / 2 + trickle;
   };
   ProducerOptions options{.batch_size = size_t{1} << prng_.between(9, 14)};
   options.linger = Duration::from_ms(prng_.between(0, 30));
@@ -230,6 +233,13 @@ void ShareWorkload::observe(size_t node) {
     const LeaderEpoch epoch = replica->leader_epoch();
     const Offset epoch_start = epochs.latest() == epoch ? epochs.lines().back().start_offset : replica->log_end();
     shares_.observe_log(partition, epoch, epoch_start, replica->log_start(), replica->log_end());
+  }
+}
+
+// A partition may stay offline after a failed sync until its machine restarts, and the queue may have no other one.
+void ShareWorkload::restart_failed_machines() {
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    if (syncs_failed(node) && can_crash(node)) inject(Fault::power_cut, node);
   }
 }
 

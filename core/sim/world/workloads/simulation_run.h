@@ -78,6 +78,9 @@ class SimulationRun {
   // --- Faults of one machine
   [[nodiscard]] bool can_crash(size_t node);
   void inject(Fault fault, size_t node);
+  // Whether a sync has failed since the machine last started. The cache may then show pages that no disk has, and that
+  // the system will not write again.
+  [[nodiscard]] bool syncs_failed(size_t node);
 
   RunOptions options_;
   Prng prng_;
@@ -117,9 +120,6 @@ class SimulationRun {
   void record_losses(size_t node);
   void fill_disk(SimMachine& machine, size_t index, Instant end);
   void restart(size_t node);
-  // Whether a sync has failed since the machine last started. The cache may then show pages that no disk has, and that
-  // the system will not write again.
-  [[nodiscard]] bool syncs_failed(size_t node);
   void record_failed_syncs(size_t node);
   // The partitions that are on this machine.
   [[nodiscard]] Invariants::PartitionFilter on(size_t node) const;
