@@ -49,6 +49,19 @@ UnpackedBatch::Run UnpackedBatch::records(Offset first, Offset end) const {
   return {records_.view().slice(position(from), position(to) - position(from)), static_cast<int32_t>(to - from)};
 }
 
+Offset UnpackedBatch::shrink(Offset first, size_t size) {
+  std::vector<Entry> kept;
+  Offset end = first;
+  const auto from = find(first);
+  for (auto at = from; at != index_.end() && records(first, at->offset + 1).bytes.size() <= size; ++at) {
+    kept.push_back({at->offset, at->position - from->position});
+    end = at->offset + 1;
+  }
+  records_ = Bytes::copy_of(records(first, end).bytes);
+  index_ = std::move(kept);
+  return end;
+}
+
 void UnpackedBatch::append_batch(std::span<const Run> runs, BytesBuffer& out) const {
   int32_t count = 0;
   for (const Run& run : runs) count += run.count;

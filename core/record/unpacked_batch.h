@@ -27,6 +27,8 @@ class UnpackedBatch {
   // compaction would leave: offsets, timestamps, headers and the producer are the original's.
   void append_batch(std::span<const Run> runs, BytesBuffer& out) const;
 
+  // Keeps only the records from `first` on that fit into `size` bytes, and returns the offset after the last of them.
+  Offset shrink(Offset first, size_t size);
   [[nodiscard]] size_t memory_size() const { return records_.size() + index_.capacity() * sizeof(Entry); }
 
  private:

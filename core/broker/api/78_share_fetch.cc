@@ -37,10 +37,12 @@ class ShareFetchOperation final : public ShareOperation {
   bool update_session();
   bool refuse_for_limit();
 
-  void acquire_in_turns();
+  void begin_acquiring();
+  void continue_acquiring();
   void acquire(const ShareTopicPartition& id, SharePartitionLeader*& leader, TurnBudget& budget);
   void fail(const ShareTopicPartition& id, ErrorCode error);
-  void wait();
+  void wait() { wait_ > Duration() ? park(context_->received() + wait_) : finish(); }
+  void park(Instant deadline);
   void stop_waiting() { services_.parking->wake(parked_, Parked::Wake::completed); }
   void on_available(SharePartitionLeader& partition) override;
   void on_save_failed() override { stop_waiting(); }
@@ -52,18 +54,21 @@ class ShareFetchOperation final : public ShareOperation {
   const wire::ShareFetchRequest& request_;
   ShareFetchLimits limits_;
   Duration wait_;  // for records, at most
+  ShareSession::Partitions::iterator next_;
+  size_t unread_count_ = 0;
+  bool is_any_busy_ = false;
   size_t error_count_ = 0;
   ParkedId parked_{0};
 };
 
-// The wait for records. Every reason to wake ends it.
+// The wait for records, or for the next turn. It watches no log: the share-partitions find it in its session.
 class ShareFetchOperation::Wait final : public Parked {
  public:
   explicit Wait(std::shared_ptr<ShareFetchOperation> fetch) : fetch_(std::move(fetch)) {}
 
-  bool wake(Wake, LogNumber) override {
+  bool wake(Wake why, LogNumber) override {
     if (fetch_->session_ != nullptr) fetch_->session_->waiting = {};
-    fetch_->finish();
+    why == Wake::advanced ? fetch_->continue_acquiring() : fetch_->finish();
     return true;
   }
   [[nodiscard]] bool is_read_only() const override { return true; }
@@ -75,16 +80,15 @@ class ShareFetchOperation::Wait final : public Parked {
 
 void ShareFetchOperation::run() {
   const int32_t epoch = request_.share_session_epoch;
-  const bool is_valid = read_request(request_) && check_fetch() &&
-                        (epoch == kFirstEpoch ? open_session() : continue_session(epoch)) &&
-                        (epoch == kFinalEpoch || update_session());
-  // A client at the limit tries again at once, so its refusal takes as long as an empty fetch.
-  if (!is_valid) return refusal_.error == ErrorCode::share_session_limit_reached ? wait() : finish();
+  if (!read_request(request_) || !check_fetch() || !(epoch == kFirstEpoch ? open_session() : continue_session(epoch))) {
+    // A client at the limit tries again at once, so its refusal takes as long as an empty fetch.
+    return refusal_.error == ErrorCode::share_session_limit_reached ? wait() : finish();
+  }
   acknowledge();
   if (epoch == kFinalEpoch) services_.shares->sessions().end(session_);
+  if (epoch > kFirstEpoch && !update_session()) return finish();
   if (request_.max_records <= 0 || session_->fetched.empty()) return finish();
-  acquire_in_turns();
-  limits_.demand.has_records ? finish() : wait();
+  begin_acquiring();
 }
 
 // --- The session
@@ -104,7 +108,7 @@ bool ShareFetchOperation::open_session() {
     return refuse(ErrorCode::invalid_request, "A request that opens a share session cannot acknowledge.");
   }
   if (services_.shares->sessions().open(group_, member_, context_->connection()) == nullptr) return refuse_for_limit();
-  return continue_session(kFirstEpoch);
+  return continue_session(kFirstEpoch) && update_session();
 }
 
 bool ShareFetchOperation::update_session() {
@@ -128,22 +132,29 @@ bool ShareFetchOperation::refuse_for_limit() {
 
 // --- Acquiring
 
-void ShareFetchOperation::acquire_in_turns() {
+void ShareFetchOperation::begin_acquiring() {
   limits_ = {.session = session_->id,
              .demand = {.count = request_.max_records, .is_exact = request_.share_acquire_mode == 1},
              .size_left = std::min({int64_t{request_.max_bytes}, services_.fetch_size_max,
                                     ClientThrottle::fetch_size_max(*context_), int64_t{limits::kFetchSizeMax}})};
-  ShareSession::Partitions& partitions = session_->fetched;
-  bool is_busy = false;
-  auto at = partitions.upper_bound(session_->last_served);
-  for (size_t left = partitions.size(); left > 0; --left, ++at) {
-    if (at == partitions.end()) at = partitions.begin();
-    acquire(at->first, at->second, services_.budget);
-    is_busy |= at->second != nullptr && at->second->is_busy();
-    const bool has_room = limits_.demand.count > 0 && limits_.size_left > 0 && services_.budget.has_left();
-    if (limits_.demand.has_records && !has_room) return;
-  }
-  if (request_.min_bytes <= 0 && !is_busy) wait_ = Duration();
+  next_ = session_->fetched.upper_bound(session_->last_served);
+  unread_count_ = session_->fetched.size();
+  continue_acquiring();
+}
+
+// Pauses when the turn's budget is used up. The session's partitions stay in place, since its next request ends this one.
+void ShareFetchOperation::continue_acquiring() {
+  do {
+    if (next_ == session_->fetched.end()) next_ = session_->fetched.begin();
+    auto& [id, leader] = *next_++;
+    acquire(id, leader, services_.budget);
+    is_any_busy_ |= leader != nullptr && leader->is_busy();
+    if (limits_.demand.has_records && (limits_.demand.count <= 0 || limits_.size_left <= 0)) break;
+  } while (--unread_count_ > 0 && services_.budget.has_left());
+  if (limits_.demand.has_records) return finish();
+  if (unread_count_ == 0) return request_.min_bytes > 0 || is_any_busy_ ? wait() : finish();
+  park(Instant::never());
+  services_.parking->wake_later(parked_);
 }
 
 void ShareFetchOperation::acquire(const ShareTopicPartition& id, SharePartitionLeader*& leader, TurnBudget& budget) {
@@ -177,11 +188,10 @@ void ShareFetchOperation::fail(const ShareTopicPartition& id, ErrorCode error) {
   ++error_count_;
 }
 
-void ShareFetchOperation::wait() {
-  if (wait_ <= Duration()) return finish();
+void ShareFetchOperation::park(Instant deadline) {
   Parking& parking = *services_.parking;
   auto* waiting = new (parking.memory()) Wait(std::static_pointer_cast<ShareFetchOperation>(shared_from_this()));
-  parked_ = parking.park(std::unique_ptr<Parked>(waiting), context_->received() + wait_, {});
+  parked_ = parking.park(std::unique_ptr<Parked>(waiting), deadline, {});
   if (session_ == nullptr) return;
   session_->parked = parked_;
   session_->waiting = {.fetch = this, .number = ++services_.shares->context().wait_count};
@@ -192,7 +202,8 @@ void ShareFetchOperation::on_available(SharePartitionLeader& partition) {
   const ShareTopicPartition id{partition.key().topic, partition.key().partition};
   const size_t errors_before = error_count_;
   acquire(id, session_->fetched.at(id), services_.shares->context().budget);
-  const bool has_enough = limits_.demand.has_records || (request_.min_bytes <= 0 && !partition.is_busy());
+  const bool has_enough =
+      limits_.demand.has_records || (request_.min_bytes <= 0 && unread_count_ == 0 && !partition.is_busy());
   if (has_enough || error_count_ > errors_before) stop_waiting();
 }
 

@@ -5,10 +5,11 @@
 #include "core/broker/topic_log_config.h"
 #include "core/metadata/features.h"
 #include "core/model/settings_handles.h"
-#include "core/record/batch_builder.h"
 
 namespace ottla {
 namespace {
+
+constexpr size_t kDeadLettersSize = 256 * limits::kKiB;  // about what one job reads and writes
 
 Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& services,
                                                               const DeadLetterSource& source) {
@@ -29,129 +30,121 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& se
   return topic;
 }
 
-// Collects the letters for the due records, in their order, until the batch is full.
-class LetterBatch {
- public:
-  LetterBatch(ShareContext& context, const DeadLetterSource& source, const TopicLogConfig& target,
-              std::span<const UnfinishedRange> due)
-      : context_(context),
-        source_(source),
-        size_max_(std::min(target.batch_size_max, limits::kBatchSizeMax)),
-        due_(due),
-        next_(due.front().first) {
-    builder_.start({}, bytes_);
-  }
-
-  // Adds letters without key and value for the records below `end`.
-  void add_bare(Offset end) {
-    while (wants_below(end)) add({.timestamp = context_.services.wall});
-  }
-
-  // Adds letters with the keys and values of one slice of the log. A record that the log has lost gets a bare one.
-  Result<void, ReadStop> add_copies() {
-    add_bare(source_.log.log_start());
-    if (due_.empty()) return {};
-    OTTLA_TRY(const LogRead read, source_.reader.read(source_.log, next_, kSizeTarget));
-    add_bare(read.first_base);
-    if (read.records.size == 0) return {};
-    BytesBuffer stored;
-    if (const auto copied = source_.reader.copy(read.records, stored); !copied.ok()) {
-      return Failure(source_.reader.on_error(source_.log, copied.error()));
-    }
-    for (BytesView rest = stored.view(); !rest.empty() && !due_.empty();) {
-      const auto batch = BatchView::first_of(rest);
-      if (!batch.ok() || !batch->crc_matches() || !add_copies(*batch)) return Failure(ReadStop::failed);
-      rest = rest.from(batch->size());
-    }
-    return {};
-  }
-
-  [[nodiscard]] bool empty() const { return offsets_.empty(); }
-  DeadLetters finish(const TopicImage& topic) {
-    builder_.finish();
-    const auto count = static_cast<int32_t>(topic.partitions.size());
-    return {topic.id, PartitionIndex(source_.log.partition().partition.value() % count), bytes_.freeze(),
-            std::move(offsets_)};
-  }
-
- private:
-  static constexpr size_t kSizeTarget = 256 * limits::kKiB;
-
-  [[nodiscard]] bool wants_below(Offset end) const { return !due_.empty() && next_ < end; }
-
-  bool add_copies(const BatchView& batch) {
-    RecordIterator records(batch, context_.decompression);
-    for (RecordView record; wants_below(batch.next_offset());) {
-      const auto more = records.next(record);
-      if (!more.ok()) return false;
-      context_.budget.spend(static_cast<int64_t>(record.size() / limits::kKiB));
-      add_bare(*more ? record.offset() : batch.next_offset());
-      if (*more && wants_below(record.offset() + 1)) add({context_.services.wall, record.key(), record.value()});
-    }
-    return true;
-  }
-
-  void add(RecordToAppend letter) {
-    const auto header = [](std::string_view key, std::string_view value) {
-      return HeaderView{BytesView::of(key), BytesView::of(value)};
-    };
-    const std::string partition = std::to_string(source_.log.partition().partition.value());
-    const std::string offset = std::to_string(next_.value());
-    const std::string count = std::to_string(due_.front().delivery_count);
-    const bool is_rejected = due_.front().dead_letter == DeadLetterCause::rejected;
-    const HeaderView headers[] = {
-        header("__dlq.errors.topic", source_.log.partition().topic),
-        header("__dlq.errors.partition", partition),
-        header("__dlq.errors.offset", offset),
-        header("__dlq.errors.group", source_.group),
-        header("__dlq.errors.delivery.count", count),
-        header("__dlq.errors.message",
-               is_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.")};
-    letter.headers = headers;
-    const auto fits = [&] { return builder_.uncompressed_size() + BatchBuilder::record_size_max(letter) <= size_max_; };
-    if (empty() && !fits()) letter.key = letter.value = std::nullopt;
-    if (!fits() || builder_.uncompressed_size() >= kSizeTarget) {
-      due_ = {};
-      return;
-    }
-    builder_.append(letter);
-    context_.budget.spend(1);
-    advance();
-  }
-
-  void advance() {
-    if (next_ == due_.front().first) offsets_.push_back(due_.front());
-    offsets_.back().end = ++next_;
-    if (next_ < due_.front().end) return;
-    due_ = due_.subspan(1);
-    if (!due_.empty()) next_ = due_.front().first;
-  }
-
-  ShareContext& context_;
-  const DeadLetterSource& source_;
-  const size_t size_max_;
-  std::span<const UnfinishedRange> due_;  // empty when the batch is full
-  Offset next_;                           // in the first of them
-  BatchBuilder builder_;
-  BytesBuffer bytes_;
-  std::vector<UnfinishedRange> offsets_;
-};
+Result<void, ReadStop> read_dead_records(const DeadLetterSource& source, DeadLetterJob::Input& input) {
+  input.bare_end = source.log.log_start();
+  if (input.due.front().first < input.bare_end) return {};
+  OTTLA_TRY(const LogRead read, source.reader.read(source.log, input.due.front().first, kDeadLettersSize));
+  input.bare_end = read.first_base;
+  if (read.records.size == 0) return {};
+  BytesBuffer stored;
+  const auto copied = source.reader.copy(read.records, stored);
+  if (!copied.ok()) return Failure(source.reader.on_error(source.log, copied.error()));
+  input.stored = stored.freeze();
+  return {};
+}
 
 }  // namespace
 
-Result<DeadLetters, std::string> build_dead_letters(ShareContext& context, const DeadLetterSource& source,
-                                                    std::span<const UnfinishedRange> due) {
-  OTTLA_TRY(const TopicImage* topic, find_dead_letter_topic(context.services, source));
-  LetterBatch letters(context, source, context.services.topic_log_config(*topic), due);
-  if (!source.settings.copies_dead_records) {
-    letters.add_bare(due.back().end);
-  } else if (const auto copied = letters.add_copies(); !copied.ok() && letters.empty()) {
-    if (copied.error() == ReadStop::cold) return DeadLetters();
-    return Failure("the records cannot be read from " + source.log.partition().text());
+Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const Services& services,
+                                                                           const DeadLetterSource& source,
+                                                                           std::vector<UnfinishedRange> due) {
+  OTTLA_TRY(const TopicImage* topic, find_dead_letter_topic(services, source));
+  const TopicPartition& origin = source.log.partition();
+  Input input{.group = std::string(source.group),
+              .source = origin,
+              .topic = topic->id,
+              .partition = PartitionIndex(origin.partition.value() % static_cast<int32_t>(topic->partitions.size())),
+              .batch_size_max = std::min(services.topic_log_config(*topic).batch_size_max, limits::kBatchSizeMax),
+              .now = services.wall,
+              .due = std::move(due),
+              .bare_end = source.log.log_end()};
+  // A write would wait for the election, and take one of the node's few places from other groups meanwhile.
+  if (topic->find(input.partition)->leader == kNoBroker) {
+    return Failure("the topic " + source.settings.dead_letter_topic + " has a partition without a leader");
   }
-  if (letters.empty())
-    return Failure("the topic " + source.settings.dead_letter_topic + " needs a larger max.message.bytes");
-  return letters.finish(*topic);
+  if (source.settings.copies_dead_records) {
+    const auto read = read_dead_records(source, input);
+    if (!read.ok() && read.error() == ReadStop::cold) return std::unique_ptr<DeadLetterJob>();
+    if (!read.ok()) return Failure("the records cannot be read from " + origin.text());
+  }
+  return std::make_unique<DeadLetterJob>(std::move(input));
+}
+
+DeadLetterJob::DeadLetterJob(Input input)
+    : input_(std::move(input)), due_(input_.due), next_(due_.front().first), unread_(input_.stored.view()) {
+  builder_.start({}, bytes_);
+}
+
+Job::Step DeadLetterJob::step() {
+  add_bare(input_.bare_end);
+  const auto source = BatchView::first_of(unread_);
+  if (!due_.empty() && source.ok() && source->crc_matches() && add_copies(*source)) {
+    unread_ = unread_.from(source->size());
+    return Step::more;
+  }
+  if (!offsets_.empty()) {
+    builder_.finish();
+    batch_ = bytes_.freeze();
+  }
+  return Step::done;
+}
+
+std::string DeadLetterJob::problem(const std::string& topic) const {
+  if (due_.empty()) return "the topic " + topic + " needs a larger max.message.bytes";
+  return "a batch of " + input_.source.text() + " is damaged";
+}
+
+void DeadLetterJob::add_bare(Offset end) {
+  while (wants_below(end)) add({.timestamp = input_.now});
+}
+
+// A record that compaction has removed gets a bare letter.
+bool DeadLetterJob::add_copies(const BatchView& source) {
+  RecordIterator records(source, scratch_);
+  for (RecordView record; wants_below(source.next_offset());) {
+    const auto more = records.next(record);
+    if (!more.ok()) return false;
+    add_bare(*more ? record.offset() : source.next_offset());
+    if (*more && wants_below(record.offset() + 1)) add({input_.now, record.key(), record.value()});
+  }
+  return true;
+}
+
+void DeadLetterJob::add(RecordToAppend letter) {
+  const auto header = [](std::string_view key, std::string_view value) {
+    return HeaderView{BytesView::of(key), BytesView::of(value)};
+  };
+  const std::string partition = std::to_string(input_.source.partition.value());
+  const std::string offset = std::to_string(next_.value());
+  const std::string count = std::to_string(due_.front().delivery_count);
+  const bool is_rejected = due_.front().dead_letter == DeadLetterCause::rejected;
+  const HeaderView headers[] = {
+      header("__dlq.errors.topic", input_.source.topic),
+      header("__dlq.errors.partition", partition),
+      header("__dlq.errors.offset", offset),
+      header("__dlq.errors.group", input_.group),
+      header("__dlq.errors.delivery.count", count),
+      header("__dlq.errors.message",
+             is_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.")};
+  letter.headers = headers;
+  const auto fits = [&] {
+    return builder_.uncompressed_size() + BatchBuilder::record_size_max(letter) <= input_.batch_size_max;
+  };
+  if (offsets_.empty() && !fits()) letter.key = letter.value = std::nullopt;
+  if (!fits() || builder_.uncompressed_size() >= kDeadLettersSize) {
+    due_ = {};
+    return;
+  }
+  builder_.append(letter);
+  advance();
+}
+
+void DeadLetterJob::advance() {
+  if (next_ == due_.front().first) offsets_.push_back(due_.front());
+  offsets_.back().end = ++next_;
+  if (next_ < due_.front().end) return;
+  due_ = due_.subspan(1);
+  if (!due_.empty()) next_ = due_.front().first;
 }
 
 }  // namespace ottla

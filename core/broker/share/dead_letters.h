@@ -8,15 +8,10 @@
 
 #include "core/broker/share/share_context.h"
 #include "core/broker/share/slice_reader.h"
+#include "core/io/job.h"
+#include "core/record/batch_builder.h"
 
 namespace ottla {
-
-struct DeadLetters {
-  TopicId topic;
-  PartitionIndex partition;
-  Bytes batch;
-  std::vector<UnfinishedRange> offsets;  // of the dead records; none: a cold read runs
-};
 
 struct DeadLetterSource {
   std::string_view group;
@@ -25,8 +20,54 @@ struct DeadLetterSource {
   SliceReader& reader;
 };
 
-// Makes one batch for the first of the `due` records. The error tells operators what is wrong.
-Result<DeadLetters, std::string> build_dead_letters(ShareContext& context, const DeadLetterSource& source,
-                                                    std::span<const UnfinishedRange> due);
+// Makes one batch of letters for the first of the due records. It is a job because it may have much to decompress.
+class DeadLetterJob final : public Job {
+ public:
+  static constexpr std::string_view kName = "dead letters";
+
+  struct Input {
+    std::string group;
+    TopicPartition source;
+    TopicId topic;
+    PartitionIndex partition;
+    size_t batch_size_max;
+    Timestamp now;
+    std::vector<UnfinishedRange> due;
+    Offset bare_end;  // the records below it get no key and no value
+    Bytes stored{};   // the log's batches from there on
+  };
+  explicit DeadLetterJob(Input input);
+  // Checks the topic and reads the log. Null: a cold read runs. The error tells operators what is wrong.
+  static Result<std::unique_ptr<DeadLetterJob>, std::string> prepare(const Services& services,
+                                                                     const DeadLetterSource& source,
+                                                                     std::vector<UnfinishedRange> due);
+
+  Step step() override;
+  [[nodiscard]] std::string_view name() const override { return kName; }
+
+  [[nodiscard]] const Input& input() const { return input_; }
+  [[nodiscard]] const Bytes& batch() const { return batch_; }
+  // The records that have a letter in the batch.
+  [[nodiscard]] const std::vector<UnfinishedRange>& offsets() const { return offsets_; }
+  // Why there are none.
+  [[nodiscard]] std::string problem(const std::string& topic) const;
+
+ private:
+  [[nodiscard]] bool wants_below(Offset end) const { return !due_.empty() && next_ < end; }
+  void add_bare(Offset end);
+  bool add_copies(const BatchView& source);
+  void add(RecordToAppend letter);
+  void advance();
+
+  const Input input_;
+  std::span<const UnfinishedRange> due_;  // empty when the batch is full
+  Offset next_;                           // in the first of them
+  BytesView unread_;
+  DecompressionScratch scratch_;
+  BatchBuilder builder_;
+  BytesBuffer bytes_;
+  Bytes batch_;
+  std::vector<UnfinishedRange> offsets_;
+};
 
 }  // namespace ottla

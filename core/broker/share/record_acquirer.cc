@@ -20,7 +20,7 @@ Result<Acquisition, ReadStop> RecordAcquirer::acquire(Log& log, Offset end, Shar
       return Failure(walked.error());
     }
   }
-  if (state_.first_available().value_or(state_.next()) > unpacked_header_.last) drop_unpacked();
+  trim_unpacked();
   if (!found.ranges.empty()) limits.size_left -= found.slice.size + static_cast<int64_t>(found.bytes.size());
   budget.spend(work_);
   return found;
@@ -51,7 +51,8 @@ Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets of
   // The log checks that the whole slice is in memory, so the slice should not be much longer than what is acquired.
   constexpr int64_t kReadSizeMin = 64 * limits::kKiB;
   constexpr int64_t kReadSizeMax = 16 * limits::kMiB;
-  const int64_t size = std::clamp(2 * limits.demand.count * record_size_, kReadSizeMin, kReadSizeMax);
+  const int64_t expected = record_size_ == 0 ? int64_t{limits::kMiB} : 2 * limits.demand.count * record_size_;
+  const int64_t size = std::clamp(std::min(expected, limits.size_left), kReadSizeMin, kReadSizeMax);
   OTTLA_TRY(const LogRead read, reader_.read(log, offsets.first, size));
   work_ += 8 + read.records.size / kReadSizeMin;
   state_.skip({offsets.first, std::min(read.first_base, offsets.end)});
@@ -151,7 +152,7 @@ bool RecordAcquirer::rebuild(const Acquisition& found) {
 }
 
 bool RecordAcquirer::unpack(const Header& batch, const FileSlice& bytes) {
-  if (unpacked_.has_value() && unpacked_header_.base == batch.base) return true;
+  if (unpacked_.has_value() && unpacked_header_.base == batch.base && unpacked_header_.last == batch.last) return true;
   drop_unpacked();
   if (batch.size > int64_t{limits::kUnpackedBatchSizeMax} || batch.base == too_large_) return false;
   BytesBuffer stored;
@@ -174,6 +175,20 @@ void RecordAcquirer::append_unpacked(std::span<const UnfinishedRange> ranges) {
     runs_.push_back(unpacked_->records(range->first, range->end));
   }
   unpacked_->append_batch(runs_, context_.rebuilt);
+}
+
+// Half of the node's memory is for whole batches. The other half serves many more partitions, with a window each.
+void RecordAcquirer::trim_unpacked() {
+  constexpr size_t kWindowSize = 32 * limits::kKiB;
+  if (!unpacked_.has_value()) return;
+  const Offset first = std::max(state_.first_available().value_or(state_.next()), unpacked_header_.base);
+  if (first > unpacked_header_.last) return drop_unpacked();
+  if (context_.unpacked_size <= limits::kUnpackedBatchesSizeMax / 2) return;
+  if (unpacked_->records(unpacked_header_.base, unpacked_header_.last + 1).bytes.size() <= kWindowSize) return;
+  context_.unpacked_size -= unpacked_->memory_size();
+  unpacked_header_.base = first;
+  unpacked_header_.last = unpacked_->shrink(first, kWindowSize) - 1;
+  context_.unpacked_size += unpacked_->memory_size();
 }
 
 void RecordAcquirer::drop_unpacked() {

@@ -52,17 +52,18 @@ class RecordAcquirer {
   bool rebuild(const Acquisition& found);
   bool unpack(const Header& batch, const FileSlice& bytes);
   void append_unpacked(std::span<const UnfinishedRange> ranges);
+  void trim_unpacked();
   void drop_unpacked();
 
   ShareContext& context_;
   SharePartition& state_;
   const bool skips_aborted_;
   SliceReader reader_;
-  int64_t record_size_ = 1024;  // in the latest batch; it says how much to read
+  int64_t record_size_ = 0;  // in the latest batch, if there was one; it says how much to read
 
   std::optional<UnpackedBatch> unpacked_;
-  Header unpacked_header_;
-  Offset too_large_{-1};  // the base of the latest batch that could not be unpacked
+  Header unpacked_header_;  // with the offsets that are kept
+  Offset too_large_{-1};    // the base of the latest batch that could not be unpacked
 
   SharePartition::Offsets aborted_known_;
   std::vector<AbortedTransaction> aborted_;  // those that touch these offsets

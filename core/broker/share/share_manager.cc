@@ -15,10 +15,14 @@ SharePartitionLeader& ShareManager::partition(const std::string& group, const Sh
   return partitions_.try_emplace(key, context_, key).first->second;
 }
 
+// A change of a replica comes as a notice of its log.
 void ShareManager::apply(const MetadataDelta& delta) {
-  if (!delta.configs().empty()) ++context_.settings_version;
-  if (delta.configs().empty() && delta.topics().empty()) return;
-  for (auto& entry : partitions_) entry.second.request_poll();
+  for (const ConfigResource& resource : delta.configs()) {
+    if (resource.type != ConfigResource::Type::group) continue;
+    ++context_.settings_version;
+    auto at = partitions_.lower_bound({resource.name, {}, {}});
+    for (; at != partitions_.end() && at->first.group == resource.name; ++at) at->second.request_poll();
+  }
 }
 
 void ShareManager::on_log_advanced(LogNumber log) {

@@ -16,8 +16,8 @@ bool ShareOperation::check_request(size_t partition_count) {
   if (services_.image->feature(kShareVersion) < share_version::kShareGroups) {
     return refuse(ErrorCode::unsupported_version, "Share groups need the feature share.version.");
   }
-  if (group_.empty() || group_.size() > limits::kGroupStringSizeMax) {
-    return refuse(ErrorCode::invalid_request, "The group id is empty or too long.");
+  if (group_.empty() || group_.size() > limits::kShareGroupIdSizeMax) {
+    return refuse(ErrorCode::invalid_request, "The group id must have 1 to 255 bytes.");
   }
   if (!RequestAuthorizer(services_, *context_).group(AclOperation::read, group_)) {
     return refuse(ErrorCode::group_authorization_failed, "The client needs the permission to read the group.");
@@ -76,6 +76,7 @@ ErrorCode ShareOperation::check_access(const ShareTopicPartition& id) const {
 void ShareOperation::acknowledge() {
   for (auto& [id, part] : parts_) {
     if (part.has_acknowledgements) part.acknowledge_error = acknowledge(id, part);
+    part.acknowledgements = std::vector<SharePartition::Acknowledgement>();  // a fetch may wait for long
   }
 }
 

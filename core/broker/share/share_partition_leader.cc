@@ -18,17 +18,18 @@ constexpr Duration kDeadLetterPause = Duration::from_s(1);
 // Only a refused save tells a leader that the group was reset or deleted. So an idle one saves now and then.
 constexpr Duration kTokenCheckInterval = Duration::from_s(60);
 
-class StartSearch final : public Parked {
+template <class AwaitedJob>
+class ShareJobWait final : public Parked {
  public:
-  explicit StartSearch(std::function<void(const OffsetForTime&)> ended) : ended_(std::move(ended)) {}
+  explicit ShareJobWait(std::function<void(const AwaitedJob&)> ended) : ended_(std::move(ended)) {}
   bool wake(Wake, LogNumber) override { return true; }  // the broker stops
   bool job_ended(const Job& job) override {
-    ended_(finished<OffsetForTime>(job));
+    ended_(finished<AwaitedJob>(job));
     return true;
   }
 
  private:
-  std::function<void(const OffsetForTime&)> ended_;
+  std::function<void(const AwaitedJob&)> ended_;
 };
 
 }  // namespace
@@ -51,6 +52,15 @@ auto SharePartitionLeader::guarded(Callback callback) {
     if (current.expired()) return;
     request_poll();
     run(std::forward<decltype(result)>(result));
+  };
+}
+
+template <class Callback>
+auto SharePartitionLeader::counted(Callback callback) {
+  ++context_.dead_letter_write_count;
+  return [&context = context_, run = guarded(std::move(callback))](const auto& result) {
+    --context.dead_letter_write_count;
+    run(result);
   };
 }
 
@@ -108,9 +118,10 @@ Result<Replica*, ErrorCode> SharePartitionLeader::refresh() {
     context_.by_log.erase(std::exchange(log_entry_, context_.by_log.emplace(access.number, this)));
   }
   if (access.replica == nullptr) return Failure(access.error);
+  const bool read_committed = settings_.reads_committed;
   if (settings_.refresh(context_, key_.group) && state_.has_value()) {
     state_->set_rules(settings_.rules);
-    acquirer_.emplace(context_, *state_, settings_.reads_committed);
+    if (settings_.reads_committed != read_committed) acquirer_.emplace(context_, *state_, settings_.reads_committed);
   }
   if (access.replica->ready()) {
     if (loaded_.has_value() && !is_loading_) install(*access.replica);
@@ -121,6 +132,7 @@ Result<Replica*, ErrorCode> SharePartitionLeader::refresh() {
 
 void SharePartitionLeader::drop() {
   generation_ = std::make_shared<uint64_t>(generation() + 1);
+  must_reload_ |= state_.has_value() && settings_.rules.has_dead_letters && !state_->is_idle();
   acquirer_.reset();
   state_.reset();
   loaded_.reset();
@@ -154,16 +166,26 @@ void SharePartitionLeader::load() {
   if (is_loading_ || loaded_.has_value()) return;
   if (now() < next_load_) return poll_at(next_load_);
   is_loading_ = true;
-  // Clients do not expect a coordinator's errors here. After one of those the fetch waits, and the load is repeated.
   const auto on_loaded = [this](LoadedShareState result) {
     is_loading_ = false;
-    next_load_ = now() + kShareLoadPause;
+    if (result.error != ErrorCode::none) return on_load_failed(result.error);
     token_ = result.token;
-    if (result.error == ErrorCode::none) loaded_ = std::move(result.snapshot);
-    if (result.error == ErrorCode::unknown_topic_or_partition) load_error_ = result.error;
-    if (result.error == ErrorCode::fenced_leader_epoch) load_error_ = ErrorCode::not_leader_or_follower;
+    loaded_ = std::move(result.snapshot);
   };
   context_.services.share_router->load(key_, leader_epoch_, guarded(on_loaded));
+}
+
+// Clients do not expect a coordinator's errors here. After one of those the fetch waits, and the load is repeated.
+void SharePartitionLeader::on_load_failed(ErrorCode error) {
+  constexpr Duration kPauseAfterDamage = Duration::from_s(10);
+  next_load_ = now() + (error == ErrorCode::corrupt_message ? kPauseAfterDamage : kShareLoadPause);
+  if (error == ErrorCode::unknown_topic_or_partition || error == ErrorCode::fenced_leader_epoch) {
+    load_error_ = error == ErrorCode::fenced_leader_epoch ? ErrorCode::not_leader_or_follower : error;
+    must_reload_ = false;
+  } else if (context_.warnings.try_acquire(now())) {
+    context_.services.sink->warn("cannot load the state of a share group, so its consumers wait",
+                                 {{"group", key_.group}, {"error", error_name(error)}});
+  }
 }
 
 void SharePartitionLeader::install(Replica& replica) {
@@ -175,6 +197,7 @@ void SharePartitionLeader::install(Replica& replica) {
                  settings_.rules);
   acquirer_.emplace(context_, *state_, settings_.reads_committed);
   loaded_.reset();
+  must_reload_ = false;
   context_.services.metrics->share_partition_loaded();
   next_token_check_ = now() + kTokenCheckInterval;
   request_poll();
@@ -200,7 +223,8 @@ void SharePartitionLeader::settle_start(Replica& replica) {
     load_error_ = ErrorCode::kafka_storage_error;
     next_load_ = now() + kShareLoadPause;
   };
-  context_.services.parking->await_job(*job, std::make_unique<StartSearch>(guarded(on_found)), Instant::never());
+  context_.services.parking->await_job(*job, std::make_unique<ShareJobWait<OffsetForTime>>(guarded(on_found)),
+                                       Instant::never());
 }
 
 // --- Polling
@@ -228,6 +252,8 @@ void SharePartitionLeader::poll() {
   is_due_ = false;
   if (state_.has_value()) state_->expire(now());
   const auto replica = refresh();
+  must_reload_ &= replica.ok();
+  if (must_reload_) load();
   end_save_waits();
   const bool was_busy = is_busy_;
   while ((was_busy || !state_.has_value() || has_available(**replica)) && wake_oldest_fetch()) {
@@ -235,8 +261,8 @@ void SharePartitionLeader::poll() {
     request_poll();
     break;
   }
-  if (!state_.has_value()) return;
-  if (replica.value()->ready()) send_dead_letters(replica.value()->log());
+  if (!state_.has_value() || !replica.value()->ready()) return;
+  prepare_dead_letters(replica.value()->log());
   save(replica.value()->log());
   poll_at(std::min(state_->next_deadline(), next_token_check_));
   std::ranges::transform(context_.outcomes, state_->take_counts(), context_.outcomes.begin(), std::plus());
@@ -256,7 +282,7 @@ bool SharePartitionLeader::wake_oldest_fetch() {
 }
 
 bool SharePartitionLeader::is_unused() const {
-  return pin_count_ == 0 && !is_due_ && (state_.has_value() ? state_->is_idle() : !is_loading_);
+  return pin_count_ == 0 && !is_due_ && (state_.has_value() ? state_->is_idle() : !is_loading_ && !must_reload_);
 }
 
 // --- Saving
@@ -298,16 +324,26 @@ void SharePartitionLeader::save(const Log& log) {
 
 // --- Dead letters
 
-void SharePartitionLeader::send_dead_letters(Log& log) {
+void SharePartitionLeader::prepare_dead_letters(Log& log) {
   constexpr Duration kWaitForOthers = Duration::from_ms(20);
   if (now() < next_dead_letters_) return poll_at(next_dead_letters_);
   const std::vector<UnfinishedRange> due = state_->due_dead_letters();
   if (due.empty()) return (void)state_->set_dead_letter_problem("");
   if (context_.dead_letter_write_count >= limits::kDeadLetterWritesMax) return poll_at(now() + kWaitForOthers);
-  auto letters = build_dead_letters(context_, {key_.group, settings_, log, dead_letter_reader_}, due);
-  if (!letters.ok()) return report_dead_letter_problem(letters.error());
-  if (letters->offsets.empty()) return;
-  auto on_written = guarded([this, offsets = std::move(letters->offsets)](ErrorCode error) {
+  auto job = DeadLetterJob::prepare(context_.services, {key_.group, settings_, log, dead_letter_reader_}, due);
+  if (!job.ok()) return report_dead_letter_problem(job.error());
+  if (*job == nullptr) return;
+  context_.budget.spend(8 + static_cast<int64_t>(job.value()->input().stored.size() / 4096));
+  next_dead_letters_ = Instant::never();
+  auto wait = std::make_unique<ShareJobWait<DeadLetterJob>>(
+      counted([this](const DeadLetterJob& letters) { send_dead_letters(letters); }));
+  context_.services.parking->await_job(context_.services.jobs->start_long(std::move(*job)), std::move(wait),
+                                       Instant::never());
+}
+
+void SharePartitionLeader::send_dead_letters(const DeadLetterJob& letters) {
+  if (letters.offsets().empty()) return report_dead_letter_problem(letters.problem(settings_.dead_letter_topic));
+  auto on_written = counted([this, offsets = letters.offsets()](ErrorCode error) {
     if (error != ErrorCode::none) {
       return report_dead_letter_problem("the topic " + settings_.dead_letter_topic +
                                         " cannot be written: " + std::string(error_name(error)));
@@ -316,14 +352,8 @@ void SharePartitionLeader::send_dead_letters(Log& log) {
     state_->set_dead_letter_problem("");
     next_dead_letters_ = now();
   });
-  next_dead_letters_ = Instant::never();
-  ++context_.dead_letter_write_count;
-  context_.services.share_router->write_dead_letters(
-      letters->topic, letters->partition, std::move(letters->batch),
-      [&context = context_, done = std::move(on_written)](ErrorCode error) {
-        --context.dead_letter_write_count;
-        done(error);
-      });
+  context_.services.share_router->write_dead_letters(letters.input().topic, letters.input().partition, letters.batch(),
+                                                     std::move(on_written));
 }
 
 void SharePartitionLeader::report_dead_letter_problem(const std::string& problem) {

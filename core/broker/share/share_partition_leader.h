@@ -14,6 +14,7 @@
 
 namespace ottla {
 
+class DeadLetterJob;
 class Replica;
 
 // A request that waits.
@@ -73,9 +74,13 @@ class SharePartitionLeader {
   // Wraps a callback, which then runs only if the state has not been dropped meanwhile. A poll follows.
   template <class Callback>
   auto guarded(Callback callback);
+  // The same, and it counts among the node's dead letters in flight until it is called.
+  template <class Callback>
+  auto counted(Callback callback);
   Result<Replica*, ErrorCode> refresh();
   void drop();
   void load();
+  void on_load_failed(ErrorCode error);
   void install(Replica& replica);
   void settle_start(Replica& replica);
   void skip_deleted(const Replica& replica);
@@ -84,7 +89,8 @@ class SharePartitionLeader {
   bool wake_oldest_fetch();
   void end_save_waits();
   void save(const Log& log);
-  void send_dead_letters(Log& log);
+  void prepare_dead_letters(Log& log);
+  void send_dead_letters(const DeadLetterJob& letters);
   void report_dead_letter_problem(const std::string& problem);
   void poll_at(Instant at);
   [[nodiscard]] Instant now() const { return context_.services.now; }
@@ -95,7 +101,8 @@ class SharePartitionLeader {
   std::shared_ptr<uint64_t> generation_ = std::make_shared<uint64_t>(0);  // callbacks watch its lifetime
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
 
-  bool is_loading_ = false;  // the coordinator or a search of the log has yet to respond
+  bool is_loading_ = false;   // the coordinator or a search of the log has yet to respond
+  bool must_reload_ = false;  // even without a fetch, because the dropped state had work left
   Instant next_load_;
   ErrorCode load_error_ = ErrorCode::none;  // for the next fetch
   ShareToken token_ = kNoShareToken;

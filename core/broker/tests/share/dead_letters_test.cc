@@ -91,5 +91,20 @@ TEST_F(DeadLetterTest, only_a_record_that_cannot_fit_loses_its_value) {
             (std::vector{"0 key0=" + value + headers(0), "1 key1=" + value + headers(1), "2 null=null" + headers(2)}));
 }
 
+TEST_F(DeadLetterTest, a_letter_needs_no_consumer_after_a_failed_save) {
+  create_topic("dlq.a");
+  host.append();
+  ann.fetch(1);
+  host.jobs_run = false;
+  ann.acknowledge({{0, 0, {kReject}}});
+  host.disconnect(ann.connection);
+  host.pass(Duration::from_s(12));
+  EXPECT_EQ(host.log().count_of("cannot load the state of a share group"), 1U);
+  host.jobs_run = true;
+  host.pass(Duration::from_s(1));
+  EXPECT_EQ(letters(), std::vector{"0 key0=value" + headers(0)});
+  EXPECT_EQ(host.metric("partitions"), 0);
+}
+
 }  // namespace
 }  // namespace ottla::share_test

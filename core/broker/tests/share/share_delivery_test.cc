@@ -291,5 +291,39 @@ TEST_F(ShareDelivery, records_that_are_not_in_memory_are_read_by_a_job) {
   EXPECT_EQ(ann.fetched(), "0-9x1");
 }
 
+TEST_F(ShareDelivery, single_records_come_alone_even_if_their_batches_exceed_the_memory_for_them) {
+  host.create_topic("wide", 20, {{"max.message.bytes", "3000000"}});
+  host.use_topic("wide");
+  const std::string value(10'000, 'v');
+  for (int32_t partition = 0; partition < 20; ++partition) {
+    host.append({.count = 200, .value = value}, partition);
+    const std::string name = std::to_string(partition);
+    ShareMember worker(host, name.c_str());
+    worker.partitions = {partition};
+    for (int i = 0; i < 6; ++i) {
+      worker.fetch(1);
+      ASSERT_TRUE(describe_records(worker.records) ==
+                  Lines{std::to_string(i) + " key" + std::to_string(i) + "=" + value});
+    }
+  }
+}
+
+TEST_F(ShareDelivery, a_fetch_of_many_partitions_takes_several_turns) {
+  host.create_topic("wide", 100);
+  host.use_topic("wide");
+  host.stop();
+  host.turn_work_max = 10;
+  host.start_again();
+  ShareMember worker(host, "worker");
+  for (int32_t partition = 1; partition < 100; ++partition) worker.partitions.push_back(partition);
+  worker.request.max_wait_ms = 0;
+  EXPECT_EQ(worker.fetch(1), "");
+  host.append({}, 99);
+  host.send(worker.connection, worker.request, 2);
+  host.turn();
+  EXPECT_LT(host.broker().turn_work(), 50);
+  EXPECT_EQ(worker.fetched(), "99:0-0x1");
+}
+
 }  // namespace
 }  // namespace ottla::share_test

@@ -105,6 +105,15 @@ TEST_F(ShareSessionTest, malformed_requests_open_no_session) {
   EXPECT_EQ(host.metric("sessions"), 1);
 }
 
+TEST_F(ShareSessionTest, oversized_requests_are_refused) {
+  constexpr int64_t kCount = limits::kRequestElementsMax + 1;
+  ann.acknowledge({{0, kCount - 1, std::vector(kCount, kAccept)}});
+  EXPECT_TRUE(host.closed(ann.connection));
+  const std::string group(limits::kShareGroupIdSizeMax + 1, 'g');
+  bob.request.group_id = group;
+  EXPECT_EQ(bob.fetch(1), "request:INVALID_REQUEST");
+}
+
 TEST_F(ShareSessionTest, one_bad_acknowledgement_voids_the_others_of_its_partition) {
   bob.fetch(1);
   const Ack good{0, 1, {kAccept}};
