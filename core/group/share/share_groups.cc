@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/group/state/wire_values.h"
 #include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
@@ -13,7 +14,7 @@ namespace {
 constexpr std::string_view kNoSuchShareGroup = "There is no such share group.";
 
 GroupError validate_share_heartbeat(const wire::ShareGroupHeartbeatRequest& request, const GroupReply& client) {
-  const auto invalid = [](std::string reason) { return GroupError{ErrorCode::invalid_request, std::move(reason)}; };
+  const auto invalid = GroupError::invalid;
   if (request.member_id.empty()) return invalid("MemberId can't be empty.");
   if (request.rack_id && request.rack_id->empty()) return invalid("RackId can't be empty.");
   if (std::max(request.member_id.size(), request.rack_id.or_empty().size()) > limits::kGroupStringSizeMax)
@@ -128,11 +129,7 @@ ErrorCode ShareGroups::update_member(const Heartbeat& request, const GroupClient
   if (request.rack_id) member.rack = request.rack_id->view();
   member.client_id = client.id.substr(0, limits::kGroupStringSizeMax);
   member.client_host = client.host;
-  if (request.subscribed_topic_names) {
-    std::set<std::string_view> names;
-    for (const wire::String& name : *request.subscribed_topic_names) names.insert(name.view());
-    member.topics.assign(names.begin(), names.end());
-  }
+  if (request.subscribed_topic_names) member.topics = as_set(read_strings(*request.subscribed_topic_names));
   if (known != nullptr && *known == member && has(key.group)) return ErrorCode::none;
   CoordinatorRecords records;
   add_share_member(records, key, member);
@@ -268,13 +265,11 @@ void ShareGroups::describe(std::string_view id, wire::Arena& arena,
   for_each_member(hard_state_.members, id, [&](const std::string& member_id, const ShareMember& member) {
     Response::Member& described = *next++;
     described.member_id = std::string_view(member_id);
-    if (member.rack) described.rack_id = wire::String(std::string_view(*member.rack));
+    described.rack_id = to_nullable(member.rack);
     described.member_epoch = group->epoch;
     described.client_id = std::string_view(member.client_id);
     described.client_host = std::string_view(member.client_host);
-    const auto names = arena.array<wire::String>(member.topics.size());
-    std::ranges::transform(member.topics, names.begin(), [](std::string_view name) { return wire::String(name); });
-    described.subscribed_topic_names = names;
+    write_strings(described.subscribed_topic_names, member.topics, arena);
     described.assignment.topic_partitions =
         assignment_of<Response::TopicPartitions>({id, member_id}, subscribers, arena);
   });

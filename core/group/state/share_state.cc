@@ -1,10 +1,9 @@
 #include "core/group/state/share_state.h"
 
-#include <algorithm>
-
 #include "core/base/hex.h"
 #include "core/group/state/group_records.h"
 #include "core/group/state/record_replay.h"
+#include "core/group/state/wire_values.h"
 #include "core/wire/records/share_group.h"
 
 namespace ottla {
@@ -19,8 +18,7 @@ ShareMember share_member_in(const wire::ShareGroupMemberMetadataValue& value) {
   if (value.rack_id) member.rack = value.rack_id->view();
   member.client_id = value.client_id.view();
   member.client_host = value.client_host.view();
-  for (const wire::String& topic : value.subscribed_topic_names) member.topics.emplace_back(topic.view());
-  std::ranges::sort(member.topics);
+  member.topics = as_set(read_strings(value.subscribed_topic_names));
   return member;
 }
 
@@ -95,9 +93,8 @@ void add_share_group(CoordinatorRecords& records, std::string_view id, const Sha
 
 void add_share_member(CoordinatorRecords& records, const MemberKeyView& key, const ShareMember& member) {
   const std::vector<wire::String> topics(member.topics.begin(), member.topics.end());
-  wire::ShareGroupMemberMetadataValue value{wire::null, std::string_view(member.client_id),
-                                            std::string_view(member.client_host), topics};
-  if (member.rack) value.rack_id = wire::String(std::string_view(*member.rack));
+  const wire::ShareGroupMemberMetadataValue value{to_nullable(member.rack), std::string_view(member.client_id),
+                                                  std::string_view(member.client_host), topics};
   add_record(records, wire::ShareGroupMemberMetadataKey{key.group, key.member}, value, 0);
 }
 

@@ -131,6 +131,8 @@ TEST_F(ShareGroupTest, no_group_is_created_before_the_feature_is_finalized) {
   EXPECT_EQ(error(join("m1")), ErrorCode::unsupported_version);
   EXPECT_EQ(reset(0, 0), ErrorCode::unsupported_version);
   EXPECT_TRUE(fixture.groups().list().empty());
+  set_topics(2, 4);
+  EXPECT_EQ(error(join("m1")), ErrorCode::none);
 }
 
 TEST_F(ShareGroupTest, an_id_belongs_to_one_kind_of_group) {

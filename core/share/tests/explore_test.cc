@@ -317,25 +317,24 @@ class Model {
   Numbered<std::string> snapshots_;
 };
 
-void expect_invariants(const char* name, Budget budget, uint64_t states_max = 1'000'000) {
+void expect_invariants(const char* name, Budget budget) {
   Model model;
   const auto found = explore_testing::explore(
       model.start(budget), [&](const State& state, const Model::Emit& emit) { model.steps(state, emit); },
-      [&](const State& state) { return model.broken(state); }, states_max);
+      [&](const State& state) { return model.broken(state); }, 2'000'000);
   std::fputs(explore_testing::describe(name, found).c_str(), stdout);
   EXPECT_TRUE(found.holds());
 }
 
 TEST(ShareExplorer, invariants_hold_through_failovers) {
-  expect_invariants("failover", {.acknowledgements = 2, .failovers = 1});
+  expect_invariants("failover", {.loads = 3, .acknowledgements = 2, .failovers = 1});
 }
 TEST(ShareExplorer, invariants_hold_with_a_delayed_request) { expect_invariants("delay", {.delays = 1}); }
 TEST(ShareExplorer, invariants_hold_through_a_reset) { expect_invariants("reset", {.resets = 1}); }
 TEST(ShareExplorer, invariants_hold_when_the_log_is_truncated) { expect_invariants("truncation", {.truncations = 1}); }
 
-// Run it with --gtest_also_run_disabled_tests after a change of the rules.
-TEST(ShareExplorer, DISABLED_invariants_hold_with_all_faults_together) {
-  expect_invariants("all faults", {.failovers = 1, .delays = 1, .resets = 1, .truncations = 1}, 20'000'000);
+TEST(ShareExplorer, invariants_hold_with_all_faults_together) {
+  expect_invariants("all faults", {.failovers = 1, .delays = 1, .resets = 1, .truncations = 1});
 }
 
 }  // namespace
