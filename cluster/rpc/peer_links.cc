@@ -58,7 +58,7 @@ bool is_large(const PeerMessage& message) {
   if (const auto* response = std::get_if<ShareResponse>(&message.what)) {
     for (const auto& outcome : response->outcomes) size += outcome.snapshot.size();
   }
-  if (std::holds_alternative<DeadLettersRequest>(message.what)) return true;
+  if (const auto* request = std::get_if<DeadLettersRequest>(&message.what)) size = request->batch.size();
   return size > limits::kPeerControlSizeMax;
 }
 

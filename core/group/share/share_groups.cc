@@ -9,8 +9,15 @@
 #include "core/model/settings_handles.h"
 
 namespace ottla {
+namespace limits {
+inline constexpr size_t kShareMemberTopicsMax = 1000;
+// Share groups never expire. These two hold for each partition of __consumer_offsets.
+inline constexpr size_t kShareGroupsMax = 10'000;
+inline constexpr size_t kStoredSharePartitionsMax = 100'000;
+}  // namespace limits
 namespace {
 
+constexpr size_t kShareAssignmentMin = 64;  // partitions of a topic for each subscriber
 constexpr std::string_view kNoSuchShareGroup = "There is no such share group.";
 
 GroupError validate_share_heartbeat(const wire::ShareGroupHeartbeatRequest& request, const GroupReply& client) {
@@ -23,10 +30,23 @@ GroupError validate_share_heartbeat(const wire::ShareGroupHeartbeatRequest& requ
   if (request.member_epoch == kLeaveEpoch) return {};
   if (request.member_epoch == 0 && request.subscribed_topic_names.or_empty().empty())
     return invalid("SubscribedTopicNames must be set in first request.");
+  if (request.subscribed_topic_names.or_empty().size() > limits::kShareMemberTopicsMax)
+    return invalid("A member can subscribe to at most " + std::to_string(limits::kShareMemberTopicsMax) + " topics.");
   for (const wire::String& topic : request.subscribed_topic_names.or_empty()) {
     if (topic.size() > limits::kTopicNameSizeMax) return invalid("The name of a subscribed topic is too long.");
     if (!client.is_topic_authorized(GroupReply::TopicUse::subscription, topic.view()))
       return {ErrorCode::topic_authorization_failed};
+  }
+  return {};
+}
+
+GroupError validate_share_reset(const wire::AlterShareGroupOffsetsRequest& request) {
+  std::set<std::pair<std::string_view, int32_t>> named;
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (!named.emplace(topic.topic_name.view(), partition.partition_index).second)
+        return GroupError::invalid("The request names a partition twice.");
+    }
   }
   return {};
 }
@@ -36,40 +56,36 @@ GroupError validate_share_heartbeat(const wire::ShareGroupHeartbeatRequest& requ
 // --- Assignment
 
 std::vector<int32_t> share_assignment(size_t partition_count, size_t subscriber_count, size_t rank) {
-  constexpr size_t kCountMin = 64;
   const size_t even_count = (partition_count + subscriber_count - 1) / subscriber_count;
-  std::vector<int32_t> partitions(std::min(partition_count, std::max(kCountMin, even_count)));
+  std::vector<int32_t> partitions(std::min(partition_count, std::max(kShareAssignmentMin, even_count)));
   size_t next = rank * partition_count / subscriber_count;
   for (int32_t& partition : partitions) partition = static_cast<int32_t>(next++ % partition_count);
   std::ranges::sort(partitions);
   return partitions;
 }
 
-ShareGroups::Subscribers ShareGroups::subscribers_of(std::string_view group) const {
-  Subscribers subscribers;
-  for_each_member(hard_state_.members, group, [&](const std::string& id, const ShareMember& member) {
-    for (const std::string& topic : member.topics) subscribers[topic].push_back(id);
+std::vector<int32_t> ShareGroups::partitions_of(const MemberKeyView& key, const TopicImage& topic) const {
+  if (topic.partitions.size() <= kShareAssignmentMin) return share_assignment(topic.partitions.size(), 1, 0);
+  size_t subscriber_count = 0;
+  size_t rank = 0;
+  for_each_member(hard_state_.members, key.group, [&](const std::string& id, const ShareMember& member) {
+    if (id == key.member) rank = subscriber_count;
+    if (std::ranges::binary_search(member.topics, topic.name)) ++subscriber_count;
   });
-  return subscribers;
+  return share_assignment(topic.partitions.size(), subscriber_count, rank);
 }
 
 template <class Topic>
-std::span<Topic> ShareGroups::assignment_of(const MemberKeyView& key, const Subscribers& subscribers,
-                                            wire::Arena& arena) const {
+std::span<Topic> ShareGroups::assignment_of(const MemberKeyView& key, wire::Arena& arena) const {
   const std::vector<std::string>& names = hard_state_.members.find(key)->topics;
   const auto topics = arena.array<Topic>(names.size());
   size_t count = 0;
   for (const std::string& name : names) {
     const TopicImage* image = context_.image->find_topic(name);
     if (image == nullptr) continue;
-    const std::vector<std::string_view>& ids = subscribers.at(name);
-    const auto rank = static_cast<size_t>(std::ranges::lower_bound(ids, key.member) - ids.begin());
-    const std::vector<int32_t> assigned = share_assignment(image->partitions.size(), ids.size(), rank);
-    const auto partitions = arena.array<int32_t>(assigned.size());
-    std::ranges::copy(assigned, partitions.begin());
     Topic& topic = topics[count++];
     topic.topic_id = image->id;
-    topic.partitions = partitions;
+    fill_array(topic.partitions, partitions_of(key, *image), arena, [](int32_t& out, int32_t index) { out = index; });
     if constexpr (requires { topic.topic_name; }) topic.topic_name = std::string_view(name);
   }
   return topics.first(count);
@@ -85,6 +101,8 @@ void ShareGroups::heartbeat(const Heartbeat& request, const GroupClient& client,
   if (failure.error == ErrorCode::invalid_group_id) failure.error = ErrorCode::invalid_request;
   if (!failure) failure = validate_share_heartbeat(request, *reply);
   if (!failure) failure = check_member(request);
+  if (const auto names = request.subscribed_topic_names.or_empty(); !failure && !leaves)
+    failure = check_room(key.group, std::set<std::string_view>(names.begin(), names.end()));
   if (!failure) failure.error = client_error_of_write(leaves ? remove_member(key) : update_member(request, client));
   if (!failure && !leaves) {
     renew_session(key);
@@ -102,6 +120,25 @@ GroupError ShareGroups::check_group_id(std::string_view group, const GroupError&
             "The id of a share group must have 1 to " + std::to_string(limits::kShareGroupIdSizeMax) + " bytes."};
   }
   return conflict;
+}
+
+// Only requests are refused. A topic that is created or expanded later may exceed the limit, or its groups would stop.
+GroupError ShareGroups::check_room(std::string_view group, const std::set<std::string_view>& topics) const {
+  const auto full = [](size_t limit, const char* what) {
+    return GroupError{ErrorCode::group_max_size_reached, "A coordinator keeps at most " + std::to_string(limit) + what +
+                                                             ". Delete the share groups that nobody needs."};
+  };
+  if (!has(group) && hard_state_.groups.size() >= limits::kShareGroupsMax)
+    return full(limits::kShareGroupsMax, " share groups");
+  size_t new_count = 0;
+  for (const std::string_view name : topics) {
+    const TopicImage* topic = context_.image->find_topic(name);
+    if (topic != nullptr &&
+        hard_state_.partitions.find(SharePartitionKeyView(group, topic->id, PartitionIndex(0))) == nullptr)
+      new_count += topic->partitions.size();
+  }
+  if (new_count == 0 || hard_state_.partitions.size() + new_count <= limits::kStoredSharePartitionsMax) return {};
+  return full(limits::kStoredSharePartitionsMax, " partitions of share groups");
 }
 
 // Any earlier epoch is accepted, because an old assignment does no harm.
@@ -199,8 +236,7 @@ void ShareGroups::send_response(const Heartbeat& request, GroupReplyPtr reply) {
     response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, kMissingTopicIntervalMs);
   if (request.subscribed_topic_names || request.member_epoch != response.member_epoch) {
     wire::Arena& arena = reply->arena();
-    response.assignment = arena.make(
-        Response::Assignment{assignment_of<Response::TopicPartitions>(key, subscribers_of(key.group), arena)});
+    response.assignment = arena.make(Response::Assignment{assignment_of<Response::TopicPartitions>(key, arena)});
   }
   respond_with(response, writer_, std::move(reply));
 }
@@ -217,6 +253,10 @@ void ShareGroups::alter_offsets(const wire::AlterShareGroupOffsetsRequest& reque
                                 GroupReplyPtr reply) {
   const std::string_view group = request.group_id.view();
   GroupError failure = check_group_id(group, conflict);
+  if (!failure) failure = validate_share_reset(request);
+  std::set<std::string_view> topics;
+  for (const auto& topic : request.topics) topics.insert(topic.topic_name.view());
+  if (!failure) failure = check_room(group, topics);
   if (!failure && !has(group)) {
     CoordinatorRecords records;
     add_share_group(records, group, {});
@@ -259,7 +299,6 @@ void ShareGroups::describe(std::string_view id, wire::Arena& arena,
   out.group_state = state_of(id);
   out.group_epoch = out.assignment_epoch = group->epoch;
   out.assignor_name = "simple";
-  const Subscribers subscribers = subscribers_of(id);
   const auto members = arena.array<Response::Member>(count_members(hard_state_.members, id));
   auto next = members.begin();
   for_each_member(hard_state_.members, id, [&](const std::string& member_id, const ShareMember& member) {
@@ -270,8 +309,7 @@ void ShareGroups::describe(std::string_view id, wire::Arena& arena,
     described.client_id = std::string_view(member.client_id);
     described.client_host = std::string_view(member.client_host);
     write_strings(described.subscribed_topic_names, member.topics, arena);
-    described.assignment.topic_partitions =
-        assignment_of<Response::TopicPartitions>({id, member_id}, subscribers, arena);
+    described.assignment.topic_partitions = assignment_of<Response::TopicPartitions>({id, member_id}, arena);
   });
   out.members = members;
 }

@@ -56,15 +56,15 @@ class ShareGroups final : public GroupKind {
 
  private:
   using Heartbeat = wire::ShareGroupHeartbeatRequest;
-  using Subscribers = std::map<std::string_view, std::vector<std::string_view>>;  // member ids, ascending, by topic
 
   [[nodiscard]] GroupError check_group_id(std::string_view group, const GroupError& conflict) const;
   [[nodiscard]] GroupError check_empty(std::string_view group) const;
+  [[nodiscard]] GroupError check_room(std::string_view group, const std::set<std::string_view>& topics) const;
   [[nodiscard]] GroupError check_member(const Heartbeat& request) const;
   [[nodiscard]] std::string_view state_of(std::string_view group) const { return is_empty(group) ? "Empty" : "Stable"; }
-  [[nodiscard]] Subscribers subscribers_of(std::string_view group) const;
+  [[nodiscard]] std::vector<int32_t> partitions_of(const MemberKeyView& key, const TopicImage& topic) const;
   template <class Topic>
-  std::span<Topic> assignment_of(const MemberKeyView& key, const Subscribers& subscribers, wire::Arena& arena) const;
+  std::span<Topic> assignment_of(const MemberKeyView& key, wire::Arena& arena) const;
 
   ErrorCode update_member(const Heartbeat& request, const GroupClient& client);
   ErrorCode remove_member(const MemberKeyView& key);

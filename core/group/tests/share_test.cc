@@ -40,9 +40,9 @@ class ShareGroupTest : public testing::Test {
     });
   }
   wire::ShareGroupHeartbeatResponse join(std::string_view member) { return heartbeat(member, 0, {a}); }
-  ErrorCode reset(int32_t partition, int64_t offset) {
+  ErrorCode reset(int32_t partition, int64_t offset, size_t times = 1) {
     using Request = wire::AlterShareGroupOffsetsRequest;
-    const std::vector<Request::Partition> partitions{{partition, offset}};
+    const std::vector<Request::Partition> partitions(times, {partition, offset});
     const std::vector<Request::Topic> topics{{a, partitions}};
     const auto response = call<wire::AlterShareGroupOffsetsResponse>(Request{std::string_view(group), topics},
                                                                      &GroupCoordinator::alter_share_offsets);
@@ -118,6 +118,7 @@ TEST_F(ShareGroupTest, bad_heartbeats_are_refused_and_write_nothing) {
   EXPECT_EQ(error(heartbeat("m2", epoch)), ErrorCode::unknown_member_id);
   EXPECT_EQ(error(heartbeat("m2", 0)), ErrorCode::invalid_request);
   EXPECT_EQ(error(join("")), ErrorCode::invalid_request);
+  EXPECT_EQ(error(heartbeat("m2", 0, Topics(1001, a))), ErrorCode::invalid_request);
   fixture.context.settings.share_size_max = 1;
   EXPECT_EQ(error(join("m2")), ErrorCode::group_max_size_reached);
   EXPECT_EQ(error(join("m1")), ErrorCode::none);
@@ -181,6 +182,25 @@ TEST_F(ShareGroupTest, the_state_of_a_wide_topic_takes_several_batches) {
   EXPECT_TRUE(starts().empty());
 }
 
+TEST_F(ShareGroupTest, the_subscribers_of_a_wide_topic_divide_it) {
+  set_topics(2, 200);
+  heartbeat("m0", 0, {b});
+  const int32_t epoch = join("m1").member_epoch;
+  const auto second = join("m2").assignment->topic_partitions[0].partitions;
+  const auto first = heartbeat("m1", epoch).assignment->topic_partitions[0].partitions;
+  EXPECT_THAT(std::vector({first.size(), second.size()}), ElementsAre(100, 100));
+  EXPECT_THAT(std::vector({first[0], second[0]}), ElementsAre(0, 100));
+}
+
+TEST_F(ShareGroupTest, a_subscription_with_too_much_state_is_refused) {
+  join("m1");
+  set_topics(2, 50'000);
+  group = "other";
+  const Offset end = fixture.log.log_end();
+  EXPECT_EQ(error(heartbeat("m1", 0, {a, b})), ErrorCode::group_max_size_reached);
+  EXPECT_EQ(fixture.log.log_end(), end);
+}
+
 TEST_F(ShareGroupTest, fencing_survives_a_failover) {
   EXPECT_EQ(load(1).error(), ErrorCode::unknown_topic_or_partition);
   join("m1");
@@ -204,6 +224,7 @@ TEST_F(ShareGroupTest, resets_and_deletions_need_an_empty_group_and_void_the_tok
   EXPECT_EQ(heartbeat("m1", -1).member_epoch, -1);
   EXPECT_EQ(reset(4, 5), ErrorCode::unknown_topic_or_partition);
   EXPECT_EQ(reset(0, -2), ErrorCode::invalid_request);
+  EXPECT_EQ(reset(0, 5, 2), ErrorCode::invalid_request);
   EXPECT_EQ(save(token, 1, 10), ErrorCode::none);
   EXPECT_EQ(reset(0, 5), ErrorCode::none);
   EXPECT_EQ(save(token, 2, 20), ErrorCode::fenced_state_epoch);
