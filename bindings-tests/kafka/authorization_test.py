@@ -59,6 +59,11 @@ DIFFERENCES = [
     (r"SaslAuthenticate .* unauthenticated", r"closed", "ILLEGAL_SASL_STATE"),
     # Neither broker lists these APIs, since nothing receives the metrics. Kafka answers them all the same.
     (r"GetTelemetrySubscriptions|PushTelemetry", r"^(?!closed).+", "UNSUPPORTED_VERSION"),
+    # Ottla assigns partitions in the first response. Kafka does in a later one.
+    (r"ShareGroupHeartbeat v", r"^ok", "((topic-id))"),
+    (r"ShareGroupHeartbeat \(foreign\)", r"^ok", "((foreign-id) (topic-id))"),
+    # Kafka's refusal reveals the id of a topic, and thus that it exists.
+    (r"AlterShareGroupOffsets", r" \w+-id (\(TOPIC_AUTHORIZATION_FAILED)", r" \1"),
     # These APIs are newer than the recording: see NEWER_THAN_KAFKA.
     (r"UnregisterController", r"BROKER_ID", "CONTROLLER_ID"),
     (r"StreamsGroupTopologyDescriptionUpdate", r"SHARE_SESSION_NOT_FOUND", "UNSUPPORTED_VERSION"),

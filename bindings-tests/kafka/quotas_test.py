@@ -24,7 +24,7 @@ pytestmark = pytest.mark.usefixtures("jars")
 def commands(address, records):
     """Clients that go as fast as they may. Each has its name as its client id and as its topic."""
     java = f"--bootstrap-server {address} --topic NAME --num-records {10**7} --command-property client.id=NAME"
-    kcat = f"kcat -b {address} -t NAME -X client.id=NAME"
+    kcat = f"kcat -q -b {address} -t NAME -X client.id=NAME"
     producer, consumer = (fetched.java(f"{TOOLS}.{kind}Performance") for kind in ("Producer", "Consumer"))
     clients = {
         "java-in": (producer, f"{java} buffer.memory=1000000 --record-size 1000 --throughput -1"),

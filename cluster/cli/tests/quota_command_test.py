@@ -42,7 +42,7 @@ def test_a_throttled_producer_and_consumer_get_all_records_through(fleet):
     nodes.run("quota", "set", "--default-client-id", "producer_byte_rate=200000", "consumer_byte_rate=200000")
     lines = "".join(f"{number:999}\n" for number in range(250))
     start = time.monotonic()
-    nodes.run("produce", "orders", "--set", "batch.size=16384", "--set", "compression.type=none", input=lines)
+    nodes.run("produce", "orders", "--set", "max.request.size=20000", "--set", "compression.type=none", input=lines)
     assert time.monotonic() - start > 1
     assert nodes.run("consume", "orders") == lines
     assert nodes.total('ottla_quota_throttled_seconds_total{quota="consumer_byte_rate"}') > 1

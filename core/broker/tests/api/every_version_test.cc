@@ -9,9 +9,9 @@ namespace ottla::every_version_test {
 namespace {
 
 // The APIs whose handlers need no data directories.
-constexpr int16_t kKeys[] = {3,  8,  9,  10, 11, 12, 13, 14, 15, 16, 42, 47, 28, 17, 18, 19,
-                             20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46,
-                             48, 49, 50, 55, 57, 60, 68, 69, 71, 72, 74, 75, 80, 81, 94};
+constexpr int16_t kKeys[] = {3,  8,  9,  10, 11, 12, 13, 14, 15, 16, 42, 47, 28, 17, 18, 19, 20, 29, 30,
+                             31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 48, 49, 50, 55, 57, 60,
+                             68, 69, 71, 72, 74, 75, 76, 77, 80, 81, 88, 89, 90, 91, 92, 93, 94};
 
 void prepare(Handlers& broker) {
   broker.add_broker({.id = 2, .fenced = true, .rack = "r"});
