@@ -154,8 +154,13 @@ class FetchOperation {
 bool FetchOperation::read_request() {
   constexpr int32_t kFirstEpoch = 0;
   constexpr int32_t kFinalEpoch = -1;
+  const bool is_incremental = request_->session_epoch != kFirstEpoch && request_->session_epoch != kFinalEpoch;
+  if (!ClientThrottle::admit_fetch(*context_)) {
+    respond_with_error(is_incremental ? ErrorCode::fetch_session_id_not_found : ErrorCode::none);
+    return false;
+  }
   items_ = read_items();
-  if (request_->session_epoch != kFirstEpoch && request_->session_epoch != kFinalEpoch) return continue_session();
+  if (is_incremental) return continue_session();
   if (request_->session_id != 0) {
     complete_delayed_fetch(request_->session_id);
     services_->fetch_sessions->remove(request_->session_id);

@@ -370,8 +370,8 @@ class UnfinishedMetadata final : public Parked {
 // dead node's partitions have new leaders.
 class DelayedMetadata final : public Parked {
  public:
-  DelayedMetadata(Services& services, RequestContextPtr context, const Request& request)
-      : services_(services), context_(std::move(context)), request_(request), mutations_(*context_, services.image) {}
+  DelayedMetadata(Services& services, RequestContextPtr context, const Request& request, MutationCharge mutations = {})
+      : services_(services), context_(std::move(context)), request_(request), mutations_(std::move(mutations)) {}
 
   bool wake(Wake why, LogNumber) override {
     if (why == Wake::advanced && services_.node_liveness->awaits_new_leaders(*services_.image, services_.now))
@@ -384,7 +384,7 @@ class DelayedMetadata final : public Parked {
     Created created;
     const bool readable =
         reply.error == ErrorCode::none && wire::decode(reply.body, kCreateVersion, context_->arena(), created).ok();
-    if (readable) mutations_.settle(*context_, Created::kApi.key, kCreateVersion, reply.body, *services_.image);
+    mutations_.settle(reply, context_.get());
     Draft draft{.created_body = reply.body, .created = readable ? std::optional(created) : std::nullopt};
     UnfinishedMetadata::respond(services_, std::move(context_), request_, std::move(draft), false);
     return true;
@@ -459,9 +459,12 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
       creation.client_id = context->client_id();
       creation.client_host = context->client_host();
       creation.timeout_ms = kCreationWait.ms();
-      services.parking->send_to_controller({std::move(creation)},
-                                           std::make_unique<DelayedMetadata>(services, std::move(context), request),
-                                           services.now + kCreationWait);
+      MutationCharge mutations(services, *context, creation);
+      if (mutations.is_refused()) return UnfinishedMetadata::respond(services, std::move(context), request, {}, false);
+      services.parking->send_to_controller(
+          {std::move(creation)},
+          std::make_unique<DelayedMetadata>(services, std::move(context), request, std::move(mutations)),
+          services.now + kCreationWait);
       return;
     }
   }

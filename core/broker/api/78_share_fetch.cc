@@ -87,7 +87,8 @@ void ShareFetchOperation::run() {
   acknowledge();
   if (epoch == kFinalEpoch) services_.shares->sessions().end(session_);
   if (epoch > kFirstEpoch && !update_session()) return finish();
-  if (request_.max_records <= 0 || session_->fetched.empty()) return finish();
+  if (request_.max_records <= 0 || session_->fetched.empty() || !ClientThrottle::admit_fetch(*context_))
+    return finish();
   begin_acquiring();
 }
 

@@ -24,12 +24,13 @@ void count_errors_in_body(RequestContext& context, BytesView body, Metrics& metr
 
 class DelayedForward final : public Parked {
  public:
-  DelayedForward(RequestContextPtr context, const void* request, ForwardErrorResponder refuse, Services& services)
+  DelayedForward(RequestContextPtr context, const void* request, ForwardErrorResponder refuse, Metrics& metrics,
+                 MutationCharge mutations)
       : context_(std::move(context)),
         request_(request),
         refuse_(refuse),
-        services_(services),
-        mutations_(*context_, services.image) {}
+        metrics_(metrics),
+        mutations_(std::move(mutations)) {}
 
   // The controller may still carry out the request, so the client has to check before it repeats it.
   bool wake(Wake why, LogNumber) override {
@@ -40,9 +41,9 @@ class DelayedForward final : public Parked {
   }
 
   bool on_response(const ControllerResponse& reply) override {
+    mutations_.settle(reply, context_.get());
     if (reply.error == ErrorCode::none) {
-      count_errors_in_body(*context_, reply.body, *services_.metrics);
-      mutations_.settle(*context_, context_->header().api_key, context_->version(), reply.body, *services_.image);
+      count_errors_in_body(*context_, reply.body, metrics_);
       context_->respond_with_body(reply.body);
     } else {
       refuse_(*context_, request_, reply.error, context_->arena().copy(reply.message));
@@ -54,7 +55,7 @@ class DelayedForward final : public Parked {
   RequestContextPtr context_;
   const void* request_;  // in the request's arena
   ForwardErrorResponder refuse_;
-  Services& services_;
+  Metrics& metrics_;
   MutationCharge mutations_;
 };
 
@@ -62,10 +63,6 @@ class DelayedForward final : public Parked {
 
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
              ForwardErrorResponder refuse) {
-  if (MutationCharge::is_refused(*context)) {
-    return refuse(*context, request, ErrorCode::throttling_quota_exceeded,
-                  "The client has exceeded its controller_mutation_rate. Retry after the throttle time.");
-  }
   const Duration wait = std::max(Duration::from_ms(timeout_ms), kControllerWaitMin);
   ForwardedRequest forwarded;
   forwarded.api_key = context->header().api_key;
@@ -75,9 +72,15 @@ void forward(Services& services, RequestContextPtr context, const void* request,
   forwarded.client_id = context->client_id();
   forwarded.client_host = context->client_host();
   forwarded.timeout_ms = wait.ms();
-  services.parking->send_to_controller({std::move(forwarded)},
-                                       std::make_unique<DelayedForward>(std::move(context), request, refuse, services),
-                                       services.now + wait);
+  MutationCharge mutations(services, *context, forwarded);
+  if (mutations.is_refused()) {
+    return refuse(*context, request, ErrorCode::throttling_quota_exceeded,
+                  "The client has exceeded its controller_mutation_rate. Retry after the throttle time.");
+  }
+  services.parking->send_to_controller(
+      {std::move(forwarded)},
+      std::make_unique<DelayedForward>(std::move(context), request, refuse, *services.metrics, std::move(mutations)),
+      services.now + wait);
 }
 
 }  // namespace ottla

@@ -164,7 +164,7 @@ bool Connection::begin_next() {
   order_in_flight_ = served->order;
   if (all_.metrics_ != nullptr) all_.metrics_->request(key, last_frame_size_);
   RequestContextPtr context = all_.request_pool_.take(std::move(start));
-  if (all_.quotas_.has_quotas()) charge_request(*context);
+  if (all_.quotas_.has_quotas() && !charge_request(*context)) return false;
   all_.requests_.begin(*served, std::move(context));
   all_.budget_.spend(kCostOfRequest + static_cast<int64_t>(key == kProduceKey ? 0 : **size / kDecodedPerUnit));
   return true;
@@ -241,10 +241,14 @@ ClientThrottle* Connection::throttle(const RequestContext& context) {
   return throttle_->select(context.client_id()) ? throttle_.get() : nullptr;
 }
 
-void Connection::charge_request(const RequestContext& context) {
-  if (throttle(context) == nullptr) return;
-  throttle_->charge_request(context);
+bool Connection::charge_request(const RequestContext& context) {
+  if (throttle(context) == nullptr) return true;
+  if (!throttle_->charge_request(context)) {
+    close("its client is too far above its producer_byte_rate");
+    return false;
+  }
   throttle_until(throttle_->until());
+  return true;
 }
 
 OutgoingResponse Connection::charge_response(const RequestContext& context, const OutgoingResponse& response) {

@@ -97,7 +97,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   bool check_header_so_far(BytesView frame);
   bool encode(RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);
-  void charge_request(const RequestContext& context);
+  bool charge_request(const RequestContext& context);  // false: it has closed the connection
   OutgoingResponse charge_response(const RequestContext& context, const OutgoingResponse& response);
   // Mutes the connection until then, in place of an earlier throttle. A time that has come unmutes it.
   void throttle_until(Instant end);

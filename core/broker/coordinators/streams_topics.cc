@@ -5,6 +5,7 @@
 
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/quotas/client_throttle.h"
+#include "core/broker/quotas/mutation_charge.h"
 #include "core/group/state/wire_values.h"
 #include "core/wire/messages/19_create_topics.h"
 
@@ -15,8 +16,8 @@ constexpr wire::Version kStreamsCreationVersion = wire::CreateTopicsRequest::kAp
 
 class DelayedStreamsTopics final : public Parked {
  public:
-  DelayedStreamsTopics(Services& services, std::string_view group, std::shared_ptr<QuotaBucket> quota)
-      : services_(services), group_(group), quota_(std::move(quota)) {}
+  DelayedStreamsTopics(Services& services, std::string_view group, MutationCharge mutations)
+      : services_(services), group_(group), mutations_(std::move(mutations)) {}
 
   // No client waits for it, so it does not delay a stop.
   [[nodiscard]] bool is_read_only() const override { return true; }
@@ -26,15 +27,11 @@ class DelayedStreamsTopics final : public Parked {
 
   bool on_response(const ControllerResponse& reply) override {
     constexpr size_t kReasonSizeMax = 1000;
+    mutations_.settle(reply, nullptr);
     wire::Arena arena;
     wire::CreateTopicsResponse response;
     if (reply.error != ErrorCode::none || !wire::decode(reply.body, kStreamsCreationVersion, arena, response).ok())
       return end("The request to the controller failed with " + std::string(error_name(reply.error)) + ".");
-    for (const auto& topic : response.topics) {
-      const TopicImage* created = topic.error_code == 0 ? services_.image->find_topic(topic.name.view()) : nullptr;
-      if (quota_ != nullptr && created != nullptr)
-        quota_->take(static_cast<double>(created->partitions.size()), services_.now);
-    }
     for (const auto& topic : response.topics) {
       const ErrorCode error = error_from_wire(topic.error_code);
       if (error == ErrorCode::none || error == ErrorCode::topic_already_exists) continue;
@@ -53,7 +50,7 @@ class DelayedStreamsTopics final : public Parked {
 
   Services& services_;
   std::string group_;
-  std::shared_ptr<QuotaBucket> quota_;  // may be null
+  MutationCharge mutations_;
 };
 
 // The first topic is always among them. If it is too large, the controller says so.
@@ -93,8 +90,9 @@ bool create_streams_topics(Services& services, RequestContext& member, std::stri
                             .client_id = std::string(member.client_id()),
                             .client_host = std::string(member.client_host()),
                             .timeout_ms = request.timeout_ms};
+  MutationCharge mutations(services, member, creation);
   services.parking->send_to_controller({std::move(creation)},
-                                       std::make_unique<DelayedStreamsTopics>(services, group, quota),
+                                       std::make_unique<DelayedStreamsTopics>(services, group, std::move(mutations)),
                                        services.now + kStreamsTopicCreationWait);
   return true;
 }

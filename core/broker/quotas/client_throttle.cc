@@ -1,6 +1,7 @@
 #include "core/broker/quotas/client_throttle.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/wire/frame.h"
 
@@ -44,12 +45,14 @@ void ClientThrottle::on_quotas_changed() {
   until_ = std::min(until_, paid);
 }
 
-void ClientThrottle::charge_request(const RequestContext& context) {
+bool ClientThrottle::charge_request(const RequestContext& context) {
   constexpr int16_t kProduce = 0;
   const bool is_produce = context.header().api_key == kProduce;
+  if (is_produce && !std::exchange(has_produced_, true) && debt(QuotaType::produce) > kDebtMax) return false;
   const size_t size = wire::kFramePrefixSize + context.frame().size();
   charge_time(kTimeOfRequest + time_of_bytes(size, is_produce));
   if (is_produce) charge(QuotaType::produce, static_cast<double>(size));
+  return true;
 }
 
 OutgoingResponse ClientThrottle::charge_response(const RequestContext& context, OutgoingResponse response) {
@@ -64,9 +67,10 @@ OutgoingResponse ClientThrottle::charge_response(const RequestContext& context, 
   return response;
 }
 
-void ClientThrottle::charge_mutations(size_t partition_count) {
-  if (QuotaBucket* found = bucket(QuotaType::mutation))
-    found->take(static_cast<double>(partition_count), quotas_.now());
+bool ClientThrottle::admit_fetch(const RequestContext& context) {
+  ClientThrottle* throttle = context.throttle();
+  return throttle == nullptr || std::exchange(throttle->has_fetched_, true) ||
+         throttle->debt(QuotaType::fetch) == Duration();
 }
 
 int64_t ClientThrottle::fetch_size_max(const RequestContext& context) {
@@ -92,14 +96,16 @@ void ClientThrottle::charge_time(Duration time) {
   wait_for(QuotaType::request);
 }
 
-bool ClientThrottle::wait_for(QuotaType type) {
-  QuotaBucket* found = bucket(type);
-  if (found == nullptr || found->tokens.paid_until() <= quotas_.now()) return false;
-  if (const Duration longer = found->tokens.debt(std::max(until_, quotas_.now())); longer > Duration()) {
-    quotas_.count_throttle(*found, {.user = user_, .client_id = client_id_}, longer);
-    until_ = found->tokens.paid_until();
-  }
-  return true;
+Duration ClientThrottle::debt(QuotaType type) const {
+  return bucket(type) == nullptr ? Duration() : bucket(type)->tokens.debt(quotas_.now());
+}
+
+void ClientThrottle::wait_for(QuotaType type) {
+  const Instant end = quotas_.now() + debt(type);
+  const Duration longer = end - std::max(until_, quotas_.now());
+  if (longer <= Duration()) return;
+  quotas_.count_throttle(*bucket(type), {.user = user_, .client_id = client_id_}, longer);
+  until_ = end;
 }
 
 }  // namespace ottla

@@ -2,6 +2,9 @@
 //
 // A request is served first and paid for afterwards (KIP-219). Its response is sent at once and names the throttle time.
 // No further request of the connection begins during that time, whether or not the client waits by itself.
+//
+// A new connection has not waited for anything, so a client could reconnect for each request. Therefore its first fetch
+// gets no records while the bucket is in debt. Its first Produce is served as in Kafka, but only up to kDebtMax.
 #pragma once
 
 #include <array>
@@ -17,6 +20,9 @@ namespace ottla {
 
 class ClientThrottle {
  public:
+  // It is above the default delivery.timeout.ms: a producer with such a debt has failed already.
+  static constexpr Duration kDebtMax = Duration::from_s(300);
+
   // The manager and the user's name outlive this object.
   ClientThrottle(QuotaManager& quotas, std::string_view user) : quotas_(quotas), user_(user) {}
 
@@ -26,20 +32,20 @@ class ClientThrottle {
   void on_quotas_changed();
   [[nodiscard]] Instant until() const { return until_; }
 
-  // Produce is charged here, because further requests could begin while it waits for the replicas.
-  void charge_request(const RequestContext& context);
+  // Produce is charged here, because further requests could begin while it waits for the replicas. Returns false if
+  // the request must not be served.
+  [[nodiscard]] bool charge_request(const RequestContext& context);
   // Returns the response with its throttle time.
   OutgoingResponse charge_response(const RequestContext& context, OutgoingResponse response);
 
-  // Counts partitions that were created or deleted. The connection does not wait for that debt by itself.
-  void charge_mutations(size_t partition_count);
-  // Makes the connection wait for that debt. Returns whether there is any.
-  bool wait_for_mutations() { return wait_for(QuotaType::mutation); }
-  // For mutations that end after their request. Null without such a quota.
+  // For MutationCharge. The bucket may be null, and the connection does not wait for its debt by itself.
   [[nodiscard]] std::shared_ptr<QuotaBucket> mutation_bucket() const {
     return buckets_[static_cast<size_t>(QuotaType::mutation)];
   }
+  void wait_for_mutations() { wait_for(QuotaType::mutation); }
 
+  // Call it once for each fetch. If it returns false, the fetch must be answered at once and without records.
+  static bool admit_fetch(const RequestContext& context);
   // The most that a fetch should return to the request's client, so that it does not wait long afterwards.
   static int64_t fetch_size_max(const RequestContext& context);
 
@@ -47,7 +53,8 @@ class ClientThrottle {
   [[nodiscard]] QuotaBucket* bucket(QuotaType type) const { return buckets_[static_cast<size_t>(type)].get(); }
   void charge(QuotaType type, double amount);
   void charge_time(Duration time);
-  bool wait_for(QuotaType type);
+  [[nodiscard]] Duration debt(QuotaType type) const;
+  void wait_for(QuotaType type);
 
   QuotaManager& quotas_;
   std::string_view user_;
@@ -55,6 +62,8 @@ class ClientThrottle {
   std::optional<uint64_t> generation_;  // of the buckets
   std::array<std::shared_ptr<QuotaBucket>, kQuotaTypes.size()> buckets_;
   Instant until_;
+  bool has_produced_ = false;
+  bool has_fetched_ = false;
 };
 
 }  // namespace ottla

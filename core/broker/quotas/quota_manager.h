@@ -38,6 +38,7 @@ struct QuotaBucket {
   Instant next_log{};
 
   void take(double amount, Instant now) { tokens.take(TokenBucket::cost(amount, rate), capacity, now); }
+  void refund(double amount, Instant now) { tokens.take(Duration() - TokenBucket::cost(amount, rate), capacity, now); }
 };
 
 class QuotaManager {

@@ -209,6 +209,7 @@ TEST_F(Quotas, have_a_limited_number_of_buckets_and_forget_the_full_ones) {
 // --- Throttling
 
 TEST_F(Quotas, hold_back_buffered_requests_also_without_acknowledgements) {
+  produce(ann, 1);
   for (const int16_t acks : {int16_t{-1}, int16_t{0}}) {
     set({kAnn}, kProduceRate, 100);
     const int64_t start = end_offset();
@@ -241,13 +242,29 @@ TEST_F(Quotas, keep_a_producer_to_its_rate_and_leave_others_alone) {
   EXPECT_EQ(host.log().count_of("throttled a client quota=producer_byte_rate user=ann client_id=app"), 1U);
 }
 
-TEST_F(Quotas, limit_a_fetch_to_the_bucket_and_never_empty_it) {
+TEST_F(Quotas, limit_a_fetch_to_the_bucket_and_make_a_new_connection_wait_once) {
   for (int i = 0; i < 10; ++i) produce(ann, 30'000);
   set({kAnn}, kFetchRate, 10'000);
   EXPECT_EQ(fetch(ann).throttle_time_ms, 0);
   const wire::FetchResponse& response = fetch(ann);
   EXPECT_EQ(records_of(only(response)).size(), 3U);
   EXPECT_NEAR(response.throttle_time_ms, 8000, 100);
+  const ConnectionId second = connect("ann");
+  const wire::FetchResponse& empty = fetch(second);
+  EXPECT_TRUE(empty.responses.empty());
+  pass_ms(empty.throttle_time_ms);
+  for (const ConnectionId client : {ann, second}) EXPECT_EQ(records_of(only(fetch(client))).size(), 3U);
+}
+
+TEST_F(Quotas, cannot_be_evaded_by_a_connection_for_each_request) {
+  set({kAnn}, kProduceRate, 100);
+  for (int i = 0; i < 20; ++i) {
+    const ConnectionId client = connect("ann");
+    send_produce(client, 9000);
+    host.settle();
+    EXPECT_EQ(host.closed(client), i >= 4);
+  }
+  EXPECT_EQ(end_offset(), 4);
 }
 
 TEST_F(Quotas, are_not_idleness_and_end_early_when_they_are_raised_or_removed) {
@@ -283,8 +300,9 @@ TEST_F(Quotas, of_request_time_delay_every_kind_of_response_for_one_window_at_mo
 TEST_F(Quotas, of_mutations_refuse_a_client_in_debt) {
   set({kAnn}, "controller_mutation_rate", 1);
   EXPECT_EQ(create(ann, "t", 100).topics[0].error_code, code(ErrorCode::topic_already_exists));
+  EXPECT_EQ(create(ann, "?", 100).topics[0].error_code, code(ErrorCode::invalid_topic_exception));
   EXPECT_EQ(create(ann, "a", 100, 7, true).topics[0].error_code, 0);
-  EXPECT_EQ(create(ann, "a", 15).topics[0].error_code, 0) << "the two before it were free";
+  EXPECT_EQ(create(ann, "a", 15).topics[0].error_code, 0) << "the three before it were free";
   const auto expect_debt = [&](int32_t ms) {
     const auto& refusal = create(ann, "b", 1, 6);
     EXPECT_EQ(refusal.topics[0].error_code, code(ErrorCode::throttling_quota_exceeded));
@@ -299,6 +317,17 @@ TEST_F(Quotas, of_mutations_refuse_a_client_in_debt) {
   host.call<wire::DeleteTopicsResponse>(ann, wire::DeleteTopicsRequest{deleted, {}, 1000}, 6);
   expect_debt(18'000);
   EXPECT_EQ(host.broker().image()->find_topic("b"), nullptr);
+}
+
+TEST_F(Quotas, of_mutations_are_charged_before_the_controller_responds) {
+  set({kAnn}, "controller_mutation_rate", 0.01);
+  host.jobs_run = false;
+  const wire::CreateTopicsRequest::Topic topics[] = {{"a", 15, 1, {}, {}}};
+  host.send(ann, wire::CreateTopicsRequest{topics, 1000, false}, 7);
+  EXPECT_EQ(create(connect("ann"), "b", 1).topics[0].error_code, code(ErrorCode::throttling_quota_exceeded));
+  pass_ms(1100);
+  EXPECT_EQ(host.receive<wire::CreateTopicsResponse>(ann).topics[0].error_code, code(ErrorCode::request_timed_out));
+  EXPECT_EQ(create(ann, "b", 1, 5).topics[0].error_code, code(ErrorCode::throttling_quota_exceeded));
 }
 
 TEST_F(Quotas, of_mutations_only_delay_older_versions_and_automatic_creation) {
@@ -330,18 +359,19 @@ TEST_F(Quotas, of_an_address_delay_its_connections_and_then_close_them) {
 
 TEST(ShareQuotas, deliver_the_acquired_records_and_delay_the_next_fetch) {
   share_test::ShareHost host;
-  for (int i = 0; i < 10; ++i) host.append({.value = std::string(30'000, 'x')});
+  for (int i = 0; i < 10; ++i) host.append({.value = std::string(60'000, 'x')});
   const Alter::Op rate[] = {{kFetchRate, 10'000, false}};
   const Alter::Entry entries[] = {{std::span(&kAnn, 1), rate}};
   host.call<wire::AlterClientQuotasResponse>(host.connect(), Alter{entries, false}, 1);
   share_test::ShareMember ann(host, "ann", {"User", "ann"});
-  EXPECT_EQ(ann.fetch(10), "0-2x1");
-  EXPECT_EQ(ann.fetch(10), "3-5x1");
+  EXPECT_EQ(ann.fetch(10), "0-0x1");
+  EXPECT_EQ(ann.fetch(10), "1-1x1");
+  EXPECT_EQ(share_test::ShareMember(host, "new", {"User", "ann"}).fetch(10).find('x'), std::string::npos);
   ann.start_fetch(10);
-  host.pass(Duration::from_s(7));
+  host.pass(Duration::from_s(1));
   EXPECT_EQ(ann.fetched(), "waits");
   host.pass(Duration::from_s(2));
-  EXPECT_EQ(ann.fetched(), "6-8x1");
+  EXPECT_EQ(ann.fetched(), "2-2x1");
 }
 
 class SecureQuotas : public Quotas {

@@ -48,7 +48,8 @@ bool ClientConnection::send(const wire::Message& message, const void* request, w
       .client_id = std::string_view(options_.client_id),
   };
   if (!wire::encode_request(message, request, header, output_).ok()) return false;
-  if (expects_response) in_flight_.push_back({next_correlation_id_, message.key, version, now + timeout, false});
+  if (expects_response)
+    in_flight_.push_back({next_correlation_id_, message.key, version, std::max(now, muted_until_) + timeout, false});
   next_correlation_id_ = next_correlation_id_ == INT32_MAX ? 0 : next_correlation_id_ + 1;
   return true;
 }
@@ -96,10 +97,12 @@ void ClientConnection::on_frame(Bytes frame, Instant now) {
 void ClientConnection::obey_throttle_time(const ClientResponse& raw_response, Instant now) {
   const int32_t time_ms = wire::read_throttle_time_ms(wire::find_api(raw_response.api_key)->response(),
                                                       raw_response.version, raw_response.body, scratch_);
-  const Instant end = now + std::min(Duration::from_ms(time_ms), options_.request_timeout);
-  const Duration longer = end - std::max(now, throttled_until_);
+  constexpr Duration kMuteMax = Duration::from_s(600);  // a broker that dies meanwhile must be noticed some time
+  const Duration time = std::clamp(Duration::from_ms(time_ms), Duration(), kMuteMax);
+  throttled_until_ = std::max(throttled_until_, now + std::min(time, options_.request_timeout));
+  const Duration longer = now + time - std::max(now, muted_until_);
+  muted_until_ = now + time;
   if (longer <= Duration()) return;
-  throttled_until_ = end;
   for (InFlight& sent : in_flight_) sent.deadline = sent.deadline + longer;
 }
 

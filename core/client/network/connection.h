@@ -148,6 +148,7 @@ class ClientConnection {
   std::unique_ptr<SaslClient> sasl_;
   std::string authentication_error_;
   Instant throttled_until_;
+  Instant muted_until_;  // by the broker; timeouts count from then
   wire::Arena scratch_;
   int32_t next_correlation_id_ = 0;
   bool ready_ = false;

@@ -84,9 +84,10 @@ TEST_F(Connection, waits_for_the_throttle_time_and_extends_the_timeouts_of_reque
   respond(wire::ProduceResponse(), 9, 1, 700);
   EXPECT_EQ(connection_.throttled_until(), at(700));
   EXPECT_EQ(connection_.next_deadline(), at(800));
-  respond(wire::MetadataResponse(), 13, 2, INT32_MAX);
+  respond(wire::MetadataResponse(), 13, 2, 100'000);
   EXPECT_EQ(connection_.throttled_until(), at(30'000)) << "one request timeout at most";
-  EXPECT_EQ(connection_.next_deadline(), at(30'100));
+  send_metadata_request(30'000);
+  EXPECT_EQ(connection_.next_deadline(), at(100'100));
 }
 
 TEST_F(Connection, fails_every_request_in_flight_when_it_is_lost) {
