@@ -44,7 +44,7 @@ NEW = {
         "assignment.interval.ms",
         "min.assignment.interval.ms",
     )
-} | {"group.share.min.record.lock.duration.ms": 1000, "group.share.assignment.interval.ms": 0}
+} | {"group.share.min.record.lock.duration.ms": 1000}
 
 
 def run_tests(address, tests):

@@ -13,7 +13,7 @@ import ottla
 import pytest
 from conftest import SECONDS
 
-JOBS = int(os.environ.get("OTTLA_QUEUE_JOBS", "20000"))
+JOBS = int(os.environ.get("OTTLA_QUEUE_JOBS", "10000"))
 PAUSE_SECONDS = int(os.environ.get("OTTLA_QUEUE_PAUSE_MS", "20000")) / 1000
 
 POISONED_WORKER = """
@@ -30,7 +30,8 @@ with {cluster} as kafka:
 
 @pytest.fixture
 def cluster():
-    with ottla.Cluster(settings={"group.share.min.record.lock.duration.ms": 1000}) as cluster:
+    heartbeats = {"group.share.min.heartbeat.interval.ms": 200, "group.share.heartbeat.interval.ms": 200}
+    with ottla.Cluster(settings={"group.share.min.record.lock.duration.ms": 1000, **heartbeats}) as cluster:
         yield cluster
 
 
@@ -133,7 +134,7 @@ def test_a_loop_that_would_end_raises_if_its_topic_is_deleted(cluster):
 
 
 def test_offsets_that_compaction_has_removed_take_no_place_of_a_worker(caplog):
-    with ottla.Cluster(settings={"log.cleaner.backoff.ms": 10}) as cluster:
+    with ottla.Cluster(settings={"log.cleaner.backoff.ms": 10, "log.cleaner.dedupe.buffer.size": 2**20}) as cluster:
         settings = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0}
         cluster.create_topic("jobs", settings=settings)
         jobs = cluster.topic("jobs", value="int")

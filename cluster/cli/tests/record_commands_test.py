@@ -224,7 +224,7 @@ def work_command(node, topic, *words):
 
 
 def test_the_exit_code_of_a_command_is_the_outcome_of_its_job(node, ottla):
-    ottla("produce", "jobs", "--keys", lines=["a\texit 0", "b\texit 65", "c\texit 1", "d\tkill -9 $$"])
+    ottla("produce", "jobs", "--key-separator", "\t", lines=["a\texit 0", "b\texit 65", "c\texit 1", "d\tkill -9 $$"])
     script = 'echo $OTTLA_JOB_KEY $OTTLA_JOB_OFFSET $OTTLA_JOB_ATTEMPT; eval "$(cat)"'
     options = ["--drain", "--attempts", "2", "--backoff", "0", "--dead-letters", "dlq.jobs"]
     command = work_command(node, "jobs", *options, "--", "sh", "-c", script)
