@@ -808,7 +808,8 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_open(ottla_client* client, c
 
 /* Returns the next jobs, and waits for them up to `wait_ms`. The worker acquires only so many that it holds at most
  * `held_count_max`, counting those of earlier calls. `batch` is NULL at the end: then `at_end` is true. It is also NULL
- * if no job came in time: then the worker keeps asking, and has the jobs ready for the next call. (since 0.1) */
+ * if no job came in time: then the worker keeps asking, and has the jobs ready for the next call. A call with a
+ * `held_count_max` of 0 ends that, and returns only what has come. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_take(ottla_worker* worker, size_t held_count_max, int64_t wait_ms,
                                                          ottla_batch** batch, bool* at_end) OTTLA_NOEXCEPT;
 
@@ -820,7 +821,8 @@ OTTLA_API const int32_t* ottla_batch_attempts(const ottla_batch* batch) OTTLA_NO
 #define OTTLA_JOB_REJECT 3 /* it is given up, and goes to the dead-letter topic if the group has one */
 
 /* Gives a job its outcome: one of OTTLA_JOB_... The outcome leaves with the next fetch, or within 100 ms. The call has
- * no effect if the worker does not hold the job. (since 0.1) */
+ * no effect if the worker does not hold the job. If the worker has lost the job and taken it again, the outcome counts
+ * for the new attempt. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_finish(ottla_worker* worker, const char* topic, int32_t partition,
                                                            int64_t offset, int32_t outcome) OTTLA_NOEXCEPT;
 

@@ -84,7 +84,6 @@ TEST_F(CWorker, a_close_ends_the_wait_of_another_thread) {
 TEST_F(CWorker, wrong_arguments_are_refused) {
   ottla::Worker worker(client, "workers", {"missing"}, false);
   EXPECT_EQ(code_of([&] { return worker.take(1, kWaitMs); }), OTTLA_ERROR_UNKNOWN_TOPIC_OR_PARTITION);
-  EXPECT_EQ(code_of([&] { return worker.take(0, 0); }), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of([&] { worker.finish("jobs", 0, 0, ottla::JobOutcome{4}); }), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of([&] { return ottla::Worker(client, "", {"jobs"}); }), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of([&] { return ottla::Worker(client, "workers", {}); }), OTTLA_ERROR_INVALID_ARGUMENT);

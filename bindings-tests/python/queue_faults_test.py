@@ -39,11 +39,13 @@ def test_while_one_job_is_held_all_others_finish(cluster):
     jobs, workers = cluster.topic("jobs", value="int"), cluster.group("workers")
     jobs.send_many(range(JOBS + 1))
     with jobs.queue("workers") as slow, jobs.queue("workers", prefetch=1000) as fast:
-        assert next(iter(slow)).value == 0
+        held = next(iter(slow))
         for expected, job in zip(range(1, JOBS + 1), fast):
             assert (job.value, job.attempt) == (expected, 1)
+        job.done()
         fast.commit()
         assert (workers.offsets(), workers.lag()) == ({("jobs", 0): 0}, 1)
+        held.done()
         slow.commit()
     assert (workers.offsets(), workers.lag()) == ({("jobs", 0): JOBS + 1}, 0)
 
@@ -75,6 +77,31 @@ def test_a_poison_job_does_not_take_its_batch_along(cluster):
     assert [letter.value for letter in cluster.topic("dlq.jobs", value="int").read()] == [2], "innocent jobs are dead"
 
 
+def test_a_last_attempt_does_not_join_a_batch_that_is_being_filled(cluster):
+    jobs = cluster.topic("jobs", value="int")
+    jobs.send(0).result()
+    with jobs.queue("workers", attempts=3, backoff=0.1) as queue:
+        for _, job in zip(range(2), queue):
+            job.retry()
+        jobs.send(1).result()
+        assert [(job.value, job.attempt) for job in next(queue.batches(2, timeout=SECONDS))] == [(0, 3)]
+
+
+def test_a_worker_warns_of_other_defaults_and_of_dead_letters_that_keep_it_from_ending(cluster, script):
+    cluster.topic("jobs").send(b"bad").result()
+    cluster.group("workers").reset("earliest", "jobs", share=True)
+    cluster.group("workers").configure({"errors.deadletterqueue.topic.name": "dlq.jobs"})
+    worker = script(
+        "import logging, sys, ottla; logging.basicConfig(stream=sys.stdout)\n"
+        f"jobs = ottla.connect({cluster.bootstrap_servers!r}).topic('jobs')\n"
+        "for job in jobs.queue('workers', follow=False): job.reject()"
+    )
+    assert "share.isolation.level=read_uncommitted by default" in worker.line()
+    assert "dlq.jobs does not exist" in worker.line()
+    cluster.topic("jobs").queue("workers", dead_letters="dlq.jobs").close()
+    worker.end()
+
+
 def test_a_new_group_waits_a_second_before_a_retry_and_other_jobs_go_on(cluster):
     jobs, times = cluster.topic("jobs", value="int"), {}
     jobs.send_many(range(2))
@@ -103,7 +130,10 @@ def test_a_lock_expires_with_a_warning_where_the_group_forbids_renewals(cluster,
     jobs.send(b"slow").result()
     cluster.group("workers").configure({"share.record.lock.duration.ms": 1000, "share.renew.acknowledge.enable": False})
     with jobs.queue("workers", auto_ack=False, backoff=0) as queue:
-        assert [job.attempt for _, job in zip(range(2), queue)] == [1, 2]
+        old, new = (job for _, job in zip(range(2), queue))
+        old.reject()  # it must not count for the new attempt
+        new.retry()
+        assert [job.attempt for job in (old, new, next(iter(queue)))] == [1, 2, 3]
     assert "could not be renewed" in caplog.text
 
 
@@ -134,13 +164,14 @@ def test_a_loop_that_would_end_raises_if_its_topic_is_deleted(cluster):
 
 
 def test_offsets_that_compaction_has_removed_take_no_place_of_a_worker(caplog):
-    with ottla.Cluster(settings={"log.cleaner.backoff.ms": 10, "log.cleaner.dedupe.buffer.size": 2**20}) as cluster:
+    with ottla.Cluster(settings={"log.cleaner.backoff.ms": 10}) as cluster:
         settings = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0}
         cluster.create_topic("jobs", settings=settings)
         jobs = cluster.topic("jobs", value="int")
         jobs.send_many(range(12), key=lambda value: str(value) if value % 4 == 0 else "replaced")
+        first = next(cluster.data_directory.rglob("jobs-0/*.log"))
         deadline = time.monotonic() + SECONDS
-        while any(record.value == 11 for record in jobs.read()):
+        while first.read_bytes().count(b"replaced") > 1:  # a reader of the topic would delay the compaction
             assert time.monotonic() < deadline
             jobs.send(-1, key="replaced").result()
             time.sleep(0.05)
@@ -170,6 +201,7 @@ def test_no_job_is_lost_and_no_confirmed_one_returns_while_nodes_fail(partitions
                     victim = cluster.nodes[count // 30]
                     victim.kill()
                     asked_at = time.monotonic()
+                job.done()
                 try:
                     queue.commit()
                 except ottla.Error as error:

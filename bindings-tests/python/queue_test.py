@@ -52,8 +52,11 @@ def test_a_job_is_retried_until_its_attempts_are_spent(jobs, name):
 
 def test_after_an_exception_the_job_comes_again_and_the_next_ones_lose_no_attempt(jobs, name):
     with pytest.raises(ZeroDivisionError), jobs.queue(name) as queue:
-        for job in queue:
-            1 / (1 - job.value)
+        try:
+            for job in queue:
+                1 / (1 - job.value)
+        finally:
+            queue.commit()
     assert rest(jobs) == [(1, 2), (2, 1), (3, 1)]
 
 
@@ -70,6 +73,25 @@ def test_a_new_loop_retries_the_job_at_which_the_last_one_ended(jobs, name):
     with jobs.queue(name, follow=False) as queue:
         assert next(iter(queue)).value == 0
         assert sorted((job.value, job.attempt) for job in queue) == [(0, 2), (1, 1), (2, 1), (3, 1)]
+
+
+def test_one_loop_cannot_accept_the_job_of_another(jobs, name):
+    with jobs.queue(name) as queue:
+        first, second = iter(queue), iter(queue)
+        next(first), next(second)
+        with pytest.raises(ottla.Error, match="another loop takes these jobs"):
+            next(first)
+    assert [value for value, _ in rest(jobs)] == [0, 1, 2, 3]
+
+
+def test_a_worker_acquires_no_jobs_while_it_works_on_a_short_batch(jobs, name):
+    with jobs.queue(name) as queue:
+        batch = next(queue.batches(100, timeout=0.05))
+        for job in batch:
+            job.done()
+        queue.commit()  # the last fetch has ended by now
+        jobs.send(4).result()
+        assert rest(jobs) == [(4, 1)]
 
 
 def test_stop_ends_the_loop_and_the_current_job_is_done(jobs, name):
@@ -106,8 +128,8 @@ def test_batches_are_full_until_the_jobs_run_out(jobs, name):
 def test_a_lock_is_renewed_while_its_job_takes_longer(kafka, jobs, name):
     kafka.group(name).configure({"share.record.lock.duration.ms": 2000})
     with jobs.queue(name) as queue:
-        next(iter(queue))
-        time.sleep(3.5)
+        with next(iter(queue)):
+            time.sleep(3.5)
         queue.commit()
     assert rest(jobs) == [(1, 1), (2, 1), (3, 1)]
 
@@ -124,12 +146,15 @@ def test_jobs_that_are_held_too_long_go_to_another_worker(servers, jobs, name, c
     assert f"2 jobs from offset 0 of {name}-0" in caplog.text and "max.poll.interval.ms" in caplog.text
 
 
-def test_a_job_is_not_done_if_what_it_has_sent_is_not_stored(servers, jobs, name):
+@pytest.mark.parametrize("another_flush_raises", [False, True])
+def test_a_job_is_not_done_if_what_it_has_sent_is_not_stored(servers, jobs, name, another_flush_raises):
     with ottla.connect(servers) as kafka:
         kafka.create_topic(f"{name}-out", settings={"max.message.bytes": 100})
         with pytest.raises(ottla.DeliveryError), kafka.topic(name, value="int").queue(name, follow=False) as queue:
             for job in queue:
                 kafka.topic(f"{name}-out").send(b"x" if job.value < 3 else bytes(range(256)))
+                if another_flush_raises and job.value == 3:
+                    pytest.raises(ottla.DeliveryError, kafka.flush)
     assert rest(jobs) == [(3, 2)], "a job is lost"
 
 
@@ -142,7 +167,7 @@ def test_aborted_records_and_markers_are_no_jobs(kafka, jobs, name):
             out.send(jobs, 5)
     jobs.send(6).result()
     with jobs.queue(name, prefetch=100) as queue:
-        assert [job.value for _, job in zip(range(6), queue)] == [0, 1, 2, 3, 5, 6]
+        assert [job.done() or job.value for _, job in zip(range(6), queue)] == [0, 1, 2, 3, 5, 6]
         queue.commit()
         kafka.group(name).wait_until_caught_up(name, timeout=SECONDS)
 
@@ -195,6 +220,7 @@ def test_a_cancelled_wait_loses_no_job(servers, jobs, name):
                 await asyncio.wait_for(batches.__anext__(), 0.3)
             await kafka.topic(name, value="int").send(4)
             batch = await batches.__anext__()
+            await asyncio.gather(*(job.done() for job in batch))
             await queue.commit()
             return [(job.value, job.attempt) for job in batch]
 

@@ -66,8 +66,6 @@ ottla_error* ottla_worker_take(ottla_worker* worker, size_t held_count_max, int6
   *batch = nullptr;
   *at_end = false;
   if (ottla_error* error = check_worker(worker, __func__)) return error;
-  if (held_count_max == 0)
-    return fail(ErrorCode::invalid_argument, std::string(__func__) + ": held_count_max must be at least 1");
   const auto held_max = static_cast<int32_t>(std::min<size_t>(held_count_max, INT32_MAX));
   auto jobs = std::make_unique<ottla_batch>();
   const auto outcome = worker->reader.take(held_max, jobs->columns, ottla::capi::deadline_after(wait_ms));

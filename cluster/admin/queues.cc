@@ -111,6 +111,42 @@ WantedSettings wanted_for(const QueueSettings& settings, const ShownSettings& sh
   return wanted;
 }
 
+Future<std::string> apply_queue_defaults(Admin admin, const SettingsOwner& owner, WantedSettings defaults) {
+  defaults[kQueueBackoff] = "1000";
+  const auto apply = [=](const ShownSettings& shown) {
+    WantedSettings wanted;
+    for (const auto& [name, value] : defaults) {
+      // It also waits for the settings that the group has, because another worker may just have made them.
+      if (const SettingInfo* one = find_shown(shown, name))
+        wanted[name] = one->source == owner.kind ? one->value.value_or(value) : value;
+    }
+    return apply_everywhere(admin, owner, shown, wanted).then([](Done) { return std::string(); });
+  };
+  return fetch_settings(admin, owner, {}).then(apply).recover([](const Error& error) {
+    if (error.code != ErrorCode::group_authorization_failed && error.code != ErrorCode::invalid_request)
+      throw Error(error);
+    return std::string(
+               "this worker cannot give a new group its settings, so the group starts at the latest offset "
+               "unless share.auto.offset.reset is set for it; ") +
+           error.what();
+  });
+}
+
+Future<std::string> warn_of_other_defaults(Admin admin, const SettingsOwner& owner, const WantedSettings& defaults) {
+  const auto compare = [=](const ShownSettings& shown) {
+    std::string used;
+    for (const auto& [name, value] : defaults) {
+      const SettingInfo* one = find_shown(shown, name);
+      if (one == nullptr || one->source == owner.kind || one->value == value) continue;
+      used.append(used.empty() ? "" : " and ").append(name).append("=").append(one->value.value_or(""));
+    }
+    return used.empty() ? used
+                        : "it has " + used + " by default, unlike this client; choose with `ottla config set " +
+                              owner.text() + "`";
+  };
+  return fetch_settings(admin, owner, {}).then(compare).recover([](const Error&) { return std::string(); });
+}
+
 }  // namespace
 
 Future<Done> configure_queue(Admin admin, std::string group, QueueSettings settings) {
@@ -124,24 +160,16 @@ Future<Done> configure_queue(Admin admin, std::string group, QueueSettings setti
   });
 }
 
-Future<Done> prepare_new_queue(Admin admin, std::string group, std::string offset_reset, bool reads_committed) {
+Future<std::string> prepare_queue(Admin admin, std::string group, std::string offset_reset, bool reads_committed) {
   const SettingsOwner owner{"group", group};
   const WantedSettings defaults{{"share.auto.offset.reset", std::move(offset_reset)},
-                                {"share.isolation.level", reads_committed ? "read_committed" : "read_uncommitted"},
-                                {kQueueBackoff, "1000"}};
-  const auto apply_defaults = [=](const ShownSettings& shown) {
-    WantedSettings wanted;
-    for (const auto& [name, value] : defaults) {
-      // It also waits for the settings that the group has, because another worker may just have made them.
-      if (const SettingInfo* one = find_shown(shown, name))
-        wanted[name] = one->source == owner.kind ? one->value.value_or(value) : value;
-    }
-    return apply_everywhere(admin, owner, shown, wanted);
-  };
-  return fetch_members(admin, std::move(group)).then([=](const std::optional<GroupDescription>& found) -> Future<Done> {
-    if (found) return Done();
-    return fetch_settings(admin, owner, {}).then(apply_defaults);
-  });
+                                {"share.isolation.level", reads_committed ? "read_committed" : "read_uncommitted"}};
+  return fetch_members(admin, std::move(group))
+      .then([=](const std::optional<GroupDescription>& found) -> Future<std::string> {
+        if (!found) return apply_queue_defaults(admin, owner, defaults);
+        if (!found->is_share()) return std::string();  // its coordinator refuses the worker
+        return warn_of_other_defaults(admin, owner, defaults);
+      });
 }
 
 }  // namespace ottla::admin

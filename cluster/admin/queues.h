@@ -22,6 +22,9 @@ Future<Done> configure_queue(Admin admin, std::string group, QueueSettings setti
 
 // Gives a group that does not exist yet those of these settings that it lacks, and a back-off of a second if the
 // cluster supports that. `offset_reset` is a value of share.auto.offset.reset.
-Future<Done> prepare_new_queue(Admin admin, std::string group, std::string offset_reset, bool reads_committed);
+//
+// Returns a warning if the group may skip or deliver records against these wishes: it exists and lacks such a setting, or
+// the user may not change its settings. Otherwise the text is empty.
+Future<std::string> prepare_queue(Admin admin, std::string group, std::string offset_reset, bool reads_committed);
 
 }  // namespace ottla::admin

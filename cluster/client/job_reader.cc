@@ -158,22 +158,11 @@ void JobReader::run_step(const admin::Future<T>& step, Then then) {
 }
 
 void JobReader::prepare_group() {
-  const auto refusal = admin::prepare_new_queue({.scheduler = scheduler_}, options_.group,
-                                                share_reset_text(settings_.reset), settings_.fetcher.read_committed)
-                           .then([](admin::Done) { return std::string(); })
-                           .recover([](const admin::Error& error) {
-                             const bool is_refused = error.code == ErrorCode::group_authorization_failed ||
-                                                     error.code == ErrorCode::invalid_request;
-                             if (!is_refused) throw admin::Error(error);
-                             return std::string(error.what());
-                           });
-  run_step(refusal, [this](const std::string& why) {
+  const auto prepared = admin::prepare_queue({.scheduler = scheduler_}, options_.group,
+                                             share_reset_text(settings_.reset), settings_.fetcher.read_committed);
+  run_step(prepared, [this](const std::string& warning) {
     is_group_prepared_ = true;
-    if (why.empty()) return;
-    warn(
-        "this worker cannot give a new group its settings, so the group starts at the latest offset unless "
-        "share.auto.offset.reset is set for it; " +
-        why);
+    if (!warning.empty()) warn(warning);
   });
 }
 
@@ -200,6 +189,10 @@ void JobReader::check_ends() {
   };
   run_step(scheduler_->wait(scheduler_->now() + kEndCheckInterval, nullptr).then(fetch),
            [this](const admin::ShareOffsets& progress) {
+             for (const auto& [partition, one] : progress) {
+               if (one.dead_letter_problem.empty() || std::exchange(has_warned_of_dead_letters_, true)) continue;
+               warn("this worker cannot end until the dead letters are written, but " + one.dead_letter_problem);
+             }
              std::erase_if(*ends_, [&](const auto& end) {
                const auto at = progress.find(end.first);
                // Apache Kafka stores the start offset one acknowledgement late, but its lag is exact.

@@ -34,7 +34,7 @@ class JobReader final : SharedClient::Observer {
   JobReader& operator=(const JobReader&) = delete;
 
   // The next jobs of one partition. It acquires only so many that it holds at most `held_max`. If none comes until the
-  // deadline, it keeps asking for them.
+  // deadline, it keeps asking for them, until a call with a `held_max` of 0.
   Result<RecordReader::Outcome, ClientError> take(int32_t held_max, RecordColumns& jobs, Instant deadline);
   // It has no effect on a job that the worker does not hold.
   void finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome);
@@ -74,6 +74,7 @@ class JobReader final : SharedClient::Observer {
   int32_t held_max_ = 0;  // 0: the caller wants no jobs now
   bool is_step_running_ = false;
   bool is_group_prepared_ = false;
+  bool has_warned_of_dead_letters_ = false;
   bool is_closing_ = false;
   std::optional<std::map<TopicPartition, Offset>> ends_;  // that the group has not reached yet
   std::optional<ClientError> error_;

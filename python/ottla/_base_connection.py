@@ -118,6 +118,10 @@ class BaseConnection:
         if self._created_producer is not None and self._pid == os.getpid() and not self._closed:
             self._created_producer.flush(timeout)
 
+    def _flush_failure(self) -> Error | None:
+        """The last failure that a flush has raised. Only one flush raises it, but others may depend on its records."""
+        return None if self._created_producer is None else self._created_producer.flush_failure
+
     def _is_sending(self) -> bool:
         """Whether a flush would have to wait."""
         return self._cached_producer is not None and self._cached_producer.is_busy()

@@ -26,7 +26,7 @@ from ottla._record import Record, TopicSerdes
 from ottla._serdes import SerdeSpec
 from ottla._transactions import QuietProducer, TransactionalProducer
 from ottla.connection import Connection
-from ottla.errors import ClosedError, Error, TimedOutError, error_with
+from ottla.errors import ClosedError, DeliveryError, Error, TimedOutError, error_with
 
 T = TypeVar("T")
 
@@ -321,6 +321,8 @@ class LoopConnection(Connection):
         if self._unseen_errors:
             first = self._unseen_errors[0]
             self._unseen_errors.clear()
+            if self._created_producer is not None:
+                self._created_producer.flush_failure = DeliveryError(first.code, str(first))
             raise first
         super().flush()
 
@@ -513,7 +515,6 @@ class LoopQueue(Queue[Any, Any]):
     ) -> None:
         super().__init__(connection, topic, options)
         self._job_type = job_type
-        self._flush_lock = contextlib.nullcontext()  # no other task runs between a failed flush and its handler
         self._readiness = _Readiness(connection, connection.completions.notify_worker_readable, self._native)
 
     async def _take(self, held_max: int, wait_ms: int) -> bool:

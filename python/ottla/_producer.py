@@ -159,6 +159,8 @@ class Producer:
         self.send_many = self._native.send_many
         self.poll = self._native.poll
         self._failed: collections.deque[Delivery] = collections.deque(maxlen=1000)
+        self._failed_lock = threading.RLock()
+        self.flush_failure: Error | None = None  # the last one that a flush has raised, on any thread
         self._closed = False
         self._eager = threading.Event()  # set once callbacks wait for results, or the producer is closed
         self._poller = self._start_poller()
@@ -177,12 +179,14 @@ class Producer:
 
     def flush(self, timeout: float | None = None) -> None:
         self.wait(None, timeout, "not all records were acknowledged")
-        unseen = [delivery for delivery in self._failed if not delivery._seen]
-        self._failed.clear()
-        if unseen:
-            code = ErrorCode(unseen[0]._code or 0)
-            first = with_reason(f"the first was for topic {unseen[0].topic}: {code.name}", unseen[0]._reason)
-            raise DeliveryError(code, f"{len(unseen)} records are not stored; {first}")
+        with self._failed_lock:
+            failed = [self._failed.popleft() for _ in range(len(self._failed))]
+            if unseen := [delivery for delivery in failed if not delivery._seen]:
+                code = ErrorCode(unseen[0]._code or 0)
+                first = with_reason(f"the first was for topic {unseen[0].topic}: {code.name}", unseen[0]._reason)
+                text = f"{len(unseen)} records are not stored; {first}"
+                self.flush_failure = DeliveryError(code, text)
+                raise DeliveryError(code, text)  # another one, because a traceback keeps its frames alive
 
     def flush_at_exit(self, timeout: float | None) -> None:
         """Waits for all records, because the process exits. Nobody could catch an error, so it is logged."""

@@ -6,7 +6,6 @@ import collections
 import contextlib
 import enum
 import math
-import threading
 import time
 import weakref
 from collections.abc import Iterator
@@ -20,7 +19,7 @@ from ottla._error_codes import ErrorCode
 from ottla._record import Record, TopicSerdes
 from ottla._sync import blocking, run_blocking
 from ottla._validation import check_int, check_name, milliseconds
-from ottla.errors import ClosedError, Error
+from ottla.errors import ClosedError, DeliveryError, Error
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -79,8 +78,9 @@ class QueueOptions(NamedTuple):
 class BaseJob(Record[K, V]):
     """What the jobs of the blocking client and of `ottla.aio` share."""
 
-    __slots__ = ("_outcome", "_queue", "attempt")
+    __slots__ = ("__weakref__", "_earlier_failure", "_outcome", "_queue", "attempt")
     attempt: int
+    _earlier_failure: Error | None  # of the connection, when the job was delivered
     _outcome: Outcome | None
     _queue: weakref.ref[Queue[Any, Any]] | None  # weak, so that a queue that nobody uses releases its jobs
 
@@ -169,7 +169,8 @@ class Queue(BaseConsumer, Generic[K, V]):
     The locks of the jobs are renewed for up to max.poll.interval.ms. If a lock or an outcome is lost, for instance in
     a failover, a warning is logged and the job comes again.
 
-    It belongs to the thread that iterates. Other threads and signal handlers may call `stop()`.
+    It belongs to the thread that iterates, and serves one loop at a time.
+    Other threads and signal handlers may call `stop()`.
 
     >>> jobs = kafka.topic("jobs", value="str")
     >>> jobs.send_many(["cat.png", "notes.txt"])
@@ -194,8 +195,10 @@ class Queue(BaseConsumer, Generic[K, V]):
         self._delivered: list[Any] = []  # the loop's current job or batch, with auto_ack
         self._processed: list[Any] = []  # they are done after the next flush
         self._flush_by = 0.0
-        self._flush_lock: contextlib.AbstractContextManager[Any] = threading.RLock()
-        self._flush_error: Error | None = None
+        # Without auto_ack, a job may come again while an attempt that has lost its lock is still running.
+        self._newest: weakref.WeakValueDictionary[tuple[int, int], Any] = weakref.WeakValueDictionary()
+        self._loop_count = 0
+        self._is_waiting = False
         self._stopped = False
 
     def stop(self) -> None:
@@ -206,10 +209,11 @@ class Queue(BaseConsumer, Generic[K, V]):
     async def commit(self, timeout: float = 30) -> None:
         """Waits until the cluster has confirmed all outcomes, so that no job that is done can come again.
 
-        The current job is done then, unless `auto_ack` is False. It raises if a job was lost since the last commit.
+        It raises if a job was lost since the last commit. The current job has no outcome until you call its `done()`.
         """
         wait_ms = milliseconds(timeout)
-        await self._advance(flushes=True)
+        self._check_usable()
+        await self._accept_processed()
         await self._commit(wait_ms)
 
     @blocking
@@ -218,15 +222,15 @@ class Queue(BaseConsumer, Generic[K, V]):
         await self._close()
 
     def __iter__(self) -> Iterator[Job[K, V]]:
-        self._restart_loop()
-        while jobs := run_blocking(self._next_batch(1, 0)):
+        loop = self._restart_loop()
+        while jobs := run_blocking(self._next_batch(loop, 1, 0)):
             yield jobs[0]
 
     def batches(self, size: int, timeout: float = 1) -> Iterator[list[Job[K, V]]]:
         """Yields up to `size` jobs at once, and waits up to `timeout` seconds to fill a batch.
 
-        The worker holds up to `size` jobs, even if `prefetch` is lower. A batch with a retried job is not filled up, so
-        that a job on its last attempt cannot fail because of another.
+        The worker holds up to `size` jobs, even if `prefetch` is lower. The jobs of a batch are on the same attempt,
+        and a batch of retried jobs is not filled up. So a job on its last attempt cannot fail because of another.
 
         >>> numbers = kafka.topic("numbers", value="int")
         >>> numbers.send_many(range(4))
@@ -236,83 +240,121 @@ class Queue(BaseConsumer, Generic[K, V]):
         [[0, 1], [2, 3]]
         """
         check_int("size", size, 1)
-        self._restart_loop()
-        while jobs := run_blocking(self._next_batch(size, timeout)):
+        loop = self._restart_loop()
+        while jobs := run_blocking(self._next_batch(loop, size, timeout)):
             yield jobs
 
-    def _restart_loop(self) -> None:
-        """The jobs at which the last loop ended have failed. Only the broker can count that attempt."""
-        self._check_usable()
+    def _restart_loop(self) -> int:
+        """Returns the number of the new loop. The jobs at which the last one ended have failed."""
+        self._check_loop(self._loop_count)
         self._report(self._delivered, Outcome.RETRIED)
         self._delivered = []
+        self._loop_count += 1
+        return self._loop_count
 
-    async def _next_batch(self, size: int, timeout: float) -> list[Any]:
-        """Delivers the next jobs; none at the end, and after stop()."""
-        await self._advance(flushes=len(self._buffered) < size or self._stopped)
+    def _check_loop(self, loop: int) -> None:
+        """One loop would accept the job on which another is still working."""
+        self._check_usable()
+        if self._is_waiting or loop != self._loop_count:
+            text = "another loop takes these jobs; each needs a queue() of its own"
+            raise Error(ErrorCode.INVALID_STATE, f"{self._name}: {text}")
+
+    async def _next_batch(self, loop: int, size: int, timeout: float) -> list[Any]:
+        """Delivers the next jobs; none at the end, and after stop(). The loop has processed its current ones."""
+        self._check_loop(loop)
+        self._processed += self._delivered
+        self._delivered = []
         jobs: list[Any] = []
-        while not jobs and await self._fill_buffer(size, timeout):
-            while self._buffered and len(jobs) < size:
-                job = self._buffered.popleft()
-                if self._native.holds(job.partition, job.offset):  # otherwise another worker may have it by now
-                    job._outcome, job._queue = None, weakref.ref(self)
-                    jobs.append(job)
+        try:
+            self._is_waiting = True
+            if self._stopped or time.monotonic() >= self._flush_by or not self._connection._is_sending():
+                await self._accept_processed()
+            while not jobs and await self._fill_buffer(size, timeout):
+                jobs = self._deliver(size)
+        finally:
+            self._is_waiting = False
+        return jobs
+
+    def _deliver(self, size: int) -> list[Any]:
+        if size > 1 and self._buffered[-1].attempt > self._buffered[0].attempt:  # a last attempt goes first
+            self._buffered = collections.deque(sorted(self._buffered, key=lambda job: -job.attempt))
+        jobs: list[Any] = []
+        attempt = self._buffered[0].attempt
+        while self._buffered and len(jobs) < size and self._buffered[0].attempt == attempt:
+            job = self._buffered.popleft()
+            if self._native.holds(job.partition, job.offset):  # otherwise another worker may have it by now
+                job._outcome, job._queue = None, weakref.ref(self)
+                job._earlier_failure = self._connection._flush_failure()
+                jobs.append(job)
         if self._options.auto_ack:
             self._delivered = jobs[:]
+        else:
+            self._newest.update({(job.partition, job.offset): job for job in jobs})
         return jobs
 
     async def _fill_buffer(self, size: int, timeout: float) -> bool:
-        """Waits for `size` jobs, but only `timeout` seconds after the first. Returns whether there are some."""
-        deadline = math.inf
-        while len(self._buffered) < size and not self._stopped:
-            await self._advance(flushes=True)
-            now = time.monotonic()
-            if self._buffered:
-                deadline = min(deadline, now + timeout)
-                if now >= deadline or any(job.attempt > 1 for job in self._buffered):
-                    break
+        """Returns whether there are jobs to deliver."""
+        if len(self._buffered) < size:
+            await self._accept_processed()
             self._lacks_schemas = bool(self._topic._typed)
-            wait_ms = math.ceil(min(STOP_CHECK_MS, (deadline - now) * 1000))
-            if await self._take(max(size, self._options.prefetch), wait_ms):
-                break
+            await self._acquire(size, timeout)
         if self._lacks_schemas:
             await self._load_schemas(self._buffered)
         return bool(self._buffered) and not self._stopped
 
-    async def _advance(self, flushes: bool) -> None:
-        """The loop asks for more, so it has processed its current jobs."""
-        self._check_usable()
-        if self._flush_error is not None:
-            raise self._flush_error
-        self._processed += self._delivered
-        self._delivered = []
-        if self._processed and (flushes or time.monotonic() >= self._flush_by or not self._connection._is_sending()):
-            await self._finish(self._processed, Outcome.DONE)
-            self._processed = []
+    async def _acquire(self, size: int, timeout: float) -> None:
+        """Waits for `size` jobs, but only `timeout` seconds after the first."""
+        deadline, count = math.inf, None
+        try:
+            while len(self._buffered) < size and not self._stopped:
+                now = time.monotonic()
+                if self._buffered:
+                    deadline = min(deadline, now + timeout)
+                    if now >= deadline or any(job.attempt > 1 for job in self._buffered):
+                        break
+                count, wait_ms = len(self._buffered), math.ceil(min(STOP_CHECK_MS, (deadline - now) * 1000))
+                if await self._take(max(size, self._options.prefetch), wait_ms):
+                    break
+        finally:
+            if count == len(self._buffered) and not self._closed:  # the library is still asking for jobs
+                self._native.take(self._job_type, self._topic, 0, 0, self._buffered)
+
+    async def _accept_processed(self) -> None:
+        if self._processed:
+            await self._finish(self._processed[:], Outcome.DONE)
+            self._processed = [job for job in self._processed if job._outcome is None]
             self._flush_by = time.monotonic() + _FLUSH_INTERVAL_S
 
     async def _finish(self, jobs: list[Any], outcome: Outcome) -> None:
-        """A record that is not stored may belong to any job that the worker holds. So none is accepted afterwards."""
-        if outcome is not Outcome.RETRIED:
-            with self._flush_lock:  # only one flush raises the failure, and no other thread may overtake it
-                try:
-                    await self._connection._flush()
-                except Error as error:
-                    self._flush_error = self._flush_error or error
-            if self._flush_error is not None:
-                self._report(jobs, Outcome.RETRIED)
-                raise self._flush_error
+        try:
+            if outcome is not Outcome.RETRIED:
+                await self._connection._flush()
+                self._check_stored(jobs)
+        except Error:
+            self._report(jobs, Outcome.RETRIED)
+            raise
         self._report(jobs, outcome)
+
+    def _check_stored(self, jobs: list[Any]) -> None:
+        """A record that is not stored may belong to any job that was running on its connection."""
+        failure = self._connection._flush_failure()
+        for job in jobs:
+            if job._outcome is None and self._connection._closed:
+                text = f"{job._position()} comes again: its connection was closed"
+                raise ClosedError(ErrorCode.CLOSED, text, fatal=True)
+            if job._outcome is None and failure is not None and failure is not job._earlier_failure:
+                raise DeliveryError(failure.code, f"{job._position()} comes again: {failure}")
 
     def _report(self, jobs: list[Any], outcome: Outcome) -> None:
         for job in jobs:
             if job._outcome is None:
-                self._native.finish(job.partition, job.offset, outcome)
+                if self._options.auto_ack or self._newest.get((job.partition, job.offset)) is job:
+                    self._native.finish(job.partition, job.offset, outcome)
                 job._outcome = outcome
 
     async def _leave_group(self) -> None:
         try:
-            if self._processed and self._flush_error is None:
-                await self._finish(self._processed, Outcome.DONE)
+            await self._accept_processed()
         finally:
             await self._close_native()
 

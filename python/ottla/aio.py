@@ -359,17 +359,15 @@ class Queue(_Closeable[LoopQueue], Generic[K, V]):
     commit = awaited(_queue.Queue.commit)
 
     def __aiter__(self) -> AsyncIterator[Job[K, V]]:
-        self._inner._restart_loop()
-        return _Iterator(self._next)
+        return _Iterator(functools.partial(self._next, self._inner._restart_loop()))
 
-    async def _next(self) -> Job[K, V] | None:
-        return next(iter(await self._inner._next_batch(1, 0)), None)
+    async def _next(self, loop: int) -> Job[K, V] | None:
+        return next(iter(await self._inner._next_batch(loop, 1, 0)), None)
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Job[K, V]]]:
         """Yields up to `size` jobs at once, as `ottla.Queue.batches` does."""
         check_int("size", size, 1)
-        self._inner._restart_loop()
-        return _Iterator(functools.partial(self._inner._next_batch, size, timeout))
+        return _Iterator(functools.partial(self._inner._next_batch, self._inner._restart_loop(), size, timeout))
 
     async def close(self) -> None:
         """Sends the outcomes, releases the jobs that are not finished, and leaves the group."""

@@ -3,8 +3,11 @@
 //   ottla work jobs --group workers -- ./resize.sh
 //
 // The command gets the job's value on its input, and its exit code is the job's outcome.
-#include <spawn.h>
+#include <fcntl.h>
+#include <signal.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -15,6 +18,7 @@
 #include <cmath>
 #include <cstdio>
 #include <cstring>
+#include <future>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -48,16 +52,21 @@ struct WorkOptions {
 
 void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla: %s\n", text.c_str()); }
 
+bool is_executable_file(const std::string& path) {
+  struct stat status {};
+  return ::stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && ::access(path.c_str(), X_OK) == 0;
+}
+
 // A misspelt command must not cost a job an attempt.
 void check_executable(const std::string& name) {
   if (name.find('/') != name.npos) {
-    if (::access(name.c_str(), X_OK) == 0) return;
-    throw CommandError("cannot run " + name + ": " + std::strerror(errno));
+    if (is_executable_file(name)) return;
+    throw CommandError("cannot run " + name + ": it is not an executable file");
   }
   const char* path = std::getenv("PATH");
   std::istringstream folders(path == nullptr ? "/bin:/usr/bin" : path);
   for (std::string folder; std::getline(folders, folder, ':');) {
-    if (::access(folder.append(folder.empty() ? "" : "/").append(name).c_str(), X_OK) == 0) return;
+    if (is_executable_file(folder.append(folder.empty() ? "" : "/").append(name))) return;
   }
   throw CommandError("cannot run " + name + ": it is not on the PATH");
 }
@@ -89,28 +98,53 @@ std::vector<char*> pointers_to(std::vector<std::string>& texts) {
   return pointers;
 }
 
-// Returns the status as waitpid() reports it.
-int run_to_end(std::vector<std::string> command, std::vector<std::string> environment, std::string_view input) {
+// The command is killed when this process dies, because its job goes to another worker then.
+pid_t start_job_command(std::vector<std::string> command, std::vector<std::string> environment,
+                        std::string_view input) {
+  const auto failure = [&](int code) { return CommandError("cannot run " + command[0] + ": " + std::strerror(code)); };
   const FileDescriptor file = file_with(input);
-  posix_spawn_file_actions_t actions;
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_adddup2(&actions, file.number(), STDIN_FILENO);
-  pid_t child = 0;
-  const int error = ::posix_spawnp(&child, command[0].c_str(), &actions, nullptr, pointers_to(command).data(),
-                                   pointers_to(environment).data());
-  ::posix_spawn_file_actions_destroy(&actions);
-  if (error != 0) throw CommandError("cannot run " + command[0] + ": " + std::strerror(error));
-  int status = 0;
-  while (::waitpid(child, &status, 0) < 0) {
-    if (errno != EINTR) throw CommandError("cannot wait for " + command[0] + ": " + std::strerror(errno));
+  const std::vector<char*> arguments = pointers_to(command);
+  const std::vector<char*> variables = pointers_to(environment);
+  int ends[2];  // the child writes here why it could not run the command
+  if (::pipe2(ends, O_CLOEXEC) != 0) throw failure(errno);
+  const FileDescriptor errors(ends[0]);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)::signal(SIGPIPE, SIG_DFL);
+    ::dup2(file.number(), STDIN_FILENO);
+    ::execvpe(arguments[0], arguments.data(), variables.data());
+    (void)!::write(ends[1], &errno, sizeof(errno));
+    ::_exit(EX_OSERR);
   }
-  return status;
+  int error = errno;
+  ::close(ends[1]);
+  if (child < 0 || ::read(errors.number(), &error, sizeof(error)) > 0) throw failure(error);
+  return child;
+}
+
+// Returns the status as waitpid() reports it, or nothing if the child was killed at the time limit.
+std::optional<int> await_job_command(pid_t child, Duration limit) {
+  const auto ended = std::async(std::launch::async, [child] {
+    siginfo_t info{};
+    // WNOWAIT keeps the child's id from being reused before the kill.
+    while (::waitid(P_PID, static_cast<id_t>(child), &info, WEXITED | WNOWAIT) != 0 && errno == EINTR) {
+    }
+  });
+  const bool is_late = ended.wait_for(std::chrono::milliseconds(limit.ms())) == std::future_status::timeout;
+  if (is_late) ::kill(child, SIGKILL);
+  ended.wait();
+  int status = 0;
+  if (::waitpid(child, &status, 0) < 0)
+    throw CommandError(std::string("cannot wait for the command: ") + std::strerror(errno));
+  return is_late ? std::nullopt : std::optional(status);
 }
 
 class JobRunner {
  public:
   JobRunner(const WorkOptions& options, const ClientSettings& settings, const std::shared_ptr<SharedClient>& client)
       : options_(options),
+        time_max_(settings.group_consumer().poll_interval_max),
         keys_(settings, client, options.topic, true),
         values_(settings, client, options.topic, false) {}
 
@@ -129,7 +163,11 @@ class JobRunner {
     using enum HeldRecords::Outcome;
     if (!key.error.empty()) return report(release, "the key does not decode: " + key.error);
     if (!value.error.empty()) return report(release, "the value does not decode: " + value.error);
-    const int status = run_to_end(options_.command, environment_of(jobs, index, key.bytes), value.bytes.value_or(""));
+    const pid_t child =
+        start_job_command(options_.command, environment_of(jobs, index, key.bytes), value.bytes.value_or(""));
+    const std::optional<int> ended = await_job_command(child, time_max_);
+    if (!ended) return report(release, "killed after max.poll.interval.ms");
+    const int status = *ended;
     if (!WIFEXITED(status)) return report(release, "killed by signal " + std::to_string(WTERMSIG(status)));
     if (WEXITSTATUS(status) == EX_OK) return accept;
     if (WEXITSTATUS(status) == EX_DATAERR) return report(reject, "rejected");
@@ -138,6 +176,7 @@ class JobRunner {
 
  private:
   const WorkOptions& options_;
+  const Duration time_max_;  // afterwards the job goes to another worker
   TopicDecoder keys_;
   TopicDecoder values_;
 };
@@ -171,6 +210,7 @@ void work(const WorkOptions& options) {
   if (options.queue.dead_letters == options.topic)
     throw CommandError("--dead-letters: expects another topic than that of the jobs");
   check_executable(options.program);
+  (void)::signal(SIGCHLD, SIG_DFL);  // if the parent has ignored it, no exit code would be kept
   const ClientSettings settings = read_client_settings(options.client);
   const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
   set_up_queue(*client, options);
@@ -211,8 +251,7 @@ void add_work_command(CLI::App& program) {
   command->footer(
       "The command gets the job's value on its input, and the variables OTTLA_JOB_TOPIC, OTTLA_JOB_PARTITION, "
       "OTTLA_JOB_OFFSET, OTTLA_JOB_ATTEMPT and OTTLA_JOB_KEY. Exit code 0 accepts the job, 65 rejects it, and any "
-      "other "
-      "retries it.");
+      "other retries it. The command is killed after max.poll.interval.ms, which is five minutes by default.");
   command->callback([options, command] {
     // The arguments are no option of the parser, which would split one in brackets, such as "[ -f x ]", as a list.
     options->command = command->remaining();

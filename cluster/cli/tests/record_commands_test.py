@@ -242,3 +242,14 @@ def test_a_terminated_worker_finishes_its_job_and_a_wrong_command_costs_no_attem
     command = work_command(node, "large-jobs", "--", "sh", "-c", script, "[a,b]")
     for offset in range(2):
         assert subprocess.check_output(command, text=True, timeout=60) == f"{offset} 1 300000 [a,b]\n"
+
+
+def test_a_command_does_not_outlive_the_lock_of_its_job(node, ottla, tmp_path):
+    ottla("produce", "hanging", lines=["job"])
+    script = tmp_path / "without-interpreter"
+    script.write_text("case $OTTLA_JOB_ATTEMPT in 2) kill -9 $PPID ;; esac; exec sleep 100")
+    script.chmod(0o755)
+    assert "not an executable file" in ottla("work", "hanging", "--group", "hanging", tmp_path, code=1)
+    command = work_command(node, "hanging", "--backoff", "0", "--set", "max.poll.interval.ms=1000", "--", script)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60)  # a survivor would keep the pipes open
+    assert done.returncode == -signal.SIGKILL and "attempt 1: killed after max.poll.interval.ms" in done.stderr

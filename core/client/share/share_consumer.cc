@@ -8,6 +8,7 @@ namespace {
 
 constexpr Duration kLeaderTurn = Duration::from_ms(100);  // how long one leader may keep other requests waiting
 constexpr Duration kLeaderWaitMin = Duration::from_ms(20);
+constexpr Duration kLeaveTimeout = Duration::from_s(2);
 
 std::string share_error_text(ErrorCode error) {
   if (error == ErrorCode::group_id_not_found) return "it is not a share group; give the queue a group of its own";
@@ -202,9 +203,11 @@ void ShareConsumer::close(Duration timeout) {
 }
 
 void ShareConsumer::continue_close() {
-  bool is_done = member_.has_left();
-  for (auto& [leader, session] : sessions_) is_done &= session.close();
-  if (is_done || close_deadline_ <= network_.now()) abandon();
+  bool are_closed = true;
+  for (auto& [leader, session] : sessions_) are_closed &= session.close();
+  // A member that fails to leave holds no record back, so that is not worth a long wait.
+  if (are_closed) close_deadline_ = std::min(close_deadline_, network_.now() + kLeaveTimeout);
+  if ((are_closed && member_.has_left()) || close_deadline_ <= network_.now()) abandon();
 }
 
 void ShareConsumer::abandon() {
