@@ -27,6 +27,7 @@ HANDLE(ottla_events);
 HANDLE(ottla_client);
 HANDLE(ottla_producer);
 HANDLE(ottla_consumer);
+HANDLE(ottla_worker);
 HANDLE(ottla_table);
 HANDLE(ottla_batch);
 HANDLE(ottla_batches);

@@ -165,13 +165,12 @@ def test_a_loop_that_would_end_raises_if_its_topic_is_deleted(cluster):
 
 def test_offsets_that_compaction_has_removed_take_no_place_of_a_worker(caplog):
     with ottla.Cluster(settings={"log.cleaner.backoff.ms": 10}) as cluster:
-        settings = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0}
+        settings = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "flush.messages": 1}
         cluster.create_topic("jobs", settings=settings)
         jobs = cluster.topic("jobs", value="int")
         jobs.send_many(range(12), key=lambda value: str(value) if value % 4 == 0 else "replaced")
-        first = next(cluster.data_directory.rglob("jobs-0/*.log"))
         deadline = time.monotonic() + SECONDS
-        while first.read_bytes().count(b"replaced") > 1:  # a reader of the topic would delay the compaction
+        while any(record.value == 11 for record in jobs.read()):
             assert time.monotonic() < deadline
             jobs.send(-1, key="replaced").result()
             time.sleep(0.05)
