@@ -165,14 +165,18 @@ def test_a_loop_that_would_end_raises_if_its_topic_is_deleted(cluster):
 
 def test_offsets_that_compaction_has_removed_take_no_place_of_a_worker(caplog):
     with ottla.Cluster(settings={"log.cleaner.backoff.ms": 10}) as cluster:
-        settings = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "flush.messages": 1}
+        settings = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0}
         cluster.create_topic("jobs", settings=settings)
         jobs = cluster.topic("jobs", value="int")
         jobs.send_many(range(12), key=lambda value: str(value) if value % 4 == 0 else "replaced")
+        for _ in range(2):
+            time.sleep(0.01)
+            jobs.send(-1, key="replaced").result()
+        cluster.nodes[0].kill()
+        cluster.nodes[0].restart()  # this syncs the closed segments, for which the compaction waits
         deadline = time.monotonic() + SECONDS
         while any(record.value == 11 for record in jobs.read()):
             assert time.monotonic() < deadline
-            jobs.send(-1, key="replaced").result()
             time.sleep(0.05)
         for prefetch in (1, 3, 100):
             queue = jobs.queue(f"workers-{prefetch}", follow=False, prefetch=prefetch)
