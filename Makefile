@@ -114,7 +114,7 @@ tsan: ## the tests of the modules that use threads, under the thread sanitizer; 
 	@.ci/build tsan
 	@OTTLA_SEEDS=100 .ci/test build/tsan --programs-only
 
-bench: ## measure Ottla beside Apache Kafka and the floor, into OUT; AGAINST=path/to/ottla compares two builds; ONLY=fetch picks scenarios; SUITE=scale measures large clusters, SUITE=registry the schema registry, SUITE=sql continuous SQL
+bench: ## measure Ottla beside Apache Kafka and the floor, into OUT; AGAINST=path/to/ottla compares two builds; ONLY=fetch picks scenarios; SUITE=scale measures large clusters, SUITE=registry the schema registry, SUITE=sql continuous SQL, SUITE=queues share groups
 	@.ci/setup build test python clients
 	@.ci/build release
 	@.ci/build test bench_load bench_floor $(if $(filter scale,$(SUITE)),scale_bench)
@@ -155,7 +155,7 @@ soak: ## churn clients, topics and restarts of a node for SECONDS (180), and che
 fault-test: ## write through three nodes while the leader is killed ROUNDS (20) times, and other faults last 30 s
 	@.ci/setup build test clients
 	@.ci/build release cluster_cli
-	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_FAULT_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/fault_test.py
+	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_FAULT_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py
 
 sql-fault-test: ## run continuous queries while workers and leaders are killed KILLS (100) times, and on a million records
 	@.ci/setup build test python

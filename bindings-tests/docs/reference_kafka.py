@@ -78,6 +78,7 @@ the variants, such as `group:range`, and how to add a client.
 BEHAVIOURS = {
     "Producing": ["produce", "restart"],
     "Consuming": ["read", "groups"],
+    "Share groups": ["share"],
     "Transactions": ["transaction", "exactly_once"],
     "Administration": ["admin_client"],
     "Authentication": ["sasl"],

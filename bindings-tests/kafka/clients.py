@@ -117,6 +117,14 @@ def bytes_of(text):
     return None if text is None else base64.b64decode(text)
 
 
+def record_of(fields, partition):
+    """A record that a driver has read."""
+    headers = tuple((key, bytes_of(value)) for key, value in fields["headers"])
+    return Record(
+        bytes_of(fields["value"]), bytes_of(fields["key"]), headers, fields["timestamp"], partition, fields["offset"]
+    )
+
+
 class Driver:
     """A running driver, which takes one command at a time."""
 
@@ -210,17 +218,7 @@ class Driver:
         response = self.call(
             "fetch", topic=topic, partition=partition, **{"from": start}, count=count, timeout_ms=timeout_ms
         )
-        return [
-            Record(
-                bytes_of(r["value"]),
-                bytes_of(r["key"]),
-                tuple((key, bytes_of(value)) for key, value in r["headers"]),
-                r["timestamp"],
-                partition,
-                r["offset"],
-            )
-            for r in response["records"]
-        ]
+        return [record_of(fields, partition) for fields in response["records"]]
 
 
 @contextlib.contextmanager

@@ -19,6 +19,7 @@ NODES = int(os.environ.get("OTTLA_NODES", "1"))
 PART = os.environ.get("OTTLA_PART")
 BASIC_CLIENTS = ("confluent-kafka", "kcat", "java")
 BASIC_FILES = ("produce", "read", "groups", "admin_client", "transaction", "librdkafka", "own_client", "several_nodes")
+SETTINGS = {"group.share.min.record.lock.duration.ms": 1000}
 
 
 class Embedded:
@@ -46,7 +47,7 @@ def ottla_cluster():
     """Overrides the package's fixture: the tests here expect a certain node id."""
     import ottla  # installed if the fixture exists
 
-    with ottla.Cluster(nodes=NODES, node_id=Node.id if NODES == 1 else None) as cluster:
+    with ottla.Cluster(nodes=NODES, node_id=Node.id if NODES == 1 else None, settings=SETTINGS) as cluster:
         yield cluster
 
 
@@ -59,7 +60,9 @@ def node(request, tmp_path_factory):
         cluster = request.getfixturevalue("ottla_cluster")
         yield Embedded(cluster)
     else:
-        with contextlib.closing((SecuredNode if SECURE else Node)(tmp_path_factory.mktemp("node") / "data")) as node:
+        with contextlib.closing(
+            (SecuredNode if SECURE else Node)(tmp_path_factory.mktemp("node") / "data", SETTINGS)
+        ) as node:
             yield node
 
 

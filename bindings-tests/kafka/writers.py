@@ -41,9 +41,10 @@ FAST_FAILOVER = {
 
 def await_true(what, condition):
     deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not condition():
+    while not (result := condition()):
         assert time.monotonic() < deadline, what
         time.sleep(0.1)
+    return result
 
 
 def others(leader):
@@ -123,12 +124,13 @@ class Writer(threading.Thread):
 class Counter(Writer):
     """Writes 0, 1, 2 and so on, with five requests in flight. Each number belongs at the offset of the same number."""
 
-    def __init__(self, *arguments, rest_seconds=0):
+    def __init__(self, *arguments, rest_seconds=0, settings=None):
         super().__init__(*arguments)
         self.rest_seconds = rest_seconds  # after 256 records
         self.producer = self.confluent.Producer(
             {
                 **self.settings,
+                **(settings or {}),
                 "acks": "all",
                 "enable.idempotence": True,
                 "max.in.flight.requests.per.connection": 5,

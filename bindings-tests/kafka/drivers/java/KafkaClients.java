@@ -5,6 +5,7 @@
 // offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:cooperative group:static group:consumer group:pattern
+// offers: share share:limit share:renew
 // offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -52,6 +53,7 @@ public class KafkaClients {
     final KafkaConsumer<byte[], byte[]> consumer;
     final Map<String, KafkaProducer<byte[], byte[]>> producers = new HashMap<>();
     final Map<String, GroupMember> members = new HashMap<>();
+    final Map<String, ShareMember> shareMembers = new HashMap<>();
 
     KafkaClients(String address) {
         servers = Servers.at(address);
@@ -147,6 +149,10 @@ public class KafkaClients {
                 member.join(30_000);
                 answer.set("read", member.read);
             }
+            case "share_join" -> shareMembers.put(fields.get("member").asText(), new ShareMember(servers, fields));
+            case "share_poll" -> shareMembers.get(fields.get("member").asText()).poll(answer.putArray("records"));
+            case "share_acknowledge" -> shareMembers.get(fields.get("member").asText()).acknowledge(fields.get("types"));
+            case "share_leave" -> shareMembers.remove(fields.get("member").asText()).consumer.close();
             default -> throw new IllegalArgumentException("no such command");
         }
         return answer;
@@ -198,11 +204,16 @@ public class KafkaClients {
         while (records.size() < count && System.nanoTime() < deadline) {
             for (ConsumerRecord<byte[], byte[]> r : consumer.poll(Duration.ofNanos(Math.max(0, deadline - System.nanoTime()))).records(place)) {
                 if (records.size() == count) break;
-                ObjectNode response = records.addObject().put("offset", r.offset()).put("timestamp", r.timestamp()).put("key", text(r.key())).put("value", text(r.value()));
-                ArrayNode headers = response.putArray("headers");
-                r.headers().forEach(header -> headers.addArray().add(header.key()).add(text(header.value())));
+                add(records, r);
             }
         }
+    }
+
+    static ObjectNode add(ArrayNode records, ConsumerRecord<byte[], byte[]> r) {
+        ObjectNode response = records.addObject().put("offset", r.offset()).put("timestamp", r.timestamp()).put("key", text(r.key())).put("value", text(r.value()));
+        ArrayNode headers = response.putArray("headers");
+        r.headers().forEach(header -> headers.addArray().add(header.key()).add(text(header.value())));
+        return response;
     }
 
     public static void main(String[] arguments) throws Exception {

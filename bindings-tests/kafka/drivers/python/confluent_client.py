@@ -5,7 +5,7 @@ offers: cluster create topics describe peek create_partitions configs alter dele
 offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers
 offers: null-headers null-values offsets
 offers: fetch times ranges
-offers: group:range group:cooperative group:static group:consumer group:pattern
+offers: group:range group:cooperative group:static group:consumer group:pattern share
 offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 """
 
@@ -17,6 +17,7 @@ import driver
 import sasl
 from confluent_kafka import Consumer, KafkaException, Producer, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
+from confluent_share import ShareMembers
 from members import Members
 
 SERVERS = {"bootstrap.servers": sys.argv[1], "log_level": 0} | sasl.for_librdkafka()
@@ -90,7 +91,14 @@ def configs(topic):
 
 
 def alter(topic, configs):
-    resource = ConfigResource(ConfigResource.Type.TOPIC, topic)
+    alter_resource(ConfigResource(ConfigResource.Type.TOPIC, topic), configs)
+
+
+def alter_group(group, configs):
+    alter_resource(ConfigResource(ConfigResource.Type.GROUP, group), configs)
+
+
+def alter_resource(resource, configs):
     for name, value in configs.items():
         resource.add_incremental_config(ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET))
     only(admin.incremental_alter_configs([resource]))
@@ -222,6 +230,7 @@ class GroupMember:
 
 
 members = Members(GroupMember)
+shares = ShareMembers(SERVERS)
 functions = (
     cluster,
     create,
@@ -238,5 +247,10 @@ functions = (
     members.join,
     members.describe_members,
     members.leave,
+    alter_group,
+    shares.share_join,
+    shares.share_poll,
+    shares.share_acknowledge,
+    shares.share_leave,
 )
 driver.serve({f.__name__: f for f in functions}, code_of)

@@ -62,6 +62,7 @@ type Command struct {
 	Kind       string
 	Member     string
 	Count      int
+	Types      []int8
 	TimeoutMs  int64 `json:"timeout_ms"`
 }
 

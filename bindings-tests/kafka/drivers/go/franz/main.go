@@ -5,6 +5,7 @@
 // offers: partitioner refusals none gzip snappy lz4 zstd acks=0 acks=1 acks=all idempotent timestamps headers null-headers null-values offsets
 // offers: fetch times ranges
 // offers: group:range group:cooperative group:static
+// offers: share share:limit share:renew
 // offers: SCRAM-SHA-256 SCRAM-SHA-512 PLAIN OAUTHBEARER
 package main
 
@@ -197,15 +198,19 @@ func fetch(command driver.Command) (driver.Fields, error) {
 			}
 		}
 		for _, r := range fetches.Records() {
-			headers := []driver.Header{}
-			for _, header := range r.Headers {
-				headers = append(headers, driver.Header(header))
-			}
-			when := r.Timestamp.UnixMilli()
-			records = append(records, driver.Record{Offset: r.Offset, Key: r.Key, Value: r.Value, Headers: headers, Timestamp: &when})
+			records = append(records, recordOf(r))
 		}
 	}
 	return driver.Fields{"records": records}, nil
+}
+
+func recordOf(r *kgo.Record) driver.Record {
+	headers := []driver.Header{}
+	for _, header := range r.Headers {
+		headers = append(headers, driver.Header(header))
+	}
+	when := r.Timestamp.UnixMilli()
+	return driver.Record{Partition: &r.Partition, Offset: r.Offset, Key: r.Key, Value: r.Value, Headers: headers, Timestamp: &when}
 }
 
 // changed keeps count of a member's partitions: by is 1 for those that it gets, -1 for those that it gives up.
@@ -266,6 +271,16 @@ func answer(command driver.Command) (driver.Fields, error) {
 		return describe(topic)
 	case "join":
 		join(command)
+		return nil, nil
+	case "share_join":
+		shareMembers[command.Member] = joinShareGroup(command)
+		return nil, nil
+	case "share_poll":
+		return shareMembers[command.Member].poll()
+	case "share_acknowledge":
+		return nil, shareMembers[command.Member].acknowledge(command.Types)
+	case "share_leave":
+		shareMembers[command.Member].client.Close()
 		return nil, nil
 	case "create_partitions":
 		response, err := admin.UpdatePartitions(ctx, int(command.Partitions), topic)
