@@ -23,6 +23,7 @@
 
 #include "cluster/bench/io.h"
 #include "core/record/batch_builder.h"
+#include "core/record/record_iterator.h"
 #include "core/wire/messages/00_produce.h"
 #include "core/wire/messages/01_fetch.h"
 #include "core/wire/messages/78_share_fetch.h"
@@ -317,9 +318,12 @@ class ShareWorker {
   size_t receive(std::vector<bool>& delivered) {
     const auto response = connection_.await_response<wire::ShareFetchResponse>(kVersion);
     check_error(response.error_code);
+    if (response.responses.empty() || response.responses[0].partitions.empty()) {
+      if (held_count_ > 0) fail("an acknowledgement is not confirmed");
+      return 0;
+    }
     held_.clear();
     held_count_ = 0;
-    if (response.responses.empty() || response.responses[0].partitions.empty()) return 0;
     const auto& fetched = response.responses[0].partitions[0];
     check_error(fetched.error_code);
     check_error(fetched.acknowledge_error_code);
@@ -330,6 +334,7 @@ class ShareWorker {
       }
       held_.push_back({range.first_offset, range.last_offset, accept_});
     }
+    check_batches(fetched.records.view());
     return fetched.records.view().size();
   }
 
@@ -341,6 +346,34 @@ class ShareWorker {
     if (code != 0) fail("ShareFetch has failed with error " + std::to_string(code));
   }
 
+  [[nodiscard]] int64_t count_held(Offset first, Offset end) const {
+    int64_t count = 0;
+    for (const auto& range : held_)
+      count += std::max<int64_t>(
+          0, std::min(end.value(), range.last_offset + 1) - std::max(first.value(), range.first_offset));
+    return count;
+  }
+
+  // A batch that the broker has built of some records keeps the bounds of the stored one, so its records are read.
+  int64_t count_held(const BatchView& batch) {
+    if (batch.record_count() == batch.next_offset() - batch.base_offset())
+      return count_held(batch.base_offset(), batch.next_offset());
+    int64_t count = 0;
+    RecordIterator records(batch, scratch_);
+    for (RecordView record; records.next(record).value();) count += count_held(record.offset(), record.offset() + 1);
+    return count;
+  }
+
+  void check_batches(BytesView rest) {
+    int64_t found = 0;
+    for (auto batch = BatchView::first_of(rest); batch; batch = BatchView::first_of(rest)) {  // the last may be cut
+      if (!batch->crc_matches()) fail("a fetched batch is wrong");
+      found += count_held(*batch);
+      rest = rest.from(batch->size());
+    }
+    if (found != held_count_) fail("an acquired record is not in the response");
+  }
+
   const Options& options_;
   Connection& connection_;
   const int32_t partition_;
@@ -350,6 +383,7 @@ class ShareWorker {
   int8_t accept_[1] = {1};
   std::vector<Request::AcknowledgementBatch> held_;
   int64_t held_count_ = 0;
+  DecompressionScratch scratch_;
 };
 
 // Writes `size_max` bytes first, and accepts them once. A record counts when the broker has confirmed that.

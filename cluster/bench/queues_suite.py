@@ -90,8 +90,9 @@ def first_job(note, bench, brokers):
             group.configure({"share.auto.offset.reset": "earliest"})
             group.offsets()  # its coordinator is ready afterwards
             kafka.topic(topic.name).send(b"job").result()
+            settings = {"bootstrap.servers": peer.address, "group.id": group.name, "log_level": 0}
             began = time.perf_counter()
-            with confluent_kafka.ShareConsumer({"bootstrap.servers": peer.address, "group.id": group.name}) as consumer:
+            with confluent_kafka.ShareConsumer(settings) as consumer:
                 consumer.subscribe([topic.name])
                 wait_for("the first job", lambda: consumer.poll(0.1), pause=0)
                 return {"first_ms": (time.perf_counter() - began) * 1e3}
