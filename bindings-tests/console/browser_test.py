@@ -230,10 +230,11 @@ def test_a_share_group_shows_its_records_and_why_its_dead_letters_are_stuck(node
         worker.commit_sync()
         nodes.run("produce", "images", input="image\n" * 7)
         tab.go("/groups").sees("dead letters stuck").page.get_by_role("link", name="resizers").click()
-        tab.sees("share group", "r-1", "Waiting7", "Unfinished1", "Dead1", "dlq.images does not exist").audit()
+        tab.sees("share group", "r-1", "Waiting7", "Unfinished1", "Dead0", "dlq.images does not exist").audit()
     nodes.kafka.create_topic("dlq.images", settings={"errors.deadletterqueue.group.enable": True})
-    tab.sees("r-1 has left", "Unfinished0").lacks("Dead letters cannot be written")
-    tab.click("Reset offsets").submit("ottla group reset resizers --to earliest", "are reset").sees("Waiting8", "Dead0")
+    tab.sees("r-1 has left", "Unfinished0", "Dead1").lacks("Dead letters cannot be written")
+    tab.click("Reset offsets").sees("lag 7 → 8")
+    tab.submit("ottla group reset resizers --to earliest", "are reset").sees("Waiting8", "Dead0")
     tab.click("Delete").fill(confirm="resizers").submit("ottla group delete resizers", "is deleted")
 
 

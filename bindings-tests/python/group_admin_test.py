@@ -98,8 +98,8 @@ def test_the_lag_of_a_share_group_counts_the_records_that_are_not_finished(
 ):
     command("reset", name, name, "--to", "earliest", "--share")
     assert group.lag() == 4
-    with worker(servers, name, AcknowledgeType.ACCEPT, None, AcknowledgeType.ACCEPT, AcknowledgeType.REJECT):
-        assert (group.offsets(), group.lag(), group.lag(name)) == ({(name, 0): 1, (name, 1): 0}, 1, 1)
+    with worker(servers, name, None, AcknowledgeType.ACCEPT, AcknowledgeType.ACCEPT, AcknowledgeType.REJECT):
+        assert (group.offsets(), group.lag(), group.lag(name)) == ({(name, 0): 0, (name, 1): 0}, 1, 1)
         assert [(one.client_id, one.partitions) for one in group.members()] == [("worker", [(name, 0), (name, 1)])]
         assert f"{name} share stable" in command("list")
         assert f"Share group {name} is stable, with 1 member. Its total lag is 1." in command("describe", name)
@@ -110,6 +110,7 @@ def test_the_lag_of_a_share_group_counts_the_records_that_are_not_finished(
             with pytest.raises(ottla.Error, match="Stop them first"):
                 change()
     eventually(lambda: not group.members())
+    assert f"CURRENT-LAG NEW-LAG {name}-0 0 0 1 4" in command("reset", name, "--to", "earliest", "--dry-run")
     group.reset("latest")
     group.wait_until_caught_up()
     group.delete()
@@ -124,7 +125,7 @@ def test_a_share_group_says_why_its_dead_letters_are_stuck(kafka, servers, group
     kafka.topic(name).send(b"later", partition=0).result()
     assert eventually(lambda: group.progress()[0].dead_letter_problem) == f"the topic dlq.{name} does not exist"
     shown = command("describe", name)
-    assert f"LAG WAITING UNFINISHED DEAD {name}-0 0 5 2 1 1 1 {name}-1 0 0 0 0 0 0" in shown
+    assert f"LAG WAITING UNFINISHED DEAD {name}-0 0 5 2 1 1 0 {name}-1 0 0 0 0 0 0" in shown
     assert "Dead letters cannot be written: the topic" in shown
     kafka.create_topic(f"dlq.{name}", settings={"errors.deadletterqueue.group.enable": True})
     eventually(lambda: group.progress()[0] == ottla.GroupProgress(name, 0, 4, 5, 1, 0, 1, None))

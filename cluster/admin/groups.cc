@@ -168,12 +168,21 @@ Future<GroupDescription> add_share_offsets(Admin admin, GroupDescription group) 
 }
 
 // A task of a streams group has no input from a topic with fewer partitions than its subtopology has tasks.
-void remove_missing_inputs(GroupDescription& group, const Metadata& metadata) {
-  std::set<TopicPartition> existing;
-  for (const PartitionInfo& partition : metadata.partitions) existing.insert(partition.id());
-  const auto is_missing = [&](const TopicPartition& name) { return !existing.contains(name); };
-  std::erase_if(group.partitions, [&](const auto& one) { return !one.second.committed && is_missing(one.first); });
-  for (MemberDescription& member : group.members) std::erase_if(member.partitions, is_missing);
+Future<FoundGroup> remove_missing_inputs(Admin admin, FoundGroup group) {
+  if (!group) return group;
+  std::set<std::string> topics;
+  for (const MemberDescription& member : group->members) {
+    for (const TopicPartition& name : member.partitions) topics.insert(name.topic);
+  }
+  if (topics.empty()) return group;
+  return fetch_metadata_with_errors(admin, {topics.begin(), topics.end()})
+      .then([group = std::move(group)](const Metadata& metadata) mutable {
+        std::set<TopicPartition> existing;
+        for (const PartitionInfo& partition : metadata.partitions) existing.insert(partition.id());
+        for (MemberDescription& member : group->members)
+          std::erase_if(member.partitions, [&](const TopicPartition& name) { return !existing.contains(name); });
+        return std::move(group);
+      });
 }
 
 // For the first offsets and the ends of all partitions of these topics.
@@ -197,7 +206,6 @@ Future<GroupDescription> add_log_offsets(Admin admin, GroupDescription group) {
       info.first = partition.offsets[0];
       info.end = partition.offsets[1];
     }
-    if (group.is_streams()) remove_missing_inputs(group, metadata);
     return std::move(group);
   });
 }
@@ -292,7 +300,7 @@ Future<std::vector<PartitionReset>> plan_reset(Admin admin, const ResetGoal& goa
     std::vector<PartitionReset> resets;
     for (const auto& [name, partition] : partitions) {
       const Offset offset = resolve_offset(goal.to, name, listed[name]);
-      resets.push_back({goal.group, name, partition.committed, offset, *listed[name][1]});
+      resets.push_back({goal.group, name, partition.committed, offset, *listed[name][1], partition.share.lag});
     }
     return resets;
   });
@@ -357,7 +365,8 @@ Future<FoundGroup> fetch_members(Admin admin, std::string group) {
       })
       .then([admin, group](FoundGroup found) -> Future<FoundGroup> {
         if (found) return found;
-        return fetch_group_of_type<wire::StreamsGroupDescribeRequest, StreamsDescription>(admin, group, "streams");
+        return fetch_group_of_type<wire::StreamsGroupDescribeRequest, StreamsDescription>(admin, group, "streams")
+            .then([admin](FoundGroup streams) { return remove_missing_inputs(admin, std::move(streams)); });
       });
 }
 
@@ -532,6 +541,7 @@ void write(const PartitionReset& reset, JsonWriter& json) {
   json.key("previousOffset"), write_offset(reset.previous, json);
   json.key("offset"), json.number(reset.offset.value());
   json.key("logEndOffset"), json.number(reset.end.value());
+  if (reset.previous_lag) json.key("previousLag"), json.number(*reset.previous_lag);
   json.end_object();
 }
 

@@ -115,6 +115,8 @@ struct PartitionReset {
   std::optional<Offset> previous;
   Offset offset{0};
   Offset end{0};  // the last stable offset
+  // Only of a share group. Its offsets hide the effect, because it may have finished records above its start offset.
+  std::optional<int64_t> previous_lag{};
 };
 void write(const PartitionReset& reset, JsonWriter& json);
 // Fails if the group has members, and if a partition has no such offset. Nothing has changed then.

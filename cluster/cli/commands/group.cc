@@ -7,6 +7,7 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 
@@ -136,9 +137,16 @@ void reset(const GroupOptions& options) {
       admin::reset_offsets, {options.group, options.topic, options.partition,
                              admin::parse_offset_spec("--to", options.to), options.dry_run, options.share});
   if (options.json) return print_json(resets);
-  TextTable table({"PARTITION", options.dry_run ? "CURRENT-OFFSET" : "PREVIOUS-OFFSET", "NEW-OFFSET"});
-  for (const admin::PartitionReset& one : resets)
-    table.add({one.partition.text(), offset_text(one.previous), offset_text(one.offset)});
+  const std::string before = options.dry_run ? "CURRENT" : "PREVIOUS";
+  const bool has_lags = std::ranges::any_of(resets, [](const auto& one) { return one.previous_lag.has_value(); });
+  std::vector<std::string> header{"PARTITION", before + "-OFFSET", "NEW-OFFSET"};
+  if (has_lags) header.insert(header.end(), {before + "-LAG", "NEW-LAG"});
+  TextTable table(std::move(header));
+  for (const admin::PartitionReset& one : resets) {
+    std::vector<std::string> cells{one.partition.text(), offset_text(one.previous), offset_text(one.offset)};
+    if (has_lags) cells.insert(cells.end(), {records_text(one.previous_lag), records_text(one.end - one.offset)});
+    table.add(std::move(cells));
+  }
   std::printf("%s", table.text().c_str());
 }
 

@@ -138,16 +138,22 @@ export function groups(page) {
   ];
 }
 
-/** @param {Page} page @param {string} group @param {string[]} topics */
-function reset(page, group, topics) {
+/** @param {Page} page @param {string} group @param {{topics: string[], type: string}} state */
+function reset(page, group, { topics, type }) {
   const given = (/** @type {any} */ { topic, partition, to }) => ({ group, topic, partition, to });
   const change = (/** @type {any} */ one) => {
+    const lag = BigInt(one.logEndOffset) - BigInt(one.offset);
+    if (type === "share") return `lag ${format.number(one.previousLag)} → ${format.number(lag)}`;
     if (one.previousOffset === null) return format.NONE;
     const step = BigInt(one.offset) - BigInt(one.previousOffset);
     return step === 0n ? "none" : step > 0n ? `skips ${format.number(step)}` : `reads ${format.number(-step)} again`;
   };
   openDialog(page, {
     title: `Reset the offsets of ${group}`,
+    text:
+      type === "share"
+        ? "Every record from there on is delivered, also a finished one. Attempts and unwritten dead letters are forgotten."
+        : undefined,
     fields: [
       { name: "topic", label: "Topic", choices: [["", "All that it has read"], ...topics], half: true },
       { name: "partition", label: "Partition", kind: "number", placeholder: "all", half: true },
@@ -228,7 +234,7 @@ export function group(page) {
         above: h("a", { href: link(["groups"]) }, "Groups"),
         beside: state.value && [stateBadge(state.value.state), badge("info", `${state.value.type} group`)],
         actions: state.value && [
-          button("Reset offsets", () => reset(page, group, state.value.topics), {
+          button("Reset offsets", () => reset(page, group, state.value), {
             kind: "primary",
             denied: denial(permissions, "group", "READ") || busy,
           }),
