@@ -43,8 +43,8 @@ constexpr const char* kShareEvents[] = {
 // The divisor shares no factor with those by which a seed chooses its faults.
 RunProfile share_profile_of(uint64_t seed) {
   const uint64_t place = seed * 7 % 17;
-  if (place < 8) return {"queues", 1, 1, 0};
-  return {"queues", place == 16 ? 5U : 3U, place < 11 ? 1 : 3, 0};
+  if (place < 10) return {"queues", 1, 1, 0};
+  return {"queues", place == 16 ? 5U : 3U, place < 13 ? 1 : 3, 0};
 }
 
 RunOutcome run_share_seed(uint64_t seed) {
