@@ -10,7 +10,8 @@ namespace ottla::sim {
 
 ShareAdminClient::ShareAdminClient(World& world, Invariants& invariants, ShareInvariants& shares, std::string group,
                                    std::vector<TopicPartition> partitions, uint64_t reset_count)
-    : clock_(world.clock()),
+    : world_(world),
+      clock_(world.clock()),
       invariants_(invariants),
       shares_(shares),
       group_(std::move(group)),
@@ -86,6 +87,7 @@ void ShareAdminClient::send_reset() {
       });
 }
 
+// After a truncation the lag is too low until the new leader has loaded and saved the state.
 void ShareAdminClient::look_up_lag() {
   using Request = wire::DescribeShareGroupOffsetsRequest;
   call<Request, wire::DescribeShareGroupOffsetsResponse>(
@@ -93,7 +95,13 @@ void ShareAdminClient::look_up_lag() {
         request.groups = std::span(arena.make<Request::Group>({arena.copy(group_), wire::null}), 1);
       },
       [this, sent = clock_.now()](const auto& response) {
-        const auto has_no_lag = [](const auto& partition) { return partition.lag == 0; };
+        if (!world_.machine().ready()) return response.groups[0].error_code;
+        const TopicImage& image = *world_.machine().broker().image()->find_topic(partitions_.front().topic);
+        const auto has_no_lag = [&](const auto& partition) {
+          const LeaderEpoch saved(partition.leader_epoch);
+          return partition.lag == 0 && (saved == kNoLeaderEpoch ||
+                                        saved >= image.find(PartitionIndex(partition.partition_index))->leader_epoch);
+        };
         for (const auto& topic : response.groups[0].topics) {
           if (std::ranges::count_if(topic.partitions, has_no_lag) == std::ssize(partitions_)) caught_up_at_ = sent;
         }

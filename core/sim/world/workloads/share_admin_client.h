@@ -37,6 +37,7 @@ class ShareAdminClient {
   template <class Request, class Response, class Build, class Read>
   void call(Build build, Read read);
 
+  World& world_;
   const SimClock& clock_;
   Invariants& invariants_;
   ShareInvariants& shares_;

@@ -52,10 +52,8 @@ void RawShareConsumer::act() {
   begin_call(*metadata.find(home_.topic));
 }
 
-// The next process has another member id, because the request in flight may still arrive.
 void RawShareConsumer::crash() {
   network().close_channel(std::exchange(channel_, network().open_channel()));
-  ++incarnation_;
   not_before_ = clock_.now();
   client_.wakeup();
 }
@@ -66,13 +64,14 @@ void RawShareConsumer::begin_call(const ClientTopic& topic) {
   call_ = Call{.sent = clock_.now(), .epoch = epoch_};
   if (epoch_ == 0) {
     session_ = shares_.open_session();
-    failures_at_open_ = network().failed_count();
+    fetched_.clear();
     if (prng_.chance(1, 2)) held_.clear();
   }
   bool acknowledges = false;
   for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) {
     if (topic.partitions[static_cast<size_t>(index)].leader != leader_) continue;
     call_->partitions[index] = epoch_ == 0 ? HeldRecords() : take_due(held_[index]);
+    fetched_.insert(index);
     acknowledges |= !call_->partitions[index].empty();
   }
   if (epoch_ > 0 && !quiescing_ && !call_->renews && prng_.chance(1, 30)) call_->epoch = -1;
@@ -111,6 +110,7 @@ void RawShareConsumer::send(TopicId topic) {
 template <class Request>
 void RawShareConsumer::fill(Request& request, wire::Arena& arena, TopicId topic) {
   call_->is_on_wire = true;
+  if (call_->epoch == 0) connections_at_open_ = client_.connection_count();
   request.group_id = arena.copy(group_);
   request.member_id = arena.copy(name_ + "-" + std::to_string(incarnation_));
   request.share_session_epoch = call_->epoch;
@@ -160,7 +160,7 @@ void RawShareConsumer::advance_session(ErrorCode error) {
   epoch_ = error == ErrorCode::none ? call_->epoch + 1 : 0;
   if (error == ErrorCode::none) return shares_.session_was_alive(session_, call_->sent);
   not_before_ = clock_.now() + kShareRetryPause / prng_.between(1, 20);
-  if (is_local(error) || (is_session_error(error) && network().failed_count() != failures_at_open_)) return;
+  if (is_local(error) || (is_session_error(error) && client_.connection_count() != connections_at_open_)) return;
   invariants_.report_violation(name_ + " has kept its connection and made no mistake, but got " +
                                std::string(error_name(error)));
 }
@@ -249,7 +249,11 @@ void RawShareConsumer::end_call(ErrorCode error) {
     if (error == ErrorCode::none && !records.empty())
       invariants_.report_violation(name_ + " got no response to the acknowledgements of " + partition(index).text());
     settle(index, error);
-    if (is_local(error) && call_->records_max > 0) shares_.fetch_failed(partition(index), clock_.now());
+  }
+  // The request may still arrive. So it may acquire records later, and the next session needs another member id.
+  if (is_local(error) && call_->records_max > 0) {
+    for (const int32_t index : fetched_) shares_.fetch_failed(partition(index), clock_.now() + Duration::from_s(1));
+    ++incarnation_;
   }
   call_.reset();
 }

@@ -8,6 +8,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -84,8 +85,9 @@ class RawShareConsumer {
   uint64_t incarnation_ = 0;                  // part of the member id
   BrokerId leader_ = kNoBroker;
   ShareInvariants::SessionNumber session_ = 0;
-  int32_t epoch_ = 0;              // of the next request
-  uint64_t failures_at_open_ = 0;  // of the client's connections
+  int32_t epoch_ = 0;                 // of the next request
+  uint64_t connections_at_open_ = 0;  // that the client had ever made
+  std::set<int32_t> fetched_;         // the partitions of the session
   std::map<int32_t, HeldRecords> held_;
   std::optional<Call> call_;
   Instant not_before_;
