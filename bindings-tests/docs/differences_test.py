@@ -12,7 +12,8 @@ CLIENT_SCOPES = ("producer", "consumer", "admin", "clients", "producer_and_consu
 LIMITS = """
     kFrameSizeMax kBatchUncompressedSizeMax kRequestElementsMax kTagsSkippedMax kPartitionsMax
     kPartitionsPerTopicMax kReplicasPerBrokerMax kQuorumVotersMax kAclsMax kClientQuotasMax kQuotaNameSizeMax
-    kProducersMax kTransactionalIdsMax kTransactionRecordSizeMax kGroupStringSizeMax kPatternSizeMax
+    kProducersMax kTransactionalIdsMax kTransactionRecordSizeMax kGroupStringSizeMax kSubtopologiesMax
+    kTopologyTopicsMax kStreamsTasksMax kPatternSizeMax
     kConfigResourcesDescribedMax kAutoCreatedTopicsMax kFetchSessionPartitionsMax kPendingAuthenticationsMax
     kUnauthenticatedRequestsMax
 """.split()

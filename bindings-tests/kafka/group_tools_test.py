@@ -1,8 +1,8 @@
-"""Kafka's command-line tool for groups."""
+"""Kafka's command-line tool for groups, and its admin client."""
 
 import pytest
-from clients import Record
-from groups_test import Group
+from clients import Record, Refused
+from groups_test import PARTITIONS, Group
 from tools_test import run
 
 TOOL = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
@@ -47,3 +47,20 @@ def test_a_group_is_listed_described_reset_and_deleted(node, referee, topic, kin
     assert described == {0: "3"}
     assert "successful" in run(node, TOOL, "--delete", "--group", group.name)
     assert group.name not in run(node, TOOL, "--list").split()
+
+
+def test_the_admin_client_removes_members_of_the_consumer_protocol(drivers, topic):
+    java = drivers["java"]
+    java.start()
+    java.call("create", topic=topic, partitions=PARTITIONS, configs={})
+    group = Group(java, topic, "consumer")
+    group.join("dynamic")
+    java.call("join", group=group.name, topic=topic, kind="consumer", member="static", static=True)
+    group.settle()
+    java.call("leave", member="static")  # the group keeps its partitions for it
+    java.call("remove_members", group=group.name, instance="static")
+    group.settle()
+    with pytest.raises(Refused):
+        java.call("remove_members", group=group.name, instance="static")
+    java.call("remove_members", group=group.name)
+    group.leave("dynamic")

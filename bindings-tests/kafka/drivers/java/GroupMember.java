@@ -36,7 +36,7 @@ class GroupMember extends Thread {
             Class<?> assignor = kind.equals("cooperative") ? CooperativeStickyAssignor.class : RangeAssignor.class;
             settings.putAll(Map.of("session.timeout.ms", 6000, "heartbeat.interval.ms", 300, "partition.assignment.strategy", assignor.getName()));
         }
-        if (kind.equals("static")) settings.put("group.instance.id", fields.get("member").asText());
+        if (kind.equals("static") || fields.has("static")) settings.put("group.instance.id", fields.get("member").asText());
         setDaemon(true);
     }
 

@@ -26,9 +26,11 @@ import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.MemberToRemove;
 import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.RecordsToDelete;
+import org.apache.kafka.clients.admin.RemoveMembersFromConsumerGroupOptions;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
@@ -142,6 +144,12 @@ public class KafkaClients {
             case "describe_members" -> {
                 ObjectNode response = answer.putObject("members");
                 members.forEach((name, member) -> response.putObject(name).put("assigned", member.assigned).put("read", member.count).put("error", member.lastError));
+            }
+            case "remove_members" -> {
+                var which = fields.has("instance")
+                    ? new RemoveMembersFromConsumerGroupOptions(List.of(new MemberToRemove(fields.get("instance").asText())))
+                    : new RemoveMembersFromConsumerGroupOptions();
+                admin.removeMembersFromConsumerGroup(fields.get("group").asText(), which).all().get();
             }
             case "leave" -> {
                 GroupMember member = members.remove(fields.get("member").asText());

@@ -1,6 +1,7 @@
 // A Kafka Streams application: counts the words of "lines" into "counts", each exactly once, until its input ends.
 //
-// Its arguments are the node's address and a directory for its state. Each word becomes a key, so the words are partitioned anew.
+// Its arguments are the node's address, a directory for its state, and settings as name=value.
+// Each word becomes a key, so the words are partitioned anew.
 // The counts are kept in a store with a changelog. Every single count is written, so a reader sees each word count up by one.
 
 import java.util.Arrays;
@@ -15,7 +16,7 @@ import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.state.KeyValueStore;
 
 public class WordCount {
-    static Properties settings(String address, String state) {
+    static Properties settings(String address, String state, String[] more) {
         Properties settings = new Properties();
         settings.put(StreamsConfig.APPLICATION_ID_CONFIG, "word-count");
         settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, address);
@@ -27,7 +28,7 @@ public class WordCount {
         settings.put("repartition.purge.interval.ms", 500);
         settings.put("reconnect.backoff.max.ms", 200);
         settings.put(StreamsConfig.consumerPrefix("auto.offset.reset"), "earliest");
-        settings.put(StreamsConfig.consumerPrefix("group.instance.id"), "one");  // the next process takes its place at once
+        for (String setting : more) settings.put(setting.split("=")[0], setting.split("=")[1]);
         return settings;
     }
 
@@ -40,7 +41,7 @@ public class WordCount {
             .toStream()
             .mapValues(String::valueOf)
             .to("counts");
-        KafkaStreams streams = new KafkaStreams(builder.build(), settings(arguments[0], arguments[1]));
+        KafkaStreams streams = new KafkaStreams(builder.build(), settings(arguments[0], arguments[1], Arrays.copyOfRange(arguments, 2, arguments.length)));
         streams.start();
         while (System.in.read() >= 0) continue;  // ends when the test that started it ends
         System.exit(0);
